@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -18,7 +19,7 @@ func (d *Daemon) firstAddress() netip.Addr {
 	if d.cfg.Advertise.IsValid() {
 		return d.cfg.Advertise
 	}
-	if a, err := netip.ParseAddr(d.home.facts.Advertise); err == nil && isOwn(a) {
+	if a, err := netip.ParseAddr(d.home.facts.Advertise); err == nil && slices.Contains(ownAddresses(), a) {
 		return a
 	}
 	for _, target := range []string{"192.0.2.1", "2001:db8::1"} {
@@ -32,15 +33,6 @@ func (d *Daemon) firstAddress() netip.Addr {
 		}
 	}
 	return netip.Addr{}
-}
-
-func isOwn(a netip.Addr) bool {
-	for _, own := range ownAddresses() {
-		if own == a {
-			return true
-		}
-	}
-	return false
 }
 
 // ownAddresses lists this machine's addresses: IPv4 first, then IPv6, and those of tunnels last, because
@@ -123,19 +115,15 @@ func (d *Daemon) watchAddresses(ctx context.Context) error {
 
 // followAddress adopts the address that gossip has chosen. Gossip knows which machines this one talks to.
 func (d *Daemon) followAddress(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
+	if !wake.On(ctx, d.membership.Ready()) {
 		return nil
-	case <-d.membership.Ready():
 	}
 	for {
 		if !d.cfg.Advertise.IsValid() {
 			d.setAddress(ctx, d.membership.Addr().Addr())
 		}
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, addressRecheck) {
 			return nil
-		case <-time.After(addressRecheck):
 		}
 	}
 }

@@ -11,13 +11,11 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/host"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
-	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -64,13 +62,7 @@ func (d *Daemon) repairNetwork() error {
 
 // lookAtNetwork runs a pod's network step again, because a link that the pod needs appeared or disappeared.
 func (d *Daemon) lookAtNetwork(ctx context.Context, podID string) {
-	var key api.Key
-	err := d.core.Query(ctx, func(c *peer.Core) {
-		if seen, ok := c.ByID(podID); ok {
-			key = seen.Key
-		}
-	})
-	if err == nil && key.Name != "" {
+	if key, _, ok := d.podByID(ctx, podID); ok {
 		d.core.Post(ctx, engine.Again{Key: key, ID: podID, Step: "network"})
 	}
 }

@@ -68,18 +68,13 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	set := func(s *string, value string) {
-		if *s == "" {
-			*s = value
-		}
-	}
-	set(&c.Data, DefaultData)
-	set(&c.Socket, DefaultSocket)
-	set(&c.Name, hostName())
-	set(&c.Cluster, "starling")
-	set(&c.Namespace, DefaultNamespace)
-	set(&c.MachineID, machineID())
-	set(&c.RegistryAuth, filepath.Join(c.Data, "auth.json"))
+	c.Data = cmp.Or(c.Data, DefaultData)
+	c.Socket = cmp.Or(c.Socket, DefaultSocket)
+	c.Name = cmp.Or(c.Name, hostName())
+	c.Cluster = cmp.Or(c.Cluster, "starling")
+	c.Namespace = cmp.Or(c.Namespace, DefaultNamespace)
+	c.MachineID = cmp.Or(c.MachineID, machineID())
+	c.RegistryAuth = cmp.Or(c.RegistryAuth, filepath.Join(c.Data, "auth.json"))
 	c.GossipPort = cmp.Or(c.GossipPort, gossip.DefaultGossipPort)
 	c.StreamPort = cmp.Or(c.StreamPort, gossip.DefaultStreamPort)
 	if !c.Bind.IsValid() {

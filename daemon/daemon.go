@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/dns"
@@ -136,7 +137,7 @@ func (d *Daemon) buildCore(context.Context) (err error) {
 		network: podNetwork{d.network, d.translator, &d.untranslated, d.tunnels, d.follower, claims{
 			d.facts.cluster, d.facts.delegated, func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		}, d.cfg.Logger},
-		volumes: d.volumes, facts: d.facts, leases: d.leases, programs: customLoops{d.programs},
+		volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
 	}
 	o := &opener{home: d.home, verifier: d.verifier, swept: &d.swept}
 	d.core, err = peer.NewDriver(peer.DriverConfig{
@@ -193,7 +194,7 @@ func (d *Daemon) tasks() []Task {
 		named("readiness", d.reportReady),
 		// Disk and memory.
 		&scrubber{d.cfg.Logger.With("part", "store"), d.store},
-		trimmer{},
+		named("unused memory", trimMemory),
 	}
 	if d.containerd != nil {
 		list = append(list, d.containerd)
@@ -241,7 +242,7 @@ func (t task) String() string                { return t.name }
 // serverConfig returns the configuration of the API server.
 func (d *Daemon) serverConfig() server.Config {
 	return server.Config{
-		Driver: d.core, Runtime: serverRuntime{d.runtime, d.neededImages}, Network: serverNetwork{d}, Members: d.transport,
+		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.neededImages}, Network: serverNetwork{d}, Members: d.transport,
 		Key: d.home.key, Addresses: d.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 	}
 }
@@ -249,9 +250,7 @@ func (d *Daemon) serverConfig() server.Config {
 // joinAddresses returns where newcomers can reach this machine, as "host:port", best first. It waits until
 // gossip knows the addresses.
 func (d *Daemon) joinAddresses(ctx context.Context) ([]string, error) {
-	select {
-	case <-d.membership.Ready():
-	case <-ctx.Done():
+	if !wake.On(ctx, d.membership.Ready()) {
 		return nil, ctx.Err()
 	}
 	addrs, err := d.membership.JoinAddrs()

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -84,10 +85,8 @@ func (d *Daemon) watchRuntime(ctx context.Context) error {
 			relieved = time.Now()
 			d.relieve(ctx)
 		}
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, runtimeLook) {
 			return nil
-		case <-time.After(runtimeLook):
 		}
 	}
 }
@@ -115,13 +114,8 @@ func (d *Daemon) relieve(ctx context.Context) {
 	if r.part(most.Files) < hog {
 		return
 	}
-	key, restart := api.Key{}, ""
-	err = d.core.Query(ctx, func(c *peer.Core) {
-		if seen, ok := c.ByID(most.PodID); ok {
-			key, restart = seen.Key, seen.Fields.String("spec.restart")
-		}
-	})
-	if err != nil || key.Name == "" || restart == host.RestartNever {
+	key, restart, ok := d.podByID(ctx, most.PodID)
+	if !ok || restart == host.RestartNever {
 		return
 	}
 	if err := d.runtime.Condemn(ctx, most.PodID, most.Container); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/dns"
@@ -39,10 +40,8 @@ func (d *Daemon) serveNames(ctx context.Context) error {
 		}
 		d.cfg.Logger.Warn("pods on this machine have no DNS; find the program that uses the port with `ss -lnp 'sport = :53'`",
 			"error", err, "again", namesAgain)
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, namesAgain) {
 			return nil
-		case <-time.After(namesAgain):
 		}
 	}
 }

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/ed25519"
 	"encoding/json"
 	"net/netip"
 	"os"
@@ -14,6 +13,8 @@ import (
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
@@ -22,12 +23,12 @@ import (
 func (d *Daemon) buildGossip(name string) (err error) {
 	log := d.cfg.Logger.With("part", "gossip")
 	sponsor := join.Sponsor{
-		Hello: d.hello, Redeem: d.redeem, Log: log,
+		Hello: func() (identity.Hello, error) { return d.core.Hello(d.home.public()) }, Redeem: d.redeem, Log: log,
 		Peers: func(local netip.Addr) []identity.Peer { return d.membership.Peers(local) },
 		Where: func(id crdt.MachineID) []string { return d.membership.StreamAddrs(id) },
 	}
 	d.transport, err = gossip.NewTransport(gossip.TransportConfig{
-		Key: d.home.key, Trust: trust{d.verifier}, Bind: netip.AddrPortFrom(d.cfg.Bind, d.cfg.StreamPort),
+		Key: d.home.key, Trust: d.verifier, Bind: netip.AddrPortFrom(d.cfg.Bind, d.cfg.StreamPort),
 		Lookup:    func(id crdt.MachineID) []string { return d.membership.StreamAddrs(id) },
 		Handler:   func(from crdt.MachineID, frame []byte) { d.core.Receive(context.Background(), from, frame) },
 		OnPeer:    d.connection,
@@ -47,13 +48,6 @@ func (d *Daemon) buildGossip(name string) (err error) {
 }
 
 func (d *Daemon) post(e peer.Event) { d.core.Post(context.Background(), e) }
-
-// trust answers from the current snapshot of the authorisation log.
-type trust struct{ v *peer.Verifier }
-
-func (t trust) Admitted(pub ed25519.PublicKey) (identity.Machine, bool) {
-	return t.v.Snapshot().Admitted(pub)
-}
 
 // admitted reports whether a machine is a member of the cluster now.
 func (d *Daemon) admitted(id crdt.MachineID) bool {
@@ -104,10 +98,8 @@ func (d *Daemon) followTrust(ctx context.Context) error {
 			d.transport.Recheck()
 			d.membership.Recheck()
 		}
-		select {
-		case <-ctx.Done():
+		if !wake.On(ctx, turned) {
 			return nil
-		case <-turned:
 		}
 	}
 }
@@ -132,14 +124,10 @@ func (d *Daemon) choosePeers() {
 
 // rotateView chooses new connections every viewTurn.
 func (d *Daemon) rotateView(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(viewTurn):
-			d.choosePeers()
-		}
+	for wake.After(ctx, viewTurn) {
+		d.choosePeers()
 	}
+	return nil
 }
 
 func (d *Daemon) peersFile() string { return filepath.Join(d.cfg.Data, "peers.json") }
@@ -161,44 +149,11 @@ func (d *Daemon) knownPeers() []gossip.Known {
 func (d *Daemon) savePeers(known []gossip.Known) {
 	raw, err := json.Marshal(known)
 	if err == nil {
-		err = replaceFile(d.peersFile(), raw)
+		err = fsync.Replace(d.peersFile(), raw)
 	}
 	if err != nil {
 		d.cfg.Logger.Warn("can't save the peer table", "error", err)
 	}
-}
-
-// replaceFile writes a file atomically: a crash leaves the old or the new one.
-func replaceFile(path string, data []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	if _, err := f.Write(data); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Close(); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
-}
-
-// hello returns what this machine presents to a newcomer.
-func (d *Daemon) hello() (identity.Hello, error) {
-	var hello identity.Hello
-	var err error
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	if qerr := d.core.Query(ctx, func(c *peer.Core) { hello, err = c.AuthLog().Hello(d.home.public()) }); qerr != nil {
-		return hello, qerr
-	}
-	return hello, err
 }
 
 // redeem admits a newcomer. It returns when the admission is on this disk.
@@ -210,15 +165,7 @@ func (d *Daemon) redeem(ctx context.Context, r identity.Redemption) (identity.Jo
 		}
 		r.Replace = cut
 	}
-	var reply identity.JoinReply
-	err := d.core.Manage(ctx, func(log *identity.Log, now time.Time) error {
-		r.Now = now
-		if _, err := log.Redeem(d.home.key, r); err != nil {
-			return err
-		}
-		reply = log.Welcome(nil)
-		return nil
-	})
+	reply, err := d.core.Redeem(ctx, d.home.key, r)
 	if err != nil {
 		return identity.JoinReply{}, err
 	}

@@ -1,23 +1,19 @@
 package daemon
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"net/netip"
 	"os"
 	"runtime"
-	"strconv"
 	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer/replica"
-	"starling.dev/starling/server"
 )
 
 // machineHost gives steps access to this machine.
@@ -27,7 +23,7 @@ type machineHost struct {
 	network    host.Network
 	volumes    *volumes
 	facts      *facts
-	programs   customLoops
+	programs   host.LoopCaller
 	leases     *oci.Leases
 	tunnels    tunnels
 }
@@ -40,13 +36,6 @@ func (h *machineHost) Facts() host.Facts            { return h.facts }
 func (h *machineHost) Leases() host.Leases          { return h.leases }
 func (h *machineHost) Tunnels() host.Tunnels        { return h.tunnels }
 func (h *machineHost) CustomLoops() host.LoopCaller { return h.programs }
-
-// customLoops calls the custom loops that are attached to this peer.
-type customLoops struct{ *server.Programs }
-
-func (f customLoops) Call(ctx context.Context, c host.LoopCall) (lifecycle.Outputs, error) {
-	return f.Programs.Call(ctx, c.Loop, c.Step, c.Undo, c.Inputs)
-}
 
 // facts reports the properties of this machine.
 type facts struct {
@@ -67,8 +56,7 @@ type facts struct {
 	faults atomic.Pointer[faults]
 }
 
-func (f *facts) ClusterPrefix() netip.Prefix { return f.cluster }
-func (f *facts) OwnPrefix() netip.Prefix     { return f.own }
+func (f *facts) OwnPrefix() netip.Prefix { return f.own }
 
 // Probe returns the machine's inventory.
 func (f *facts) Probe(context.Context) (host.MachineFacts, error) {
@@ -111,8 +99,16 @@ func podMemory(cfg Config) (int64, error) {
 	if cfg.Memory > 0 {
 		return cfg.Memory, nil
 	}
-	total, err := totalMemory()
-	return total - systemMemory(total), err
+	var kib int64
+	info, err := os.ReadFile("/proc/meminfo")
+	if err == nil {
+		_, err = fmt.Sscanf(string(info), "MemTotal: %d kB", &kib)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("read the machine's memory from /proc/meminfo: %w", err)
+	}
+	total := kib << 10
+	return total - systemMemory(total), nil
 }
 
 // systemMemory returns how much of a machine's memory pods can't use: a fifth, but at least 384 MiB and at most
@@ -120,25 +116,6 @@ func podMemory(cfg Config) (int64, error) {
 // the disk again and again, and the machine hangs before it ends a pod.
 func systemMemory(total int64) int64 {
 	return min(max(total/5, 384<<20), 1<<30, total/2)
-}
-
-// totalMemory returns the machine's memory in bytes.
-func totalMemory() (int64, error) {
-	file, err := os.Open("/proc/meminfo")
-	if err != nil {
-		return 0, fmt.Errorf("read the machine's memory: %w", err)
-	}
-	defer file.Close()
-	for lines := bufio.NewScanner(file); lines.Scan(); {
-		if rest, ok := strings.CutPrefix(lines.Text(), "MemTotal:"); ok {
-			kib, err := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("read MemTotal in /proc/meminfo: %w", err)
-			}
-			return kib << 10, nil
-		}
-	}
-	return 0, fmt.Errorf("read the machine's memory: /proc/meminfo has no MemTotal")
 }
 
 // osName returns the system's display name from os-release(5).

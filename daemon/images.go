@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
@@ -22,12 +23,7 @@ const (
 // collectImages removes images that nothing has needed for a while. A failed round is only logged, because the
 // next one tries again.
 func (d *Daemon) collectImages(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(imageRound):
-		}
+	for wake.After(ctx, imageRound) {
 		after := imageHold
 		if r, err := d.imageRoom(ctx); err == nil && float64(r.free) < scarce*float64(r.size) {
 			after = 0
@@ -40,6 +36,7 @@ func (d *Daemon) collectImages(ctx context.Context) error {
 			d.cfg.Logger.Info("removed an unused image", "image", image.Ref, "bytes", image.Size)
 		}
 	}
+	return nil
 }
 
 // imageRoom returns the room on the disk that images are unpacked to.

@@ -2,10 +2,8 @@ package daemon
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
-	"fmt"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -64,7 +62,7 @@ func (o *opener) open(context.Context) (*peer.Core, peer.Disk, error) {
 	}
 	rec.Sound = func() bool { return recovered.Sound() }
 	core, err := peer.New(peer.Config{
-		Self: turn.Machine{ID: o.home.id(), Name: name}, Key: o.home.key, Trust: log, Kinds: kinds, Seed: seed(),
+		Self: turn.Machine{ID: o.home.id(), Name: name}, Key: o.home.key, Trust: log, Kinds: kinds, Seed: rand.Uint64(),
 		Config: replica.Config{
 			PublicKey: o.home.public(), Sign: crdt.Ed25519Signer(o.home.key), HashAt: disk.HashAt, Stored: disk.ReadRange,
 			Retention: replica.Retention{Budget: o.home.cfg.LogBudget},
@@ -97,14 +95,6 @@ func (o *opener) report(r store.Recovery) {
 	}
 	o.home.cfg.Logger.Warn("the log on disk is incomplete; fetching the missing entries from other machines",
 		"verdict", r.Verdict.String(), "damaged", len(r.Damaged), "gaps", len(r.Gaps))
-}
-
-func seed() uint64 {
-	var b [8]byte
-	if _, err := rand.Read(b[:]); err != nil {
-		panic(fmt.Sprintf("the system has no random bytes: %v", err))
-	}
-	return binary.BigEndian.Uint64(b[:])
 }
 
 // disk is the store, with a witness of its last commit.

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -19,7 +20,7 @@ import (
 // prober runs the probes of this machine's containers. The answers stay here; the core learns only when a
 // container's health changes.
 type prober struct {
-	loop *peer.Driver
+	core *peer.Driver
 	// dial opens a connection to a port of a pod on this machine.
 	dial func(ctx context.Context, podID string, port uint16) (net.Conn, error)
 	// exec runs a command in a container, and returns its exit code and output.
@@ -54,7 +55,7 @@ func (p *prober) Run(ctx context.Context) error {
 	var watches sync.WaitGroup
 	defer watches.Wait()
 	for {
-		turned := p.loop.Turned()
+		turned := p.core.Turned()
 		if wanted, err := p.wanted(ctx); err == nil {
 			p.follow(ctx, running, wanted, &watches)
 		}
@@ -89,7 +90,7 @@ func (p *prober) follow(ctx context.Context, running map[string]context.CancelFu
 // wanted lists the containers that run here and have probes.
 func (p *prober) wanted(ctx context.Context) (map[string]watch, error) {
 	list := map[string]watch{}
-	return list, p.loop.Query(ctx, func(c *peer.Core) {
+	return list, p.core.Query(ctx, func(c *peer.Core) {
 		for _, o := range c.Here() {
 			for _, w := range watchesOf(o) {
 				list[w.name()] = w
@@ -123,7 +124,7 @@ func (p *prober) watch(ctx context.Context, w watch) {
 	pulse := pod.NewPulse(w.container, w.probes, time.Now())
 	for {
 		probe, at, ok := pulse.Next()
-		if !ok || !sleep(ctx, time.Until(at)) {
+		if !ok || !wake.After(ctx, time.Until(at)) {
 			return
 		}
 		err := p.ask(ctx, w, probe)
@@ -135,7 +136,7 @@ func (p *prober) watch(ctx context.Context, w watch) {
 		if !news {
 			continue
 		}
-		p.loop.Post(ctx, engine.Probed{Key: w.key, ID: w.id, Container: w.container, Health: pod.Health{Generation: w.generation, Report: report}})
+		p.core.Post(ctx, engine.Probed{Key: w.key, ID: w.id, Container: w.container, Health: pod.Health{Generation: w.generation, Report: report}})
 		if report.Dead {
 			p.end(ctx, w, report, now)
 		}
@@ -153,29 +154,17 @@ func (p *prober) end(ctx context.Context, w watch, r pod.Report, at time.Time) {
 			break
 		}
 		p.log.Warn("can't stop a container whose probe failed", "object", w.key, "error", err)
-		if !sleep(ctx, condemnAgain) {
+		if !wake.After(ctx, condemnAgain) {
 			return
 		}
 	}
-	p.loop.Post(ctx, engine.Lost{Key: w.key, ID: w.id, Step: "container", At: at, Code: r.Code, Message: r.Message})
-}
-
-// sleep waits for d. It returns false if the context ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
+	p.core.Post(ctx, engine.Lost{Key: w.key, ID: w.id, Step: "container", At: at, Code: r.Code, Message: r.Message})
 }
 
 // prober returns the task that probes this machine's containers.
 func (d *Daemon) prober() *prober {
 	return &prober{
-		loop: d.core, dial: serverNetwork{d}.Dial, exec: probeExec(d.runtime), condemn: d.runtime.Condemn,
+		core: d.core, dial: serverNetwork{d}.Dial, exec: probeExec(d.runtime), condemn: d.runtime.Condemn,
 		runtime: d.facts.Runtime,
 		log:     d.cfg.Logger.With("part", "probes"),
 	}

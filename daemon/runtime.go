@@ -56,14 +56,8 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 // watchExits reports containers that ended by themselves to the core.
 func (d *Daemon) watchExits(ctx context.Context) error {
 	return d.runtime.Watch(ctx, func(e host.Exit) {
-		var key api.Key
-		restart := ""
-		err := d.core.Query(ctx, func(c *peer.Core) {
-			if seen, ok := c.ByID(e.PodID); ok {
-				key, restart = seen.Key, seen.Fields.String("spec.restart")
-			}
-		})
-		if err != nil || key.Name == "" {
+		key, restart, ok := d.podByID(ctx, e.PodID)
+		if !ok {
 			return
 		}
 		e.Unleased = d.leases.Ended(e.PodID, e.At)
@@ -79,10 +73,9 @@ func (d *Daemon) watchExits(ctx context.Context) error {
 // serverRuntime adapts the runtime to the API server.
 type serverRuntime struct {
 	*oci.Runtime
+	*oci.Images
 	need oci.Need
 }
-
-func (r serverRuntime) List(ctx context.Context) ([]oci.Image, error) { return r.Images().List(ctx) }
 
 // serverNetwork adapts the machine's network to the API server.
 type serverNetwork struct{ d *Daemon }
@@ -132,20 +125,12 @@ func (n serverNetwork) Dial(ctx context.Context, podID string, port uint16) (net
 	return linux.Dial(ctx, n.d.network.NamespacePath(podID), port)
 }
 
-func (r serverRuntime) Import(ctx context.Context, in io.Reader) ([]oci.Image, error) {
-	return r.Images().Import(ctx, in)
-}
-
 func (r serverRuntime) Discard(ctx context.Context, ref string) (oci.Image, error) {
-	return r.Images().Discard(ctx, ref, r.need)
+	return r.Images.Discard(ctx, ref, r.need)
 }
 
 func (r serverRuntime) Prune(ctx context.Context) ([]oci.Image, error) {
-	return r.Images().Collect(ctx, r.need, 0)
-}
-
-func (r serverRuntime) Export(ctx context.Context, ref string, w io.Writer) error {
-	return r.Images().Export(ctx, ref, w)
+	return r.Images.Collect(ctx, r.need, 0)
 }
 
 // fetcher fetches images from other machines of the cluster.
@@ -221,4 +206,14 @@ func latest(images []*apiv1.Image, name string, now time.Time) (digest string, s
 		}
 	}
 	return digest, since
+}
+
+// podByID returns the key and the restart policy of a pod, if the core knows the pod.
+func (d *Daemon) podByID(ctx context.Context, id string) (key api.Key, restart string, ok bool) {
+	err := d.core.Query(ctx, func(c *peer.Core) {
+		if seen, ok := c.ByID(id); ok {
+			key, restart = seen.Key, seen.Fields.String("spec.restart")
+		}
+	})
+	return key, restart, err == nil && key.Name != ""
 }

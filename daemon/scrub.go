@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/store"
 )
 
@@ -27,16 +28,12 @@ func (s *scrubber) String() string { return "check of the log" }
 
 // Run checks the log until the context ends.
 func (s *scrubber) Run(ctx context.Context) error {
-	for wait := scrubAfter; ; wait = scrubEvery {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(wait):
-			if st, err := s.store(ctx); err == nil {
-				s.check(st)
-			}
+	for wait := scrubAfter; wake.After(ctx, wait); wait = scrubEvery {
+		if st, err := s.store(ctx); err == nil {
+			s.check(st)
 		}
 	}
+	return nil
 }
 
 // check drops the checkpoint if the log is damaged. The next start then reads the whole log, and fetches what

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
 )
@@ -38,9 +39,7 @@ func (d *Daemon) reportReady(ctx context.Context) error {
 		return nil
 	}
 	for _, part := range []<-chan struct{}{d.listening, d.membership.Ready()} {
-		select {
-		case <-part:
-		case <-ctx.Done():
+		if !wake.On(ctx, part) {
 			return nil
 		}
 	}

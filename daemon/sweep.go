@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -25,10 +26,8 @@ func (d *Daemon) sweep(ctx context.Context) error {
 			return nil
 		}
 		d.cfg.Logger.Warn("can't remove the remains of an earlier run; no new pod starts until that succeeds", "error", err, "again", sweepAgain)
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, sweepAgain) {
 			return nil
-		case <-time.After(sweepAgain):
 		}
 	}
 }
@@ -53,13 +52,9 @@ func (d *Daemon) sweepOnce(ctx context.Context) (map[string]lifecycle.Reservatio
 	if len(gone) > 0 {
 		d.cfg.Logger.Info("removed the remains of an earlier run", "pods", gone)
 	}
-	pods, err := d.runtime.Pods(ctx)
+	runs, err := d.runtime.Reservations(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the running pods: %w", err)
-	}
-	runs := map[string]lifecycle.Reservation{}
-	for _, p := range pods {
-		runs[p.ID] = lifecycle.Reservation{CPU: p.CPU, Memory: p.Memory}
 	}
 	return runs, asked
 }

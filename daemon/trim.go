@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/heap"
+	"starling.dev/starling/internal/wake"
 )
 
 const (
@@ -18,24 +19,11 @@ const (
 	trimBusy  = 128 << 20
 )
 
-// trimmer returns memory to the machine after a burst of writes. The Go runtime by itself keeps as much again
+// trimMemory returns memory to the machine after a burst of writes. The Go runtime by itself keeps as much again
 // as is in use.
-type trimmer struct{}
-
-// String returns the task's name.
-func (trimmer) String() string { return "unused memory" }
-
-// Run checks until the context ends.
-func (trimmer) Run(ctx context.Context) error {
+func trimMemory(ctx context.Context) error {
 	heap.Pace()
-	tick := time.NewTicker(trimEvery)
-	defer tick.Stop()
-	for before := readUse(); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for before := readUse(); wake.After(ctx, trimEvery); {
 		now := readUse()
 		if now.wastes(before) {
 			debug.FreeOSMemory()
@@ -43,6 +31,7 @@ func (trimmer) Run(ctx context.Context) error {
 		}
 		before = now
 	}
+	return nil
 }
 
 // use holds the Go runtime's memory figures, in bytes.

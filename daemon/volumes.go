@@ -14,6 +14,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )
@@ -123,12 +124,7 @@ func (v *volumes) Release(_ context.Context, podID string) error {
 
 // Run removes released volumes after [pod.VolumesKept].
 func (v *volumes) Run(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(time.Hour):
-		}
+	for wake.After(ctx, time.Hour) {
 		if err := v.keep(ctx); err != nil {
 			return err
 		}
@@ -136,6 +132,7 @@ func (v *volumes) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
 }
 
 // keep makes the released volumes of existing deployments young again.

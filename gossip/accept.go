@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/wake"
 )
 
 // maxOpen limits the open connections of one member, API included. More are refused. A
@@ -34,7 +35,7 @@ func (t *Transport) accept(ctx context.Context, tasks *sync.WaitGroup) error {
 			// The process may be out of file descriptors. Open connections still work, so
 			// try again later.
 			t.cfg.Log.Warn("accept a connection", "err", err)
-			sleep(ctx, wait)
+			wake.After(ctx, wait)
 			wait = min(2*wait, time.Second)
 			continue
 		}

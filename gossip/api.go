@@ -13,6 +13,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/wake"
 )
 
 // backlog limits the connections of one protocol that wait for Accept. More are closed.
@@ -166,7 +167,7 @@ func (t *Transport) connect(ctx context.Context, id crdt.MachineID, proto string
 	errs := make(chan error, len(addrs))
 	for i, addr := range addrs {
 		go func() {
-			sleep(ctx, time.Duration(i)*headStart)
+			wake.After(ctx, time.Duration(i)*headStart)
 			secure, err := t.connectAt(ctx, id, addr, proto)
 			if err != nil {
 				errs <- fmt.Errorf("connect to %s at %s: %w", id, addr, err)

@@ -8,16 +8,12 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 )
 
 // notify calls OnMember and OnPeers after each change of the table, until ctx ends.
 func (m *Membership) notify(ctx context.Context) error {
-	for {
-		select {
-		case <-m.table.wake:
-		case <-ctx.Done():
-			return nil
-		}
+	for wake.On(ctx, m.table.wake) {
 		members, rows := m.table.take()
 		for _, member := range members {
 			m.cfg.Log.Debug("member", "machine", member.Name, "id", member.ID.String(), "alive", member.Alive, "addr", member.Addr.String())
@@ -29,6 +25,7 @@ func (m *Membership) notify(ctx context.Context) error {
 			m.cfg.OnPeers(rows)
 		}
 	}
+	return nil
 }
 
 // rejoin joins the cluster through any known machine. It then keeps looking for missing
@@ -36,7 +33,7 @@ func (m *Membership) notify(ctx context.Context) error {
 func (m *Membership) rejoin(ctx context.Context) error {
 	t := m.cfg.Timing
 	// Spread out the machines that boot together.
-	if !sleep(ctx, rand.N(t.RejoinMin/4+1)) {
+	if !wake.After(ctx, rand.N(t.RejoinMin/4+1)) {
 		return nil
 	}
 	wait, wasAlone := t.RejoinMin, true
@@ -106,8 +103,8 @@ func (m *Membership) join(id crdt.MachineID) bool {
 // log changes.
 func (m *Membership) Recheck() {
 	m.table.retain(m.cfg.Admitted)
-	signal(m.again)
-	signal(m.removal)
+	wake.Signal(m.again)
+	wake.Signal(m.removal)
 }
 
 // followAddress checks this machine's address periodically and after Readdress. It
@@ -151,22 +148,10 @@ func (m *Membership) Reached(local, remote netip.Addr) {
 
 // Readdress requests a check of the advertised address. Call it when the machine's
 // addresses may have changed. It is cheap to call often.
-func (m *Membership) Readdress() { signal(m.readdr) }
+func (m *Membership) Readdress() { wake.Signal(m.readdr) }
 
 // targets returns up to 16 addresses of other machines.
 func (m *Membership) targets() []netip.Addr { return m.table.addresses(16) }
 
 // jitter returns a random duration between 75% and 125% of d.
 func jitter(d time.Duration) time.Duration { return d*3/4 + rand.N(d/2+1) }
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 )
 
 // news reports which peers are connected to a callback that may be slow. It drops a change
@@ -28,17 +29,12 @@ func (n *news) set(id crdt.MachineID, connected bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.now[id] = connected
-	signal(n.wake)
+	wake.Signal(n.wake)
 }
 
 // tell calls the callback for each change until ctx ends.
 func (n *news) tell(ctx context.Context, callback func(crdt.MachineID, bool)) {
-	for {
-		select {
-		case <-n.wake:
-		case <-ctx.Done():
-			return
-		}
+	for wake.On(ctx, n.wake) {
 		for _, c := range n.take() {
 			if callback != nil {
 				callback(c.id, c.connected)

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/wake"
 )
 
 // peer is another machine, with its send queue and its connection, if any.
@@ -26,15 +27,8 @@ type peer struct {
 	conn   *conn
 }
 
-func (p *peer) poke()  { signal(p.kick) }
-func (p *peer) hurry() { signal(p.rush) }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (p *peer) poke()  { wake.Signal(p.kick) }
+func (p *peer) hurry() { wake.Signal(p.rush) }
 
 func (t *Transport) addPeerLocked(id crdt.MachineID) *peer {
 	p := &peer{id: id, queue: newQueue(), kick: make(chan struct{}, 1), rush: make(chan struct{}, 1)}

@@ -3,6 +3,8 @@ package gossip
 import (
 	"errors"
 	"sync"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // The limits of the send queue of one peer.
@@ -59,7 +61,7 @@ func (q *queue) push(f frame, control bool) error {
 		return ErrQueueFull
 	case control:
 		q.control.push(f)
-		signal(q.urgent)
+		wake.Signal(q.urgent)
 	default:
 		q.bulk.push(f)
 		q.bytes += f.size()
@@ -68,7 +70,7 @@ func (q *queue) push(f frame, control bool) error {
 	return nil
 }
 
-func (q *queue) signal() { signal(q.wake) }
+func (q *queue) signal() { wake.Signal(q.wake) }
 
 // take moves waiting frames to b, control frames first, until b has at least limit bytes or
 // the queue is empty. It returns the number of data frames. These frames are lost if the

@@ -4,21 +4,18 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // rekey changes the gossip key after each removal. Each machine first waits for a random
 // time, so that usually only one of them makes a new key.
 func (m *Membership) rekey(ctx context.Context) error {
-	for {
-		select {
-		case <-m.removal:
-		case <-ctx.Done():
-			return nil
-		}
+	for wake.On(ctx, m.removal) {
 		if !m.keys.outdated() && len(m.keys.ring.GetKeys()) == 1 {
 			continue
 		}
-		if m.keys.outdated() && !sleep(ctx, rand.N(m.cfg.Timing.Rekey)) {
+		if m.keys.outdated() && !wake.After(ctx, rand.N(m.cfg.Timing.Rekey)) {
 			return nil
 		}
 		if m.keys.outdated() {
@@ -27,13 +24,14 @@ func (m *Membership) rekey(ctx context.Context) error {
 			}
 			m.spreadKey(ctx)
 		}
-		if !sleep(ctx, 5*m.cfg.Timing.Rekey) {
+		if !wake.After(ctx, 5*m.cfg.Timing.Rekey) {
 			return nil
 		}
 		if err := m.keys.keep(1); err != nil {
 			return fmt.Errorf("drop the old gossip key: %w", err)
 		}
 	}
+	return nil
 }
 
 // spreadKey sends the key to some members. The others can't decrypt the next packets, fall

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 )
 
 // maxOutsiders limits how many machines outside the cluster are remembered.
@@ -96,7 +97,7 @@ func (t *table) setLocked(r *record, m Member) {
 		t.known[m.ID] = row
 		t.knownChanged = true
 	}
-	signal(t.wake)
+	wake.Signal(t.wake)
 }
 
 func (t *table) setAliveLocked(r *record, alive bool) {
@@ -132,7 +133,7 @@ func (t *table) doubtLocked(r *record) {
 	}
 	r.verified = true
 	t.doubted = append(t.doubted, r.ID)
-	signal(t.doubts)
+	wake.Signal(t.doubts)
 }
 
 // takeDoubted returns the members to verify. Call [table.judge] for each of them.
@@ -200,7 +201,7 @@ func (t *table) retain(admitted func(crdt.MachineID) bool) {
 	maps.DeleteFunc(t.known, func(id crdt.MachineID, _ Known) bool { return !admitted(id) })
 	if len(t.known) != before {
 		t.knownChanged = true
-		signal(t.wake)
+		wake.Signal(t.wake)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 )
 
 // patience is the number of failed attempts in a row after which a member is silent even if
@@ -20,16 +21,12 @@ const maxReaching = 64
 func (m *Membership) verify(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	for {
-		select {
-		case <-m.table.doubts:
-		case <-ctx.Done():
-			return nil
-		}
+	for wake.On(ctx, m.table.doubts) {
 		for _, id := range m.table.takeDoubted() {
 			tasks.Go(func() { m.settle(ctx, id) })
 		}
 	}
+	return nil
 }
 
 // settle tries to reach a member until its state is clear. If the member is alive but
@@ -42,7 +39,7 @@ func (m *Membership) settle(ctx context.Context, id crdt.MachineID) {
 		} else {
 			failed++
 		}
-		if ctx.Err() != nil || m.table.judge(id, failed) || !sleep(ctx, jitter(wait)) {
+		if ctx.Err() != nil || m.table.judge(id, failed) || !wake.After(ctx, jitter(wait)) {
 			return
 		}
 		wait = min(2*wait, m.cfg.Timing.RejoinMax)

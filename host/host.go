@@ -229,9 +229,7 @@ type Facts interface {
 	Probe(ctx context.Context) (MachineFacts, error)
 	// Runtime describes the container runtime. It returns an error if the runtime does not answer.
 	Runtime(ctx context.Context) (RuntimeFacts, error)
-	// ClusterPrefix returns the cluster's /48, and OwnPrefix this machine's /96 within it. Both
-	// derive from identities and never change.
-	ClusterPrefix() netip.Prefix
+	// OwnPrefix returns this machine's /96. It derives from identities and never changes.
 	OwnPrefix() netip.Prefix
 }
 

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/fsync"
 )
 
 // The private key's PEM block carries the key's own ID. PKCS#8 holds only a seed, and every seed is
@@ -138,34 +139,15 @@ func SaveKey(path string, key ed25519.PrivateKey) error {
 		return fmt.Errorf("create key file in %s: %w", dir, err)
 	}
 	defer os.Remove(tmp.Name())
-	if err := writeSynced(tmp, text); err != nil {
+	_, err = tmp.Write(text)
+	if err := errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
 		return fmt.Errorf("write key file %s: %w", path, err)
 	}
 	// Unlike a rename, a link never replaces an existing key.
 	if err := os.Link(tmp.Name(), path); err != nil {
 		return fmt.Errorf("put key file in place: %w", err)
 	}
-	return syncDir(dir)
-}
-
-func writeSynced(f *os.File, data []byte) error {
-	_, err := f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("open %s to sync it: %w", dir, err)
-	}
-	defer d.Close()
-	if err := d.Sync(); err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
-	}
-	return nil
+	return fsync.Dir(dir)
 }
 
 // publicOf returns the public part of a key.

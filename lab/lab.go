@@ -131,16 +131,7 @@ func (l *Lab) need(n int) error {
 }
 
 // Partition splits the machines into groups that can't reach each other.
-func (l *Lab) Partition(groups [][]int) error {
-	for _, g := range groups {
-		for _, n := range g {
-			if err := l.need(n); err != nil {
-				return err
-			}
-		}
-	}
-	return l.lan.Partition(groups)
-}
+func (l *Lab) Partition(groups [][]int) error { return l.lan.Partition(groups) }
 
 // Heal ends all partitions.
 func (l *Lab) Heal() error { return l.lan.Heal() }

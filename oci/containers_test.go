@@ -297,12 +297,12 @@ func TestSweepRemovesWhatDoesNotBelong(t *testing.T) {
 	if err := f.Sweep(f.ctx, func(id string) bool { return id == keep }); err != nil {
 		t.Fatalf("Sweep: %v", err)
 	}
-	pods, err := f.Pods(f.ctx)
-	if err != nil || len(pods) != 1 || pods[0].ID != keep || len(pods[0].Containers) != 1 {
+	pods, err := f.Reservations(f.ctx)
+	if err != nil || len(pods) != 1 {
 		t.Errorf("after the sweep there are %+v, %v", pods, err)
 	}
-	if pods[0].CPU != kept.CPU || pods[0].Memory != kept.Memory {
-		t.Errorf("the pod was given %d and %d, want %d and %d", pods[0].CPU, pods[0].Memory, kept.CPU, kept.Memory)
+	if pods[keep].CPU != kept.CPU || pods[keep].Memory != kept.Memory {
+		t.Errorf("the pod was given %d and %d, want %d and %d", pods[keep].CPU, pods[keep].Memory, kept.CPU, kept.Memory)
 	}
 	if left := stray.leftovers(); len(left) > 0 {
 		t.Errorf("the sweep left %q", left)

@@ -104,13 +104,13 @@ func TestManyPodsAtOnce(t *testing.T) {
 			t.Errorf("pod %d: %v", n, err)
 		}
 	}
-	running, err := f.Pods(f.ctx)
+	running, err := f.allRecords(f.in(f.ctx))
 	if err != nil || len(running) != pods {
 		t.Fatalf("%d pods run, %v", len(running), err)
 	}
 	for _, pod := range running {
-		if len(pod.Containers) != 1 || !alive(pod.Containers[0].PID) {
-			t.Errorf("pod %s has %+v", pod.ID, pod.Containers)
+		if pod.Phase != phaseRunning || !alive(pod.PID) {
+			t.Errorf("pod %s has %+v", pod.PodID, pod)
 		}
 	}
 }

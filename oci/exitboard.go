@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
 )
 
 // maxUntold limits the exits that wait for a watcher. Beyond it the oldest are dropped.
@@ -38,10 +39,7 @@ func (b *exitBoard) post(containerID string, exit host.Exit) {
 		b.queue = b.queue[1:]
 	}
 	b.queue = append(b.queue, exit)
-	select {
-	case b.posted <- struct{}{}:
-	default:
-	}
+	wake.Signal(b.posted)
 }
 
 // forget drops a container that no longer exists.
@@ -66,9 +64,7 @@ func (b *exitBoard) drain(ctx context.Context, tell func(host.Exit)) {
 		for _, exit := range b.take() {
 			tell(exit)
 		}
-		select {
-		case <-b.posted:
-		case <-ctx.Done():
+		if !wake.On(ctx, b.posted) {
 			return
 		}
 	}

@@ -23,19 +23,7 @@ func (r *Runtime) ReadFiles(ctx context.Context, podID, container, name string, 
 			return err
 		}
 		defer f.Close()
-		info, err := f.Stat()
-		if err != nil {
-			return err
-		}
-		if info.IsDir() {
-			root, err := os.OpenRoot(own(f))
-			if err != nil {
-				return err
-			}
-			defer root.Close()
-			return tree.PackDir(w, root, path.Base(path.Clean("/"+name)))
-		}
-		return tree.PackFile(w, f, path.Base(name))
+		return tree.Pack(w, f, path.Base(path.Clean("/"+name)))
 	})
 }
 
@@ -53,7 +41,7 @@ func (r *Runtime) WriteFiles(ctx context.Context, podID, container, name string,
 			return err
 		}
 		defer dir.Close()
-		root, err := os.OpenRoot(own(dir))
+		root, err := tree.Root(dir)
 		if err != nil {
 			return err
 		}
@@ -75,6 +63,3 @@ func (r *Runtime) inFiles(ctx context.Context, podID, container string, f func(t
 	defer top.Close()
 	return f(top)
 }
-
-// own returns a path to an open file, for functions that only take paths.
-func own(f *os.File) string { return fmt.Sprintf("/proc/self/fd/%d", f.Fd()) }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // SupervisorConfig configures a [Supervisor].
@@ -93,10 +95,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		wait = nextBackoff(wait, time.Since(began))
 		s.cfg.Logger.Warn("containerd exited; restarting it", "after", wait, "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		wake.After(ctx, wait)
 	}
 	return nil
 }
@@ -156,10 +155,7 @@ func (s *Supervisor) awaitService(ctx context.Context) {
 			s.once.Do(func() { close(s.ready) })
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(20 * time.Millisecond):
-		}
+		wake.After(ctx, 20*time.Millisecond)
 	}
 }
 

@@ -1,7 +1,6 @@
 package oci
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,56 +9,31 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/containerd/containerd/v2/core/leases"
 	"github.com/containerd/errdefs"
 
-	"starling.dev/starling/host"
+	"starling.dev/starling/lifecycle"
 )
 
-// PodState is the state of one pod on this machine.
-type PodState struct {
-	ID, Namespace, Name string
-	// Containers lists the running containers, sorted by name.
-	Containers []host.ContainerStatus
-	// CPU (thousandths of a core) and Memory (bytes) are the sums of the containers'
-	// limits. While a successor replaces a container, only the higher limit of the two is
-	// included.
-	CPU, Memory int64
-}
-
-// Pods returns the pods that have containers on this machine, sorted by ID.
-func (r *Runtime) Pods(ctx context.Context) ([]PodState, error) {
+// Reservations returns the sum of the containers' limits for each pod on this machine, by pod ID. While a
+// successor replaces a container, only the higher limit of the two counts.
+func (r *Runtime) Reservations(ctx context.Context) (map[string]lifecycle.Reservation, error) {
 	all, err := r.allRecords(r.in(ctx))
 	if err != nil {
 		return nil, r.explain(err)
 	}
-	pods, given := map[string]*PodState{}, map[string]map[string]givenLabel{}
+	type container struct{ pod, name string }
+	limits := map[container]lifecycle.Reservation{}
 	for _, rec := range all {
-		pod := pods[rec.PodID]
-		if pod == nil {
-			pod = &PodState{ID: rec.PodID, Namespace: rec.PodNamespace, Name: rec.PodName}
-			pods[rec.PodID] = pod
-		}
-		if rec.Phase == phaseRunning {
-			pod.Containers = append(pod.Containers, *statusOf(rec))
-		}
-		if given[rec.PodID] == nil {
-			given[rec.PodID] = map[string]givenLabel{}
-		}
-		g := given[rec.PodID][rec.Container]
-		given[rec.PodID][rec.Container] = givenLabel{max(g.CPU, rec.Given.CPU), max(g.Memory, rec.Given.Memory)}
+		c := container{rec.PodID, rec.Container}
+		limits[c] = limits[c].Most(lifecycle.Reservation{CPU: rec.Given.CPU, Memory: rec.Given.Memory})
 	}
-	var list []PodState
-	for _, id := range slices.Sorted(maps.Keys(pods)) {
-		for _, g := range given[id] {
-			pods[id].CPU, pods[id].Memory = pods[id].CPU+g.CPU, pods[id].Memory+g.Memory
-		}
-		slices.SortFunc(pods[id].Containers, func(a, b host.ContainerStatus) int { return cmp.Compare(a.Name, b.Name) })
-		list = append(list, *pods[id])
+	pods := map[string]lifecycle.Reservation{}
+	for c, limit := range limits {
+		pods[c.pod] = pods[c.pod].Add(limit)
 	}
-	return list, nil
+	return pods, nil
 }
 
 // Sweep removes the containers, snapshots, cgroups and directories of all pods for which
@@ -119,15 +93,9 @@ func (r *Runtime) cut(ctx context.Context, rec record) error {
 	if err != nil {
 		return fmt.Errorf("end container %s: %w", rec.ID, err)
 	}
-	ended, err := task.Wait(ctx)
-	if err != nil {
+	rec.Stop.Grace = 0
+	if err := endTask(ctx, task, rec); err != nil {
 		return fmt.Errorf("end container %s: %w", rec.ID, err)
-	}
-	if err := kill(ctx, task, syscall.SIGKILL, rec.Phase == phaseRunning); err != nil {
-		return fmt.Errorf("end container %s: %w", rec.ID, err)
-	}
-	if exit := <-ended; exit.Error() != nil {
-		return fmt.Errorf("end container %s: %w", rec.ID, exit.Error())
 	}
 	return r.deleteTask(ctx, rec.ID)
 }

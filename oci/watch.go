@@ -14,6 +14,7 @@ import (
 	"github.com/containerd/typeurl/v2"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
 )
 
 // Topics of containerd's events. The second one is our own.
@@ -39,10 +40,7 @@ func (r *Runtime) Watch(ctx context.Context, tell func(host.Exit)) error {
 		}
 		pause = nextBackoff(pause, time.Since(began))
 		r.cfg.Logger.Warn("lost containerd's events; subscribing again", "after", pause, "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		wake.After(ctx, pause)
 	}
 	return nil
 }

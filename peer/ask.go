@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -128,4 +129,27 @@ func (d *Driver) Query(ctx context.Context, do func(*Core)) error {
 		}
 		return <-q.done
 	}
+}
+
+// Hello returns the greeting for a newcomer, which proves that this machine is a member.
+func (d *Driver) Hello(self ed25519.PublicKey) (hello identity.Hello, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	if err := d.Query(ctx, func(c *Core) { hello, err = c.AuthLog().Hello(self) }); err != nil {
+		return identity.Hello{}, err
+	}
+	return hello, err
+}
+
+// Redeem admits a newcomer. It returns the reply when the admission is on disk.
+func (d *Driver) Redeem(ctx context.Context, key ed25519.PrivateKey, r identity.Redemption) (reply identity.JoinReply, err error) {
+	err = d.Manage(ctx, func(log *identity.Log, now time.Time) error {
+		r.Now = now
+		if _, err := log.Redeem(key, r); err != nil {
+			return err
+		}
+		reply = log.Welcome(nil)
+		return nil
+	})
+	return reply, err
 }

@@ -217,3 +217,8 @@ func (v *Verifier) key(b crdt.Batch, born map[crdt.ActorID]ed25519.PublicKey) (e
 	}
 	return key, nil
 }
+
+// Admitted implements [identity.Trust] with the latest snapshot.
+func (v *Verifier) Admitted(pub ed25519.PublicKey) (identity.Machine, bool) {
+	return v.Snapshot().Admitted(pub)
+}

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/custom"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
@@ -139,6 +140,9 @@ func (w *writes) prepare(next preview, edit Edit) (crdt.Change, Outcome, *api.Er
 	if fault := w.known(next, edit, exists); fault != nil {
 		return crdt.Change{}, outcome, fault
 	}
+	if fault := w.rejectMemberDeletion(edit); fault != nil {
+		return crdt.Change{}, outcome, fault
+	}
 	kind := next.Kinds[edit.Key.Kind].Kind
 	if edit.Kind == EditSwitch {
 		return w.prepareSwitch(next, edit)
@@ -192,6 +196,16 @@ func (w *writes) known(next preview, edit Edit, exists bool) *api.Error {
 	kind := custom.KindObject(edit.Key.Kind)
 	if k.Custom && !exists && edit.Kind == EditApply && !w.c.engine.Alive(k.Name) && !next.writes(kind) {
 		return api.Errorf(api.NotFound, "%s was deleted, so its kind can have no new objects; apply the Kind again first", kind)
+	}
+	return nil
+}
+
+// rejectMemberDeletion refuses to delete the object of a machine that still belongs to the cluster.
+func (w *writes) rejectMemberDeletion(e Edit) *api.Error {
+	deletes := e.Kind == EditDelete || e.Kind == EditSwitch && e.Switch.Target == lifecycle.Deleted
+	if _, member := w.c.IDOf(e.Key.Name); deletes && member && kinds.Catalog().Table(e.Key.Kind).IsMachine {
+		return api.Errorf(api.Invalid, "%s is a member of the cluster, so it can't be deleted; nothing was changed. "+
+			"`peer machine drain %s` moves its pods away, `peer machine remove %s` removes it", e.Key, e.Key.Name, e.Key.Name)
 	}
 	return nil
 }

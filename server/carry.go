@@ -58,34 +58,22 @@ func (w *execWriter) send(m *apiv1.ExecOutput) error {
 	return w.stream.Send(m)
 }
 
-func (w *execWriter) to(wrap func([]byte) *apiv1.ExecOutput) io.Writer {
-	return writerFunc(func(b []byte) (int, error) {
-		if err := w.send(wrap(b)); err != nil {
-			return 0, err
-		}
-		return len(b), nil
-	})
+// chunkReader reads the data of a stream's messages.
+type chunkReader[M interface{ GetData() []byte }] struct {
+	receive func() (M, error)
+	rest    []byte
 }
 
-type writerFunc func([]byte) (int, error)
-
-func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
-
-// chunkReader reads an uploaded archive.
-type chunkReader struct {
-	in   *connect.ClientStream[apiv1.ImageChunk]
-	rest []byte
-}
-
-func (r *chunkReader) Read(p []byte) (int, error) {
+func (r *chunkReader[M]) Read(p []byte) (int, error) {
 	for len(r.rest) == 0 {
-		if !r.in.Receive() {
-			if err := r.in.Err(); err != nil {
-				return 0, err
-			}
+		m, err := r.receive()
+		if errors.Is(err, io.EOF) {
 			return 0, io.EOF
 		}
-		r.rest = r.in.Msg().GetData()
+		if err != nil {
+			return 0, err
+		}
+		r.rest = m.GetData()
 	}
 	n := copy(p, r.rest)
 	r.rest = r.rest[n:]

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 
 	"connectrpc.com/connect"
@@ -32,11 +31,11 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 		return relay(stream, other, err, first)
 	}
 	if start.GetWrite() {
-		err = s.cfg.Runtime.WriteFiles(ctx, p.id, p.container, start.GetPath(), &copyReader{stream: stream})
+		err = s.cfg.Runtime.WriteFiles(ctx, p.id, p.container, start.GetPath(), &chunkReader[*apiv1.CopyData]{receive: stream.Receive})
 	} else {
-		w := bufio.NewWriterSize(writerFunc(func(b []byte) (int, error) {
-			return len(b), stream.Send(&apiv1.CopyData{Data: b})
-		}), exportChunk)
+		w := bufio.NewWriterSize(apiv1.ChunkWriter(func(b []byte) error {
+			return stream.Send(&apiv1.CopyData{Data: b})
+		}), apiv1.ChunkSize)
 		if err = s.cfg.Runtime.ReadFiles(ctx, p.id, p.container, start.GetPath(), w); err == nil {
 			err = w.Flush()
 		}
@@ -48,26 +47,4 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 		return wire(api.Errorf(api.Invalid, "container %s of %s: %w", p.container, keyOf(start.GetKey()), err))
 	}
 	return nil
-}
-
-// copyReader reads the archive that a client sends.
-type copyReader struct {
-	stream *connect.BidiStream[apiv1.CopyData, apiv1.CopyData]
-	rest   []byte
-}
-
-func (r *copyReader) Read(p []byte) (int, error) {
-	for len(r.rest) == 0 {
-		in, err := r.stream.Receive()
-		if errors.Is(err, io.EOF) {
-			return 0, io.EOF
-		}
-		if err != nil {
-			return 0, err
-		}
-		r.rest = in.GetData()
-	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
 }

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
 )
@@ -39,9 +40,7 @@ func (s *Server) Events(ctx context.Context, req *apiv1.EventsRequest, out *conn
 		if !req.GetFollow() {
 			return nil
 		}
-		select {
-		case <-turned:
-		case <-ctx.Done():
+		if !wake.On(ctx, turned) {
 			return ctx.Err() // so that the client sees its own deadline
 		}
 	}

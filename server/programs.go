@@ -74,7 +74,8 @@ func (p *Programs) byID(id string) (*session, bool) {
 
 // Call asks an attached loop to run a step, or to undo it. When ctx ends, Call cancels the request and drops a
 // late answer.
-func (p *Programs) Call(ctx context.Context, loop, step string, undo bool, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+func (p *Programs) Call(ctx context.Context, c host.LoopCall) (lifecycle.Outputs, error) {
+	loop, in := c.Loop, c.Inputs
 	s, ok := p.of(loop)
 	if !ok {
 		return nil, detached(loop, in.Machine)
@@ -82,7 +83,7 @@ func (p *Programs) Call(ctx context.Context, loop, step string, undo bool, in li
 	id, result := s.expect()
 	defer s.forget(id)
 	call := &apiv1.StepCall{
-		Session: s.id, Id: id, Step: step, Undo: undo, Key: keyTo(in.Key), ObjectId: in.ID, Rev: in.Rev,
+		Session: s.id, Id: id, Step: c.Step, Undo: c.Undo, Key: keyTo(in.Key), ObjectId: in.ID, Rev: in.Rev,
 		Fields: in.Fields, Previous: in.Previous, Machine: in.Machine, Attempt: in.Attempt,
 	}
 	if deadline, ok := ctx.Deadline(); ok {

@@ -8,13 +8,14 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 )
 
 func TestProgramsCall(t *testing.T) {
 	p := NewPrograms()
 	in := lifecycle.Inputs{Key: api.Key{Kind: "Pod", Name: "web"}, Machine: "m1", Fields: api.Fields{"spec.a": "1"}, Attempt: 3}
-	_, err := p.Call(t.Context(), "audit", "check", false, in)
+	_, err := p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: in})
 	if f := (*lifecycle.Error)(nil); !errors.As(err, &f) || f.Code != api.LoopDetached || !f.Wait {
 		t.Fatalf("a loop that is not attached: %v", err)
 	}
@@ -30,7 +31,7 @@ func TestProgramsCall(t *testing.T) {
 		s.finish(&apiv1.StepResult{Id: call.GetId() + 1}) // answers no call
 		s.finish(&apiv1.StepResult{Id: call.GetId(), Outputs: call.GetFields()})
 	}()
-	out, err := p.Call(t.Context(), "audit", "check", false, in)
+	out, err := p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: in})
 	if err != nil || out["spec.a"] != "1" {
 		t.Errorf("the call ended with %v, %v", out, err)
 	}
@@ -38,7 +39,7 @@ func TestProgramsCall(t *testing.T) {
 		call := <-s.calls
 		s.finish(&apiv1.StepResult{Id: call.GetId(), Message: "not that image", Wait: true, Code: "Untrusted"})
 	}()
-	_, err = p.Call(t.Context(), "audit", "check", false, in)
+	_, err = p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: in})
 	if f := (*lifecycle.Error)(nil); !errors.As(err, &f) || f.Code != "Untrusted" || !f.Wait || f.Message != "not that image" {
 		t.Errorf("a failed call ended with %v", err)
 	}
@@ -60,7 +61,7 @@ func TestProgramsEndCalls(t *testing.T) {
 			cancelled <- next.GetId()
 		}
 	}()
-	if _, err := p.Call(ctx, "audit", "check", false, lifecycle.Inputs{}); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := p.Call(ctx, host.LoopCall{Loop: "audit", Step: "check", Inputs: lifecycle.Inputs{}}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a call past its deadline ended with %v", err)
 	}
 	<-cancelled
@@ -68,7 +69,7 @@ func TestProgramsEndCalls(t *testing.T) {
 		<-s.calls
 		p.detach(s)
 	}()
-	_, err = p.Call(t.Context(), "audit", "check", false, lifecycle.Inputs{Machine: "m1"})
+	_, err = p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: lifecycle.Inputs{Machine: "m1"}})
 	if f := (*lifecycle.Error)(nil); !errors.As(err, &f) || f.Code != api.LoopDetached {
 		t.Errorf("a program that went away: %v", err)
 	}

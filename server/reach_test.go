@@ -9,6 +9,7 @@ import (
 	"connectrpc.com/connect"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 )
 
 // Connection errors name the machine. Errors that the machine returns are passed on unchanged.
@@ -17,7 +18,7 @@ func TestFaultsOnTheWayNameTheMachine(t *testing.T) {
 	lost := m.fault(ctx, connect.NewError(connect.CodeUnavailable, errors.New("http2: client connection lost")))
 	if want := "machine m3 can't be reached: http2: client connection lost"; lost == nil || connect.CodeOf(lost) != connect.CodeUnavailable {
 		t.Fatalf("got %v, want %q", lost, want)
-	} else if said := new(connect.Error); !errors.As(lost, &said) || said.Message() != want || said.Meta().Get(CodeHeader) != api.MachineUnreachable {
+	} else if said := new(connect.Error); !errors.As(lost, &said) || said.Message() != want || said.Meta().Get(apiv1.CodeHeader) != api.MachineUnreachable {
 		t.Errorf("got %q, want %q", said.Message(), want)
 	}
 	gone, cancel := context.WithCancel(ctx)

@@ -248,6 +248,7 @@ func (a *answers) of(version uint64, key api.Key) (*apiv1.GetResponse, bool) {
 	v := res.GetView()
 	return &apiv1.GetResponse{Objects: res.GetObjects(), View: &apiv1.View{
 		Machine: v.GetMachine(), TimeMs: time.Now().UnixMilli(), Unreachable: v.GetUnreachable(), SilentSinceMs: v.GetSilentSinceMs(),
+		Voters: v.GetVoters(), Majority: v.GetMajority(),
 	}}, true
 }
 

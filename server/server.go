@@ -147,7 +147,7 @@ func wire(err error) error {
 	}
 	code := api.CodeOf(err)
 	out := connect.NewError(status(code), err)
-	out.Meta().Set(CodeHeader, code)
+	out.Meta().Set(apiv1.CodeHeader, code)
 	return out
 }
 
@@ -160,17 +160,14 @@ func messageOf(err error) string {
 	return err.Error()
 }
 
-// CodeHeader carries the code of an error (api.Errorf) beside its message.
-const CodeHeader = apiv1.CodeHeader
-
 // passOn copies an error that another machine returned. The original would lose its code on the way.
 func passOn(err *connect.Error) error {
 	if !connect.IsWireError(err) {
 		return err
 	}
 	out := connect.NewError(err.Code(), errors.New(err.Message()))
-	if code := err.Meta().Get(CodeHeader); code != "" {
-		out.Meta().Set(CodeHeader, code)
+	if code := err.Meta().Get(apiv1.CodeHeader); code != "" {
+		out.Meta().Set(apiv1.CodeHeader, code)
 	}
 	return out
 }

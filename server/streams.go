@@ -167,8 +167,8 @@ func (s *Server) execHere(ctx context.Context, p place, start *apiv1.ExecStart, 
 	out := &execWriter{stream: stream}
 	code, err := s.cfg.Runtime.Exec(ctx, p.id, p.container, oci.ExecSpec{
 		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize,
-		Stdout: out.to(func(b []byte) *apiv1.ExecOutput { return &apiv1.ExecOutput{Stdout: b} }),
-		Stderr: out.to(func(b []byte) *apiv1.ExecOutput { return &apiv1.ExecOutput{Stderr: b} }),
+		Stdout: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stdout: b}) }),
+		Stderr: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stderr: b}) }),
 	})
 	stdin.Close()
 	if err != nil {
@@ -236,7 +236,12 @@ func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.I
 	if err := s.locals("loading an image"); err != nil {
 		return nil, err
 	}
-	list, err := s.cfg.Runtime.Import(ctx, &chunkReader{in: in})
+	list, err := s.cfg.Runtime.Import(ctx, &chunkReader[*apiv1.ImageChunk]{receive: func() (*apiv1.ImageChunk, error) {
+		if !in.Receive() {
+			return nil, cmp.Or(in.Err(), io.EOF)
+		}
+		return in.Msg(), nil
+	}})
 	if err != nil {
 		return nil, wire(err)
 	}
@@ -279,9 +284,9 @@ func (s *Server) removeImages(ctx context.Context, refs []string) (gone []oci.Im
 
 // ExportImage sends an image that this machine holds to another.
 func (s *Server) ExportImage(ctx context.Context, req *apiv1.ExportImageRequest, out *connect.ServerStream[apiv1.ImageChunk]) error {
-	w := bufio.NewWriterSize(writerFunc(func(b []byte) (int, error) {
-		return len(b), out.Send(&apiv1.ImageChunk{Data: b})
-	}), exportChunk)
+	w := bufio.NewWriterSize(apiv1.ChunkWriter(func(b []byte) error {
+		return out.Send(&apiv1.ImageChunk{Data: b})
+	}), apiv1.ChunkSize)
 	err := s.cfg.Runtime.Export(ctx, req.GetRef(), w)
 	if errors.Is(err, oci.ErrNotHeld) {
 		return wire(api.Errorf(api.NotFound, "image %s is not on this machine", req.GetRef()))
@@ -291,6 +296,3 @@ func (s *Server) ExportImage(ctx context.Context, req *apiv1.ExportImageRequest,
 	}
 	return wire(err)
 }
-
-// exportChunk is the size of one message when an image or an archive is sent, in bytes.
-const exportChunk = 256 << 10

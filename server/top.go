@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci"
 )
 
@@ -54,10 +55,8 @@ func (s *Server) measure(ctx context.Context, window time.Duration) ([]*apiv1.Co
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case <-ctx.Done():
+	if !wake.After(ctx, min(window, maxWindow)) {
 		return nil, ctx.Err()
-	case <-time.After(min(window, maxWindow)):
 	}
 	after, err := s.cfg.Runtime.Usage(ctx)
 	if err != nil {

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,13 +51,7 @@ func (s *Server) tunnelFaults(ctx context.Context, machine string) []*apiv1.Faul
 		})
 	}
 	asked.Wait()
-	var found []*apiv1.Fault
-	for _, f := range faults {
-		if f != nil {
-			found = append(found, f)
-		}
-	}
-	return found
+	return slices.DeleteFunc(faults, func(f *apiv1.Fault) bool { return f == nil })
 }
 
 // hasTunnels reports whether the machine has a WireGuard device.

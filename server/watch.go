@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -50,9 +51,7 @@ func (s *Server) Watch(ctx context.Context, req *apiv1.WatchRequest, out *connec
 			return err
 		}
 		seen = now
-		select {
-		case <-turned:
-		case <-ctx.Done():
+		if !wake.On(ctx, turned) {
 			return ctx.Err() // so that the client sees its own deadline
 		}
 	}

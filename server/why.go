@@ -130,7 +130,7 @@ func running(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix
 	default:
 		sentence += fmt.Sprintf("; it usually takes %s (the median of %d runs)", took(usual.Worked.P50), usual.Runs)
 	}
-	if loop := customLoop(st.Step); loop != "" {
+	if loop, _, custom := strings.Cut(st.Step, ":"); custom {
 		fix = fmt.Sprintf("Check the program of loop %s on %s and the resources that it waits for, or skip the step with %s.", loop, st.Machine, skip(s, st))
 	}
 	return sentence, fix
@@ -139,15 +139,6 @@ func running(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix
 // skip returns the command that skips a step.
 func skip(s engine.Seen, st lifecycle.StepState) string {
 	return fmt.Sprintf("`peer switch %s %s --skip %s`", s.Object.Key, s.Eval.Goal, st.Step)
-}
-
-// customLoop returns the custom loop of a step, or "" if the peer itself runs the step.
-func customLoop(step string) string {
-	loop, _, custom := strings.Cut(step, ":")
-	if !custom {
-		return ""
-	}
-	return loop
 }
 
 // undoing names the undo that an object waits for, and its deadline.

@@ -12,6 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/fsync"
 )
 
 // ErrBehind means that the log does not hold the entries that a checkpoint was made from.
@@ -32,14 +33,14 @@ func (s *Store) SaveCheckpoint(size int64, write func(io.Writer) error) (crdt.Fi
 		return nil, err
 	}
 	path := filepath.Join(s.space.dir, checkpointNew)
-	if err := streamSynced(path, write); err != nil {
+	if err := fsync.Create(path, write); err != nil {
 		return nil, errors.Join(fmt.Errorf("save a checkpoint: %w", err), os.Remove(path))
 	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("open the checkpoint: %w", err)
 	}
-	err = errors.Join(os.Rename(path, filepath.Join(s.space.dir, checkpointName)), syncDir(s.space.dir))
+	err = errors.Join(os.Rename(path, filepath.Join(s.space.dir, checkpointName)), fsync.Dir(s.space.dir))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("save a checkpoint: %w", err), f.Close())
 	}
@@ -64,18 +65,6 @@ func (s *Store) roomFor(size int64) error {
 		return fmt.Errorf("%w: a checkpoint needs %d bytes, and %d are free", ErrDiskFull, need, free)
 	}
 	return nil
-}
-
-func streamSynced(path string, write func(io.Writer) error) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	err = write(f)
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
 }
 
 // Checkpoint opens the checkpoint. It returns nil if none exists, or if the database may

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"starling.dev/starling/internal/fsync"
 )
 
 // formatVersion is the version of the layout that this program reads and writes.
@@ -93,7 +95,7 @@ func checkMachine(cfg Config, path string, found, mine format) error {
 	case mine.machine == "" || found.machine == mine.machine:
 		return nil
 	case found.machine == "" || cfg.Rebind:
-		return writeFileAtomic(path, mine.marshal())
+		return fsync.Replace(path, mine.marshal())
 	}
 	return fmt.Errorf("%w: %s was written on a machine with another ID, so it is a copy, or its disk was moved; "+
 		"two machines must not use the same key. Remove the directory and join as a new machine, "+
@@ -107,5 +109,5 @@ func initFormat(dir, path string, f format) error {
 		return fmt.Errorf("%w: %s holds a database but no FORMAT file; restore it from a backup, or name another directory",
 			ErrFormat, dir)
 	}
-	return writeFileAtomic(path, f.marshal())
+	return fsync.Replace(path, f.marshal())
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/fsync"
 )
 
 // mark is the data that the high-water file and the record of the last commit have in
@@ -43,7 +44,7 @@ type highWater struct {
 func openHighWater(path string) (h *highWater, found mark, missing bool, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = writeFileAtomic(path, freshSlots()); err == nil {
+		if err = fsync.Replace(path, freshSlots()); err == nil {
 			missing = true
 			f, err = os.OpenFile(path, os.O_RDWR, 0)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/fsync"
 )
 
 // Store is an open data directory. All methods may be called concurrently. Commits run one
@@ -55,7 +56,7 @@ func Open(cfg Config) (_ *Store, err error) {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("make data directory: %w", err)
 	}
-	if err := syncDir(filepath.Dir(cfg.Dir)); err != nil {
+	if err := fsync.Dir(filepath.Dir(cfg.Dir)); err != nil {
 		return nil, err
 	}
 	lock, err := lockDir(cfg.Dir)

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/internal/fsync"
 )
 
 // walKeeper tracks and syncs Badger's write-ahead logs. Badger creates each log as a sparse
@@ -112,7 +114,7 @@ func (k *walKeeper) follow() error {
 	if !began {
 		return nil
 	}
-	return syncDir(k.dir)
+	return fsync.Dir(k.dir)
 }
 
 // open replaces the current log with the one at path, and allocates its blocks.

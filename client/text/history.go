@@ -34,30 +34,20 @@ func (s Style) historyRow(e *apiv1.HistoryEntry) []string {
 	if e.GetCurrent() {
 		rev += " *"
 	}
-	notes := []string{}
-	for _, n := range []string{firstLine(e.GetMessage()), deletes(e), refused(e)} {
-		if n != "" {
-			notes = append(notes, n)
-		}
+	var notes []string
+	if e.GetMessage() != "" {
+		notes = append(notes, firstLine(e.GetMessage()))
+	}
+	if e.GetDeletes() {
+		notes = append(notes, "(deleted)")
+	}
+	if e.GetRefused() != "" {
+		notes = append(notes, "(refused: "+e.GetRefused()+")")
 	}
 	return []string{
 		s.ago(e.GetTimeMs()), client.KeyOf(e.GetKey()).String(), rev, e.GetAuthor(), orNone(e.GetChangeSet()),
 		strings.Join(notes, "; "),
 	}
-}
-
-func deletes(e *apiv1.HistoryEntry) string {
-	if e.GetDeletes() {
-		return "(deleted)"
-	}
-	return ""
-}
-
-func refused(e *apiv1.HistoryEntry) string {
-	if e.GetRefused() != "" {
-		return "(refused: " + e.GetRefused() + ")"
-	}
-	return ""
 }
 
 func firstLine(text string) string {

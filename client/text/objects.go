@@ -116,12 +116,7 @@ func parentCell(_ Style, o *apiv1.Object) string {
 	return fmt.Sprintf("%s@%d", f.String("spec.parent.object"), f.Int("spec.parent.revision"))
 }
 
-func (s Style) kinds() *api.Catalog {
-	if s.Kinds == nil {
-		return kinds.Catalog()
-	}
-	return s.Kinds
-}
+func (s Style) kinds() *api.Catalog { return cmp.Or(s.Kinds, kinds.Catalog()) }
 
 // cell returns the value of a field, or its default.
 func (s Style) cell(kind, path string, o *apiv1.Object) string {

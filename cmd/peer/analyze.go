@@ -47,7 +47,7 @@ func analyzeCommand(c *cli) *cobra.Command {
 	cmd.Flags().BoolVar(&a.plot, "plot", false, "print a chart of the times as SVG")
 	cmd.Flags().BoolVar(&a.churn, "churn", false, "show which loops write the most log entries")
 	cmd.Flags().StringVar(&a.since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
-	cmd.Flags().StringVarP(&a.output, "output", "o", "", "json or yaml")
+	outputFlag(cmd, &a.output)
 	cmd.MarkFlagsMutuallyExclusive("dot", "plot", "churn")
 	return cmd
 }

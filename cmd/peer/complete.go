@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,7 +20,7 @@ const completeTimeout = 500 * time.Millisecond
 // objectNames returns the keys of a kind's objects, or of all objects if kind is "". It returns nil on errors,
 // because a shell can't show them.
 func (c *cli) objectNames(cmd *cobra.Command, kind string) []*apiv1.Key {
-	ctx, cancel := context.WithTimeout(contextOf(cmd), completeTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 	defer cancel()
 	got, err := c.peer().Get(ctx, &apiv1.GetRequest{Kind: kind})
 	if err != nil {
@@ -30,13 +31,6 @@ func (c *cli) objectNames(cmd *cobra.Command, kind string) []*apiv1.Key {
 		keys = append(keys, o.GetKey())
 	}
 	return keys
-}
-
-func contextOf(cmd *cobra.Command) context.Context {
-	if ctx := cmd.Context(); ctx != nil {
-		return ctx
-	}
-	return context.Background()
 }
 
 // completeObjects completes any number of objects. It offers KIND/NAME, and bare names for pods and deployments in
@@ -75,14 +69,10 @@ func (c *cli) completeGet(cmd *cobra.Command, args []string, begun string) ([]st
 }
 
 func (c *cli) completeKinds(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(contextOf(cmd), completeTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 	defer cancel()
-	kinds := kinds.Catalog().Kinds()
-	if all, err := c.catalog(ctx); err == nil {
-		kinds = all.Kinds()
-	}
 	var words []string
-	for _, k := range kinds {
+	for _, k := range c.known(ctx).Kinds() {
 		words = append(words, k.Plural)
 	}
 	return startingWith(begun, words), cobra.ShellCompDirectiveNoFileComp
@@ -93,7 +83,7 @@ func (c *cli) completeSwitch(cmd *cobra.Command, args []string, begun string) ([
 	if len(args) != 1 {
 		return c.completeObject(cmd, args, begun)
 	}
-	ctx, cancel := context.WithTimeout(contextOf(cmd), completeTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 	defer cancel()
 	key, err := c.parseKey(ctx, args[0])
 	if err != nil {
@@ -112,7 +102,7 @@ func (c *cli) completeMachine(cmd *cobra.Command, args []string, begun string) (
 // completeNames completes the names of a kind's objects. Names outside of the default namespace include their namespace.
 func (c *cli) completeNames(cmd *cobra.Command, kind, begun string) ([]string, cobra.ShellCompDirective) {
 	var words []string
-	if k, ok := c.kind(contextOf(cmd), kind); ok {
+	if k, ok := c.kind(cmd.Context(), kind); ok {
 		for _, key := range c.objectNames(cmd, k.Name) {
 			_, name, _ := strings.Cut(client.KeyOf(key).String(), "/")
 			words = append(words, name)
@@ -122,11 +112,5 @@ func (c *cli) completeNames(cmd *cobra.Command, kind, begun string) ([]string, c
 }
 
 func startingWith(begun string, words []string) []string {
-	var fitting []string
-	for _, w := range words {
-		if strings.HasPrefix(w, begun) {
-			fitting = append(fitting, w)
-		}
-	}
-	return fitting
+	return slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.HasPrefix(w, begun) })
 }

@@ -65,7 +65,7 @@ func (c *cli) completeNamespace(cmd *cobra.Command, _ []string, begun string) ([
 
 // named returns the object that a command's arguments name, or nil.
 func (c *cli) named(cmd *cobra.Command, args []string) *apiv1.Object {
-	ctx, cancel := context.WithTimeout(contextOf(cmd), completeTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 	defer cancel()
 	if len(args) == 0 {
 		return nil
@@ -89,7 +89,7 @@ func (c *cli) completeContainer(cmd *cobra.Command, args []string, begun string)
 func (c *cli) completeRev(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	var words []string
 	if o := c.named(cmd, args); o != nil {
-		ctx, cancel := context.WithTimeout(contextOf(cmd), completeTimeout)
+		ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 		defer cancel()
 		got, err := c.peer().History(ctx, &apiv1.HistoryRequest{Key: o.GetKey()})
 		if err != nil {
@@ -108,11 +108,11 @@ func (c *cli) completeRev(cmd *cobra.Command, args []string, begun string) ([]st
 func (c *cli) completeCondition(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	kind := "Pod"
 	if len(args) > 0 {
-		if key, err := c.oneObject(contextOf(cmd), args[:1]); err == nil {
+		if key, err := c.oneObject(cmd.Context(), args[:1]); err == nil {
 			kind = key.GetKind()
 		}
 	}
-	words := append(c.targetsOf(contextOf(cmd), kind), "converged")
+	words := append(c.targetsOf(cmd.Context(), kind), "converged")
 	if kinds.Catalog().Table(kind).HasContainers {
 		words = append(words, "completed")
 	}

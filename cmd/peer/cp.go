@@ -135,7 +135,7 @@ func (c *cli) copyIn(ctx context.Context, start *apiv1.CopyStart, from string) e
 	defer stream.CloseResponse()
 	err = stream.Send(&apiv1.CopyData{Start: start})
 	if err == nil {
-		err = write(copyWriter(func(b []byte) error { return stream.Send(&apiv1.CopyData{Data: b}) }))
+		err = write(apiv1.ChunkWriter(func(b []byte) error { return stream.Send(&apiv1.CopyData{Data: b}) }))
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
@@ -155,29 +155,5 @@ func pack(f *os.File, from string, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	if !info.IsDir() {
-		return tree.PackFile(w, f, filepath.Base(absolute))
-	}
-	root, err := os.OpenRoot(absolute)
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	return tree.PackDir(w, root, filepath.Base(absolute))
-}
-
-// copyWriter sends what is written to it in messages of at most chunkSize bytes.
-type copyWriter func([]byte) error
-
-func (send copyWriter) Write(b []byte) (int, error) {
-	for at := 0; at < len(b); at += chunkSize {
-		if err := send(b[at:min(at+chunkSize, len(b))]); err != nil {
-			return at, err
-		}
-	}
-	return len(b), nil
+	return tree.Pack(w, f, filepath.Base(absolute))
 }

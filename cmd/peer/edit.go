@@ -100,7 +100,7 @@ func (e *editing) run(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("%w\nyour text is kept in %s", err, e.file)
 		}
-		same := bytes.Equal(before, after) || strings.TrimSpace(withoutComments(after)) == ""
+		same := bytes.Equal(before, after) || len(bytes.TrimSpace(withoutLines(after, "#"))) == 0
 		if same && problem == nil {
 			e.c.say("nothing was changed")
 			return os.Remove(e.file)
@@ -108,7 +108,7 @@ func (e *editing) run(ctx context.Context) error {
 		if same {
 			return fmt.Errorf("%w\nyour text is kept in %s", problem, e.file)
 		}
-		body := withoutMarks(after)
+		body := withoutLines(after, problemMark)
 		if problem = e.apply(ctx, body); problem == nil {
 			return os.Remove(e.file)
 		}
@@ -176,23 +176,12 @@ func annotate(body []byte, problem error) []byte {
 	return b.Bytes()
 }
 
-// withoutMarks removes the annotation.
-func withoutMarks(text []byte) []byte {
-	var b bytes.Buffer
+// withoutLines returns text without the lines that begin with prefix.
+func withoutLines(text []byte, prefix string) (rest []byte) {
 	for line := range bytes.Lines(text) {
-		if !bytes.HasPrefix(line, []byte(problemMark)) {
-			b.Write(line)
+		if !bytes.HasPrefix(line, []byte(prefix)) {
+			rest = append(rest, line...)
 		}
 	}
-	return b.Bytes()
-}
-
-func withoutComments(text []byte) string {
-	var b strings.Builder
-	for line := range strings.Lines(string(text)) {
-		if !strings.HasPrefix(line, "#") {
-			b.WriteString(line)
-		}
-	}
-	return b.String()
+	return rest
 }

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"errors"
-	"io"
-
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/api"
@@ -47,7 +44,7 @@ func eventsCommand(c *cli) *cobra.Command {
 			if !any && events.Err() == nil {
 				c.say("no matching events")
 			}
-			return ended(events.Err())
+			return events.Err()
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events")
@@ -65,13 +62,5 @@ func (c *cli) printEvent(e *apiv1.Event, output string) error {
 	}
 	line, err := text.MessageLine(e)
 	c.print(line)
-	return err
-}
-
-// ended returns the error of a stream, or nil if the stream is complete.
-func ended(err error) error {
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
 	return err
 }

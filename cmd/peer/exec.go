@@ -55,10 +55,10 @@ type execStream struct {
 }
 
 // send reports whether the message was sent. The reason of a failure arrives with the next Receive.
-func (s *execStream) send(in *apiv1.ExecInput) bool {
+func (s *execStream) send(in *apiv1.ExecInput) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.stream.Send(in) == nil
+	return s.stream.Send(in)
 }
 
 func (c *cli) exec(ctx context.Context, start *apiv1.ExecStart, stdin bool) error {
@@ -88,17 +88,9 @@ func (c *cli) exec(ctx context.Context, start *apiv1.ExecStart, stdin bool) erro
 
 // feed sends the input, and then that it has ended.
 func (s *execStream) feed(in io.Reader) {
-	buf := make([]byte, 32<<10)
-	for {
-		n, err := in.Read(buf)
-		if n > 0 && !s.send(&apiv1.ExecInput{Stdin: buf[:n]}) {
-			return
-		}
-		if err != nil {
-			s.send(&apiv1.ExecInput{CloseStdin: true})
-			return
-		}
-	}
+	send := func(b []byte) error { return s.send(&apiv1.ExecInput{Stdin: b}) }
+	_, _ = io.Copy(apiv1.ChunkWriter(send), in) // an error ends the input, too
+	s.send(&apiv1.ExecInput{CloseStdin: true})
 }
 
 // notStarted gives a command that the runtime couldn't start the exit code that a shell would return. Only the

@@ -115,13 +115,7 @@ func group(cmd *cobra.Command) *cobra.Command {
 		if len(args) == 0 {
 			return cmd.Help()
 		}
-		var there []string
-		for _, sub := range cmd.Commands() {
-			if sub.IsAvailableCommand() {
-				there = append(there, sub.Name())
-			}
-		}
-		return fmt.Errorf("unknown command `%s %s`; the commands are %s", cmd.CommandPath(), args[0], strings.Join(there, ", "))
+		return fmt.Errorf("unknown command `%s %s`; the commands are %s", cmd.CommandPath(), args[0], strings.Join(subcommands(cmd), ", "))
 	}
 	cmd.Args = cobra.ArbitraryArgs
 	return cmd
@@ -134,11 +128,7 @@ func helpCommand() *cobra.Command {
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 			var words []string
 			if at, _, err := cmd.Root().Find(args); err == nil {
-				for _, sub := range at.Commands() {
-					if sub.IsAvailableCommand() {
-						words = append(words, sub.Name())
-					}
-				}
+				words = subcommands(at)
 			}
 			return startingWith(begun, words), cobra.ShellCompDirectiveNoFileComp
 		},
@@ -151,4 +141,13 @@ func helpCommand() *cobra.Command {
 			return at.Help()
 		},
 	}
+}
+
+func subcommands(cmd *cobra.Command) (names []string) {
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
+		}
+	}
+	return names
 }

@@ -21,7 +21,7 @@ func forwardCommand(c *cli) *cobra.Command {
 		Use: "forward OBJ LOCAL:REMOTE", Short: "Forward a local port to a pod",
 		Long:              "Listen on a loopback port of this computer, and forward each connection to a port of the pod, or to a ready pod of\nthe deployment or service. Local port 0 picks a free port.",
 		Example:           "  peer forward web 8080:8080\n  peer forward web 0:8080\n  peer forward service/web 8080:80",
-		Args:              forwardArgs,
+		Args:              exactArgs(2, "a pod and its ports"),
 		ValidArgsFunction: c.completeObject,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := c.oneObject(cmd.Context(), args[:1])
@@ -35,13 +35,6 @@ func forwardCommand(c *cli) *cobra.Command {
 			return c.forward(cmd.Context(), key, local, remote)
 		},
 	}
-}
-
-func forwardArgs(cmd *cobra.Command, args []string) error {
-	if len(args) != 2 {
-		return fmt.Errorf("name a pod and its ports: %s", cmd.UseLine())
-	}
-	return nil
 }
 
 // parsePorts parses "LOCAL:REMOTE", or "PORT" for both. Local port 0 selects any free port.
@@ -150,18 +143,9 @@ func carry(ctx context.Context, conn net.Conn, p *client.Client, key *apiv1.Key,
 		return err
 	}
 	go func() {
-		buf := make([]byte, 32<<10)
-		for {
-			n, err := conn.Read(buf)
-			if n > 0 && stream.Send(&apiv1.ForwardData{Data: buf[:n]}) != nil {
-				return
-			}
-			if errors.Is(err, io.EOF) {
-				_ = stream.Send(&apiv1.ForwardData{Close: true}) // Receive returns the error
-			}
-			if err != nil {
-				return
-			}
+		send := func(b []byte) error { return stream.Send(&apiv1.ForwardData{Data: b}) }
+		if _, err := io.Copy(apiv1.ChunkWriter(send), conn); err == nil {
+			_ = stream.Send(&apiv1.ForwardData{Close: true}) // Receive returns the error
 		}
 	}()
 	for {

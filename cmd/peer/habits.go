@@ -47,12 +47,7 @@ func before(cmd *cobra.Command, use string, first ...string) *cobra.Command {
 // behind returns a command that runs cmd with one object, followed by fixed arguments.
 func behind(cmd *cobra.Command, use string, last ...string) *cobra.Command {
 	run := cmd.RunE
-	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) != 1 {
-			return fmt.Errorf("name one object: %s", cmd.UseLine())
-		}
-		return nil
-	}
+	cmd.Args = exactArgs(1, "one object")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, append(args[:1:1], last...)) }
 	return alias(cmd, use)
 }

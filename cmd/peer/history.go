@@ -39,7 +39,7 @@ func historyCommand(c *cli) *cobra.Command {
 	byAuthors(cmd, &authors)
 	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 1h, or since a time as in 2006-01-02T15:04:05Z")
 	cmd.Flags().BoolVar(&diff, "diff", false, "show the changed fields")
-	cmd.Flags().StringVarP(&output, "output", "o", "", "json or yaml")
+	outputFlag(cmd, &output)
 	return cmd
 }
 

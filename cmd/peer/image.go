@@ -12,9 +12,6 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 )
 
-// chunkSize is the maximum size of an archive's part in one message, in bytes.
-const chunkSize = 256 << 10
-
 func imageCommand(c *cli) *cobra.Command {
 	cmd := group(&cobra.Command{Use: "image", Short: "Manage the machines' images"})
 	cmd.AddCommand(imageListCommand(c), imageLoadCommand(c), imageRemoveCommand(c), imagePruneCommand(c))
@@ -36,7 +33,7 @@ func imageListCommand(c *cli) *cobra.Command {
 			return c.printImages(got, output)
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "", "json or yaml")
+	outputFlag(cmd, &output)
 	return cmd
 }
 
@@ -116,7 +113,7 @@ func (c *cli) load(ctx context.Context, archive io.Reader) (*apiv1.ImagesRespons
 	if err != nil {
 		return nil, err
 	}
-	buf := make([]byte, chunkSize)
+	buf := make([]byte, apiv1.ChunkSize)
 	for {
 		n, err := archive.Read(buf)
 		if n > 0 && stream.Send(&apiv1.ImageChunk{Data: buf[:n]}) != nil {

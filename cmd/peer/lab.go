@@ -204,25 +204,15 @@ func (f *labFlags) log() *cobra.Command {
 	})
 }
 
-func (f *labFlags) status() *cobra.Command {
-	return &cobra.Command{
-		Use: "status", Short: "Show which machines of the lab are running", Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			l, err := f.open(c)
-			if err != nil {
-				return err
-			}
-			if !l.Exists() {
-				return f.missing()
-			}
-			w := tabwriter.NewWriter(c.OutOrStdout(), 0, 8, 2, ' ', 0)
-			fmt.Fprintln(w, "MACHINE\tPID\tADDRESS\tPODS\tSEES")
-			for n := 1; n <= l.Nodes(); n++ {
-				fmt.Fprintln(w, labLine(c.Context(), l, n))
-			}
-			return w.Flush()
-		},
-	}
+func (f *labFlags) status() (c *cobra.Command) {
+	return f.simple("status", "Show which machines of the lab are running", cobra.NoArgs, func(ctx context.Context, l *lab.Lab, _ []string) error {
+		w := tabwriter.NewWriter(c.OutOrStdout(), 0, 8, 2, ' ', 0)
+		fmt.Fprintln(w, "MACHINE\tPID\tADDRESS\tPODS\tSEES")
+		for n := 1; n <= l.Nodes(); n++ {
+			fmt.Fprintln(w, labLine(ctx, l, n))
+		}
+		return w.Flush()
+	})
 }
 
 func labLine(ctx context.Context, l *lab.Lab, n int) string {

@@ -13,6 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/daemon"
+	"starling.dev/starling/internal/wake"
 )
 
 // leaveCommand removes this machine from its cluster.
@@ -81,7 +82,7 @@ const drainPatience = 5 * time.Minute
 
 func drainSelf(ctx context.Context, peer *client.Client, got *apiv1.MachinesResponse) error {
 	name := got.Self().GetName()
-	if err := sparesVolumes(ctx, peer, name); err != nil {
+	if err := rejectVolumeLoss(ctx, peer, name); err != nil {
 		return err
 	}
 	_, err := peer.Apply(ctx, &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{{
@@ -102,16 +103,14 @@ func drainSelf(ctx context.Context, peer *client.Client, got *apiv1.MachinesResp
 		if left == 0 {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, 200*time.Millisecond) {
 			return api.Errorf(api.TimedOut, "%d pods of this machine could not move within %s; see `peer status`, or use --now", left, drainPatience)
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }
 
-// sparesVolumes refuses to leave while pods have volumes on this machine.
-func sparesVolumes(ctx context.Context, peer *client.Client, machine string) error {
+// rejectVolumeLoss refuses to leave while pods have volumes on this machine.
+func rejectVolumeLoss(ctx context.Context, peer *client.Client, machine string) error {
 	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod"})
 	if err != nil {
 		return err

@@ -35,7 +35,7 @@ func logsCommand(c *cli) *cobra.Command {
 			for lines.Receive() {
 				_, _ = io.WriteString(c.out, logLine(lines.Msg(), stamps)) // as the container wrote it, with its colors
 			}
-			return ended(lines.Err())
+			return lines.Err()
 		},
 	}
 	f := cmd.Flags()

@@ -54,7 +54,7 @@ func (c *cli) machineEdit(verb, short string, set func(*apiv1.Edit)) *cobra.Comm
 	return &cobra.Command{
 		Use: verb + " NAME", Short: short,
 		Example:           "  peer machine " + verb + " m2",
-		Args:              machineArg,
+		Args:              exactArgs(1, "one machine"),
 		ValidArgsFunction: c.completeMachine,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			edit := machinePatch(args[0])
@@ -67,13 +67,6 @@ func (c *cli) machineEdit(verb, short string, set func(*apiv1.Edit)) *cobra.Comm
 func machinePatch(name string) *apiv1.Edit {
 	name = strings.TrimPrefix(name, "machine/")
 	return &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: &apiv1.Key{Kind: "Machine", Name: name}, MustExist: true}
-}
-
-func machineArg(cmd *cobra.Command, args []string) error {
-	if len(args) != 1 {
-		return fmt.Errorf("name one machine: %s", cmd.UseLine())
-	}
-	return nil
 }
 
 func machineLabelCommand(c *cli) *cobra.Command {
@@ -146,7 +139,7 @@ func machineRemoveCommand(c *cli) *cobra.Command {
 		Long: "Revoke a machine's key. The cluster ignores the machine from now on, and its pods run elsewhere. Pods that have\n" +
 			"volumes there start with empty ones. To come back, the machine must join again. If it still runs, drain it first.",
 		Example:           "  peer machine remove m3 --reason 'its disk died'",
-		Args:              machineArg,
+		Args:              exactArgs(1, "one machine"),
 		ValidArgsFunction: c.completeMachine,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := strings.TrimPrefix(args[0], "machine/")

@@ -115,3 +115,13 @@ func oneOf(flag, word string, words ...string) error {
 	}
 	return fmt.Errorf("%s %q: the values are %s and %s", flag, word, strings.Join(words[:last], ", "), words[last])
 }
+
+// exactArgs accepts n arguments, and otherwise says what to name.
+func exactArgs(n int, what string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) != n {
+			return fmt.Errorf("name %s: %s", what, cmd.UseLine())
+		}
+		return nil
+	}
+}

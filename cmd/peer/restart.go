@@ -38,7 +38,7 @@ func restartCommand(c *cli) *cobra.Command {
 }
 
 func (c *cli) restarts(ctx context.Context, key *apiv1.Key) (int64, error) {
-	if _, ok := c.fieldOf(ctx, key.GetKind(), restartField); !ok {
+	if _, ok := c.known(ctx).FieldOf(key.GetKind(), restartField); !ok {
 		return 0, fmt.Errorf("%s is not a pod, and only pods can be restarted; list them with `peer get pods`", client.KeyOf(key))
 	}
 	o, err := c.getOne(ctx, key)

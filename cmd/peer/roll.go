@@ -21,13 +21,8 @@ func rollCommand(c *cli) *cobra.Command {
 		Long: "Set how many of a deployment's pods run its newest revision, in percent. The others run the revision that was last rolled\n" +
 			"out to all pods. The percentage stays as it is, and later changes keep it. `pause` keeps each pod at the revision that it\n" +
 			"runs; `abort` is 0%. Pods change in place, within the deployment's surge and unavailable.",
-		Example: "  peer roll web 10%\n  peer roll web 100%\n  peer roll web abort",
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 2 {
-				return fmt.Errorf("name a deployment and a percentage: %s", cmd.UseLine())
-			}
-			return nil
-		},
+		Example:           "  peer roll web 10%\n  peer roll web 100%\n  peer roll web abort",
+		Args:              exactArgs(2, "a deployment and a percentage"),
 		ValidArgsFunction: c.completeRoll,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := c.rollKey(cmd.Context(), args[0])

@@ -42,7 +42,7 @@ func statusCommand(c *cli) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&net, "net", false, "for a machine: show everything that the cluster configured in its network")
-	cmd.Flags().StringVarP(&output, "output", "o", "", "json or yaml")
+	outputFlag(cmd, &output)
 	return cmd
 }
 

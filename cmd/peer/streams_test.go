@@ -94,7 +94,7 @@ func TestExecFailsClearly(t *testing.T) {
 }
 
 func TestImageLoadSendsTheArchive(t *testing.T) {
-	archive := bytes.Repeat([]byte("0123456789"), chunkSize/4)
+	archive := bytes.Repeat([]byte("0123456789"), apiv1.ChunkSize/4)
 	var got bytes.Buffer
 	f := &fake{load: func(s *connect.ClientStream[apiv1.ImageChunk]) (*apiv1.ImagesResponse, error) {
 		for s.Receive() {

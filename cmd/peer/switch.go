@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
@@ -70,10 +69,6 @@ func switchArgs(cmd *cobra.Command, args []string, cancel bool) error {
 
 // targetsOf returns the targets of a kind that people can switch to.
 func (c *cli) targetsOf(ctx context.Context, kind string) []string {
-	f, _ := c.fieldOf(ctx, kind, targetField)
+	f, _ := c.known(ctx).FieldOf(kind, targetField)
 	return append(f.Enum[:len(f.Enum):len(f.Enum)], targetDeleted)
-}
-
-func (c *cli) fieldOf(ctx context.Context, kind, path string) (api.Field, bool) {
-	return c.known(ctx).FieldOf(kind, path)
 }

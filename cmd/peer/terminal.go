@@ -11,6 +11,8 @@ import (
 	"golang.org/x/term"
 
 	apiv1 "starling.dev/starling/api/v1"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // rawTerminal connects the terminal to a command. The command gets each key as it is typed, and the terminal's
@@ -30,13 +32,8 @@ func (c *cli) rawTerminal(ctx context.Context, start *apiv1.ExecStart, s *execSt
 	signal.Notify(resized, syscall.SIGWINCH)
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
-		for {
-			select {
-			case <-resized:
-				s.send(&apiv1.ExecInput{Resize: terminalSize(fd)})
-			case <-ctx.Done():
-				return
-			}
+		for wake.On(ctx, resized) {
+			s.send(&apiv1.ExecInput{Resize: terminalSize(fd)})
 		}
 	}()
 	return func() {

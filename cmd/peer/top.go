@@ -31,7 +31,7 @@ func topCommand(c *cli) *cobra.Command {
 			return c.show(got, output, c.style().Top(got.GetContainers(), order == "memory"))
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "", "json or yaml")
+	outputFlag(cmd, &output)
 	cmd.Flags().StringVar(&order, "sort", "cpu", "sort by cpu or memory")
 	cmd.Flags().Var(duration{&window}, "for", "how long to measure, at most a minute")
 	return cmd

@@ -68,7 +68,7 @@ func (c *cli) waitFor(ctx context.Context, key *apiv1.Key, condition string) err
 		<-ctx.Done() // the peer also knows the deadline, and was first
 		return ctx.Err()
 	}
-	if err := ended(states.Err()); err != nil {
+	if err := states.Err(); err != nil {
 		return err
 	}
 	return errors.New("the peer stopped; run the command again")
@@ -131,7 +131,7 @@ func (c *cli) waited(parent, ctx context.Context, key *apiv1.Key, condition stri
 	late := &exitStatus{code: exitTimedOut, err: fmt.Errorf("%s is not %s after %s", client.KeyOf(key), condition, api.FormatDuration(timeout))}
 	ask, cancel := context.WithTimeout(parent, 5*time.Second)
 	defer cancel()
-	why, err := c.why(ask, key)
+	why, err := c.peer().Why(ask, &apiv1.WhyRequest{Key: key})
 	if err != nil {
 		late.err = fmt.Errorf("%w: %w", late.err, client.AsError(err))
 		return late

@@ -35,7 +35,7 @@ func (c *cli) follow(ctx context.Context, req *apiv1.GetRequest, authors api.Aut
 			return err
 		}
 	}
-	if err := ended(states.Err()); err != nil {
+	if err := states.Err(); err != nil {
 		return err
 	}
 	return errors.New("the peer stopped")

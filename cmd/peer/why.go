@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -22,7 +20,7 @@ func whyCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			why, err := c.why(cmd.Context(), key)
+			why, err := c.peer().Why(cmd.Context(), &apiv1.WhyRequest{Key: key})
 			if err != nil {
 				return err
 			}
@@ -34,10 +32,6 @@ func whyCommand(c *cli) *cobra.Command {
 			return byVerdict(why.GetVerdict())
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "", "json or yaml")
+	outputFlag(cmd, &output)
 	return cmd
-}
-
-func (c *cli) why(ctx context.Context, key *apiv1.Key) (*apiv1.WhyResponse, error) {
-	return c.peer().Why(ctx, &apiv1.WhyRequest{Key: key})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack/service"
 )
 
@@ -28,14 +29,10 @@ func (f *Follower) Drain(ctx context.Context, podID string) error {
 	if err != nil || until.IsZero() {
 		return err
 	}
-	timer := time.NewTimer(time.Until(until))
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
+	if !wake.After(ctx, time.Until(until)) {
 		return ctx.Err()
-	case <-timer.C:
-		return nil
 	}
+	return nil
 }
 
 // startDrain returns when the drain ends, or the zero time for a pod without services.

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/policy"
@@ -120,10 +121,8 @@ func (f *Follower) follow(ctx context.Context) error {
 		case <-f.nudged:
 		case <-retry:
 		}
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, pauseAfter) {
 			return nil
-		case <-time.After(pauseAfter):
 		}
 	}
 }
@@ -157,10 +156,7 @@ func (f *Follower) String() string { return "services" }
 
 // Nudge makes Run take a step although no turn wrote anything.
 func (f *Follower) Nudge() {
-	select {
-	case f.nudged <- struct{}{}:
-	default:
-	}
+	wake.Signal(f.nudged)
 }
 
 // step applies what has changed since the last step.

@@ -2,12 +2,13 @@ package follower
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 )
 
 const (
@@ -63,38 +64,24 @@ func (w *watcher) Lost(id crdt.MachineID) bool {
 
 // Run probes the watched members until ctx ends.
 func (w *watcher) Run(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		ticker := time.NewTicker(watchEvery)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-ticker.C:
-			}
-			for _, id := range w.watched() {
-				g.Go(func() error {
-					err := w.ask(ctx, id)
-					if ctx.Err() == nil {
-						w.note(id, err == nil)
-					}
-					return nil
-				})
-			}
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	for ticks := time.Tick(watchEvery); wake.On(ctx, ticks); {
+		for _, id := range w.watched() {
+			probes.Go(func() {
+				if err := w.ask(ctx, id); ctx.Err() == nil {
+					w.note(id, err == nil)
+				}
+			})
 		}
-	})
-	return g.Wait()
+	}
+	return nil
 }
 
 func (w *watcher) watched() []crdt.MachineID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	list := make([]crdt.MachineID, 0, len(w.missed))
-	for id := range w.missed {
-		list = append(list, id)
-	}
-	return list
+	return slices.Collect(maps.Keys(w.missed))
 }
 
 // note records whether a member answered a probe.

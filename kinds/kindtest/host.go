@@ -99,6 +99,4 @@ func (f facts) Runtime(context.Context) (host.RuntimeFacts, error) {
 	return host.RuntimeFacts{Version: "containerd 1.6.20", Runtimes: []string{"runc"}, Full: f.h.Full}, f.h.Fails["facts"]
 }
 
-func (f facts) ClusterPrefix() netip.Prefix { return netip.MustParsePrefix("fd00::/48") }
-
 func (f facts) OwnPrefix() netip.Prefix { return netip.MustParsePrefix("fd00::a:0:0/96") }

@@ -14,6 +14,8 @@ import (
 	"github.com/mdlayher/ndp"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // The kernel removes a held address unless it is renewed, so a machine whose peer has died releases
@@ -73,14 +75,10 @@ func (h *Holder) Held() []netip.Addr {
 func (h *Holder) Run(ctx context.Context) error {
 	ticker := time.NewTicker(holdRenew)
 	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-			h.tick()
-		}
+	for wake.On(ctx, ticker.C) {
+		h.tick()
 	}
+	return nil
 }
 
 func (h *Holder) tick() {

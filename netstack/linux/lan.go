@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 )
 
@@ -203,8 +204,8 @@ func (n *Network) advertise(ctx context.Context, g *errgroup.Group) error {
 	g.Go(func() error {
 		for {
 			n.advertiseDue(conn, link)
-			if err := wait(ctx, advertiseInterval); err != nil {
-				return err
+			if !wake.After(ctx, advertiseInterval) {
+				return ctx.Err()
 			}
 		}
 	})

@@ -5,6 +5,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // WatchAddresses calls changed when the machine gains or loses an address that other machines can
@@ -22,14 +24,10 @@ func (n *Network) WatchAddresses(ctx context.Context, changed func()) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return w.read(ctx, f, pending) })
 	g.Go(func() error {
-		for {
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-pending:
-				changed()
-			}
+		for wake.On(ctx, pending) {
+			changed()
 		}
+		return ctx.Err()
 	})
 	return g.Wait()
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 )
 
@@ -84,7 +85,7 @@ func (w watch) read(ctx context.Context, f *os.File, changed chan<- struct{}) er
 			return fmt.Errorf("read changes of the network: %w", err)
 		}
 		if err != nil || w.anyMatters(buf[:size]) {
-			signal(changed)
+			wake.Signal(changed)
 		}
 	}
 }
@@ -149,39 +150,17 @@ func isLease(kind uint16, payload []byte) bool {
 		(payload[1] == 128 || (payload[0] == unix.AF_INET && payload[1] == 32)) && payload[2]&unix.IFA_F_PERMANENT == 0
 }
 
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (n *Network) repairOn(ctx context.Context, changed <-chan struct{}) error {
-	for {
-		select {
-		case <-ctx.Done():
+	for wake.On(ctx, changed) {
+		if !wake.After(ctx, repairDelay) {
 			return ctx.Err()
-		case <-changed:
-		}
-		if err := wait(ctx, repairDelay); err != nil {
-			return err
 		}
 		n.repair(ctx)
-		if err := wait(ctx, repairPause-repairDelay); err != nil {
-			return err
+		if !wake.After(ctx, repairPause-repairDelay) {
+			return ctx.Err()
 		}
 	}
-}
-
-func wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
+	return ctx.Err()
 }
 
 // repair applies the machine's plan, if there is one, and the plans of all pods that this process

@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"starling.dev/starling/internal/wake"
 )
 
 const (
@@ -52,10 +54,7 @@ func (p *Process) Set(s State) error {
 		return nil
 	}
 	p.state, p.wanted = raw, len(s.Sites) > 0
-	select {
-	case p.news <- struct{}{}:
-	default:
-	}
+	wake.Signal(p.news)
 	return nil
 }
 

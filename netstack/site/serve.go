@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/wake"
 )
 
 // Settings configure the server in a [Process].
@@ -45,10 +46,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 		Endpoints: func(k api.Key, port string) []netip.AddrPort { return (*pods.Load())(k, port) },
 		Others:    func() []netip.Addr { return *others.Load() },
 		Changed: func() {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			wake.Signal(changed)
 		},
 	})
 	if err != nil {
@@ -79,12 +77,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 // tell writes a report whenever its content changes.
 func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{}) error {
 	last, reports := Report{}, json.NewEncoder(out)
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-changed:
-		}
+	for wake.On(ctx, changed) {
 		now := Report{Failures: s.Failures()}
 		if err := s.Failed(); err != nil {
 			now.Failed = err.Error()
@@ -97,4 +90,5 @@ func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{
 		}
 		last = now
 	}
+	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/wake"
 )
 
 const (
@@ -83,10 +84,7 @@ func (s *Server) Set(sites []Site) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sites = sites
-	select {
-	case s.nudged <- struct{}{}:
-	default:
-	}
+	wake.Signal(s.nudged)
 }
 
 // Failed returns why the ports are not served although there are sites. It returns nil if they are.
@@ -184,12 +182,7 @@ func (s *Server) serve(ctx context.Context) error {
 
 // untilIdle waits until there are no sites or the context ends.
 func (s *Server) untilIdle(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.nudged:
-		}
+	for wake.On(ctx, s.nudged) {
 		s.mu.Lock()
 		idle := len(s.sites) == 0
 		s.mu.Unlock()

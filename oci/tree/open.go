@@ -1,6 +1,8 @@
 package tree
 
 import (
+	"fmt"
+	"io"
 	"io/fs"
 	"os"
 
@@ -18,4 +20,22 @@ func Open(top *os.File, name string, flags ...uint64) (*os.File, error) {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
 	}
 	return os.NewFile(uintptr(fd), name), nil
+}
+
+// Root returns an open directory as a root, without resolving its path again.
+func Root(dir *os.File) (*os.Root, error) {
+	return os.OpenRoot(fmt.Sprintf("/proc/self/fd/%d", dir.Fd()))
+}
+
+// Pack writes an open file or directory as a tar archive, under the given name.
+func Pack(w io.Writer, f *os.File, name string) error {
+	if info, err := f.Stat(); err != nil || !info.IsDir() {
+		return PackFile(w, f, name)
+	}
+	root, err := Root(f)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return PackDir(w, root, name)
 }

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/internal/bench/durable"
 	"starling.dev/starling/internal/bench/report"
 	"starling.dev/starling/internal/bench/rig"
+	"starling.dev/starling/internal/wake"
 )
 
 // missingEntries is the minimum number of entries that one side lacks.
@@ -79,9 +80,7 @@ func merged(ctx context.Context, b *rig.Rig, heads crdt.Heads) error {
 		if have.Dominates(heads) {
 			return nil
 		}
-		select {
-		case <-turned:
-		case <-ctx.Done():
+		if !wake.On(ctx, turned) {
 			return fmt.Errorf("wait for the merge, with %v of %v: %w", have, heads, ctx.Err())
 		}
 	}

@@ -2,6 +2,7 @@ package logbench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -37,42 +38,28 @@ func (b *bench) row(what, target, measured, ratio string) {
 }
 
 // Writes, Reads, Bytes and Healing each run one measurement.
-func Writes(ctx context.Context) ([]report.Row, error)  { return one(ctx, (*bench).writes) }
-func Reads(ctx context.Context) ([]report.Row, error)   { return one(ctx, (*bench).reads) }
-func Bytes(ctx context.Context) ([]report.Row, error)   { return one(ctx, (*bench).bytes) }
-func Healing(ctx context.Context) ([]report.Row, error) { return one(ctx, (*bench).healing) }
-
-func one(ctx context.Context, part func(*bench, context.Context) error) ([]report.Row, error) {
-	return run(ctx, func(b *bench) []func(context.Context) error {
-		return []func(context.Context) error{func(ctx context.Context) error { return part(b, ctx) }}
-	})
-}
+func Writes(ctx context.Context) ([]report.Row, error)  { return run(ctx, (*bench).writes) }
+func Reads(ctx context.Context) ([]report.Row, error)   { return run(ctx, (*bench).reads) }
+func Bytes(ctx context.Context) ([]report.Row, error)   { return run(ctx, (*bench).bytes) }
+func Healing(ctx context.Context) ([]report.Row, error) { return run(ctx, (*bench).healing) }
 
 // RunSizes measures memory and restart time for each number of objects.
 func RunSizes(ctx context.Context, objects []int) ([]report.Row, error) {
-	return run(ctx, func(b *bench) (parts []func(context.Context) error) {
+	return run(ctx, func(b *bench, ctx context.Context) (err error) {
 		for _, n := range objects {
-			parts = append(parts, func(ctx context.Context) error { return b.size(ctx, n) })
+			err = errors.Join(err, b.size(ctx, n))
 		}
-		return parts
+		return err
 	})
 }
 
-func run(ctx context.Context, parts func(*bench) []func(context.Context) error) ([]report.Row, error) {
+func run(ctx context.Context, part func(*bench, context.Context) error) ([]report.Row, error) {
 	dir, err := os.MkdirTemp("", "starling-bench-")
 	if err != nil {
 		return nil, fmt.Errorf("make a directory to measure in: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	b := &bench{dir: dir, logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
-	var failed []string
-	for _, part := range parts(b) {
-		if err := part(ctx); err != nil {
-			failed = append(failed, err.Error())
-		}
-	}
-	if len(failed) > 0 {
-		return b.rows, fmt.Errorf("%s", strings.Join(failed, "; "))
-	}
-	return b.rows, nil
+	err = part(b, ctx)
+	return b.rows, err
 }

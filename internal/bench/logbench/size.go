@@ -13,9 +13,9 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
+	"starling.dev/starling/internal/bench/durable"
 	"starling.dev/starling/internal/bench/report"
 	"starling.dev/starling/internal/bench/rig"
 	"starling.dev/starling/internal/heap"
@@ -151,11 +151,8 @@ func (m *measured) rest() error {
 
 // cpuMs returns the processor time of this process, in milliseconds.
 func cpuMs() (float64, error) {
-	var used syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
-		return 0, fmt.Errorf("ask for the CPU time: %w", err)
-	}
-	return float64(used.Utime.Nano()+used.Stime.Nano()) / 1e6, nil
+	used, err := durable.OwnCPU()
+	return 1000 * used.Seconds(), err
 }
 
 func msSince(start time.Time) float64 { return float64(time.Since(start).Microseconds()) / 1000 }

@@ -14,7 +14,8 @@ import (
 // begun is when all clusters of rigs began.
 var begun = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-func keyOf(name string) ed25519.PrivateKey {
+// KeyOf returns a machine's key, which is the same in every run.
+func KeyOf(name string) ed25519.PrivateKey {
 	seed := sha256.Sum256([]byte("bench " + name))
 	return ed25519.NewKeyFromSeed(seed[:])
 }
@@ -26,15 +27,15 @@ func MachineName(n int) string { return fmt.Sprintf("m%d", n) }
 func MachineID(name string) crdt.MachineID { return identity.IDOf(public(name)) }
 
 func public(name string) ed25519.PublicKey {
-	return keyOf(name).Public().(ed25519.PublicKey) //nolint:forcetypeassert // an Ed25519 key
+	return KeyOf(name).Public().(ed25519.PublicKey) //nolint:forcetypeassert // an Ed25519 key
 }
 
 // newLog returns the authorisation log of a cluster with a number of machines. It always has the same bytes.
 func newLog(machines int) (*identity.Log, error) {
-	root, first := keyOf("root"), MachineName(1)
+	root, first := KeyOf("root"), MachineName(1)
 	random := bytes.NewReader(bytes.Repeat([]byte{7}, 4096))
 	log, err := identity.Begin(identity.BeginConfig{
-		Name: "bench", MachineName: first, RootKey: root, MachineKey: keyOf(first), Clock: identity.ClockAt(begun),
+		Name: "bench", MachineName: first, RootKey: root, MachineKey: KeyOf(first), Clock: identity.ClockAt(begun),
 	}, random)
 	if err != nil {
 		return nil, fmt.Errorf("begin a cluster: %w", err)

@@ -52,7 +52,7 @@ func Fill(ctx context.Context, dir string, machines, pods int, logger *slog.Logg
 	if err != nil {
 		return Filled{}, err
 	}
-	f := filler{store: s, key: crdt.Ed25519Signer(keyOf(MachineName(1)))}
+	f := filler{store: s, key: crdt.Ed25519Signer(KeyOf(MachineName(1)))}
 	f.birth = crdt.Birth{PublicKey: public(MachineName(1)), Nonce: 42}
 	f.actor = f.birth.ActorID()
 	err = f.all(changes, pods)

@@ -27,8 +27,7 @@ func (h *idleHost) Probe(context.Context) (host.MachineFacts, error) { return h.
 func (h *idleHost) Runtime(context.Context) (host.RuntimeFacts, error) {
 	return host.RuntimeFacts{Version: "bench 1"}, nil
 }
-func (h *idleHost) ClusterPrefix() netip.Prefix { return netip.MustParsePrefix("fd00::/48") }
-func (h *idleHost) OwnPrefix() netip.Prefix     { return netip.MustParsePrefix("fd00:0:0:1::/96") }
+func (h *idleHost) OwnPrefix() netip.Prefix { return netip.MustParsePrefix("fd00:0:0:1::/96") }
 
 type images struct{}
 

@@ -120,7 +120,7 @@ func (r *Rig) open(context.Context) (*peer.Core, peer.Disk, error) {
 		found, err := r.Store.RecoverSince(heads, yield)
 		return found.Own, err
 	}
-	key := keyOf(r.name)
+	key := KeyOf(r.name)
 	core, err := peer.New(peer.Config{
 		Self: turn.Machine{ID: MachineID(r.name), Name: r.name}, Trust: trust, Kinds: kinds, Seed: uint64(time.Now().UnixNano()),
 		Config: replica.Config{

@@ -2,20 +2,12 @@ package rig
 
 import (
 	"context"
-	"crypto/ed25519"
-	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"net/netip"
 
-	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
-	"starling.dev/starling/identity"
-	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
 )
@@ -23,7 +15,7 @@ import (
 // Serve serves the API on a Unix socket, like a peer. Call Start first.
 func (r *Rig) Serve(socket string) error {
 	s, err := server.New(server.Config{
-		Driver: r.Driver, Runtime: nothing{}, Network: nothing{}, Members: nothing{}, Key: keyOf(r.name),
+		Driver: r.Driver, Runtime: nothing{}, Network: nothing{}, Members: nothing{}, Key: KeyOf(r.name),
 		Addresses: func(context.Context) ([]string, error) { return nil, nil }, Logger: r.cfg.Logger,
 	})
 	if err != nil {
@@ -41,7 +33,7 @@ func (r *Rig) Serve(socket string) error {
 // adds the rig to it.
 func (r *Rig) Listen(book map[crdt.MachineID]*gossip.Transport) (*gossip.Transport, error) {
 	t, err := gossip.NewTransport(gossip.TransportConfig{
-		Key: keyOf(r.name), Trust: admitted{r.verifier}, Bind: netip.MustParseAddrPort("127.0.0.1:0"),
+		Key: KeyOf(r.name), Trust: r.verifier, Bind: netip.MustParseAddrPort("127.0.0.1:0"),
 		Lookup: func(id crdt.MachineID) []string { return addressOf(book, id) }, Join: r.sponsor(book).Serve,
 		Handler: func(from crdt.MachineID, frame []byte) { r.Driver.Receive(context.Background(), from, frame) },
 		OnPeer: func(id crdt.MachineID, up bool) {
@@ -58,39 +50,9 @@ func (r *Rig) Listen(book map[crdt.MachineID]*gossip.Transport) (*gossip.Transpo
 	return t, t.Listen()
 }
 
-type admitted struct{ v *peer.Verifier }
-
-func (a admitted) Admitted(pub ed25519.PublicKey) (identity.Machine, bool) {
-	return a.v.Snapshot().Admitted(pub)
-}
-
-// nothing replaces the parts of a machine that a rig doesn't have.
-type nothing struct{}
-
-var errNothing = errors.New("a rig has no containers, network and members")
-
-func (nothing) Logs(context.Context, string, string, oci.LogOptions, func(oci.LogLine) error) error {
-	return errNothing
-}
-func (nothing) Exec(context.Context, string, string, oci.ExecSpec) (uint32, error) {
-	return 0, errNothing
-}
-func (nothing) Import(context.Context, io.Reader) ([]oci.Image, error)             { return nil, errNothing }
-func (nothing) List(context.Context) ([]oci.Image, error)                          { return nil, errNothing }
-func (nothing) Export(context.Context, string, io.Writer) error                    { return errNothing }
-func (nothing) Discard(context.Context, string) (oci.Image, error)                 { return oci.Image{}, errNothing }
-func (nothing) Prune(context.Context) ([]oci.Image, error)                         { return nil, errNothing }
-func (nothing) Usage(context.Context) ([]oci.Usage, error)                         { return nil, errNothing }
-func (nothing) ReadFiles(context.Context, string, string, string, io.Writer) error { return errNothing }
-func (nothing) WriteFiles(context.Context, string, string, string, io.Reader) error {
-	return errNothing
-}
-func (nothing) State(context.Context) (string, error)                  { return "", errNothing }
-func (nothing) Findings(context.Context) ([]*apiv1.Finding, error)     { return nil, errNothing }
-func (nothing) Dial(context.Context, string, uint16) (net.Conn, error) { return nil, errNothing }
-func (nothing) Behind(api.Key, uint16) (api.Key, uint16, error)        { return api.Key{}, 0, errNothing }
-func (nothing) HTTPClient(crdt.MachineID) *http.Client                 { return http.DefaultClient }
-
-func (nothing) Tunnels(context.Context) (*apiv1.TunnelsResponse, error) {
-	return &apiv1.TunnelsResponse{}, nil
+// nothing stands for the containers, the network and the members that a rig lacks. No benchmark calls them.
+type nothing struct {
+	server.Runtime
+	server.Network
+	server.Members
 }

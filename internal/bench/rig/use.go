@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 )
 
@@ -63,10 +64,8 @@ func (r *Rig) Rested(ctx context.Context) (bytes int, err error) {
 		if bytes, err = r.Stored(); err != nil || bytes == last {
 			return bytes, err
 		}
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, while) {
 			return 0, ctx.Err()
-		case <-time.After(while):
 		}
 	}
 }
@@ -103,10 +102,8 @@ func (r *Rig) AtRest(ctx context.Context) error {
 		if err != nil || pending == 0 {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wake.After(ctx, 10*time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }

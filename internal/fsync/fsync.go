@@ -1,0 +1,44 @@
+// Package fsync writes files so that they survive a power cut.
+package fsync
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+)
+
+// Replace writes a file that only its owner may read. After a crash, the file has either its old or its new content.
+// Calls for the same path must not overlap.
+func Replace(path string, data []byte) error {
+	next := path + ".new"
+	err := Create(next, func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := os.Rename(next, path); err != nil {
+		return err
+	}
+	return Dir(filepath.Dir(path))
+}
+
+// Create creates or truncates a file that only its owner may read, lets write fill it, and syncs it.
+func Create(path string, write func(io.Writer) error) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(f), f.Sync(), f.Close())
+}
+
+// Dir syncs a directory, which makes the names of its files durable.
+func Dir(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
