@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mdlayher/ndp"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
@@ -143,12 +142,9 @@ func (h *Holder) linkFor(a netip.Addr) (string, error) {
 }
 
 func (h *Holder) set(a netip.Addr, link string) error {
-	l, err := h.n.host.link(link)
+	l, err := h.n.host.needLink(link)
 	if err != nil {
 		return err
-	}
-	if l == nil {
-		return fmt.Errorf("link %s does not exist", link)
 	}
 	return h.n.host.wrote(h.n.host.nl.AddrReplace(l, lease(a)), named("address "+a.String()))
 }
@@ -173,10 +169,7 @@ func (h *Holder) tell(a netip.Addr, link string) error {
 		return err
 	}
 	defer conn.Close()
-	return send(conn, l, &ndp.NeighborAdvertisement{
-		Override: true, TargetAddress: a,
-		Options: []ndp.Option{&ndp.LinkLayerAddress{Direction: ndp.Target, Addr: l.HardwareAddr}},
-	})
+	return send(conn, l, advertisement(a, l))
 }
 
 // tellIPv4 broadcasts a gratuitous ARP request (RFC 5227, section 3). Neighbours that know the

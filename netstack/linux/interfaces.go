@@ -142,12 +142,9 @@ func firstIPv6(list []netstack.Address) netip.Addr {
 // ensureMacvlan creates a link of the pod that is a macvlan of a link of the machine. It replaces a
 // link of another kind or with another parent.
 func (n *Network) ensureMacvlan(pod *space, want netstack.Link) (link netlink.Link, fresh bool, err error) {
-	parent, err := n.host.link(want.Parent)
+	parent, err := n.host.needLink(want.Parent)
 	if err != nil {
 		return nil, false, err
-	}
-	if parent == nil {
-		return nil, false, fmt.Errorf("link %s vanished", want.Parent)
 	}
 	have, err := pod.link(want.Name)
 	if err != nil {
@@ -166,20 +163,15 @@ func (n *Network) ensureMacvlan(pod *space, want netstack.Link) (link netlink.Li
 	if err := n.host.wrote(n.host.nl.LinkAdd(macvlan), want); err != nil {
 		return nil, false, err
 	}
-	if link, err = pod.link(want.Name); err == nil && link == nil {
-		err = fmt.Errorf("link %s vanished while it was being set up", want.Name)
-	}
+	link, err = pod.needLink(want.Name)
 	return link, true, err
 }
 
 // setMaster makes a link a port of the plan's bridge.
 func (s *space) setMaster(have netlink.Link, want netstack.Link) error {
-	bridge, err := s.link(want.Master)
+	bridge, err := s.needLink(want.Master)
 	if err != nil {
 		return err
-	}
-	if bridge == nil {
-		return fmt.Errorf("bridge %s vanished", want.Master)
 	}
 	if have.Attrs().MasterIndex == bridge.Attrs().Index {
 		return nil

@@ -63,12 +63,9 @@ func SetLink(plan netstack.Plan) error {
 	}
 	defer s.close()
 	want := plan.Links[0]
-	link, err := s.link(want.Name)
+	link, err := s.needLink(want.Name)
 	if err != nil {
 		return err
-	}
-	if link == nil {
-		return fmt.Errorf("link %s does not exist", want.Name)
 	}
 	if err := s.setSysctls(plan.Sysctls); err != nil {
 		return err

@@ -126,3 +126,12 @@ func (s *space) setUp(have netlink.Link, want netstack.Link) error {
 	}
 	return s.wrote(s.nl.LinkSetUp(have), want)
 }
+
+// needLink is like link, but fails if the link does not exist.
+func (s *space) needLink(name string) (netlink.Link, error) {
+	l, err := s.link(name)
+	if err == nil && l == nil {
+		err = fmt.Errorf("link %s does not exist", name)
+	}
+	return l, err
+}

@@ -11,9 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nsfsMagic is the type of the namespaces' file system.
-const nsfsMagic = 0x6e736673
-
 const threadNamespace = "/proc/thread-self/ns/net"
 
 // Within runs f on a thread in the network namespace that is open at fd, and waits for it.
@@ -64,7 +61,7 @@ func OpenNamespace(path string) (fd int, err error) {
 		unix.Close(fd)
 		return -1, &fs.PathError{Op: "open network namespace", Path: path, Err: err}
 	}
-	if st.Type != nsfsMagic {
+	if st.Type != unix.NSFS_MAGIC {
 		unix.Close(fd)
 		return -1, &fs.PathError{Op: "open network namespace", Path: path, Err: fs.ErrNotExist}
 	}

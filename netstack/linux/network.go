@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -254,12 +255,7 @@ func (n *Network) removePod(podID string) error {
 }
 
 func hasMovedPods(plan host.RoutePlan) bool {
-	for _, r := range plan.Routes {
-		if r.Prefix.IsSingleIP() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(plan.Routes, func(r host.Route) bool { return r.Prefix.IsSingleIP() })
 }
 
 // Routes implements host.Network. Its error names the machines that no link leads to. The others

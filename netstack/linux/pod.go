@@ -52,11 +52,8 @@ func (e ends) setUp() error {
 		have := e.link
 		if want.Name != have.Attrs().Name {
 			var err error
-			if have, err = e.space.link(want.Name); err != nil {
+			if have, err = e.space.needLink(want.Name); err != nil {
 				return err
-			}
-			if have == nil {
-				return fmt.Errorf("link %s does not exist", want.Name)
 			}
 		}
 		if err := e.space.setUp(have, want); err != nil {

@@ -2,11 +2,9 @@ package linux
 
 import (
 	"bytes"
-	"net/netip"
 	"strings"
 
 	"github.com/google/nftables"
-	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
@@ -53,18 +51,17 @@ func compile(t *netstack.Table) nft.Compile {
 func ruleExprs(r netstack.Rule) []expr.Any {
 	var e []expr.Any
 	if r.IPv4 {
-		e = append(e, familyIs(unix.NFPROTO_IPV4)...)
+		e = append(e, nft.Family(unix.NFPROTO_IPV4)...)
 	}
 	e = append(e, linkIs(expr.MetaKeyIIFNAME, r.In)...)
 	e = append(e, linkIs(expr.MetaKeyOIFNAME, r.Out)...)
 	e = append(e, prefixIs(r.Source, 12, 8)...)
 	e = append(e, prefixIs(r.Destination, 16, 24)...)
 	if r.Direct {
-		const translated = 1 << 5 // IPS_DST_NAT in linux/netfilter/nf_conntrack_common.h
-		e = append(e, connection(expr.CtKeySTATUS, translated, expr.CmpOpEq)...)
+		e = append(e, nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq)...)
 	}
 	if r.New {
-		e = append(e, connection(expr.CtKeySTATE, expr.CtStateBitNEW, expr.CmpOpNeq)...)
+		e = append(e, nft.Tracked(expr.CtKeySTATE, expr.CtStateBitNEW, expr.CmpOpNeq)...)
 	}
 	if r.Forged {
 		e = append(e, &expr.Fib{Register: 1, ResultOIF: true, FlagSADDR: true, FlagIIF: true},
@@ -77,22 +74,6 @@ func ruleExprs(r netstack.Rule) []expr.Any {
 		return append(e, &expr.Verdict{Kind: expr.VerdictAccept})
 	}
 	return append(e, &expr.Verdict{Kind: expr.VerdictDrop})
-}
-
-// connection compares one bit of a connection's state or status with 0.
-func connection(key expr.CtKey, bit uint32, op expr.CmpOp) []expr.Any {
-	return []expr.Any{
-		&expr.Ct{Key: key, Register: 1},
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binaryutil.NativeEndian.PutUint32(bit), Xor: make([]byte, 4)},
-		&expr.Cmp{Op: op, Register: 1, Data: make([]byte, 4)},
-	}
-}
-
-func familyIs(family byte) []expr.Any {
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: 1},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{family}},
-	}
 }
 
 func cmpOp(not bool) expr.CmpOp {
@@ -112,10 +93,7 @@ func linkIs(key expr.MetaKey, m netstack.LinkMatch) []expr.Any {
 	if !wild {
 		data += strings.Repeat("\x00", unix.IFNAMSIZ-len(data))
 	}
-	return []expr.Any{
-		&expr.Meta{Key: key, Register: 1},
-		&expr.Cmp{Op: cmpOp(m.Not), Register: 1, Data: []byte(data)},
-	}
+	return nft.Meta(key, cmpOp(m.Not), []byte(data)...)
 }
 
 // prefixIs compares an address. The offsets are those of the address in the IPv4 and IPv6 headers.
@@ -128,11 +106,9 @@ func prefixIs(m netstack.PrefixMatch, offset4, offset6 uint32) []expr.Any {
 		family, offset = unix.NFPROTO_IPV4, offset4
 	}
 	size := uint32(m.Prefix.Addr().BitLen() / 8)
-	return append(familyIs(family),
+	return append(nft.Family(family),
 		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: size},
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: size, Mask: maskBytes(m.Prefix), Xor: bytes.Repeat([]byte{0}, int(size))},
+		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: size, Mask: ipNet(m.Prefix).Mask, Xor: bytes.Repeat([]byte{0}, int(size))},
 		&expr.Cmp{Op: cmpOp(m.Not), Register: 1, Data: m.Prefix.Masked().Addr().AsSlice()},
 	)
 }
-
-func maskBytes(p netip.Prefix) []byte { return ipNet(p).Mask }

@@ -21,33 +21,28 @@ var errNoUplink = errors.New("this machine has no active link except loopback: c
 // Uplink returns the link to the rest of the world: the configured one, or that of the best default
 // route, or the first that is up.
 func (n *Network) Uplink() (string, error) {
-	links, err := n.host.links()
-	if err != nil {
-		return "", err
-	}
-	defaults, err := n.host.defaultRoutes()
-	if err != nil {
-		return "", err
-	}
-	up, err := n.uplinks(links, defaults)
+	up, _, err := n.readUplinks()
 	if err != nil {
 		return "", err
 	}
 	return up[0], nil
 }
 
+// readUplinks asks the kernel for the names of the uplinks, and for all links.
+func (n *Network) readUplinks() (up []string, links map[int]*netlink.LinkAttrs, err error) {
+	links, err = n.host.links()
+	defaults, failed := n.host.defaultRoutes()
+	if err := errors.Join(err, failed); err != nil {
+		return nil, nil, err
+	}
+	up, err = n.uplinks(links, defaults)
+	return up, links, err
+}
+
 // Underlay returns the largest packet size that fits the way to other machines: the uplinks'
 // smallest MTU.
 func (n *Network) Underlay() (int, error) {
-	links, err := n.host.links()
-	if err != nil {
-		return 0, err
-	}
-	defaults, err := n.host.defaultRoutes()
-	if err != nil {
-		return 0, err
-	}
-	up, err := n.uplinks(links, defaults)
+	up, links, err := n.readUplinks()
 	if err != nil {
 		return 0, err
 	}

@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink/nl"
@@ -197,11 +199,7 @@ func (n *Network) repairMachine(ctx context.Context) error {
 func (n *Network) attached() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	ids := make([]string, 0, len(n.pods))
-	for id := range n.pods {
-		ids = append(ids, id)
-	}
-	return ids
+	return slices.Collect(maps.Keys(n.pods))
 }
 
 // reattach applies a pod's plan again, unless the pod has been detached.

@@ -45,11 +45,6 @@ type Change struct {
 	Synced bool
 }
 
-// Empty reports whether the change contains no objects. It ignores Synced.
-func (c Change) Empty() bool {
-	return len(c.Pods)+len(c.GonePods)+len(c.Services)+len(c.GoneServices)+len(c.Machines)+len(c.GoneMachines) == 0
-}
-
 // Effect is the effect of a change on services.
 type Effect struct {
 	// Services lists the services that changed. Before or After has a zero Key if the service was

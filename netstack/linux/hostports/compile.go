@@ -117,13 +117,7 @@ func balancers(fronts []netstack.Front) nft.Set {
 // closed returns a rule that refuses packets to a load balancer's address that would reach the
 // machine's own programs.
 func closed(protocol byte, refuse expr.Any) []expr.Any {
-	const addressAt = 16
-	return append(family(unix.NFPROTO_IPV4),
-		&expr.Payload{DestRegister: first, Base: expr.PayloadBaseNetworkHeader, Offset: addressAt, Len: 4},
-		&expr.Lookup{SourceRegister: first, SetName: balancersSet},
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: []byte{protocol}},
-		refuse)
+	return slices.Concat(nft.To4(balancersSet), nft.Protocol(protocol), []expr.Any{refuse})
 }
 
 // toElement returns a map element from a protocol and a port to an address and a port. Each part of
@@ -136,21 +130,15 @@ func toElement(protocol byte, host uint16, pod netip.Addr, port uint16) nftables
 	return nftables.SetElement{Key: key, Val: value}
 }
 
-// Registers: first and second hold 16 bytes each. The others hold four.
-const (
-	first, second               = 1, 2
-	half, nextHalf, thirdOfFour = 8, 9, 10 // words of the first 16-byte registers
-)
-
 // lead returns the rules that forward packets to the machine's addresses to pods.
 func lead(cfg Config, chain, hash string) []nft.Rule {
-	v6 := slices.Concat(family(unix.NFPROTO_IPV6), isLocal(),
-		unless(24, cfg.Cluster), unless(24, netip.MustParsePrefix("::1/128")), lookUp(to6Map),
-		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: first, RegProtoMin: second, Specified: true}})
-	v4 := slices.Concat(family(unix.NFPROTO_IPV4), isLocal(), unless(16, netip.MustParsePrefix("127.0.0.0/8")), lookUp(to4Map),
-		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: first, RegProtoMin: nextHalf, Specified: true}})
-	fronts := slices.Concat(family(unix.NFPROTO_IPV4), isLocal(), lookUpAt(at4Map),
-		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: first, RegProtoMin: nextHalf, Specified: true}})
+	v6 := slices.Concat(nft.Family(unix.NFPROTO_IPV6), isLocal(),
+		nft.Prefix(nft.Destination6, expr.CmpOpNeq, cfg.Cluster), nft.Prefix(nft.Destination6, expr.CmpOpNeq, netip.MustParsePrefix("::1/128")), lookUp(nft.LoadPort(nft.Word1), to6Map),
+		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: nft.First, RegProtoMin: nft.Second, Specified: true}})
+	v4 := slices.Concat(nft.Family(unix.NFPROTO_IPV4), isLocal(), nft.Prefix(nft.Destination4, expr.CmpOpNeq, netip.MustParsePrefix("127.0.0.0/8")), lookUp(nft.LoadPort(nft.Word1), to4Map),
+		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: nft.First, RegProtoMin: nft.Word2, Specified: true}})
+	fronts := slices.Concat(nft.Family(unix.NFPROTO_IPV4), isLocal(), lookUp(nft.LoadEntrance(), at4Map),
+		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: nft.First, RegProtoMin: nft.Word2, Specified: true}})
 	return []nft.Rule{
 		{Chain: chain, Comment: "IPv4 to a port of a load balancer", Exprs: fronts},
 		{Chain: chain, Comment: "IPv6 to a port of a pod (ports " + hash + ")", Exprs: v6},
@@ -158,60 +146,21 @@ func lead(cfg Config, chain, hash string) []nft.Rule {
 	}
 }
 
-func family(number byte) []expr.Any {
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: []byte{number}},
-	}
-}
-
 // isLocal matches packets to an address of the machine.
 func isLocal() []expr.Any {
 	return []expr.Any{
-		&expr.Fib{Register: first, FlagDADDR: true, ResultADDRTYPE: true},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: binaryutil.NativeEndian.PutUint32(unix.RTN_LOCAL)},
+		&expr.Fib{Register: nft.First, FlagDADDR: true, ResultADDRTYPE: true},
+		&expr.Cmp{Op: expr.CmpOpEq, Register: nft.First, Data: binaryutil.NativeEndian.PutUint32(unix.RTN_LOCAL)},
 	}
 }
 
-// unless skips packets to a prefix. The prefix's length must be a multiple of 8 bits.
-func unless(offset uint32, p netip.Prefix) []expr.Any {
-	size := uint32(p.Bits() / 8)
-	return []expr.Any{
-		&expr.Payload{DestRegister: first, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: size},
-		&expr.Cmp{Op: expr.CmpOpNeq, Register: first, Data: p.Masked().Addr().AsSlice()[:size]},
-	}
-}
-
-// lookUp looks up the target of a port. The rule does not match if there is none.
-func lookUp(name string) []expr.Any {
-	const portAt = 2 // of the destination port, in TCP and UDP headers
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: half},
-		&expr.Payload{DestRegister: nextHalf, Base: expr.PayloadBaseTransportHeader, Offset: portAt, Len: 2},
-		&expr.Lookup{SourceRegister: half, DestRegister: first, IsDestRegSet: true, SetName: name},
-	}
-}
-
-// lookUpAt looks up the target of an address and port. The rule does not match if there is none.
-func lookUpAt(name string) []expr.Any {
-	const addressAt, portAt = 16, 2
-	return []expr.Any{
-		&expr.Payload{DestRegister: half, Base: expr.PayloadBaseNetworkHeader, Offset: addressAt, Len: 4},
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: nextHalf},
-		&expr.Payload{DestRegister: thirdOfFour, Base: expr.PayloadBaseTransportHeader, Offset: portAt, Len: 2},
-		&expr.Lookup{SourceRegister: half, DestRegister: first, IsDestRegSet: true, SetName: name},
-	}
+// lookUp loads a key, and then the address and port that a map has for it.
+func lookUp(key []expr.Any, name string) []expr.Any {
+	return append(key, &expr.Lookup{SourceRegister: nft.Word1, DestRegister: nft.First, IsDestRegSet: true, SetName: name})
 }
 
 // answerForItself replaces the source of a pod's connection to itself with the machine's address.
 // Otherwise the pod would send its answers directly to itself, without the reverse translation.
 func answerForItself(source netip.Addr) []expr.Any {
-	const sourceAt, destinationAt, size = 8, 24, 16
-	return slices.Concat(family(unix.NFPROTO_IPV6), []expr.Any{
-		&expr.Payload{DestRegister: first, Base: expr.PayloadBaseNetworkHeader, Offset: sourceAt, Len: size},
-		&expr.Payload{DestRegister: second, Base: expr.PayloadBaseNetworkHeader, Offset: destinationAt, Len: size},
-		&expr.Lookup{SourceRegister: first, SetName: selfSet},
-		&expr.Immediate{Register: first, Data: source.AsSlice()},
-		&expr.NAT{Type: expr.NATTypeSourceNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: first},
-	})
+	return slices.Concat(nft.Family(unix.NFPROTO_IPV6), nft.Between(selfSet), nft.SourceNAT(source))
 }

@@ -47,14 +47,7 @@ func (l *LAN) Partition(groups [][]int) error {
 }
 
 // Heal ends all partitions and cuts.
-func (l *LAN) Heal() error {
-	for _, node := range l.Nodes() {
-		if err := l.Cut(node.N, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func (l *LAN) Heal() error { return l.Partition(nil) }
 
 // Cut makes machine n drop packets from exactly the listed machines. They still receive its
 // packets, so the partition is one-way.

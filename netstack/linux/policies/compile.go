@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/google/nftables"
-	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
@@ -32,7 +31,7 @@ func compile(cfg Config, p policy.Plan, hash string) *compiled {
 		c.addNamespace(cfg, n, len(p.Beyond) > 0)
 	}
 	c.addBase("forward", nftables.ChainHookForward)
-	c.addRule("forward", "open connections stay (plan "+hash+")", tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpNeq), verdict(expr.VerdictAccept, ""))
+	c.addRule("forward", "open connections stay (plan "+hash+")", nft.Tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpNeq), verdict(expr.VerdictAccept, ""))
 	c.addPeers(cfg, p)
 	c.addPods(p)
 	return c
@@ -60,21 +59,21 @@ func (c *compiled) addNamespace(cfg Config, n policy.Namespace, beyond bool) {
 		var from, ports []expr.Any
 		if !r.Anyone {
 			c.addSet("from/"+suffix, nftables.TypeIP6Addr, addressElements(r.From))
-			from = addressIn(sourceAt, "from/"+suffix)
+			from = nft.In6(nft.Source6, "from/"+suffix)
 		}
 		c.addSet("to/"+suffix, nftables.TypeIP6Addr, addressElements(r.To))
 		if len(r.Ports) > 0 {
 			c.addSet("ports/"+suffix, portType(), portElements(r.Ports))
 			ports = portIn("ports/" + suffix)
 		}
-		c.addRule(chain, "Allow "+suffix, from, addressIn(destinationAt, "to/"+suffix), ports, back)
+		c.addRule(chain, "Allow "+suffix, from, nft.In6(nft.Destination6, "to/"+suffix), ports, back)
 	}
 	c.refuse(chain, "that no Allow names")
 }
 
 // refuse adds rules that reject matching packets with an answer.
 func (c *compiled) refuse(chain, why string, match ...[]expr.Any) {
-	c.addRule(chain, "TCP "+why, append(match, tcp(), []expr.Any{&expr.Reject{Type: unix.NFT_REJECT_TCP_RST}})...)
+	c.addRule(chain, "TCP "+why, append(match, nft.Protocol(unix.IPPROTO_TCP), []expr.Any{&expr.Reject{Type: unix.NFT_REJECT_TCP_RST}})...)
 	c.addRule(chain, "anything else "+why, append(match, []expr.Any{&expr.Reject{Type: unix.NFT_REJECT_ICMPX_UNREACH, Code: unix.NFT_REJECT_ICMPX_ADMIN_PROHIBITED}})...)
 }
 
@@ -107,9 +106,9 @@ func (c *compiled) addPeers(cfg Config, p policy.Plan) {
 	c.addBase("input", nftables.ChainHookInput)
 	for _, link := range []string{netstack.PodLinkPrefix, netstack.TranslatorLink} {
 		c.refuse("input", why, comesBy(link), portIn("peer"))
-		c.refuse("forward", why, comesBy(link), address4In("machines4"), portIn("peer"))
+		c.refuse("forward", why, comesBy(link), nft.To4("machines4"), portIn("peer"))
 	}
-	c.refuse("forward", why, comesBy(netstack.PodLinkPrefix), family(unix.NFPROTO_IPV6), addressIn(destinationAt, "machines6"), portIn("peer"))
+	c.refuse("forward", why, comesBy(netstack.PodLinkPrefix), nft.Family(unix.NFPROTO_IPV6), nft.In6(nft.Destination6, "machines6"), portIn("peer"))
 }
 
 // addPods adds the rules that send a connection through the chains of both pods' namespaces.
@@ -132,76 +131,25 @@ func (c *compiled) addPods(p policy.Plan) {
 	accept := verdict(expr.VerdictAccept, "")
 	c.addSet("closed4", nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeInetProto, nftables.TypeInetService), entranceElements(p.Closed))
 	c.refuse("forward", "to a host port that no Allow opens to everybody", entranceIn("closed4"))
-	c.addRule("forward", "IPv4 was checked above", family(unix.NFPROTO_IPV4), accept)
-	c.addRule("forward", "so was traffic from NAT64", comesBy(netstack.TranslatorLink), tracked(expr.CtKeySTATUS, translated, expr.CmpOpEq), accept)
-	c.addRule("forward", "traffic of a pod to itself", addressesIn("self"), accept)
-	c.addRule("forward", "the namespace of the sender", chainFor(sourceAt))
-	c.addRule("forward", "the namespace of the receiver", chainFor(destinationAt))
-}
-
-// Offsets in the IPv6 header, and of the destination port in the TCP and UDP headers.
-const (
-	sourceAt, destinationAt = 8, 24
-	portAt                  = 2
-	addressBytes            = 16
-	destination4At          = 16 // in the IPv4 header
-)
-
-// translated is IPS_DST_NAT in linux/netfilter/nf_conntrack_common.h.
-const translated = 1 << 5
-
-// Registers: first and second hold 16 bytes each, the others four.
-const (
-	first, second  = 1, 2
-	half, nextHalf = 8, 9
-	thirdOfFour    = 10
-)
-
-func load(register, offset uint32) expr.Any {
-	return &expr.Payload{DestRegister: register, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: addressBytes}
+	c.addRule("forward", "IPv4 was checked above", nft.Family(unix.NFPROTO_IPV4), accept)
+	c.addRule("forward", "so was traffic from NAT64", comesBy(netstack.TranslatorLink), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq), accept)
+	c.addRule("forward", "traffic of a pod to itself", nft.Between("self"), accept)
+	c.addRule("forward", "the namespace of the sender", chainFor(nft.Source6))
+	c.addRule("forward", "the namespace of the receiver", chainFor(nft.Destination6))
 }
 
 // comesBy matches packets from a link whose name begins with link.
 func comesBy(link string) []expr.Any {
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: []byte(link)},
-	}
-}
-
-func family(number byte) []expr.Any {
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: []byte{number}},
-	}
-}
-
-// address4In matches IPv4 packets to an address of the set.
-func address4In(set string) []expr.Any {
-	return append(family(unix.NFPROTO_IPV4),
-		&expr.Payload{DestRegister: first, Base: expr.PayloadBaseNetworkHeader, Offset: destination4At, Len: 4},
-		&expr.Lookup{SourceRegister: first, SetName: set})
+	return nft.Meta(expr.MetaKeyIIFNAME, expr.CmpOpEq, []byte(link)...)
 }
 
 // entranceIn matches IPv4 packets to an address, a protocol and a port of the set.
 func entranceIn(set string) []expr.Any {
-	return append(family(unix.NFPROTO_IPV4),
-		&expr.Payload{DestRegister: half, Base: expr.PayloadBaseNetworkHeader, Offset: destination4At, Len: 4},
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: nextHalf},
-		&expr.Payload{DestRegister: thirdOfFour, Base: expr.PayloadBaseTransportHeader, Offset: portAt, Len: 2},
-		&expr.Lookup{SourceRegister: half, SetName: set})
-}
-
-func addressIn(offset uint32, set string) []expr.Any {
-	return []expr.Any{load(first, offset), &expr.Lookup{SourceRegister: first, SetName: set}}
-}
-
-func addressesIn(set string) []expr.Any {
-	return []expr.Any{load(first, sourceAt), load(second, destinationAt), &expr.Lookup{SourceRegister: first, SetName: set}}
+	return slices.Concat(nft.Family(unix.NFPROTO_IPV4), nft.LoadEntrance(), []expr.Any{&expr.Lookup{SourceRegister: nft.Word1, SetName: set}})
 }
 
 func chainFor(offset uint32) []expr.Any {
-	return []expr.Any{load(first, offset), &expr.Lookup{SourceRegister: first, IsDestRegSet: true, SetName: "pods"}}
+	return []expr.Any{nft.Load(nft.First, offset, 16), &expr.Lookup{SourceRegister: nft.First, IsDestRegSet: true, SetName: "pods"}}
 }
 
 // beyondSet holds the addresses of pods outside the cluster's prefix.
@@ -209,40 +157,16 @@ const beyondSet = "beyond"
 
 // outside matches packets to addresses outside the cluster.
 func outside(p netip.Prefix, beyond bool) []expr.Any {
-	const offset = destinationAt
-	size := uint32(p.Bits() / 8)
-	exprs := []expr.Any{
-		&expr.Payload{DestRegister: first, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: size},
-		&expr.Cmp{Op: expr.CmpOpNeq, Register: first, Data: p.Masked().Addr().AsSlice()[:size]},
-	}
+	const offset = nft.Destination6
+	exprs := nft.Prefix(offset, expr.CmpOpNeq, p)
 	if beyond {
-		exprs = append(exprs, load(first, offset), &expr.Lookup{SourceRegister: first, SetName: beyondSet, Invert: true})
+		exprs = append(exprs, nft.Load(nft.First, offset, 16), &expr.Lookup{SourceRegister: nft.First, SetName: beyondSet, Invert: true})
 	}
 	return exprs
 }
 
 func portIn(set string) []expr.Any {
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: half},
-		&expr.Payload{DestRegister: nextHalf, Base: expr.PayloadBaseTransportHeader, Offset: portAt, Len: 2},
-		&expr.Lookup{SourceRegister: half, SetName: set},
-	}
-}
-
-func tcp() []expr.Any {
-	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: []byte{unix.IPPROTO_TCP}},
-	}
-}
-
-// tracked compares some bits of a connection's state or status with 0.
-func tracked(key expr.CtKey, bits uint32, op expr.CmpOp) []expr.Any {
-	return []expr.Any{
-		&expr.Ct{Key: key, Register: first},
-		&expr.Bitwise{SourceRegister: first, DestRegister: first, Len: 4, Mask: binaryutil.NativeEndian.PutUint32(bits), Xor: make([]byte, 4)},
-		&expr.Cmp{Op: op, Register: first, Data: make([]byte, 4)},
-	}
+	return append(nft.LoadPort(nft.Word1), &expr.Lookup{SourceRegister: nft.Word1, SetName: set})
 }
 
 func verdict(kind expr.VerdictKind, chain string) []expr.Any {

@@ -12,41 +12,17 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/linux/nft"
 )
-
-// Registers: first holds 16 bytes, fifth and sixth four each.
-const (
-	first  = 1
-	fifth  = 12 // NFT_REG32_04, right after the first 16 bytes
-	sixth  = 13
-	second = 2 // at the same place as fifth, but with 16 bytes
-)
-
-// Offsets in the IPv6 header, and of the destination port in the TCP and UDP headers.
-const (
-	sourceAt, destinationAt = 8, 24
-	portAt                  = 2
-)
-
-func load(register, offset, size uint32) expr.Any {
-	return &expr.Payload{DestRegister: register, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: size}
-}
 
 func isService(prefix netip.Prefix) []expr.Any {
-	size := uint32(prefix.Bits() / 8)
-	return []expr.Any{
-		load(first, destinationAt, size),
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: prefix.Masked().Addr().AsSlice()[:size]},
-	}
+	return nft.Prefix(nft.Destination6, expr.CmpOpEq, prefix)
 }
 
 // loadWhere loads the key of a service's port from a packet: address, protocol and port.
 func loadWhere() []expr.Any {
-	return []expr.Any{
-		load(first, destinationAt, addressBytes),
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: fifth},
-		&expr.Payload{DestRegister: sixth, Base: expr.PayloadBaseTransportHeader, Offset: portAt, Len: 2},
-	}
+	const word5 = nft.Word1 + 4 // right after the address
+	return append([]expr.Any{nft.Load(nft.First, nft.Destination6, addressBytes)}, nft.LoadPort(word5)...)
 }
 
 // toClasses sends packets for a service to the chain of classes.
@@ -60,7 +36,7 @@ const classesChain = "classes"
 // membership sends packets for the class's ports to the class's chain.
 func (c class) membership() []expr.Any {
 	return append(loadWhere(),
-		&expr.Lookup{SourceRegister: first, SetName: classSet(c).Name},
+		&expr.Lookup{SourceRegister: nft.First, SetName: classSet(c).Name},
 		&expr.Verdict{Kind: expr.VerdictGoto, Chain: c.chain()},
 	)
 }
@@ -70,11 +46,7 @@ func (c class) membership() []expr.Any {
 // programs. TCP connections are reset. Linux ignores an ICMP error that arrives during the call
 // that sent the packet, and the client would wait a second.
 func refuse(prefix netip.Prefix) (tcp, others []expr.Any) {
-	tcp = append(isService(prefix),
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: []byte{unix.IPPROTO_TCP}},
-		&expr.Reject{Type: unix.NFT_REJECT_TCP_RST},
-	)
+	tcp = slices.Concat(isService(prefix), nft.Protocol(unix.IPPROTO_TCP), []expr.Any{&expr.Reject{Type: unix.NFT_REJECT_TCP_RST}})
 	return tcp, append(isService(prefix), &expr.Reject{Type: unix.NFT_REJECT_ICMP_UNREACH, Code: portUnreachable})
 }
 
@@ -86,26 +58,16 @@ const portUnreachable = 4
 // Otherwise the pod would send its answers directly to itself, from an address that the client did
 // not connect to.
 func answerForItself(source netip.Addr) []expr.Any {
-	return []expr.Any{
-		load(first, sourceAt, addressBytes),
-		load(second, destinationAt, addressBytes),
-		&expr.Lookup{SourceRegister: first, SetName: hairpinSet().Name},
-		&expr.Immediate{Register: first, Data: source.AsSlice()},
-		&expr.NAT{Type: expr.NATTypeSourceNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: first},
-	}
+	return append(nft.Between(hairpinSet().Name), nft.SourceNAT(source)...)
 }
 
 // isExternal matches packets to a load balancer's address.
-func isExternal() []expr.Any {
-	return []expr.Any{load(first, destinationAt, addressBytes), &expr.Lookup{SourceRegister: first, SetName: externalSet().Name}}
-}
+func isExternal() []expr.Any { return nft.In6(nft.Destination6, externalSet().Name) }
 
 // closed refuses packets to a load balancer's address that are for no port of a service. They are
 // not meant for the machine's own programs. Neighbour discovery must get through.
 func closed(protocol byte) []expr.Any {
-	e := append(isExternal(),
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: []byte{protocol}})
+	e := append(isExternal(), nft.Protocol(protocol)...)
 	if protocol == unix.IPPROTO_TCP {
 		return append(e, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})
 	}
@@ -119,8 +81,8 @@ const elsewhereChain = "elsewhere"
 // toElsewhere sends packets that leave for other machines to elsewhereChain.
 func toElsewhere() []expr.Any {
 	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: first},
-		&expr.Cmp{Op: expr.CmpOpNeq, Register: first, Data: []byte(netstack.PodLinkPrefix)},
+		&expr.Meta{Key: expr.MetaKeyOIFNAME, Register: nft.First},
+		&expr.Cmp{Op: expr.CmpOpNeq, Register: nft.First, Data: []byte(netstack.PodLinkPrefix)},
 		&expr.Verdict{Kind: expr.VerdictJump, Chain: elsewhereChain},
 	}
 }
@@ -130,10 +92,10 @@ func toElsewhere() []expr.Any {
 // client directly, and the client would not recognise the answer.
 func comeBack(external, source netip.Addr) []expr.Any {
 	return []expr.Any{
-		&expr.Ct{Key: expr.CtKeyDST, Register: first},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: first, Data: external.AsSlice()},
-		&expr.Immediate{Register: first, Data: source.AsSlice()},
-		&expr.NAT{Type: expr.NATTypeSourceNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: first},
+		&expr.Ct{Key: expr.CtKeyDST, Register: nft.First},
+		&expr.Cmp{Op: expr.CmpOpEq, Register: nft.First, Data: external.AsSlice()},
+		&expr.Immediate{Register: nft.First, Data: source.AsSlice()},
+		&expr.NAT{Type: expr.NATTypeSourceNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: nft.First},
 	}
 }
 
@@ -153,12 +115,12 @@ func (c class) chain() string {
 func (c class) exprs(numbers *nftables.Set) []expr.Any {
 	var e []expr.Any
 	if c.affinity {
-		e = append(e, load(first, sourceAt, addressBytes),
-			&expr.Hash{SourceRegister: first, DestRegister: first, Length: addressBytes, Modulus: c.size, Seed: hashSeed, Type: expr.HashTypeJenkins})
+		e = append(e, nft.Load(nft.First, nft.Source6, addressBytes),
+			&expr.Hash{SourceRegister: nft.First, DestRegister: nft.First, Length: addressBytes, Modulus: c.size, Seed: hashSeed, Type: expr.HashTypeJenkins})
 	} else {
-		e = append(e, &expr.Numgen{Register: first, Modulus: c.size, Type: unix.NFT_NG_RANDOM})
+		e = append(e, &expr.Numgen{Register: nft.First, Modulus: c.size, Type: unix.NFT_NG_RANDOM})
 	}
-	return append(e, &expr.Lookup{SourceRegister: first, DestRegister: 0, IsDestRegSet: true, SetName: numbers.Name, SetID: numbers.ID})
+	return append(e, &expr.Lookup{SourceRegister: nft.First, DestRegister: 0, IsDestRegSet: true, SetName: numbers.Name, SetID: numbers.ID})
 }
 
 // numbers returns the map from endpoints' numbers to their chains.
@@ -183,8 +145,8 @@ func numberWhy(n uint32) string { return fmt.Sprintf("the pod with number %d", n
 // numberExprs returns the rule of a number's chain. It looks up the endpoint.
 func numberExprs(n uint32) []expr.Any {
 	return append(loadWhere(),
-		&expr.Lookup{SourceRegister: first, DestRegister: first, IsDestRegSet: true, SetName: endpointsMap(n).Name},
-		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: first, RegProtoMin: second, Specified: true},
+		&expr.Lookup{SourceRegister: nft.First, DestRegister: nft.First, IsDestRegSet: true, SetName: endpointsMap(n).Name},
+		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV6, RegAddrMin: nft.First, RegProtoMin: nft.Second, Specified: true},
 	)
 }
 

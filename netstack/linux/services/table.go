@@ -50,14 +50,6 @@ func New(cfg Config) (*Table, error) {
 // Close closes the namespace. The table stays.
 func (t *Table) Close() error { return unix.Close(t.fd) }
 
-// Writes returns the number of transactions made so far. A Sync that finds everything in place
-// makes none.
-func (t *Table) Writes() int64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.writes
-}
-
 func (t *Table) open() (*nftables.Conn, error) { return nft.Open(t.fd) }
 
 // Update sets some forwards and removes others. It does not read the kernel's table, but relies on

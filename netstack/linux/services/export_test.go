@@ -1,0 +1,9 @@
+package services
+
+// Writes returns the number of transactions made so far. A Sync that finds everything in place
+// makes none.
+func (t *Table) Writes() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.writes
+}
