@@ -35,8 +35,8 @@ type conn struct {
 	timing   StreamTiming
 	handler  func(from crdt.MachineID, frame []byte)
 	pongs    func(nonce uint64)
-	dark     func() bool // for tests: reports whether to drop frames to the peer
-	count    *counters
+	dark     func() bool    // for tests: reports whether to drop frames to the peer
+	sent     *atomic.Uint64 // counts the bytes of frames
 
 	surplus bool            // another connection is kept; this one is only read, until the peer closes it
 	after   <-chan struct{} // closed when the replaced connection has ended; nil if none was replaced
@@ -44,11 +44,6 @@ type conn struct {
 	done    chan struct{}   // closed when run returns
 	once    sync.Once       // closes retired
 	lastUse atomic.Int64    // Unix nanoseconds of the last data frame in either direction
-}
-
-// counters holds the totals of all connections.
-type counters struct {
-	bytesIn, bytesOut atomic.Uint64
 }
 
 // retire closes the connection gracefully. For at most a second, it still writes the frames
@@ -142,9 +137,7 @@ func (l liveReader) Read(b []byte) (int, error) {
 	if err := l.c.tls.SetReadDeadline(time.Now().Add(l.c.timing.DeadAfter)); err != nil {
 		return 0, err
 	}
-	n, err := l.c.tls.Read(b)
-	l.c.count.bytesIn.Add(uint64(n))
-	return n, err
+	return l.c.tls.Read(b)
 }
 
 // write drains the queue into the connection. It writes at once if the connection was idle
@@ -220,7 +213,7 @@ func (c *conn) flush(batch []byte) error {
 		return err
 	}
 	_, err := c.tls.Write(batch)
-	c.count.bytesOut.Add(uint64(len(batch)))
+	c.sent.Add(uint64(len(batch)))
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return errors.New("the peer took nothing for " + c.timing.WriteTimeout.String())
 	}

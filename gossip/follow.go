@@ -111,15 +111,12 @@ func (m *Membership) Recheck() {
 // announces a changed address to the other machines.
 func (m *Membership) followAddress(ctx context.Context) error {
 	for {
-		again := time.NewTimer(m.cfg.Timing.AddressRecheck)
 		select {
 		case <-m.readdr:
-		case <-again.C:
+		case <-time.After(m.cfg.Timing.AddressRecheck):
 		case <-ctx.Done():
-			again.Stop()
 			return nil
 		}
-		again.Stop()
 		if _, err := m.addr.choose(m.targets()); err != nil {
 			m.cfg.Log.Debug("keep the advertised address", "err", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // frameType is the type of a frame of the protocol "starling/1", which begins after the TLS
@@ -79,12 +80,7 @@ func readBody(r io.Reader, size int) ([]byte, error) {
 	body := make([]byte, 0, min(size, step))
 	for len(body) < size {
 		have, want := len(body), min(size-len(body), max(step, len(body)))
-		if cap(body)-have < want {
-			grown := make([]byte, have, have+want)
-			copy(grown, body)
-			body = grown
-		}
-		body = body[:have+want]
+		body = slices.Grow(body, want)[:have+want]
 		if _, err := io.ReadFull(r, body[have:]); err != nil {
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF

@@ -1,11 +1,9 @@
 package gossip
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -270,24 +268,8 @@ func (m *Membership) listConfig(w *wire) *memberlist.Config {
 	c.GossipInterval, c.PushPullInterval, c.TCPTimeout = t.Gossip, t.PushPull, t.Stream
 	// Messages are small; compressing each costs more time and memory than it saves.
 	c.EnableCompression = false
-	c.Logger = debugLogger(m.cfg.Log)
+	c.Logger = slog.NewLogLogger(m.cfg.Log.Handler(), slog.LevelDebug)
 	d := delegate{m}
 	c.Delegate, c.Events, c.Alive = d, d, d
 	return c
-}
-
-// debugLogger returns a logger for memberlist that writes to ours at debug level. This
-// package logs by itself what a user should know.
-func debugLogger(to *slog.Logger) *log.Logger {
-	return log.New(debugWriter{to}, "", 0)
-}
-
-type debugWriter struct{ to *slog.Logger }
-
-// Write logs one line of the form "[WARN] memberlist: text".
-func (w debugWriter) Write(line []byte) (int, error) {
-	if w.to.Enabled(context.Background(), slog.LevelDebug) {
-		w.to.Debug(string(bytes.TrimSpace(line)))
-	}
-	return len(line), nil
 }

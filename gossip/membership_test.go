@@ -211,7 +211,7 @@ func TestMembersSeeEachOther(t *testing.T) {
 func TestPeerTableIsToldAsItGrows(t *testing.T) {
 	nodes := startNodes(t, 3, nil)
 	want := []Known{nodes[0].row(), nodes[2].row()}
-	slices.SortFunc(want, func(a, b Known) int { return compareIDs(a.ID, b.ID) })
+	slices.SortFunc(want, func(a, b Known) int { return a.ID.Compare(b.ID) })
 	nodes[1].wait(t, "both others are in the rows to save", func() bool { return slices.Equal(nodes[1].rows, want) })
 }
 

@@ -1,10 +1,8 @@
 package gossip
 
 import (
-	"bytes"
 	"context"
 	"maps"
-	"slices"
 	"sync"
 
 	"starling.dev/starling/crdt"
@@ -35,31 +33,22 @@ func (n *news) set(id crdt.MachineID, connected bool) {
 // tell calls the callback for each change until ctx ends.
 func (n *news) tell(ctx context.Context, callback func(crdt.MachineID, bool)) {
 	for wake.On(ctx, n.wake) {
-		for _, c := range n.take() {
+		for id, connected := range n.take() {
 			if callback != nil {
-				callback(c.id, c.connected)
+				callback(id, connected)
 			}
 		}
 	}
 }
 
-type connectedNow struct {
-	id        crdt.MachineID
-	connected bool
-}
-
-func (n *news) take() []connectedNow {
+// take returns the states that differ from the last reported ones.
+func (n *news) take() map[crdt.MachineID]bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	var list []connectedNow
-	for id, connected := range n.now {
-		if connected != n.told[id] {
-			list = append(list, connectedNow{id, connected})
-		}
-	}
-	maps.Copy(n.told, n.now)
-	clear(n.now)
+	changed := n.now
+	n.now = map[crdt.MachineID]bool{}
+	maps.DeleteFunc(changed, func(id crdt.MachineID, connected bool) bool { return connected == n.told[id] })
+	maps.Copy(n.told, changed)
 	maps.DeleteFunc(n.told, func(_ crdt.MachineID, connected bool) bool { return !connected })
-	slices.SortFunc(list, func(a, b connectedNow) int { return bytes.Compare(a.id[:], b.id[:]) })
-	return list
+	return changed
 }

@@ -88,12 +88,10 @@ func (t *Transport) giveUp(p *peer) {
 
 // await waits for a signal. It returns false if none arrives within d.
 func (p *peer) await(ctx context.Context, d time.Duration) (signalled bool) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-p.kick:
 	case <-p.rush:
-	case <-timer.C:
+	case <-time.After(d):
 		return false
 	case <-ctx.Done():
 	}
@@ -102,10 +100,8 @@ func (p *peer) await(ctx context.Context, d time.Duration) (signalled bool) {
 
 // backOff waits before the next dial. It returns true if a signal ended the wait early.
 func (p *peer) backOff(ctx context.Context, d time.Duration) (rushed bool) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return false
 	case <-p.rush:
 	case <-ctx.Done():
@@ -184,7 +180,7 @@ func awaitWelcome(c *conn) error {
 func (t *Transport) newConn(secure secureConn, id, dialedBy crdt.MachineID) *conn {
 	c := &conn{
 		tls: secure, peer: id, dialedBy: dialedBy, timing: t.cfg.Timing,
-		handler: t.cfg.Handler, pongs: t.pings.answer, count: &t.count,
+		handler: t.cfg.Handler, pongs: t.pings.answer, sent: &t.sent,
 		retired: make(chan struct{}), done: make(chan struct{}),
 	}
 	if t.cfg.Filter != nil {

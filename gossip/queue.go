@@ -55,15 +55,15 @@ func (q *queue) push(f frame, control bool) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
-	case control && q.control.len() >= ControlFrames,
-		!control && (q.bulk.len() >= QueueFrames || q.bytes+f.size() > QueueBytes):
+	case control && len(q.control) >= ControlFrames,
+		!control && (len(q.bulk) >= QueueFrames || q.bytes+f.size() > QueueBytes):
 		q.dropped++
 		return ErrQueueFull
 	case control:
-		q.control.push(f)
+		q.control = append(q.control, f)
 		wake.Signal(q.urgent)
 	default:
-		q.bulk.push(f)
+		q.bulk = append(q.bulk, f)
 		q.bytes += f.size()
 	}
 	q.signal()
@@ -98,7 +98,7 @@ func (q *queue) take(b []byte, limit int) (out []byte, frames int) {
 func (q *queue) clear() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.dropped += uint64(q.control.len() + q.bulk.len())
+	q.dropped += uint64(len(q.control) + len(q.bulk))
 	q.control, q.bulk, q.bytes = fifo{}, fifo{}, 0
 }
 
@@ -107,7 +107,7 @@ func (q *queue) clear() {
 func (q *queue) waiting() (bulk, control int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.bytes, q.control.len()
+	return q.bytes, len(q.control)
 }
 
 func (q *queue) drops() uint64 {
@@ -117,28 +117,16 @@ func (q *queue) drops() uint64 {
 }
 
 // fifo is a queue of frames in one slice that grows and shrinks.
-type fifo struct {
-	frames []frame
-	head   int
-}
-
-func (f *fifo) len() int     { return len(f.frames) - f.head }
-func (f *fifo) push(x frame) { f.frames = append(f.frames, x) }
+type fifo []frame
 
 func (f *fifo) pop() (frame, bool) {
-	if f.len() == 0 {
+	if len(*f) == 0 {
 		return frame{}, false
 	}
-	x := f.frames[f.head]
-	f.frames[f.head] = frame{}
-	f.head++
-	switch {
-	case f.head == len(f.frames):
-		*f = fifo{} // free the memory of a burst
-	case f.head >= 64 && 2*f.head >= len(f.frames):
-		n := copy(f.frames, f.frames[f.head:])
-		clear(f.frames[n:])
-		f.frames, f.head = f.frames[:n], 0
+	x := (*f)[0]
+	(*f)[0] = frame{}
+	if *f = (*f)[1:]; len(*f) == 0 {
+		*f = nil // free the memory of a burst
 	}
 	return x, true
 }

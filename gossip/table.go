@@ -219,7 +219,7 @@ func (t *table) take() ([]Member, []Known) {
 	return members, t.rowsLocked()
 }
 
-func compareMembers(a, b Member) int { return compareIDs(a.ID, b.ID) }
+func compareMembers(a, b Member) int { return a.ID.Compare(b.ID) }
 
 func (t *table) rowsLocked() []Known {
 	rows := make([]Known, 0, len(t.known))

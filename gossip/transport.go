@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -103,8 +104,8 @@ type Transport struct {
 	tls     secrets
 	api     *listener
 	gossip  *listener
-	lobby   *lobby.Lobby // limits the guests
-	count   counters
+	lobby   *lobby.Lobby  // limits the guests
+	sent    atomic.Uint64 // bytes of frames
 	traffic traffic
 	pings   pings
 	ready   chan struct{} // closed once connections are accepted
@@ -293,7 +294,7 @@ func (t *Transport) Connected() []crdt.MachineID {
 			ids = append(ids, id)
 		}
 	}
-	slices.SortFunc(ids, compareIDs)
+	slices.SortFunc(ids, crdt.MachineID.Compare)
 	return ids
 }
 
@@ -323,15 +324,15 @@ func (t *Transport) allPeers() []*peer {
 
 // Stats holds totals since the start.
 type Stats struct {
-	BytesIn, BytesOut uint64 // of frames, before encryption
-	BytesSent         uint64 // of all connections, above TCP
-	Dropped           uint64 // frames dropped from the queues of current peers
+	BytesOut  uint64 // of frames, before encryption
+	BytesSent uint64 // of all connections, above TCP
+	Dropped   uint64 // frames dropped from the queues of current peers
 }
 
 // Stats returns the totals since the start.
 func (t *Transport) Stats() Stats {
 	s := Stats{
-		BytesIn: t.count.bytesIn.Load(), BytesOut: t.count.bytesOut.Load(),
+		BytesOut:  t.sent.Load(),
 		BytesSent: t.traffic.out.Load(),
 	}
 	t.mu.Lock()

@@ -29,11 +29,11 @@ func View(self crdt.MachineID, members []Member, size int, turn uint64) []crdt.M
 			others = append(others, m.ID)
 		}
 	}
-	slices.SortFunc(others, compareIDs)
+	slices.SortFunc(others, crdt.MachineID.Compare)
 	if len(others) <= max(size, 2*ringReach) {
 		return others
 	}
-	after, _ := slices.BinarySearchFunc(others, self, compareIDs)
+	after, _ := slices.BinarySearchFunc(others, self, crdt.MachineID.Compare)
 	view := make([]crdt.MachineID, 0, size)
 	taken := map[crdt.MachineID]bool{}
 	for step := -ringReach; step < ringReach; step++ {
@@ -51,16 +51,14 @@ func View(self crdt.MachineID, members []Member, size int, turn uint64) []crdt.M
 		return bytes.Compare(x[:], y[:])
 	})
 	view = append(view, others[:max(0, size-len(view))]...)
-	slices.SortFunc(view, compareIDs)
+	slices.SortFunc(view, crdt.MachineID.Compare)
 	return view
 }
 
 func pairScore(a, b crdt.MachineID, turn uint64) [32]byte {
-	if compareIDs(a, b) > 0 {
+	if a.Compare(b) > 0 {
 		a, b = b, a
 	}
 	in := append(a[:], b[:]...)
 	return sha256.Sum256(binary.BigEndian.AppendUint64(in, turn))
 }
-
-func compareIDs(a, b crdt.MachineID) int { return bytes.Compare(a[:], b[:]) }
