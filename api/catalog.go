@@ -165,7 +165,7 @@ func (c *Catalog) CheckPattern(kind, pattern string) string {
 	n, at := s.root, ""
 	for more := true; more; {
 		var seg string
-		seg, pattern, more = cut(pattern)
+		seg, pattern, more = Cut(pattern)
 		next := n.child(seg)
 		if next == nil && n.field == nil {
 			return fmt.Sprintf("a %s has no %s: %s", kind, join(at, seg), s.unknownField(n, unescape(seg)))

@@ -152,8 +152,7 @@ func (d *document) list(path string, n *ast.SequenceNode, depth int) (string, bo
 		d.fault(n.GetToken(), path, "this is nested too deeply")
 		return "", false
 	}
-	var b strings.Builder
-	b.WriteByte('[')
+	texts := make([]string, len(n.Values))
 	for i, item := range n.Values {
 		text, ok := emptyMap, true
 		if _, isMap := item.(ast.MapNode); !isMap || isAlias(item) {
@@ -162,11 +161,7 @@ func (d *document) list(path string, n *ast.SequenceNode, depth int) (string, bo
 		if !ok {
 			return "", false
 		}
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		b.WriteString(text)
+		texts[i] = text
 	}
-	b.WriteByte(']')
-	return b.String(), true
+	return "[" + strings.Join(texts, ",") + "]", true
 }

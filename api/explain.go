@@ -10,7 +10,7 @@ import (
 // or a path with fields below it, it lists these fields. The path begins with a kind, in any case:
 // "Pod.spec.containers.*.image", "pod.status.machine". A key may replace "*".
 func (c *Catalog) Explain(path string) (string, error) {
-	first, rest, _ := cut(path)
+	first, rest, _ := Cut(path)
 	kind, ok := c.KindByName(first)
 	if !ok {
 		return "", Errorf(NotFound, "begin with a kind, as in pod.spec: %s", c.Unknown(first))
@@ -39,7 +39,7 @@ func (s *schema) explained(kind, path string) (*node, error) {
 	n, at := s.root, kind
 	for more := path != ""; more; {
 		var seg string
-		seg, path, more = cut(path)
+		seg, path, more = Cut(path)
 		next := n.child(seg)
 		if next == nil && n.field != nil {
 			return nil, Errorf(NotFound, "%s has no fields below it: it is %s", at, article(string(n.field.Type)))

@@ -73,7 +73,7 @@ func (f Fields) Keys(prefix string) []string {
 	for path := range f {
 		if rest, below := strings.CutPrefix(path, prefix); below {
 			// Most maps have few keys with many fields each.
-			if raw, _, _ := cut(rest); len(keys) > 8 || !slices.Contains(keys, raw) {
+			if raw, _, _ := Cut(rest); len(keys) > 8 || !slices.Contains(keys, raw) {
 				keys = append(keys, raw)
 			}
 		}
@@ -100,17 +100,6 @@ func (f Fields) Clone() Fields {
 	c := make(Fields, len(f))
 	maps.Copy(c, f)
 	return c
-}
-
-// Select returns the fields that at least one of the patterns covers.
-func (f Fields) Select(patterns ...string) Fields {
-	sel := Fields{}
-	for path, v := range f {
-		if slices.ContainsFunc(patterns, func(p string) bool { return Covers(p, path) }) {
-			sel[path] = v
-		}
-	}
-	return sel
 }
 
 func readString(raw string) (string, error) {
@@ -207,7 +196,7 @@ func (x index) keys(prefix string) []string {
 		if !strings.HasPrefix(path, prefix) {
 			break
 		}
-		raw, _, _ := cut(path[len(prefix):])
+		raw, _, _ := Cut(path[len(prefix):])
 		if len(keys) > 0 && raw == last {
 			continue
 		}

@@ -82,7 +82,7 @@ func LoopStep(loop, step string) string { return loop + ":" + step }
 // path.
 func loopOf(path string) (loop string, ok bool) {
 	if Below(path, loopsStatus) {
-		loop, _, _ = cut(path[len(loopsStatus)+1:])
+		loop, _, _ = Cut(path[len(loopsStatus)+1:])
 	}
 	if CheckName(loop) != nil {
 		return People, false

@@ -56,7 +56,7 @@ func Split(path string) ([]string, error) {
 
 // splitFirst splits off the first segment of a path and unquotes it.
 func splitFirst(path string) (seg, rest string, more bool, err error) {
-	raw, rest, more := cut(path)
+	raw, rest, more := Cut(path)
 	if raw == "" {
 		return "", "", false, fmt.Errorf("a segment is empty")
 	}
@@ -72,8 +72,8 @@ func splitFirst(path string) (seg, rest string, more bool, err error) {
 	return raw, rest, more, nil
 }
 
-// cut splits off the first segment of a path as it is spelled, with its quotes.
-func cut(path string) (raw, rest string, more bool) {
+// Cut splits off the first segment of a path as it is spelled, with its quotes.
+func Cut(path string) (raw, rest string, more bool) {
 	if len(path) == 0 || path[0] != '"' {
 		return strings.Cut(path, ".")
 	}
@@ -129,8 +129,8 @@ func match(pattern, path string) (rest string, ok bool) {
 			return "", false
 		}
 		var p, s string
-		p, pattern, morePattern = cut(pattern)
-		s, path, morePath = cut(path)
+		p, pattern, morePattern = Cut(pattern)
+		s, path, morePath = Cut(path)
 		if p != "*" && p != s {
 			return "", false
 		}
@@ -144,8 +144,8 @@ func Overlap(a, b string) bool {
 	moreA, moreB := a != "", b != ""
 	for moreA && moreB {
 		var p, q string
-		p, a, moreA = cut(a)
-		q, b, moreB = cut(b)
+		p, a, moreA = Cut(a)
+		q, b, moreB = Cut(b)
 		if p != "*" && q != "*" && p != q {
 			return false
 		}

@@ -82,7 +82,4 @@ func TestFieldsBelow(t *testing.T) {
 	if got := f.Sub("spec.a"); len(Diff(got, Fields{"x": "2", "y": "4"})) > 0 {
 		t.Errorf("below spec.a: %v", got)
 	}
-	if got := f.Select("spec.*.x", "special"); len(got) != 4 || got.Has("spec.b") {
-		t.Errorf("selected %v", got)
-	}
 }

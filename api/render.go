@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -150,13 +149,7 @@ func inline(v any) string {
 	if s, ok := v.(string); ok {
 		return scalar(s)
 	}
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		panic("unreachable: the value was decoded from JSON: " + err.Error())
-	}
-	return strings.TrimSuffix(b.String(), "\n")
+	return encodeJSON(v)
 }
 
 // plainScalar matches strings that never need quotes in YAML. They begin like a word, an option or

@@ -39,7 +39,7 @@ func newSchema(kind *Table) *schema {
 
 func (s *schema) add(f *Field) {
 	n, path := s.root, ""
-	for seg, rest, more := cut(f.Path); ; seg, rest, more = cut(rest) {
+	for seg, rest, more := Cut(f.Path); ; seg, rest, more = Cut(rest) {
 		if path += seg; more {
 			n = n.grow(seg, path)
 			path += "."
@@ -94,7 +94,7 @@ func (s *schema) lookup(path string) *node {
 	n, more := s.root, path != ""
 	for more && n != nil {
 		var seg string
-		seg, path, more = cut(path)
+		seg, path, more = Cut(path)
 		n = n.child(seg)
 	}
 	return n

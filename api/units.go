@@ -169,18 +169,8 @@ func exact(digits string, size int64) (int64, bool) {
 	return r.Num().Int64(), r.IsInt() && r.Num().IsInt64()
 }
 
-func digitCount(s string) int {
-	i := 0
-	for i < len(s) && s[i] >= '0' && s[i] <= '9' {
-		i++
-	}
-	return i
-}
+func digitCount(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }
 
 func letterCount(s string) int {
-	i := 0
-	for i < len(s) && s[i] >= 'a' && s[i] <= 'z' {
-		i++
-	}
-	return i
+	return len(s) - len(strings.TrimLeft(s, "abcdefghijklmnopqrstuvwxyz"))
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,11 +16,16 @@ func Str(s string) string {
 	if plain(s) {
 		return `"` + s + `"`
 	}
-	var b bytes.Buffer
+	return encodeJSON(s)
+}
+
+// encodeJSON returns the JSON of a string, or of a value that was decoded from JSON.
+func encodeJSON(v any) string {
+	var b strings.Builder
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	if err := enc.Encode(s); err != nil {
-		panic("unreachable: every string encodes as JSON: " + err.Error())
+	if err := enc.Encode(v); err != nil {
+		panic("unreachable: strings and decoded values encode: " + err.Error())
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }
@@ -81,7 +85,10 @@ func Canonical(text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return encodeValue(v)
+	if v, err = wholeNumber(v); err != nil {
+		return "", err
+	}
+	return encodeJSON(v), nil
 }
 
 func decodeJSON(text string) (any, error) {
@@ -100,26 +107,6 @@ func decodeJSON(text string) (any, error) {
 	return v, nil
 }
 
-// encodeValue returns the canonical text of a decoded JSON value. Go's encoder sorts members.
-func encodeValue(v any) (string, error) {
-	switch v := v.(type) {
-	case string:
-		return Str(v), nil
-	case json.Number:
-		return canonicalNumber(v.String())
-	}
-	if err := checkNumbers(v); err != nil {
-		return "", err
-	}
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		return "", fmt.Errorf("write JSON value: %w", err)
-	}
-	return strings.TrimSuffix(b.String(), "\n"), nil
-}
-
 // checkNumbers makes every number of a nested value canonical, in place.
 func checkNumbers(v any) (err error) {
 	switch v := v.(type) {
@@ -135,8 +122,6 @@ func checkNumbers(v any) (err error) {
 				return err
 			}
 		}
-	case float64, float32:
-		return fmt.Errorf("%v %w", v, errFraction)
 	}
 	return nil
 }

@@ -305,12 +305,6 @@ func (g *Graph) Step(name string) (Step, bool) {
 	return Step{}, false
 }
 
-// Writes reports whether the step may write the path.
-func (g *Graph) Writes(step, path string) bool {
-	n, ok := g.index[step]
-	return ok && slices.ContainsFunc(n.outputs(), func(p string) bool { return api.Covers(p, path) })
-}
-
 // Downward returns the steps in the order in which they are undone.
 func (g *Graph) Downward() []string {
 	var names []string

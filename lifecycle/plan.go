@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 )
@@ -189,7 +190,7 @@ func (p *planner) write(n *node, out Outputs) {
 	p.after = clone(p.after)
 	p.after.Results[n.name] = r
 	if m, ok := out[machineField]; ok {
-		p.env.Machine = unquote(m)
+		p.env.Machine = strings.Trim(m, `"`)
 	}
 	p.after = p.derive(p.after)
 	p.reads.read(p.g, p.after)
@@ -197,13 +198,6 @@ func (p *planner) write(n *node, out Outputs) {
 
 // machineField names the machine that runs the steps that are OnMachine.
 const machineField = "status.machine"
-
-func unquote(v string) string {
-	if len(v) >= 2 && v[0] == '"' {
-		return v[1 : len(v)-1]
-	}
-	return v
-}
 
 // written removes derived fields from a list of changed ones, unless there are no others.
 func written(paths []string) []string {

@@ -1,6 +1,6 @@
 package lifecycle
 
-import "strings"
+import "starling.dev/starling/api"
 
 // readTree finds the readers of a path. It holds the declared reads of all steps, segment by
 // segment. A pattern covers every path that it is a prefix of; "*" matches any one segment.
@@ -13,7 +13,7 @@ type readTree struct {
 func (t *readTree) add(pattern string, reader int) {
 	for pattern != "" {
 		var segment string
-		segment, pattern = nextSegment(pattern)
+		segment, pattern, _ = api.Cut(pattern)
 		t = t.child(segment)
 	}
 	t.here.add(reader)
@@ -42,7 +42,7 @@ func (t *readTree) readers(path string) set {
 	if path == "" || (t.kids == nil && t.any == nil) {
 		return found
 	}
-	segment, rest := nextSegment(path)
+	segment, rest, _ := api.Cut(path)
 	if kid, ok := t.kids[segment]; ok {
 		found |= kid.readers(rest)
 	}
@@ -50,22 +50,4 @@ func (t *readTree) readers(path string) set {
 		found |= t.any.readers(rest)
 	}
 	return found
-}
-
-// nextSegment splits off the first segment. A segment that begins with a quote is a JSON string and
-// may contain dots.
-func nextSegment(path string) (segment, rest string) {
-	if path[0] != '"' {
-		segment, rest, _ = strings.Cut(path, ".")
-		return segment, rest
-	}
-	for i := 1; i < len(path); i++ {
-		switch path[i] {
-		case '\\':
-			i++
-		case '"':
-			return path[:i+1], strings.TrimPrefix(path[i+1:], ".")
-		}
-	}
-	return path, ""
 }
