@@ -94,15 +94,6 @@ func (o *Object) Values() map[string]string {
 	return values
 }
 
-// Field returns one field of the spec or the lifecycle, and whether it has a value.
-func (o *Object) Field(path string) (Cell, bool) {
-	i, found := findCell(o.cells, path)
-	if !found || o.cells[i].value == "" {
-		return Cell{}, false
-	}
-	return o.cells[i].public(), true
-}
-
 func (c *cell) public() Cell {
 	return Cell{Value: c.value, Stamp: c.node.stamp, Change: c.node.id, Author: c.node.author}
 }

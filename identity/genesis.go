@@ -109,12 +109,7 @@ const maxName = 63
 // CheckName returns an error unless name is a usable name for a machine or a cluster. It must be a
 // DNS label: lower-case letters, digits and inner hyphens.
 func CheckName(name string) error {
-	bad := name == "" || len(name) > maxName || name[0] == '-' || name[len(name)-1] == '-'
-	for i := 0; i < len(name) && !bad; i++ {
-		c := name[i]
-		bad = c != '-' && (c < 'a' || c > 'z') && (c < '0' || c > '9')
-	}
-	if bad {
+	if api.CheckName(name) != nil {
 		return api.Errorf(api.Invalid, "%q is not a usable name; use 1 to %d of a-z, 0-9 and inner hyphens", name, maxName)
 	}
 	return nil

@@ -18,12 +18,9 @@ type Machine struct {
 	Claimed string
 	// Rival is the other machine that holds the claimed name, or zero.
 	Rival crdt.MachineID
-	// Admitted is the stamp of the admission, Admission its record, and Sponsor the machine or root
-	// that issued it.
-	Admitted  uint64
-	Admission crdt.ID
-	Sponsor   crdt.MachineID
-	Voter     bool
+	// Admitted is the stamp of the admission.
+	Admitted uint64
+	Voter    bool
 	// Removed reports that the machine's key is no longer trusted. Removal is the record, Reason
 	// its text, and Remover the machine or root that issued it. A machine that left removed itself.
 	Removed bool
@@ -36,8 +33,6 @@ type Machine struct {
 // read it. It implements [Trust].
 type Snapshot struct {
 	cluster  ClusterID
-	genesis  Genesis
-	heads    []crdt.ID
 	judge    *view // fully computed: reading it writes nothing
 	machines []Machine
 	byID     map[crdt.MachineID]int
@@ -59,8 +54,6 @@ func newSnapshot(l *Log) *Snapshot {
 	nodes := slices.Clip(l.nodes)
 	s := &Snapshot{
 		cluster: l.id,
-		genesis: l.genesis,
-		heads:   l.Heads(),
 		judge:   newJudge(l.genesis, nodes).view(union([]past{{{0, len(nodes)}}}, nil)),
 		byID:    map[crdt.MachineID]int{},
 		byName:  map[string]int{},
@@ -132,8 +125,6 @@ func (s *Snapshot) claim(id crdt.MachineID) (claim, bool) {
 		ID:        id,
 		PublicKey: a.PublicKey,
 		Admitted:  first.stamp,
-		Admission: first.rec.id,
-		Sponsor:   first.issuer,
 	}
 	_, m.Voter = s.voters.Seat(id)
 	named, _ := admission(s.judge.nodes[latest].rec.Body)
@@ -197,12 +188,6 @@ func freeName(holders map[string]crdt.MachineID, m *Machine) string {
 
 // Cluster returns the cluster's ID.
 func (s *Snapshot) Cluster() ClusterID { return s.cluster }
-
-// Genesis returns the cluster's first record.
-func (s *Snapshot) Genesis() Genesis { return s.genesis }
-
-// Heads returns the heads of the snapshot's log, ascending. The caller must not change them.
-func (s *Snapshot) Heads() []crdt.ID { return s.heads }
 
 // Members returns the machines that are not removed, in the order of their admission.
 func (s *Snapshot) Members() []Machine {

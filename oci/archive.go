@@ -28,8 +28,6 @@ type Image struct {
 	Digest string
 	// Size is the compressed size on this machine, in bytes.
 	Size int64
-	// Created is when this machine first had the name.
-	Created time.Time
 	// Since is when the name was given to this image, on any machine.
 	Since time.Time
 }
@@ -111,25 +109,6 @@ func (i *Images) List(ctx context.Context) ([]Image, error) {
 	return i.describe(ctx, named)
 }
 
-// Remove deletes every name for whose image keep returns false, including the names with a digest
-// ("REPOSITORY@DIGEST"). containerd then deletes unreferenced content.
-func (i *Images) Remove(ctx context.Context, keep func(Image) bool) error {
-	ctx = i.in(ctx)
-	held, err := i.client.ImageService().List(ctx)
-	if err != nil {
-		return fmt.Errorf("list images: %w", err)
-	}
-	for _, image := range held {
-		if keep(Image{Ref: image.Name, Digest: image.Target.Digest.String(), Created: image.CreatedAt}) {
-			continue
-		}
-		if err := i.forget(ctx, image.Name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // describe returns the images with their sizes, sorted by name.
 func (i *Images) describe(ctx context.Context, list []images.Image) ([]Image, error) {
 	var described []Image
@@ -138,7 +117,7 @@ func (i *Images) describe(ctx context.Context, list []images.Image) ([]Image, er
 		if err != nil && !errdefs.IsNotFound(err) {
 			return nil, fmt.Errorf("measure image %s: %w", image.Name, err)
 		}
-		described = append(described, Image{Ref: image.Name, Digest: image.Target.Digest.String(), Size: size, Created: image.CreatedAt, Since: sinceOf(image)})
+		described = append(described, Image{Ref: image.Name, Digest: image.Target.Digest.String(), Size: size, Since: sinceOf(image)})
 	}
 	slices.SortFunc(described, func(a, b Image) int { return cmp.Compare(a.Ref, b.Ref) })
 	return described, nil

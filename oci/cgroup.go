@@ -22,11 +22,16 @@ func oomKills(cgroup string) (uint64, error) {
 	if cgroups.Mode() == cgroups.Unified {
 		path = filepath.Join(cgroupRoot, cgroup, "memory.events")
 	}
+	return readCounter(path, "oom_kill")
+}
+
+// readCounter reads one of the counters in a cgroup's file.
+func readCounter(path, name string) (uint64, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return 0, fmt.Errorf("read out-of-memory events: %w", err)
+		return 0, err
 	}
-	return counter(string(text), "oom_kill")
+	return counter(string(text), name)
 }
 
 // counter returns the value of the line "name value" in a cgroup's file.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/containerd/containerd/v2/core/images"
 	"github.com/containerd/errdefs"
+
 	"starling.dev/starling/api"
 )
 
@@ -193,7 +194,7 @@ func (i *Images) Discard(ctx context.Context, given string, need Need) (Image, e
 func (i *Images) Root(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(i.in(ctx), versionTimeout)
 	defer cancel()
-	got, err := i.client.IntrospectionService().Plugins(ctx, "type==io.containerd.snapshotter.v1,id=="+i.cfg.Snapshotter)
+	got, err := i.client.IntrospectionService().Plugins(ctx, "type==io.containerd.snapshotter.v1,id=="+snapshotter)
 	if err != nil {
 		return "", i.Runtime.explain(fmt.Errorf("find where images are unpacked: %w", err))
 	}
@@ -202,5 +203,5 @@ func (i *Images) Root(ctx context.Context) (string, error) {
 			return root, nil
 		}
 	}
-	return "", fmt.Errorf("find where images are unpacked: containerd has no snapshotter %s", i.cfg.Snapshotter)
+	return "", fmt.Errorf("find where images are unpacked: containerd has no snapshotter %s", snapshotter)
 }

@@ -26,8 +26,6 @@ type Config struct {
 	// LoggerPath is the absolute path of the program that calls RunLogger when it is run as
 	// `LoggerPath logger ARG`; required.
 	LoggerPath string
-	// Snapshotter is the name of containerd's snapshotter. The default is overlayfs.
-	Snapshotter string
 	// PlainHTTP lists registry hosts (HOST or HOST:PORT) that are contacted without TLS.
 	// Loopback addresses always are.
 	PlainHTTP []string
@@ -82,3 +80,6 @@ func (c Config) validate() error {
 	}
 	return nil
 }
+
+// snapshotter is the containerd plugin that unpacks images.
+const snapshotter = "overlayfs"

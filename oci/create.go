@@ -80,7 +80,7 @@ func (c *Containers) define(ctx context.Context, pod host.PodSandbox, spec host.
 	}
 	options := []containerd.NewContainerOpts{
 		containerd.WithImage(image),
-		containerd.WithSnapshotter(c.cfg.Snapshotter),
+		containerd.WithSnapshotter(snapshotter),
 		containerd.WithNewSnapshot(rec.ID, image),
 		containerd.WithContainerLabels(rec.labels()),
 		containerd.WithNewSpec(c.specOptions(pod, spec, rec, image)...),
@@ -106,7 +106,7 @@ func (c *Containers) define(ctx context.Context, pod host.PodSandbox, spec host.
 }
 
 func (r *Runtime) removeSnapshot(ctx context.Context, id string) error {
-	err := r.client.SnapshotService(r.cfg.Snapshotter).Remove(ctx, id)
+	err := r.client.SnapshotService(snapshotter).Remove(ctx, id)
 	if err != nil && !errdefs.IsNotFound(err) {
 		return fmt.Errorf("remove snapshot %s: %w", id, err)
 	}

@@ -140,11 +140,11 @@ func (i *Images) fetch(ctx context.Context, ref imageRef) (containerd.Image, err
 
 // unpack makes the image's layers ready to run. If they are unpacked, it only checks that.
 func (i *Images) unpack(ctx context.Context, ref imageRef, image containerd.Image) error {
-	unpacked, err := image.IsUnpacked(ctx, i.cfg.Snapshotter)
+	unpacked, err := image.IsUnpacked(ctx, snapshotter)
 	if err != nil || unpacked {
 		return err
 	}
-	if err := image.Unpack(ctx, i.cfg.Snapshotter); err != nil {
+	if err := image.Unpack(ctx, snapshotter); err != nil {
 		return fmt.Errorf("unpack image %s: %w", ref.given, err)
 	}
 	return nil

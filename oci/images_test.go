@@ -290,11 +290,11 @@ func TestListAndRemoveImages(t *testing.T) {
 			t.Errorf("List returned %+v", image)
 		}
 	}
-	if err := f.Images().Remove(f.ctx, func(i Image) bool { return i.Digest == list[1].Digest }); err != nil {
-		t.Fatalf("Remove: %v", err)
+	if _, err := f.Images().Discard(f.ctx, list[0].Ref, func(context.Context) (Needed, error) { return Needed{}, nil }); err != nil {
+		t.Fatalf("Discard: %v", err)
 	}
 	if list, err = f.Images().List(f.ctx); err != nil || len(list) != 1 || list[0].Ref != "localhost/probe:1" {
-		t.Errorf("after Remove, List returned %+v, %v", list, err)
+		t.Errorf("after Discard, List returned %+v, %v", list, err)
 	}
 }
 

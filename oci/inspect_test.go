@@ -79,7 +79,7 @@ func (f *fixture) leftovers() []string {
 	for _, c := range containers {
 		add("container", c.ID)
 	}
-	err = f.client.SnapshotService(f.cfg.Snapshotter).Walk(ctx, func(_ context.Context, s snapshots.Info) error {
+	err = f.client.SnapshotService(snapshotter).Walk(ctx, func(_ context.Context, s snapshots.Info) error {
 		add("snapshot", s.Name)
 		return nil
 	})

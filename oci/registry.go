@@ -74,7 +74,7 @@ func (i *Images) pull(ctx context.Context, ref imageRef) (containerd.Image, erro
 	image, err := i.client.Pull(ctx, ref.name,
 		containerd.WithResolver(resolved{remote, name, target}),
 		containerd.WithPullUnpack,
-		containerd.WithPullSnapshotter(i.cfg.Snapshotter))
+		containerd.WithPullSnapshotter(snapshotter))
 	if err == nil {
 		return image, nil
 	}

@@ -34,9 +34,6 @@ func New(cfg Config) (*Runtime, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Snapshotter == "" {
-		cfg.Snapshotter = "overlayfs"
-	}
 	cfg.Log = cfg.Log.withDefaults()
 	client, err := containerd.New(cfg.Socket,
 		containerd.WithDefaultNamespace(cfg.Namespace),

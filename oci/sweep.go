@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,19 +42,16 @@ func (r *Runtime) Sweep(ctx context.Context, keep func(podID string) bool) error
 	if err != nil {
 		return r.explain(err)
 	}
-	dirs, err := r.podDirs()
+	ids, err := r.podDirs()
 	if err != nil {
 		return err
 	}
-	present := map[string]bool{}
 	for _, rec := range all {
-		present[rec.PodID] = true
+		ids = append(ids, rec.PodID)
 	}
-	for _, id := range dirs {
-		present[id] = true
-	}
+	slices.Sort(ids)
 	var errs []error
-	for _, id := range slices.Sorted(maps.Keys(present)) {
+	for _, id := range slices.Compact(ids) {
 		if keep(id) {
 			continue
 		}
@@ -106,14 +102,18 @@ func (r *Runtime) Purge(ctx context.Context) error {
 	if err := r.Sweep(ctx, func(string) bool { return false }); err != nil {
 		return err
 	}
-	if err := r.Images().Remove(ctx, func(Image) bool { return false }); err != nil {
-		return r.explain(err)
-	}
 	ctx = r.in(ctx)
+	held, err := r.client.ImageService().List(ctx)
+	for _, image := range held {
+		err = errors.Join(err, r.Images().forget(ctx, image.Name))
+	}
+	if err != nil {
+		return r.explain(fmt.Errorf("remove all images: %w", err))
+	}
 	if err := r.collect(ctx); err != nil {
 		return err
 	}
-	err := r.client.NamespaceService().Delete(ctx, r.cfg.Namespace)
+	err = r.client.NamespaceService().Delete(ctx, r.cfg.Namespace)
 	if err != nil && !errdefs.IsNotFound(err) {
 		return fmt.Errorf("remove containerd's namespace %s: %w", r.cfg.Namespace, err)
 	}

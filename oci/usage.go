@@ -80,7 +80,7 @@ func (r *Runtime) Layers(ctx context.Context) ([]Layer, error) {
 		if rec.Phase != phaseRunning {
 			continue
 		}
-		use, err := r.client.SnapshotService(r.cfg.Snapshotter).Usage(ctx, rec.ID)
+		use, err := r.client.SnapshotService(snapshotter).Usage(ctx, rec.ID)
 		if errdefs.IsNotFound(err) {
 			continue
 		}
@@ -116,11 +116,7 @@ func (u *Usage) read(cgroup string) error {
 }
 
 func (u *Usage) readUnified(dir string) error {
-	text, err := os.ReadFile(filepath.Join(dir, "cpu.stat"))
-	if err != nil {
-		return err
-	}
-	microseconds, err := counter(string(text), "usage_usec")
+	microseconds, err := readCounter(filepath.Join(dir, "cpu.stat"), "usage_usec")
 	if err != nil {
 		return err
 	}
@@ -133,11 +129,7 @@ func (u *Usage) readMemory(whole, stat, inactive string) error {
 	if err != nil {
 		return err
 	}
-	text, err := os.ReadFile(stat)
-	if err != nil {
-		return err
-	}
-	reclaimable, err := counter(string(text), inactive)
+	reclaimable, err := readCounter(stat, inactive)
 	if err != nil {
 		return err
 	}

@@ -209,7 +209,7 @@ func collect(txn *badger.Txn, actor crdt.ActorID, first uint64, maxBytes int) ([
 		if err != nil && len(out) == 0 {
 			return err
 		}
-		if err != nil || len(out) > 0 && b.First != nextEntry(out) {
+		if err != nil || len(out) > 0 && b.First != out[len(out)-1].Last()+1 {
 			return errStop
 		}
 		out = append(out, b)
@@ -219,11 +219,6 @@ func collect(txn *badger.Txn, actor crdt.ActorID, first uint64, maxBytes int) ([
 		err = nil
 	}
 	return out, err
-}
-
-func nextEntry(batches []crdt.Batch) uint64 {
-	last := batches[len(batches)-1]
-	return last.First + uint64(len(last.Changes))
 }
 
 func (s *Store) view(fn func(*badger.Txn) error) error {

@@ -43,44 +43,32 @@ func newSpace(cfg Config) *space {
 func (s *space) prepareOpen() error {
 	fi, err := os.Stat(s.reserve)
 	s.held = err == nil && fi.Size() == s.size
-	free, err := s.free()
+	free, err := s.makeRoom(openRoom)
 	if err != nil {
 		return err
 	}
-	if free < openRoom && s.held {
-		if err := s.release(); err != nil {
-			return err
-		}
-		if free, err = s.free(); err != nil {
-			return err
-		}
-	}
-	if free < openRoom {
-		return s.full(openRoom, free)
-	}
 	return s.restore(free)
+}
+
+// makeRoom releases the reserve if less than need bytes are free. It fails if that is not enough.
+func (s *space) makeRoom(need int64) (free int64, err error) {
+	if free, err = s.free(); err != nil || free >= need {
+		return free, err
+	}
+	if !s.held {
+		return free, s.full(need, free)
+	}
+	if err := s.release(); err != nil {
+		return free, err
+	}
+	return s.makeRoom(need)
 }
 
 // prepareClose checks that the disk has room for the table made from the last memtable. If
 // necessary it releases the reserve.
 func (s *space) prepareClose(memtable int64) error {
-	need := memtable*5/4 + 1<<20
-	free, err := s.free()
-	if err != nil {
-		return err
-	}
-	if free < need && s.held {
-		if err := s.release(); err != nil {
-			return err
-		}
-		if free, err = s.free(); err != nil {
-			return err
-		}
-	}
-	if free < need {
-		return s.full(need, free)
-	}
-	return nil
+	_, err := s.makeRoom(memtable*5/4 + 1<<20)
+	return err
 }
 
 // afterClose allocates the reserve again if closing released it, since the next start may
@@ -146,10 +134,7 @@ func (s *space) allocate() error {
 		s.log.Warn("file system can't reserve disk space", "dir", s.dir)
 		err = f.Truncate(s.size)
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	return err
+	return errors.Join(err, f.Close())
 }
 
 func (s *space) release() error {

@@ -182,18 +182,12 @@ func (s *Store) openMarks(path string) error {
 // can't be read, the high-water file still shows that there was one.
 func (s *Store) readMeta() (m meta, err error) {
 	err = s.db.View(func(txn *badger.Txn) error {
-		item, err := txn.Get(metaKey())
-		if err != nil {
-			return err
+		value, err := readValue(txn, metaKey())
+		if value != nil {
+			m, err = parseMeta(value)
 		}
-		return item.Value(func(v []byte) error {
-			m, err = parseMeta(v)
-			return err
-		})
+		return err
 	})
-	if errors.Is(err, badger.ErrKeyNotFound) {
-		return meta{}, nil
-	}
 	if err != nil {
 		return meta{}, fmt.Errorf("%w: read the record of the last commit: %w", ErrDamaged, err)
 	}
