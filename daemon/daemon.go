@@ -51,10 +51,10 @@ type Daemon struct {
 	leases       *oci.Leases
 	facts        *facts
 	programs     *server.Programs
-	// swept says whether the startup scan has finished in this process.
-	swept atomic.Bool
-	names *dns.Server
-	api   *server.Server
+	// scanned says whether the startup scan has finished in this process.
+	scanned atomic.Bool
+	names   *dns.Server
+	api     *server.Server
 	// listening is closed once the socket for commands is open.
 	listening chan struct{}
 	volumes   *volumes
@@ -139,7 +139,7 @@ func (d *Daemon) buildCore(context.Context) (err error) {
 		}, d.cfg.Logger},
 		volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
 	}
-	o := &opener{home: d.home, verifier: d.verifier, swept: &d.swept}
+	o := &opener{home: d.home, verifier: d.verifier, scanned: &d.scanned}
 	d.core, err = peer.NewDriver(peer.DriverConfig{
 		Open: o.open, Transport: lazyTransport{d}, Host: h, Verifier: d.verifier, Logger: d.cfg.Logger.With("part", "core"),
 		Boot: oci.BootTime,

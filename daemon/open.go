@@ -21,7 +21,7 @@ type opener struct {
 	home     *home
 	verifier *peer.Verifier
 	opened   bool
-	swept    *atomic.Bool
+	scanned  *atomic.Bool
 }
 
 // open implements peer.DriverConfig.Open.
@@ -46,7 +46,7 @@ func (o *opener) open(context.Context) (*peer.Core, peer.Disk, error) {
 		return nil, nil, err
 	}
 	disk := &disk{Store: o.home.store, witness: newWitness(witnessDir, o.home.id())}
-	rec := peer.Recovery{AuthRecords: log.Len(), Unswept: !o.swept.Load(), Recovery: replica.Recovery{Local: map[string][]byte{}, Witness: disk.witness.read()}}
+	rec := peer.Recovery{AuthRecords: log.Len(), Unscanned: !o.scanned.Load(), Recovery: replica.Recovery{Local: map[string][]byte{}, Witness: disk.witness.read()}}
 	if err := o.readLocal(&rec); err != nil {
 		return nil, nil, err
 	}

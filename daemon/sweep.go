@@ -21,8 +21,8 @@ func (d *Daemon) sweep(ctx context.Context) error {
 	for {
 		runs, err := d.sweepOnce(ctx)
 		if err == nil {
-			d.swept.Store(true)
-			d.core.Post(ctx, engine.Swept{Runs: runs})
+			d.scanned.Store(true)
+			d.core.Post(ctx, engine.HostScanned{Runs: runs})
 			return nil
 		}
 		d.cfg.Logger.Warn("can't remove the remains of an earlier run; no new pod starts until that succeeds", "error", err, "again", sweepAgain)

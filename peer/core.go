@@ -75,9 +75,9 @@ type Recovery struct {
 	// Sound reports, after Batches, whether the disk passed its start check. Nil means that it did.
 	// A damaged disk may have lost promises of this machine.
 	Sound func() bool
-	// Unswept means that the startup scan has not finished. The disk may be an older copy, so until
-	// [engine.Swept] arrives the core neither reserves nor creates anything new for pods.
-	Unswept bool
+	// Unscanned means that the startup scan has not finished. The disk may be an older copy, so until
+	// [engine.HostScanned] arrives the core neither reserves nor creates anything new for pods.
+	Unscanned bool
 	// AuthRecords is the number of records in Config.Trust that came from the disk.
 	AuthRecords int
 }
@@ -99,7 +99,7 @@ func New(cfg Config, rec Recovery, now time.Time) (*Core, error) {
 		return nil, err
 	}
 	c.Reader = c.replica.Reader
-	c.engine = engine.New(engine.Config{Kinds: cfg.Kinds, Warm: cfg.Warm, Seed: cfg.Seed, Unswept: rec.Unswept}, c.turn, c.replica, c.voting, c.silence)
+	c.engine = engine.New(engine.Config{Kinds: cfg.Kinds, Warm: cfg.Warm, Seed: cfg.Seed, Unscanned: rec.Unscanned}, c.turn, c.replica, c.voting, c.silence)
 	c.Queries = c.engine.Queries()
 	err = replica.Readable(func() error { return c.engine.Load(rec.Recovery) })
 	if errors.As(err, new(*crdt.Unreadable)) {

@@ -53,7 +53,7 @@ type DriverConfig struct {
 
 func (c DriverConfig) validate() error {
 	if c.Open == nil || c.Transport == nil || c.Host == nil || c.Verifier == nil || c.Logger == nil {
-		return errors.New("configure loop: every field but Boot is required")
+		return errors.New("configure driver: every field but Boot is required")
 	}
 	return nil
 }
@@ -246,7 +246,7 @@ func (s *session) take(e any) {
 		switch e := e.(type) {
 		case engine.ActionDone:
 			delete(s.cancels, e.Action)
-		case engine.Swept: // nothing repeats it if the turn's commit fails
+		case engine.HostScanned: // nothing repeats it if the turn's commit fails
 			s.d.kept = append(s.d.kept, e)
 		}
 		s.step(e)

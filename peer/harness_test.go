@@ -121,7 +121,7 @@ func (c *cluster) boot(n *node, records [][]byte, g identity.Genesis) {
 			return n.high, nil
 		},
 		Local: n.local, Witness: n.witness,
-	}, AuthRecords: len(records), Sound: func() bool { return !n.unsound }, Unswept: n.unswept}, c.now)
+	}, AuthRecords: len(records), Sound: func() bool { return !n.unsound }, Unscanned: n.unswept}, c.now)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -118,7 +118,7 @@ func TestOutsideOutlivesACore(t *testing.T) {
 		synctest.Wait()
 		full = true
 		found := lifecycle.Reservation{CPU: 700}
-		loop.Post(ctx, engine.Swept{Runs: map[string]lifecycle.Reservation{seen.Object.ID: found}})
+		loop.Post(ctx, engine.HostScanned{Runs: map[string]lifecycle.Reservation{seen.Object.ID: found}})
 		if a, err := loop.Write(ctx, Write{Author: "user:alice", Edits: []Edit{pod(t, "more", hello)}}); err == nil && a.Err == nil {
 			t.Fatal("a full disk took a write")
 		}

@@ -39,7 +39,7 @@ func (d *Driver) keep(e any, why error) {
 // repeat.
 func isOutside(e any) bool {
 	switch e.(type) {
-	case Membership, Connection, engine.Probed, engine.Swept:
+	case Membership, Connection, engine.Probed, engine.HostScanned:
 		return true
 	}
 	return false

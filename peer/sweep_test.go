@@ -36,7 +36,7 @@ func TestNothingNewBeforeTheSweep(t *testing.T) {
 	if s := c.status(1, "new"); len(c.cores[0].host.pods) != 1 || s["status.admitted"] != "" {
 		t.Fatalf("it was begun before the machine was looked over: %v", s)
 	}
-	core.Step(c.now, engine.Swept{Runs: map[string]lifecycle.Reservation{id: {CPU: 900, Memory: 1 << 20}}})
+	core.Step(c.now, engine.HostScanned{Runs: map[string]lifecycle.Reservation{id: {CPU: 900, Memory: 1 << 20}}})
 	var held lifecycle.Reservation
 	for _, w := range core.turn.Out.Commit.Local {
 		if err := json.Unmarshal(w.Value, &held); w.Key != "held/"+id || err != nil {

@@ -151,7 +151,7 @@ func (m *machine) sweep() {
 			delete(h.nets, id)
 		}
 	}
-	m.post(engine.Swept{Runs: runs})
+	m.post(engine.HostScanned{Runs: runs})
 }
 
 func (m *machine) open() error {
@@ -174,7 +174,7 @@ func (m *machine) open() error {
 	sound := !m.unsound
 	rec := peer.Recovery{
 		Recovery:    replica.Recovery{Local: m.disk.Local(), Batches: m.disk.Batches, Checkpoint: m.disk.Checkpoint, Since: m.disk.Since, Witness: m.witness},
-		AuthRecords: log.Len(), Sound: func() bool { return sound }, Unswept: !m.w.hooks.unswept,
+		AuthRecords: log.Len(), Sound: func() bool { return sound }, Unscanned: !m.w.hooks.unswept,
 	}
 	if m.w.hooks.config != nil {
 		m.w.hooks.config(m, &cfg, &rec)

@@ -44,7 +44,7 @@ func kindRules(c *api.Catalog, f api.Fields, add api.Report) {
 		if n := len(f.String(at + ".check")); n > MaxCheck {
 			add(at+".check", "the expression has %d characters, but the maximum is %d", n, MaxCheck)
 		}
-		kncustomField(f, at+".field", f.String(at+".field"), add)
+		knownField(f, at+".field", f.String(at+".field"), add)
 	}
 	for _, c := range f.Strings("spec.columns") {
 		if f.Has("spec.columns") {
@@ -94,7 +94,7 @@ func ownerWord(owner string) string {
 	return owner
 }
 
-func kncustomField(f api.Fields, at, path string, add api.Report) {
+func knownField(f api.Fields, at, path string, add api.Report) {
 	if paths := f.Keys("spec.fields"); f.Has(at) && !slices.Contains(paths, path) {
 		add(at, "%q is not among spec.fields%s", path, api.DidYouMean(path, paths))
 	}

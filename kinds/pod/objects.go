@@ -80,8 +80,8 @@ func unmet(others lifecycle.Others, self, key string, s lifecycle.Standing) (cod
 		}
 		return api.ObjectMissing, message
 	}
-	if circle := circleOf(others, self, []string{self, key}); circle != nil {
-		return api.RequirementCycle, strings.Join(circle, " requires ") + ": each waits for the next, so none of them can start"
+	if cycle := cycleOf(others, self, []string{self, key}); cycle != nil {
+		return api.RequirementCycle, strings.Join(cycle, " requires ") + ": each waits for the next, so none of them can start"
 	}
 	if s.Verdict == lifecycle.Converged {
 		return api.ObjectNotUp, fmt.Sprintf("it requires %s, which is %s", key, s.Goal)
@@ -89,13 +89,13 @@ func unmet(others lifecycle.Others, self, key string, s lifecycle.Standing) (cod
 	return api.ObjectNotUp, fmt.Sprintf("it requires %s, which is %s", key, s.Verdict)
 }
 
-// longestCircle limits the length of a cycle of requirements that is found.
-const longestCircle = 16
+// longestCycle limits the length of a cycle of requirements that is found.
+const longestCycle = 16
 
-// circleOf follows requirements, depth first, until they lead back to self. It returns the cycle,
+// cycleOf follows requirements, depth first, until they lead back to self. It returns the cycle,
 // or nil.
-func circleOf(others lifecycle.Others, self string, path []string) []string {
-	if len(path) > longestCircle {
+func cycleOf(others lifecycle.Others, self string, path []string) []string {
+	if len(path) > longestCycle {
 		return nil
 	}
 	for _, next := range others.Standing(path[len(path)-1]).Requires {
@@ -105,8 +105,8 @@ func circleOf(others lifecycle.Others, self string, path []string) []string {
 		if slices.Contains(path, next) {
 			continue
 		}
-		if circle := circleOf(others, self, append(path[:len(path):len(path)], next)); circle != nil {
-			return circle
+		if cycle := cycleOf(others, self, append(path[:len(path):len(path)], next)); cycle != nil {
+			return cycle
 		}
 	}
 	return nil

@@ -117,15 +117,15 @@ func (e *world) tables(customs map[string]registry.Custom, fresh []registry.Appl
 func (e *judge) stays(t *tracked, eval *lifecycle.Evaluation) {
 	switch {
 	case t.kind.Table.Defines == api.DefinesKind && eval.Gone:
-		e.keepsObjects(t, eval)
+		e.awaitObjects(t, eval)
 	case t.kind.Table.IsMachine && eval.Goal == api.TargetDrained && eval.Verdict == lifecycle.Converged:
-		e.keepsPods(t, eval)
+		e.awaitPods(t, eval)
 	}
 }
 
-// keepsObjects keeps a deleted Kind visible while objects of its kind remain after a partition, so
+// awaitObjects keeps a deleted Kind visible while objects of its kind remain after a partition, so
 // that people can see and delete them.
-func (e *judge) keepsObjects(t *tracked, eval *lifecycle.Evaluation) {
+func (e *judge) awaitObjects(t *tracked, eval *lifecycle.Evaluation) {
 	var left []string
 	for _, o := range e.list(api.CustomKind(t.ref.Name)) {
 		left = append(left, o.Key.String())

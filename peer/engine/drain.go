@@ -9,10 +9,10 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// keepsPods keeps a machine from being drained while pods run there, since it may be switched off
+// awaitPods keeps a machine from being drained while pods run there, since it may be switched off
 // afterwards. The machine waits for the pod with the worst verdict. It does not wait for pods that
 // have finished.
-func (e *judge) keepsPods(t *tracked, eval *lifecycle.Evaluation) {
+func (e *judge) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 	order := map[lifecycle.State]int{lifecycle.Converged: 1, lifecycle.Progressing: 2, lifecycle.Failed: 3, lifecycle.Blocked: 4}
 	var worst *tracked
 	var verdict lifecycle.State

@@ -130,9 +130,9 @@ func (f *effects) load(key string, raw []byte) error {
 	return nil
 }
 
-// undoOtherLives undoes what this machine made for other incarnations of the name. They were
+// undoOtherIncarnations undoes what this machine made for other incarnations of the name. They were
 // deleted, or lost the name to a concurrent creation and may get it back.
-func (e *runner) undoOtherLives(t *tracked) {
+func (e *runner) undoOtherIncarnations(t *tracked) {
 	e.disclaimAgain(t)
 	lives := e.effects.lives[t.ref]
 	if len(lives) == 0 {
@@ -153,7 +153,7 @@ func (e *runner) undoOtherLives(t *tracked) {
 
 func (e *runner) undoStray(t *tracked, id, name string) {
 	step, ok := t.kind.Graph.Step(name)
-	if _, busy := t.running[name]; busy || !ok || (e.unswept || e.late) && t.kind.Reserve != nil || !e.strayDue(t, &step) {
+	if _, busy := t.running[name]; busy || !ok || (e.unscanned || e.late) && t.kind.Reserve != nil || !e.strayDue(t, &step) {
 		return
 	}
 	ef := e.effects.byID[id][name]

@@ -32,8 +32,8 @@ type Config struct {
 	Warm int
 	// Seed distinguishes this start from others.
 	Seed uint64
-	// Unswept means that the machine may run pods that this peer does not know, until [Swept].
-	Unswept bool
+	// Unscanned means that the machine may run pods that this peer does not know, until [HostScanned].
+	Unscanned bool
 }
 
 // New returns an engine without objects. Load fills it.
@@ -43,7 +43,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.leases = voters.NewLeases(v, e)
 	j := &judge{
 		world: w, effects: newEffects(t, e.leases), held: newLedger(t), entries: entryCounts{}, health: map[string]map[string]Probed{},
-		unswept: cfg.Unswept, late: true,
+		unscanned: cfg.Unscanned, late: true,
 	}
 	e.family = &family{&runner{judge: j, actions: map[uint64]*action{}}}
 	return e

@@ -73,7 +73,7 @@ func TestNothingIsUndoneBeforeTheSweep(t *testing.T) {
 	if e.awaitsStart(web, undo) {
 		t.Error("it waits although the machine was scanned")
 	}
-	if e.unswept = true; !e.awaitsStart(web, undo) {
+	if e.unscanned = true; !e.awaitsStart(web, undo) {
 		t.Error("the network would be taken from what may run")
 	}
 }
@@ -133,7 +133,7 @@ func TestSweepWakesPodsThatMovedAway(t *testing.T) {
 	web := e.apply(t, web)
 	e.queue = nil
 	web.marked = false
-	e.swept(Swept{})
+	e.hostScanned(HostScanned{})
 	if !slices.Contains(e.queue, web) {
 		t.Error("nobody undoes the pod here")
 	}

@@ -16,7 +16,7 @@ import (
 func (e *Engine) evaluate(t *tracked) {
 	e.start.seen(t)
 	t.left = false
-	e.undoOtherLives(t)
+	e.undoOtherIncarnations(t)
 	e.reap(t)
 	e.settleDeclarations(t)
 	if t.life == 0 {

@@ -32,16 +32,16 @@ type Again struct {
 	Step string
 }
 
-// Swept reports that the startup scan has finished. The machine now runs only pods that this peer
+// HostScanned reports that the startup scan has finished. The machine now runs only pods that this peer
 // knows (see [Queries.Holds]). Runs holds their actual reservations, by identity.
-type Swept struct {
+type HostScanned struct {
 	Runs map[string]lifecycle.Reservation
 }
 
-func (ActionDone) Event() {}
-func (Lost) Event()       {}
-func (Again) Event()      {}
-func (Swept) Event()      {}
+func (ActionDone) Event()  {}
+func (Lost) Event()        {}
+func (Again) Event()       {}
+func (HostScanned) Event() {}
 
 // Event is something that concerns the objects of this machine.
 type Event interface{ Event() }
@@ -59,7 +59,7 @@ func (e *Engine) Handle(event Event) {
 		e.probed(event)
 	case Again:
 		e.again(event)
-	case Swept:
-		e.swept(event)
+	case HostScanned:
+		e.hostScanned(event)
 	}
 }

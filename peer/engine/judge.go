@@ -15,8 +15,8 @@ type judge struct {
 	entries entryCounts
 	// health holds the last probe results of this machine, by identity and container.
 	health map[string]map[string]Probed
-	// unswept means that the machine may run pods that this peer does not know.
-	unswept bool
+	// unscanned means that the machine may run pods that this peer does not know.
+	unscanned bool
 	// late means that this peer waits for the others' state after its start, and lateUntil is the end of
 	// the wait.
 	late      bool

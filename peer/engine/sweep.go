@@ -40,7 +40,7 @@ func (e *Engine) awaitsStart(t *tracked, run lifecycle.Run) bool {
 		return false
 	case e.late && run.Step.Where == lifecycle.OnMachine:
 		return true
-	case !e.unswept:
+	case !e.unscanned:
 		return false
 	case run.Undo: // even without a known effect: the disk may be older than everything that runs
 		return true
@@ -48,9 +48,9 @@ func (e *Engine) awaitsStart(t *tracked, run lifecycle.Run) bool {
 	return run.Step.Reserves || run.Step.Undo != nil && !e.effects.has(t.snap().ID, run.Step.Name)
 }
 
-// swept adopts the reservations that the startup scan found, and wakes the objects that waited for it.
-func (e *Engine) swept(s Swept) {
-	e.unswept = false
+// hostScanned adopts the reservations that the startup scan found, and wakes the objects that waited for it.
+func (e *Engine) hostScanned(s HostScanned) {
+	e.unscanned = false
 	for _, id := range sortedKeys(s.Runs) {
 		e.held.promise(id, e.held.byID[id].Most(s.Runs[id]))
 	}
