@@ -3,12 +3,11 @@ package daemon
 import (
 	"context"
 	"maps"
-	"net"
 	"net/netip"
-	"slices"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/gossip"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer/engine"
 )
@@ -19,49 +18,8 @@ func (d *Daemon) firstAddress() netip.Addr {
 	if d.cfg.Advertise.IsValid() {
 		return d.cfg.Advertise
 	}
-	if a, err := netip.ParseAddr(d.home.facts.Advertise); err == nil && slices.Contains(ownAddresses(), a) {
-		return a
-	}
-	for _, target := range []string{"192.0.2.1", "2001:db8::1"} {
-		if a, err := d.network.AdvertiseAddr(netip.MustParseAddr(target)); err == nil && a.IsGlobalUnicast() {
-			return a
-		}
-	}
-	for _, a := range ownAddresses() {
-		if a.IsGlobalUnicast() {
-			return a
-		}
-	}
-	return netip.Addr{}
-}
-
-// ownAddresses lists this machine's addresses: IPv4 first, then IPv6, and those of tunnels last, because
-// machines outside may not know them.
-func ownAddresses() []netip.Addr {
-	links, err := net.Interfaces()
-	if err != nil {
-		return nil
-	}
-	var list [3][]netip.Addr
-	for _, link := range links {
-		addrs, err := link.Addrs()
-		if err != nil {
-			continue // the interface is gone
-		}
-		for _, a := range addrs {
-			p, err := netip.ParsePrefix(a.String())
-			switch {
-			case err != nil:
-			case link.Flags&net.FlagPointToPoint != 0:
-				list[2] = append(list[2], p.Addr())
-			case p.Addr().Is4():
-				list[0] = append(list[0], p.Addr())
-			default:
-				list[1] = append(list[1], p.Addr())
-			}
-		}
-	}
-	return slices.Concat(list[:]...)
+	last, _ := netip.ParseAddr(d.home.facts.Advertise) // zero on the cluster's first machine
+	return gossip.GuessAddress(last)
 }
 
 // setAddress stores the machine's address. If it changed, the inventory step runs again.

@@ -203,3 +203,15 @@ func bindOrDefault(bind netip.AddrPort, port uint16) netip.AddrPort {
 	}
 	return netip.AddrPortFrom(netip.IPv4Unspecified(), port)
 }
+
+// GuessAddress returns last if this machine still has that address, and otherwise the one that it would advertise
+// before it knows other machines. The result is zero if other machines could reach none.
+func GuessAddress(last netip.Addr) netip.Addr {
+	a := advertised{host: hostAddresses{}, addr: last}
+	if own, err := a.host.Own(); err == nil && !slices.Contains(own, last) {
+		if a.addr, _ = a.pick(nil, own); a.addr.IsLoopback() {
+			return netip.Addr{}
+		}
+	}
+	return a.addr
+}

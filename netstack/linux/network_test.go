@@ -277,25 +277,6 @@ func TestAttachRefusesWhatItCannotDo(t *testing.T) {
 	}
 }
 
-func TestAdvertiseAddrIsTheSourceTowardsTheTarget(t *testing.T) {
-	c := newCluster(t, 2)
-	m, other := c.machines[0], c.machines[1].node
-	m.sh(t, "ip link add other type veth peer name otherpeer && ip link set other up && ip address add 10.0.2.15/24 dev other")
-	for _, pair := range [][2]netip.Prefix{{other.IPv4, m.node.IPv4}, {other.IPv6, m.node.IPv6}} {
-		a, err := m.AdvertiseAddr(pair[0].Addr())
-		if err != nil || a != pair[1].Addr() {
-			t.Errorf("towards %s: %s, %v", pair[0].Addr(), a, err)
-		}
-	}
-	peer := netstack.LinkLocal(c.machines[1].own).WithZone("eth0")
-	if a, err := m.AdvertiseAddr(peer); err != nil || !a.IsLinkLocalUnicast() {
-		t.Errorf("towards %s: %s, %v", peer, a, err)
-	}
-	if _, err := m.AdvertiseAddr(netip.MustParseAddr("198.51.100.1")); err == nil {
-		t.Error("there is a way to where no route leads")
-	}
-}
-
 func TestConfigIsChecked(t *testing.T) {
 	cluster := netstack.ClusterPrefix([]byte("cluster"))
 	own := netstack.MachinePrefix(cluster, []byte("machine"))

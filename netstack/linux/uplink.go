@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/netip"
 	"slices"
-	"strconv"
 
 	"github.com/vishvananda/netlink"
 
@@ -89,36 +87,3 @@ func (s *space) defaultRoutes() ([]netlink.Route, error) {
 	}
 	return routes, nil
 }
-
-// AdvertiseAddr returns the address that the machine uses to reach target, which is the one to
-// advertise. The address of the first interface would be wrong on virtual machines whose first
-// interface has the same NAT address everywhere.
-func (n *Network) AdvertiseAddr(target netip.Addr) (source netip.Addr, err error) {
-	if target.Zone() != "" {
-		link, err := n.host.link(target.Zone())
-		if err != nil {
-			return netip.Addr{}, err
-		}
-		if link == nil {
-			return netip.Addr{}, fmt.Errorf("find this machine's address towards %s: link %s does not exist", target, target.Zone())
-		}
-		// See openNDP for why it is the index.
-		target = target.WithZone(strconv.Itoa(link.Attrs().Index))
-	}
-	err = Within(n.host.fd, func() error {
-		// Connecting a UDP socket selects its source address without sending a packet.
-		conn, err := net.Dial("udp", netip.AddrPortFrom(target, discardPort).String())
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		source = conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
-		return nil
-	})
-	if err != nil {
-		return netip.Addr{}, fmt.Errorf("find this machine's address towards %s: %w", target, err)
-	}
-	return source, nil
-}
-
-const discardPort = 9
