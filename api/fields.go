@@ -85,6 +85,15 @@ func (f Fields) Keys(prefix string) []string {
 	return slices.Compact(keys)
 }
 
+// Map returns the strings directly below prefix, by key.
+func (f Fields) Map(prefix string) map[string]string {
+	m := map[string]string{}
+	for _, key := range f.Keys(prefix) {
+		m[key] = f.String(Child(prefix, key))
+	}
+	return m
+}
+
 // Paths returns all paths, sorted.
 func (f Fields) Paths() []string {
 	paths := make([]string, 0, len(f))

@@ -55,9 +55,7 @@ func describe(out *apiv1.MachineInfo, s engine.Seen) {
 			out.Phase = phase(s)
 		}
 	}
-	for _, k := range s.Object.Fields.Keys("spec.labels") {
-		out.Labels[strings.Trim(k, `"`)] = s.Object.Fields.String("spec.labels." + k)
-	}
+	out.Labels = s.Object.Fields.Map("spec.labels")
 }
 
 // Invite creates a token that admits one machine, and the command to run there.

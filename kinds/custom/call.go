@@ -28,7 +28,7 @@ type Hook struct {
 
 // HookOf decodes a Step object with defaults filled in. The catalog has the kinds of the cluster.
 func HookOf(c *api.Catalog, name string, f api.Fields) Hook {
-	s := DecodeStep(f)
+	s := decodeStep(f, "spec")
 	s.Step = cmp.Or(s.Step, name)
 	if s.Where == "" {
 		s.Where = WhereExecutor

@@ -44,29 +44,16 @@ func Define(c *api.Catalog, name string, f api.Fields) (api.Table, bool) {
 		}
 	}
 	// People's fields come first, as in the built-in tables.
-	slices.SortStableFunc(k.Fields, func(a, b api.Field) int { return boolOrder(a.Owner != api.People, b.Owner != api.People) })
+	people := slices.DeleteFunc(slices.Clone(k.Fields), func(f api.Field) bool { return f.Owner != api.People })
+	loops := slices.DeleteFunc(k.Fields, func(f api.Field) bool { return f.Owner == api.People })
+	k.Fields = slices.Concat(people, commonFields(f), loops)
 	k.Groups = customGroups(k.Fields)
-	loops := slices.IndexFunc(k.Fields, func(f api.Field) bool { return f.Owner != api.People })
-	if loops < 0 {
-		loops = len(k.Fields)
-	}
-	k.Fields = slices.Concat(k.Fields[:loops], commonFields(f), k.Fields[loops:])
 	for _, c := range f.Strings("spec.columns") {
 		if checkFieldPath(c) == nil {
 			k.Columns = append(k.Columns, c)
 		}
 	}
 	return k, true
-}
-
-func boolOrder(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
 }
 
 // clashesBelow reports whether the path is one of the fields, or is above or below one.

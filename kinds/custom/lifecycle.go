@@ -19,15 +19,9 @@ func Lifecycle(kind string, f api.Fields) (targets []lifecycle.Target, list []li
 	full := func(names []string) []string { return fullNames(f, names) }
 	var all []string
 	for _, name := range steps {
-		at := api.Child("spec.steps", name)
-		s := StepSpec{
-			Kind: kind, Loop: f.String(at + ".loop"), Step: name, Where: WhereExecutor,
-			After: full(f.Strings(at + ".after")), Requires: full(f.Strings(at + ".requires")),
-			Reads: f.Strings(at + ".reads"), Consults: f.Strings(at + ".consults"), Outputs: f.Strings(at + ".outputs"),
-			Claims: f.Strings(at + ".claims"), Children: f.String(at + ".children"),
-			Timeout: f.Duration(at + ".timeout"), Every: f.Duration(at + ".every"), Undo: f.Bool(at + ".undo"),
-			Entries: f.Int(at + ".entries"),
-		}
+		s := decodeStep(f, api.Child("spec.steps", name))
+		s.Kind, s.Step, s.Where = kind, name, WhereExecutor
+		s.After, s.Requires = full(s.After), full(s.Requires)
 		h := hookOf(s)
 		all = append(all, h.Step.Name)
 		list = AddStep(list, h)

@@ -52,7 +52,7 @@ func kindRules(c *api.Catalog, f api.Fields, add api.Report) {
 		}
 	}
 	for _, name := range f.Keys("spec.steps") {
-		kindStepRules(c, f, api.Child("spec.steps", name), add)
+		loopRules(c, f, api.Child("spec.steps", name), "", add)
 	}
 }
 
@@ -107,7 +107,8 @@ func knownColumn(f api.Fields, path string, add api.Report) {
 	}
 }
 
-func kindStepRules(c *api.Catalog, f api.Fields, at string, add api.Report) {
+// loopRules checks the fields that a Step and a step of a Kind have in common.
+func loopRules(c *api.Catalog, f api.Fields, at, kind string, add api.Report) {
 	loop := f.String(at + ".loop")
 	if err := api.CheckName(loop); f.Has(at+".loop") && err != nil {
 		add(at+".loop", "%v", err)
@@ -117,7 +118,7 @@ func kindStepRules(c *api.Catalog, f api.Fields, at string, add api.Report) {
 	}
 	add.DurationRange(f, at+".every", minEvery, 24*time.Hour)
 	add.IntRange(f, at+".entries", minEntries, maxEntries)
-	outputRules(c, f, at+".outputs", "", loop, add)
+	outputRules(c, f, at+".outputs", kind, loop, add)
 	claimRules(f, at+".claims", add)
 }
 

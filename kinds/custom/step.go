@@ -86,21 +86,13 @@ var stepTable = api.Table{
 
 // stepRules checks what the table of Step can't express.
 func stepRules(c *api.Catalog, f api.Fields, add api.Report) {
-	loop := f.String("spec.loop")
-	for _, path := range []string{"spec.loop", "spec.step"} {
-		if err := api.CheckName(f.String(path)); f.Has(path) && err != nil {
-			add(path, "%v", err)
-		}
-	}
-	if c.HasLoop(loop) {
-		add("spec.loop", "%q is a built-in loop; choose another name", loop)
+	if err := api.CheckName(f.String("spec.step")); f.Has("spec.step") && err != nil {
+		add("spec.step", "%v", err)
 	}
 	kind := f.String("spec.kind")
 	if k, _ := c.KindByName(kind); f.String("spec.where") == WhereMachine && !k.OnMachine {
 		add("spec.where", "a %s has no machine; write executor, or leave it out", kind)
 	}
-	add.DurationRange(f, "spec.every", minEvery, 24*time.Hour)
-	add.IntRange(f, "spec.entries", minEntries, maxEntries)
 	for _, path := range []string{"spec.by", "spec.notBy"} {
 		for _, pattern := range f.Strings(path) {
 			if err := (api.Authors{By: []string{pattern}}).Check(); err != nil {
@@ -108,8 +100,7 @@ func stepRules(c *api.Catalog, f api.Fields, add api.Report) {
 			}
 		}
 	}
-	outputRules(c, f, "spec.outputs", f.String("spec.kind"), loop, add)
-	claimRules(f, "spec.claims", add)
+	loopRules(c, f, "spec", kind, add)
 }
 
 // The limits of a loop's entry budget. One run writes two entries, and each goes to the disk of
@@ -133,17 +124,17 @@ type StepSpec struct {
 	Existing             string
 }
 
-// DecodeStep decodes the effective fields of a Step.
-func DecodeStep(f api.Fields) StepSpec {
+// decodeStep decodes the effective fields of a step below a path.
+func decodeStep(f api.Fields, at string) StepSpec {
 	return StepSpec{
-		Kind: f.String("spec.kind"), Loop: f.String("spec.loop"), Step: f.String("spec.step"),
-		After: f.Strings("spec.after"), Before: f.Strings("spec.before"),
-		Wants: f.Strings("spec.wants"), WantedBy: f.Strings("spec.wantedBy"),
-		Requires: f.Strings("spec.requires"), RequiredBy: f.Strings("spec.requiredBy"),
-		Reads: f.Strings("spec.reads"), Consults: f.Strings("spec.consults"), Children: f.String("spec.children"),
-		Outputs: f.Strings("spec.outputs"), Claims: f.Strings("spec.claims"),
-		Timeout: f.Duration("spec.timeout"), Every: f.Duration("spec.every"), Undo: f.Bool("spec.undo"),
-		Entries: f.Int("spec.entries"), Authors: api.Authors{By: f.Strings("spec.by"), NotBy: f.Strings("spec.notBy")},
-		Where: f.String("spec.where"), Existing: f.String("spec.existing"),
+		Kind: f.String(at + ".kind"), Loop: f.String(at + ".loop"), Step: f.String(at + ".step"),
+		After: f.Strings(at + ".after"), Before: f.Strings(at + ".before"),
+		Wants: f.Strings(at + ".wants"), WantedBy: f.Strings(at + ".wantedBy"),
+		Requires: f.Strings(at + ".requires"), RequiredBy: f.Strings(at + ".requiredBy"),
+		Reads: f.Strings(at + ".reads"), Consults: f.Strings(at + ".consults"), Children: f.String(at + ".children"),
+		Outputs: f.Strings(at + ".outputs"), Claims: f.Strings(at + ".claims"),
+		Timeout: f.Duration(at + ".timeout"), Every: f.Duration(at + ".every"), Undo: f.Bool(at + ".undo"),
+		Entries: f.Int(at + ".entries"), Authors: api.Authors{By: f.Strings(at + ".by"), NotBy: f.Strings(at + ".notBy")},
+		Where: f.String(at + ".where"), Existing: f.String(at + ".existing"),
 	}
 }

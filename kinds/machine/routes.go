@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"encoding/json"
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -52,11 +50,7 @@ func RoutesOf(v lifecycle.Cluster, moved []*lifecycle.Object) map[string]string 
 	lists := make(map[string]string, len(routes))
 	for machine, list := range routes {
 		slices.Sort(list[1:])
-		raw, err := json.Marshal(list)
-		if err != nil {
-			panic(fmt.Sprintf("a list of strings is plain data: %v", err))
-		}
-		lists[machine] = string(raw)
+		lists[machine] = api.List(list...)
 	}
 	return lists
 }

@@ -12,14 +12,11 @@ import (
 func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	status := o.Status()
 	p := service.Pod{
-		Key: o.Key, ID: o.ID, Machine: status.String("status.machine"), Labels: map[string]string{},
+		Key: o.Key, ID: o.ID, Machine: status.String("status.machine"), Labels: o.Fields.Map("spec.labels"),
 		Ports: Ports(o.Fields), IPv4: o.Fields.String("spec.network.ipv4"), Parent: o.Fields.String("spec.parent.object"),
 		Serving: Serving(o, g),
 	}
 	p.Address, _ = netip.ParseAddr(status.String("status.address"))
-	for _, k := range o.Fields.Keys("spec.labels") {
-		p.Labels[k] = o.Fields.String(api.Child("spec.labels", k))
-	}
 	return p
 }
 

@@ -2,7 +2,6 @@ package pod
 
 import (
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -66,15 +65,12 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 	r := Reservation(in.Fields)
 	need := sched.Need{
 		ID: in.ID, CPU: r.CPU, Memory: r.Memory, Ports: hostNumbers(in.Fields),
-		Require: map[string]string{}, Refused: map[string]string{},
+		Require: in.Fields.Map("spec.require"), Refused: map[string]string{},
 		Previous: in.Previous.String("status.machine"),
 	}
 	need.Data = dataOf(v, in)
 	if need.Parent = in.Fields.String("spec.parent.id"); need.Parent != "" {
 		need.Slot = int(in.Fields.Int("spec.parent.slot"))
-	}
-	for _, k := range in.Fields.Keys("spec.require") {
-		need.Require[k] = in.Fields.String(api.Child("spec.require", k))
 	}
 	for _, m := range in.Fields.Keys("status.refusals") {
 		if r, ok := parseRefusal(in.Fields.String(api.Child("status.refusals", m))); ok && r.rev == in.Rev && v.Now().Sub(r.at).Abs() < refusalTTL && !portFreed(v, m, r.reason, need.Ports) {
@@ -117,14 +113,11 @@ func candidates(v lifecycle.View, in lifecycle.Inputs, ports []uint16) []sched.M
 		used := v.Reserved(o.Key.Name, pod)
 		status := o.Select("status.capacity.cpu", "status.capacity.memory", "status.ready", "status.fault", "status.runtimes")
 		m := sched.Machine{
-			Name: o.Key.Name, Labels: map[string]string{}, Standing: standingOf(v, o), Fault: faultOf(status, in.Fields.String("spec.runtime")),
+			Name: o.Key.Name, Labels: o.Fields.Map("spec.labels"), Standing: standingOf(v, o), Fault: faultOf(status, in.Fields.String("spec.runtime")),
 			CPU:    status.CPU("status.capacity.cpu") - o.Fields.CPU("spec.reserve.cpu"),
 			Memory: status.Bytes("status.capacity.memory") - o.Fields.Bytes("spec.reserve.memory"),
 			Pods:   v.Placed(o.Key.Name, pod), Siblings: siblings[o.Key.Name],
 			UsedCPU: used.CPU, UsedMemory: used.Memory, Ports: portHolders(v, o.Key.Name, pod, ports, used.Ports, listening(o, ports)),
-		}
-		for _, k := range o.Fields.Keys("spec.labels") {
-			m.Labels[k] = o.Fields.String(api.Child("spec.labels", k))
 		}
 		machines = append(machines, m)
 	}
@@ -163,7 +156,8 @@ func verdict(need sched.Need, machines []sched.Machine, refusals []sched.Refusal
 	if i := slices.IndexFunc(refusals, func(r sched.Refusal) bool { return r.Machine == need.Data }); i >= 0 {
 		return api.VolumesStay, fmt.Sprintf("its volumes are on %s and can't move to another machine; %s %s", need.Data, need.Data, refusals[i].Reason)
 	}
-	for k, want := range sortedPairs(need.Require) {
+	for _, k := range slices.Sorted(maps.Keys(need.Require)) {
+		want := need.Require[k]
 		if slices.ContainsFunc(machines, func(m sched.Machine) bool { return m.Labels[k] == want }) {
 			continue
 		}
@@ -180,7 +174,7 @@ func verdict(need sched.Need, machines []sched.Machine, refusals []sched.Refusal
 func missingLabel(k, want string, machines []sched.Machine) string {
 	var pairs []string
 	for _, m := range machines {
-		for name, value := range sortedPairs(m.Labels) {
+		for name, value := range m.Labels { // sorted below
 			pairs = append(pairs, name+"="+value)
 		}
 	}
@@ -190,15 +184,4 @@ func missingLabel(k, want string, machines []sched.Machine) string {
 		return fmt.Sprintf("%s; the nearest that exists is %s", message, near)
 	}
 	return fmt.Sprintf("%s; add it with `peer machine label NAME %s=%s`", message, k, want)
-}
-
-// sortedPairs iterates over a map in the order of its keys.
-func sortedPairs(m map[string]string) iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
-		for _, k := range slices.Sorted(maps.Keys(m)) {
-			if !yield(k, m[k]) {
-				return
-			}
-		}
-	}
 }

@@ -98,10 +98,7 @@ func UniquePorts(f api.Fields, ports []string, add api.Report) {
 // Entry returns a service in the form that machines use.
 func Entry(o *lifecycle.Object) service.Spec {
 	f := o.Fields
-	s := service.Spec{Key: o.Key, Select: map[string]string{}, Affinity: f.String("spec.affinity") == AffinityClient}
-	for _, k := range f.Keys("spec.select") {
-		s.Select[k] = f.String(api.Child("spec.select", k))
-	}
+	s := service.Spec{Key: o.Key, Select: f.Map("spec.select"), Affinity: f.String("spec.affinity") == AffinityClient}
 	for _, name := range f.Keys("spec.ports") {
 		at := api.Child("spec.ports", name)
 		s.Ports = append(s.Ports, service.Port{
