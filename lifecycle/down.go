@@ -1,5 +1,7 @@
 package lifecycle
 
+import "starling.dev/starling/api"
+
 // backward judges a node on the way down, in reverse order. It undoes a step that the goal no
 // longer needs, or that belongs to another machine now, once every step above it is undone.
 func (v *evaluator) backward(n *node) {
@@ -91,7 +93,7 @@ func (v *evaluator) undoAtHolder(n *node, s *StepState) {
 		return
 	}
 	s.State, s.Machine = StateUndoing, holder
-	if r := &s.Result; r.Phase == PhaseFailed && r.Code == UndoFailed {
+	if r := &s.Result; r.Phase == PhaseFailed && r.Code == api.UndoFailed {
 		s.Code, s.Message, s.Until, s.Since = r.Code, r.Message, r.RetryAt, r.Finished
 	}
 	v.down.add(n.at)
@@ -110,7 +112,7 @@ func (v *evaluator) undoAtHolder(n *node, s *StepState) {
 // undo undoes the step here, with backoff if that failed before.
 func (v *evaluator) undo(n *node, s *StepState) {
 	r := &s.Result
-	if s.Code == UndoFailed && !v.due(n, r) {
+	if s.Code == api.UndoFailed && !v.due(n, r) {
 		v.wake(r.RetryAt)
 		return
 	}

@@ -15,10 +15,6 @@ const (
 	EntryEvery     = 2 * time.Second
 )
 
-// EntriesSpent is the code of a step that waits because its loop has spent its entry budget for the
-// object.
-const EntriesSpent = api.EntriesSpent
-
 // Entries measures what one loop has written about one object, as a leaky bucket. Earned is the
 // time at which the loop will have earned all of it. The zero value has written nothing.
 type Entries struct{ Earned time.Time }
@@ -65,7 +61,7 @@ func (v *evaluator) overdrawn(n *node, s *StepState) bool {
 	if !v.env.Now.Before(until) {
 		return false
 	}
-	s.State, s.Until, s.Code = StateRetrying, until, EntriesSpent
+	s.State, s.Until, s.Code = StateRetrying, until, api.EntriesSpent
 	s.Message = fmt.Sprintf("loop %s has used its budget of %d log entries for this object, and gets one more every %s", n.loop, budget, EntryEvery)
 	v.wake(until)
 	return true

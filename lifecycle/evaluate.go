@@ -143,12 +143,6 @@ func (e *Evaluation) Step(name string) (StepState, bool) {
 // Deleted is the goal of an object that is being deleted. It needs no steps.
 const Deleted = "deleted"
 
-// CodeSilent is the code of a step that waits for a machine that does not answer.
-const CodeSilent = api.MachineSilent
-
-// UndoFailed is the code of a step whose undo failed. The undo is retried with backoff.
-const UndoFailed = api.UndoFailed
-
 // Evaluate returns the state of every step of the object, the steps that this peer must start, and
 // when to evaluate again. It is pure, and its cost depends on the object only.
 //
@@ -248,7 +242,7 @@ func (v *evaluator) lost(machine string) bool {
 func (v *evaluator) waitFor(s *StepState, machine string) {
 	s.For = "machine/" + machine
 	if m := v.env.Member(machine); !m.Alive {
-		s.Code, s.Since = CodeSilent, m.Since
+		s.Code, s.Since = api.MachineSilent, m.Since
 	}
 }
 

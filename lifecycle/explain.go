@@ -1,5 +1,7 @@
 package lifecycle
 
+import "starling.dev/starling/api"
+
 // Link is one link in the causal chain from a goal to its cause.
 type Link struct {
 	StepState
@@ -11,7 +13,7 @@ type Link struct {
 // cause: a step that failed, runs, or waits for a machine. A converged object has no chain.
 func (g *Graph) Explain(e *Evaluation) []Link {
 	if e.Silent != "" {
-		s := StepState{Step: e.Goal, State: StateWaiting, For: "machine/" + e.Silent, Machine: e.Silent, Since: e.SilentSince, Code: CodeSilent}
+		s := StepState{Step: e.Goal, State: StateWaiting, For: "machine/" + e.Silent, Machine: e.Silent, Since: e.SilentSince, Code: api.MachineSilent}
 		return []Link{{StepState: s}}
 	}
 	if cause, ok := g.undoing(e); ok {

@@ -3,15 +3,10 @@ package lifecycle
 import (
 	"cmp"
 	"time"
-
-	"starling.dev/starling/api"
 )
 
 // DefaultBudget is how often feedback may run a step again in one generation before backoff begins.
 const DefaultBudget = 8
-
-// FeedbackSpent is the code of a step that waits because its feedback budget is spent.
-const FeedbackSpent = api.FeedbackSpent
 
 // Feedback counts how often a feedback read has run a step again. A generation lasts as long as
 // everything else that the step reads is unchanged; an edit begins the next one.

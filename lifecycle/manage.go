@@ -6,9 +6,6 @@ import (
 	"starling.dev/starling/api"
 )
 
-// CodeTimedOut is the code of a step that waited longer than its timeout.
-const CodeTimedOut = api.TimedOut
-
 // Child is an object that a step owns, one per slot. Its key derives from the parent's identity and
 // the slot, so that two peers that both create it choose the same name.
 type Child struct {
@@ -78,7 +75,7 @@ func (v *evaluator) attends(n *node, s *StepState) bool {
 	if v.env.Now.Before(s.Until) {
 		v.wake(s.Until)
 	} else if verdict != Progressing {
-		s.State, s.Code, s.Until = StateBlocked, CodeTimedOut, time.Time{}
+		s.State, s.Code, s.Until = StateBlocked, api.TimedOut, time.Time{}
 	}
 	switch verdict {
 	case Blocked:

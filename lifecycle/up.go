@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"starling.dev/starling/api"
 )
 
 // forward judges a node on the way up, after everything that comes before it.
@@ -303,7 +305,7 @@ func (v *evaluator) spent(n *node, s *StepState, generation [32]byte) bool {
 	if !v.env.Now.Before(until) {
 		return false
 	}
-	s.State, s.Since, s.Until, s.Code = StateRetrying, f.Last, until, FeedbackSpent
+	s.State, s.Since, s.Until, s.Code = StateRetrying, f.Last, until, api.FeedbackSpent
 	s.Message = fmt.Sprintf("%s invalidated this step %d times since the last edit; each new run is delayed longer", n.step.Feedback[0], f.Runs)
 	v.wake(until)
 	return true

@@ -1,5 +1,7 @@
 package lifecycle
 
+import "starling.dev/starling/api"
+
 // rank orders the states of steps by how much they hold up an object. A step that waits has the
 // rank of what it waits for, so that the worst cause can be named.
 type rank uint8
@@ -38,9 +40,9 @@ func (v *evaluator) rankWaiting(s *StepState) rank {
 		return rankOfChild(verdict)
 	}
 	switch {
-	case s.Code == CodeSilent:
+	case s.Code == api.MachineSilent:
 		return rankSilent
-	case s.Code == UndoFailed && v.env.Now.Before(s.Until):
+	case s.Code == api.UndoFailed && v.env.Now.Before(s.Until):
 		return rankRetrying
 	case s.For != "":
 		return rankMachine

@@ -264,7 +264,7 @@ func (w *world) undone(m *machine, r Run) {
 	if f := w.undoFail[name].next(); f != nil {
 		w.say(m, "failed to undo", name, f.Error())
 		failed := w.failed(m, name, f)
-		failed.Code = UndoFailed
+		failed.Code = api.UndoFailed
 		w.write(m, r, failed)
 		return
 	}

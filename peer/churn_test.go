@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -49,7 +50,7 @@ func TestEntryBudgetOfAFlappingProbe(t *testing.T) {
 	}
 	held, _ := node.core.Churn(time.Time{})
 	now, _ := node.core.See(podKey("web"))
-	if st, _ := now.Eval.Step("ready"); held[0].Held != 1 || st.Code != lifecycle.EntriesSpent {
+	if st, _ := now.Eval.Step("ready"); held[0].Held != 1 || st.Code != api.EntriesSpent {
 		t.Errorf("its machine holds back %d, and says %s", held[0].Held, fmt.Sprint(st))
 	}
 	say(true)

@@ -89,7 +89,7 @@ func New(cfg Config, rec Recovery, now time.Time) (*Core, error) {
 	}
 	cfg.Config = cfg.WithDefaults()
 	c := &Core{cfg: cfg, turn: turn.New(cfg.Self, turn.NewDirectory(cfg.Trust), cfg.Seed, now), authSaved: rec.AuthRecords}
-	c.writes = newWrites(c)
+	c.writes = &writes{c: c}
 	c.voting = voters.New(voters.Config{
 		Self: cfg.Self.ID, Name: cfg.Self.Name, Key: cfg.Key, Clock: &c.turn.Clock, Random: c.turn.Random, Trust: c.turn.Trust,
 	}, port{c.turn, c.turn.Members})
@@ -134,7 +134,9 @@ func (c *Core) Step(now time.Time, e Event) {
 	case Connection:
 		c.receiveConnection(e)
 	case Write:
-		c.writes.begin(e)
+		if fault := c.writes.begin(e); fault != nil {
+			c.answers = append(c.answers, Answer{Request: e.Request, Err: fault})
+		}
 	case Manage:
 		c.manage(e)
 	default:

@@ -101,8 +101,6 @@ type Answer struct {
 	Err     *api.Error
 	Set     string // ID of the change set in hex
 	Objects []Outcome
-	// Cursor holds the heads that a peer needs for an answer that is at least as new.
-	Cursor crdt.Heads
 	// HeldBy is another machine that has the change on its disk, or "" if only this one has it.
 	HeldBy string
 	Alone  bool // the cluster has no other machine

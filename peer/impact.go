@@ -42,15 +42,7 @@ func (c *Core) impact(next preview, edit Edit) []string {
 // tally counts objects by what happens to their steps.
 type tally struct {
 	next   registry.Composition
-	order  []string
 	counts map[string]int
-}
-
-func (t *tally) note(what string) {
-	if t.counts[what] == 0 {
-		t.order = append(t.order, what)
-	}
-	t.counts[what]++
 }
 
 func (t *tally) add(c *Core, o *lifecycle.Object) {
@@ -64,20 +56,20 @@ func (t *tally) add(c *Core, o *lifecycle.Object) {
 		_, ran := o.Results[s.Step]
 		switch {
 		case s.Action == "run" && hooked && h.NextRun && !ran && c.engine.EditedAt(ref, h.Step.Authors) < h.Since:
-			t.note(s.Step + " runs with the next edit of")
+			t.counts[s.Step+" runs with the next edit of"]++
 		case s.Action == "run":
-			t.note(s.Step + " runs now for")
+			t.counts[s.Step+" runs now for"]++
 		case s.Action == "rerun":
-			t.note(s.Step + " runs again for")
+			t.counts[s.Step+" runs again for"]++
 		case s.Action == "undo":
-			t.note(s.Step + " is undone for")
+			t.counts[s.Step+" is undone for"]++
 		}
 	}
 }
 
 func (t *tally) sentences(of int, plural string) []string {
 	var list []string
-	for _, what := range t.order {
+	for what := range t.counts { // sorted below
 		list = append(list, fmt.Sprintf("%s %d of %d %s", what, t.counts[what], of, plural))
 	}
 	if len(list) == 0 {

@@ -2,9 +2,7 @@ package peer
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
-	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -67,14 +65,10 @@ func imagesAt(o *crdt.Object, rev crdt.Rev) []string {
 		return nil // a revision of another incarnation, which has its own pods
 	}
 	var images []string
-	for path, value := range spec {
-		var image string
-		rest, isContainer := strings.CutPrefix(path, "spec.containers.")
-		if !isContainer || !strings.HasSuffix(rest, ".image") || json.Unmarshal([]byte(value), &image) != nil {
-			continue
+	for _, name := range api.Fields(spec).Keys("spec.containers") {
+		if image := api.Fields(spec).String(api.Join("spec", "containers", name, "image")); image != "" {
+			images = append(images, image)
 		}
-		images = append(images, image)
 	}
-	slices.Sort(images)
 	return images
 }

@@ -1,8 +1,8 @@
 package peer
 
 import (
-	"fmt"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -171,16 +171,8 @@ func (w *writes) plainSwitch(next preview, edit Edit, current api.Fields) (Edit,
 }
 
 func listed(words []string) string {
-	text := ""
-	for i, w := range words {
-		switch {
-		case i == 0:
-			text = w
-		case i == len(words)-1:
-			text = fmt.Sprintf("%s and %s", text, w)
-		default:
-			text = fmt.Sprintf("%s, %s", text, w)
-		}
+	if last := len(words) - 1; last > 0 {
+		return strings.Join(words[:last], ", ") + " and " + words[last]
 	}
-	return text
+	return strings.Join(words, "")
 }

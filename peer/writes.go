@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -41,23 +42,17 @@ type pendingWrite struct {
 	deadline time.Time
 }
 
-func newWrites(c *Core) *writes { return &writes{c: c} }
-
 // begin checks a whole change set, and then writes all of it.
-func (w *writes) begin(req Write) {
+func (w *writes) begin(req Write) *api.Error {
 	answer := Answer{Request: req.Request}
 	if len(w.pending) >= maxPending {
-		answer.Err = api.Errorf(api.TooLarge, "%d writes are already waiting for confirmation by another machine; try again when the other machines can be reached", len(w.pending))
-		w.c.answers = append(w.c.answers, answer)
-		return
+		return api.Errorf(api.TooLarge, "%d writes are already waiting for confirmation by another machine; try again when the other machines can be reached", len(w.pending))
 	}
 	set := w.newSet(req)
 	edits := w.expand(req.Edits)
 	next, fault := w.preview(edits)
 	if fault != nil {
-		answer.Err = fault
-		w.c.answers = append(w.c.answers, answer)
-		return
+		return fault
 	}
 	changes := make([]crdt.Change, 0, len(edits))
 	var losers []crdt.Change
@@ -65,9 +60,7 @@ func (w *writes) begin(req Write) {
 	for _, edit := range edits {
 		ch, outcome, err := w.prepare(next, edit)
 		if err != nil {
-			answer.Err, answer.Objects = err, nil
-			w.c.answers = append(w.c.answers, answer)
-			return
+			return err
 		}
 		ch.Author, ch.Message, ch.Set = req.Author, req.Message, set
 		changes = append(changes, ch)
@@ -80,10 +73,8 @@ func (w *writes) begin(req Write) {
 		answer.Objects = append(answer.Objects, outcome)
 	}
 	for _, ch := range slices.Concat(losers, changes) {
-		if answer.Err = replica.Legible(&ch); answer.Err != nil {
-			answer.Set, answer.Objects = "", nil
-			w.c.answers = append(w.c.answers, answer)
-			return
+		if fault := replica.Legible(&ch); fault != nil {
+			return fault
 		}
 	}
 	for _, ch := range losers { // first, or a loser would get the name
@@ -91,6 +82,7 @@ func (w *writes) begin(req Write) {
 		answer.Set = hex.EncodeToString(set[:6])
 	}
 	w.commit(set, changes, answer)
+	return nil
 }
 
 func (w *writes) newSet(req Write) (set [16]byte) {
@@ -241,9 +233,7 @@ func editsOf(edit Edit, current api.Fields) []api.Edit {
 		return api.EditsForApply(current, edit.Fields)
 	}
 	wanted := current.Clone()
-	for path, v := range edit.Fields {
-		wanted[path] = v
-	}
+	maps.Copy(wanted, edit.Fields)
 	for _, path := range edit.Unset {
 		delete(wanted, path)
 	}
@@ -276,7 +266,6 @@ func (w *writes) settle() {
 		return
 	}
 	alone := len(w.c.turn.Trust.List) < 2
-	cursor := w.c.replica.Cursor()
 	w.c.answers = slices.Grow(w.c.answers, len(w.pending))
 	still := w.pending[:0]
 	for _, p := range w.pending {
@@ -290,7 +279,6 @@ func (w *writes) settle() {
 			still = append(still, p)
 			continue
 		}
-		p.answer.Cursor = cursor
 		w.c.answers = append(w.c.answers, p.answer)
 	}
 	clear(w.pending[len(still):])

@@ -97,7 +97,7 @@ func (c *checker) unsettled(m *machine, o engine.Seen) string {
 	}
 	for _, s := range o.Eval.Steps {
 		stuck := (s.State == lifecycle.StateBlocked || s.State == lifecycle.StateRetrying) && s.Message != ""
-		silent := s.Code == lifecycle.CodeSilent && len(c.w.broken) > 0
+		silent := s.Code == api.MachineSilent && len(c.w.broken) > 0
 		if key, err := kinds.Catalog().KeyFromString(s.For); err == nil && (s.State == lifecycle.StateUndoing || s.State == lifecycle.StateBlocked) {
 			_, stuck = m.core.See(key) // a child is the cause, and is checked itself
 		} else if err == nil && o.Kind.Table.IsMachine && kinds.Catalog().Table(key.Kind).HasContainers {

@@ -316,7 +316,7 @@ func (e *runner) undone(a *action, err error, same bool) {
 		return
 	}
 	reg := e.outcome(a.t, a.step, a.reads, nil, err)
-	reg.Code = lifecycle.UndoFailed
+	reg.Code = api.UndoFailed
 	if reg.RetryAt == 0 { // nothing that it consults shows when the undo can work
 		reg.RetryAt = e.turn.Now.Add(backoff(a.step.Retry, int(reg.Failures)+1, e.turn.Random.Uint64())).UnixMilli()
 	}
