@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -40,7 +39,7 @@ func (h *home) tunnelKey() (key wireguard.Key, err error) {
 	if len(raw) == len(key) {
 		return wireguard.Key(raw), nil
 	}
-	if key, err = wireguard.NewKey(rand.Reader); err != nil {
+	if key, err = wireguard.NewKey(); err != nil {
 		return key, err
 	}
 	return key, h.store.Commit(crdt.Commit{Local: []crdt.LocalWrite{{Key: keyTunnels, Value: key[:]}}})

@@ -124,7 +124,7 @@ func (m *message) packet(id uint32) []byte {
 		binary.BigEndian.PutUint16(p[2:], uint16(len(p)))
 		binary.BigEndian.PutUint16(p[6:], 0)
 		binary.BigEndian.PutUint16(p[10:], 0)
-		binary.BigEndian.PutUint16(p[10:], headerChecksum(p[:20]))
+		binary.BigEndian.PutUint16(p[10:], internetChecksum(p[:20]))
 		return p
 	}
 	p := append(m.header, m.header[6], 0, 0, 0)
@@ -133,17 +133,6 @@ func (m *message) packet(id uint32) []byte {
 	p[6] = 44
 	binary.BigEndian.PutUint16(p[4:], uint16(len(p)-40))
 	return p
-}
-
-func headerChecksum(b []byte) uint16 {
-	var s uint32
-	for i := 0; i < len(b); i += 2 {
-		s += uint32(binary.BigEndian.Uint16(b[i:]))
-	}
-	for s>>16 != 0 {
-		s = s>>16 + s&0xffff
-	}
-	return ^uint16(s)
 }
 
 // parseFragment parses a packet that the translator has recognised as a fragment, so its lengths

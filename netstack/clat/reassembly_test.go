@@ -70,7 +70,7 @@ func TestReassembly(t *testing.T) {
 				continue
 			}
 			want := piece4(7, 0, false, payload)
-			binary.BigEndian.PutUint16(want[10:], headerChecksum(want[:20]))
+			binary.BigEndian.PutUint16(want[10:], internetChecksum(want[:20]))
 			if six {
 				want = piece6(7, 0, false, payload)
 			}

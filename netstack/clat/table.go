@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/google/nftables"
-	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
@@ -66,23 +65,11 @@ func linkIs(key expr.MetaKey, op expr.CmpOp, name string) []expr.Any {
 
 // notEstablished matches packets that belong to no established connection.
 func notEstablished() []expr.Any {
-	known := binaryutil.NativeEndian.PutUint32(expr.CtStateBitESTABLISHED | expr.CtStateBitRELATED)
-	return []expr.Any{
-		&expr.Ct{Key: expr.CtKeySTATE, Register: 1},
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: known, Xor: make([]byte, 4)},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: make([]byte, 4)},
-	}
+	return nft.Tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpEq)
 }
 
 // notLed matches packets that no destination NAT has redirected.
-func notLed() []expr.Any {
-	const destinationNAT = 1 << 5 // IPS_DST_NAT in the kernel's enum ip_conntrack_status
-	return []expr.Any{
-		&expr.Ct{Key: expr.CtKeySTATUS, Register: 1},
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binaryutil.NativeEndian.PutUint32(destinationNAT), Xor: make([]byte, 4)},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: make([]byte, 4)},
-	}
-}
+func notLed() []expr.Any { return nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq) }
 
 func from(p netip.Prefix) []expr.Any {
 	const sourceAt, length = 12, 4

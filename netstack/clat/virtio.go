@@ -1,6 +1,7 @@
 package clat
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"golang.org/x/sys/unix"
@@ -88,22 +89,22 @@ func (v virtio) complete(packet []byte) bool {
 	if field+2 > len(packet) {
 		return false
 	}
+	// 0xffff equals zero in this sum; for UDP, zero would mean "no checksum".
+	binary.BigEndian.PutUint16(packet[field:], cmp.Or(internetChecksum(packet[at:]), 0xffff))
+	return true
+}
+
+// internetChecksum returns the checksum of RFC 1071.
+func internetChecksum(b []byte) uint16 {
 	var sum uint64
-	for b := packet[at:]; len(b) > 0; {
-		if len(b) == 1 {
-			sum += uint64(b[0]) << 8
-			break
-		}
+	for ; len(b) > 1; b = b[2:] {
 		sum += uint64(binary.BigEndian.Uint16(b))
-		b = b[2:]
+	}
+	if len(b) == 1 {
+		sum += uint64(b[0]) << 8
 	}
 	for sum>>16 != 0 {
 		sum = sum>>16 + sum&0xffff
 	}
-	c := ^uint16(sum)
-	if c == 0 {
-		c = 0xffff // an equal value; for UDP, zero would mean "no checksum"
-	}
-	binary.BigEndian.PutUint16(packet[field:], c)
-	return true
+	return ^uint16(sum)
 }

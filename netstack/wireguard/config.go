@@ -2,8 +2,6 @@ package wireguard
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"net/netip"
 	"time"
@@ -36,15 +34,8 @@ const (
 // Key is a public or private key.
 type Key = wgtypes.Key
 
-// NewKey returns a private key made from random bytes.
-func NewKey(random io.Reader) (Key, error) {
-	var b [wgtypes.KeyLen]byte
-	if _, err := io.ReadFull(random, b[:]); err != nil {
-		return Key{}, fmt.Errorf("generate a WireGuard key: %w", err)
-	}
-	b[0], b[31] = b[0]&248, b[31]&127|64 // RFC 7748, section 5
-	return Key(b), nil
-}
+// NewKey returns a random private key.
+func NewKey() (Key, error) { return wgtypes.GeneratePrivateKey() }
 
 // ParseKey parses a key in base64.
 func ParseKey(s string) (Key, error) { return wgtypes.ParseKey(s) }
@@ -110,7 +101,6 @@ type Peer struct {
 type Tunnel struct {
 	Peer
 	Seen           netip.AddrPort // where its packets come from, or are sent to
-	Since          time.Time      // when the peer was added
 	Handshake      time.Time      // time of the last handshake; zero if there was none
 	Last           time.Time      // when the last packet arrived, within some seconds; zero if none did
 	Sent, Received uint64         // bytes

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
@@ -22,7 +23,6 @@ type Device struct {
 	backend backend    // nil while the device is off
 	mtu     int
 	wanted  map[Key]Peer
-	since   map[Key]time.Time // when each peer was added
 	heard   map[Key]hearing
 }
 
@@ -51,7 +51,7 @@ func New(cfg Config) (*Device, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("configure WireGuard: %w", err)
 	}
-	return &Device{cfg: cfg, now: time.Now, wanted: map[Key]Peer{}, since: map[Key]time.Time{}, heard: map[Key]hearing{}}, nil
+	return &Device{cfg: cfg, now: time.Now, wanted: map[Key]Peer{}, heard: map[Key]hearing{}}, nil
 }
 
 // String returns the task's name.
@@ -59,18 +59,12 @@ func (d *Device) String() string { return "wireguard " + d.cfg.Link }
 
 // Run records which peers are heard until the context ends, and then closes the device.
 func (d *Device) Run(ctx context.Context) error {
-	tick := time.NewTicker(sampling)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return d.close()
-		case <-tick.C:
-			if _, err := d.Tunnels(); err != nil {
-				d.cfg.Log.Debug("check the tunnels", "error", err)
-			}
+	for wake.After(ctx, sampling) {
+		if _, err := d.Tunnels(); err != nil {
+			d.cfg.Log.Debug("check the tunnels", "error", err)
 		}
 	}
+	return d.close()
 }
 
 func (d *Device) close() error {
@@ -204,13 +198,9 @@ func (d *Device) SetPeers(peers []Peer) error {
 	wanted := make(map[Key]Peer, len(peers))
 	for _, p := range peers {
 		wanted[p.Public] = p
-		if _, known := d.since[p.Public]; !known {
-			d.since[p.Public] = d.now()
-		}
 	}
-	for key := range d.since {
+	for key := range d.heard {
 		if _, ok := wanted[key]; !ok {
-			delete(d.since, key)
 			delete(d.heard, key)
 		}
 	}
@@ -271,7 +261,7 @@ func (d *Device) Tunnels() (list []Tunnel, err error) {
 			d.heard[s.Public] = h
 		}
 		list = append(list, Tunnel{
-			Peer: p, Seen: s.Endpoint, Since: d.since[s.Public], Handshake: s.Handshake, Last: h.at, Sent: s.Sent, Received: s.Received,
+			Peer: p, Seen: s.Endpoint, Handshake: s.Handshake, Last: h.at, Sent: s.Sent, Received: s.Received,
 		})
 	}
 	sortTunnels(list)

@@ -1,7 +1,6 @@
 package wireguard
 
 import (
-	"crypto/rand"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -166,7 +165,7 @@ func TestSmallUnderlay(t *testing.T) {
 // the tunnel is dead.
 func TestPlan(t *testing.T) {
 	now := time.Unix(1000, 0)
-	key, err := NewKey(rand.Reader)
+	key, err := NewKey()
 	check(t, err)
 	at, moved := netip.MustParseAddrPort("10.0.0.1:51820"), netip.MustParseAddrPort("10.0.0.9:51820")
 	learned := netip.MustParseAddrPort("203.0.113.1:4444")

@@ -2,7 +2,6 @@ package wireguard
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -85,7 +84,7 @@ func connect(t testing.TB, a, linkA, addressA, b, linkB, addressB string) {
 
 // newMachine returns machine number n, with a device in an existing namespace.
 func newMachine(t testing.TB, n int, path, address string) *machine {
-	private, err := NewKey(rand.Reader)
+	private, err := NewKey()
 	check(t, err)
 	m := &machine{
 		t: t, name: fmt.Sprintf("m%d", n), path: path, address: netip.MustParseAddr(address),
