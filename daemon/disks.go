@@ -39,7 +39,7 @@ func roomIn(dir string) (room, error) {
 	return room{s.Bavail * uint64(s.Bsize), s.Blocks * uint64(s.Bsize), s.Ffree, s.Files}, nil
 }
 
-// lacks returns what is short: "space", "inodes" or "". If something was short before, twice as much has to be free.
+// lacks returns the scarce resource: "space", "inodes" or "". A shortage ends only when twice the minimum is free.
 func (r room) lacks(was bool) string {
 	factor := 1.0
 	if was {

@@ -44,7 +44,7 @@ func (d *Daemon) reportReady(ctx context.Context) error {
 		}
 	}
 	if err := d.core.Query(ctx, func(*peer.Core) {}); err != nil {
-		return nil // the loop has ended and reports its own error
+		return nil // the driver has ended and reports its own error
 	}
 	return d.cfg.Ready()
 }

@@ -105,7 +105,7 @@ type StepState struct {
 type Run struct {
 	Step *Step
 	Undo bool
-	// Stray is true if no result mentions what is undone. Nothing is written then.
+	// Stray is true if the run undoes an effect that no result records. Such a run writes no result.
 	Stray  bool
 	Reads  [32]byte
 	Inputs Inputs

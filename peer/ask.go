@@ -142,8 +142,9 @@ func (d *Driver) Hello(self ed25519.PublicKey) (hello identity.Hello, err error)
 }
 
 // Redeem admits a newcomer. It returns the reply when the admission is on disk.
-func (d *Driver) Redeem(ctx context.Context, key ed25519.PrivateKey, r identity.Redemption) (reply identity.JoinReply, err error) {
-	err = d.Manage(ctx, func(log *identity.Log, now time.Time) error {
+func (d *Driver) Redeem(ctx context.Context, key ed25519.PrivateKey, r identity.Redemption) (identity.JoinReply, error) {
+	var reply identity.JoinReply
+	err := d.Manage(ctx, func(log *identity.Log, now time.Time) error {
 		r.Now = now
 		if _, err := log.Redeem(key, r); err != nil {
 			return err
@@ -151,5 +152,8 @@ func (d *Driver) Redeem(ctx context.Context, key ed25519.PrivateKey, r identity.
 		reply = log.Welcome(nil)
 		return nil
 	})
-	return reply, err
+	if err != nil {
+		return identity.JoinReply{}, err // the core may still write reply
+	}
+	return reply, nil
 }

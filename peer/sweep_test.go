@@ -34,7 +34,7 @@ func TestNothingNewBeforeTheSweep(t *testing.T) {
 	const big = "\n  containers:\n    app: {image: localhost/hello:1, resources: {cpu: 1000m, memory: 64Mi}}\n"
 	c.write(1, pod(t, "new", big))
 	if s := c.status(1, "new"); len(c.cores[0].host.pods) != 1 || s["status.admitted"] != "" {
-		t.Fatalf("it was begun before the machine was looked over: %v", s)
+		t.Fatalf("it was admitted before the startup scan had finished: %v", s)
 	}
 	core.Step(c.now, engine.HostScanned{Runs: map[string]lifecycle.Reservation{id: {CPU: 900, Memory: 1 << 20}}})
 	var held lifecycle.Reservation

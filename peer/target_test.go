@@ -146,3 +146,14 @@ func TestTargetThatWasTakenAway(t *testing.T) {
 		}
 	}
 }
+
+func TestMembersCannotBeDeleted(t *testing.T) {
+	c := newCluster(t, 1)
+	c.run(time.Second)
+	key := api.Key{Kind: "Machine", Name: "m1"}
+	for _, edit := range []Edit{{Kind: EditDelete, Key: key}, {Kind: EditSwitch, Key: key, Switch: Switch{Target: lifecycle.Deleted}}} {
+		if a := c.write(1, edit); a.Err == nil || !strings.Contains(a.Err.Message, "is a member of the cluster") {
+			t.Errorf("%+v is answered with %v", edit, a.Err)
+		}
+	}
+}

@@ -16,7 +16,7 @@ func TestAnswersAreOfOneVersion(t *testing.T) {
 	web, db := api.Key{Kind: "Pod", Name: "web"}, api.Key{Kind: "Pod", Name: "db"}
 	old := &apiv1.GetResponse{
 		Objects: []*apiv1.Object{{Id: "1"}},
-		View:    &apiv1.View{Machine: "m1", TimeMs: 1, Unreachable: []string{"m2"}, SilentSinceMs: map[string]int64{"m2": 5}},
+		View:    &apiv1.View{Machine: "m1", TimeMs: 1, Voters: 1, Majority: 2, Unreachable: []string{"m2"}, SilentSinceMs: map[string]int64{"m2": 5}},
 	}
 	a.keep(7, web, old)
 	got, ok := a.of(7, web)

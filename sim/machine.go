@@ -83,7 +83,7 @@ func (w *World) addMachine(i int, records [][]byte) *machine {
 	return w.installMachine(len(w.machines)-1, i, records)
 }
 
-// installMachine puts the machine with a number in a place among the machines, which nobody uses.
+// installMachine puts the machine with the given number into an unused slot of the world.
 func (w *World) installMachine(place, i int, records [][]byte) *machine {
 	key := newKey(w.cfg.Seed, machineName(i))
 	m := &machine{w: w, index: place, name: machineName(i), id: identity.IDOf(publicOf(key)), key: key, disk: disk.New(), powered: true, level: max(w.level, replica.Level())}
