@@ -136,7 +136,7 @@ func TestEditsForApply(t *testing.T) {
 		"status.machine": api.Str("m1"),
 	}
 	wanted := api.Fields{"spec.restart": api.Str("always"), "spec.grace": api.Str("5s"), "lifecycle.target": api.Str("stopped")}
-	want := []api.Edit{
+	want := []api.FieldDiff{
 		{"lifecycle.target", `"running"`, `"stopped"`},
 		{"spec.grace", "", `"5s"`},
 		{"spec.restart", `"never"`, `"always"`},

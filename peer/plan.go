@@ -12,7 +12,7 @@ import (
 // ObjectPlan is the effect that an edit would have on one object.
 type ObjectPlan struct {
 	Outcome Outcome
-	Diff    []api.Edit
+	Diff    []api.FieldDiff
 	Steps   []lifecycle.PlanStep
 	// Concerns describes the effect of a Kind or a Step on existing objects.
 	Concerns []string

@@ -220,7 +220,7 @@ func ownedByParent(edit Edit, old *crdt.Object, exists bool, current api.Fields)
 	if !exists || kinds.Catalog().SpecOwner(edit.Key.Kind, old.Creator()) == api.People {
 		return nil
 	}
-	touches := func(e api.Edit) bool { return api.Below(e.Path, "spec") }
+	touches := func(e api.FieldDiff) bool { return api.Below(e.Path, "spec") }
 	if edit.Kind != EditDelete && !slices.ContainsFunc(editsOf(edit, current), touches) {
 		return nil
 	}
@@ -228,7 +228,7 @@ func ownedByParent(edit Edit, old *crdt.Object, exists bool, current api.Fields)
 	return api.Errorf(api.WrongOwner, "%s belongs to %s, which owns its spec; edit that object instead, with `peer edit %s`", edit.Key, parent, parent)
 }
 
-func editsOf(edit Edit, current api.Fields) []api.Edit {
+func editsOf(edit Edit, current api.Fields) []api.FieldDiff {
 	if edit.Kind == EditApply {
 		return api.EditsForApply(current, edit.Fields)
 	}
@@ -241,7 +241,7 @@ func editsOf(edit Edit, current api.Fields) []api.Edit {
 }
 
 // check validates the resulting object, and refuses changes of fields that people don't own.
-func (w *writes) check(kind registry.Compiled, key api.Key, current api.Fields, edits []api.Edit) *api.Error {
+func (w *writes) check(kind registry.Compiled, key api.Key, current api.Fields, edits []api.FieldDiff) *api.Error {
 	after := current.Clone()
 	for _, e := range edits {
 		if owner := kinds.Catalog().OwnerOf(key.Kind, e.Path); owner != api.People {

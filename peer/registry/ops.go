@@ -18,7 +18,7 @@ func Apply(fields api.Fields, ops []crdt.Op) {
 }
 
 // Ops returns the operations that make some edits.
-func Ops(edits []api.Edit) []crdt.Op {
+func Ops(edits []api.FieldDiff) []crdt.Op {
 	var ops []crdt.Op
 	for _, e := range edits {
 		if e.New == "" {
