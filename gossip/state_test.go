@@ -51,7 +51,8 @@ func TestBrokenStateIsRefused(t *testing.T) {
 
 // A member can hold only some connections and streams open, and doesn't keep others out.
 func TestMemberHoldsFewConnections(t *testing.T) {
-	victim := startNode(t, 1, nil)
+	// A stream that timed out would free its connection.
+	victim := startNode(t, 1, func(c *MembershipConfig) { c.Timing.Stream = testDeadline })
 	dial := func(protocol string) net.Conn {
 		conf, err := identity.ClientConfig(testKey(2), everyone, protocol)
 		if err != nil {

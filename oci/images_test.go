@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -127,11 +128,11 @@ func TestWhyAnImageIsNotToBeHad(t *testing.T) {
 }
 
 func TestCredentialsAreUsed(t *testing.T) {
+	var pushed atomic.Bool
 	guarded := func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			user, secret, _ := r.BasicAuth()
-			reading := r.Method == http.MethodGet || r.Method == http.MethodHead
-			if reading && (user != "alice" || secret != "open sesame") {
+			if pushed.Load() && (user != "alice" || secret != "open sesame") {
 				w.Header().Set("WWW-Authenticate", `Basic realm="private"`)
 				w.WriteHeader(http.StatusUnauthorized)
 				return
@@ -148,6 +149,7 @@ func TestCredentialsAreUsed(t *testing.T) {
 		}
 	})
 	push(t, host+"/private:1", "")
+	pushed.Store(true)
 	if _, err := f.Images().Ensure(f.ctx, host+"/private:1"); err != nil {
 		t.Errorf("Ensure: %v", err)
 	}
