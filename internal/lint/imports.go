@@ -80,6 +80,7 @@ func Rules() []Rule {
 		{Of: "compose", Own: []string{"api", "kinds/..."}, Libraries: []string{"github.com/compose-spec/compose-go/v2"}},
 		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "oci"}, Libraries: system},
 		{Of: "internal/fsync"},
+		{Of: "release/...", Own: []string{"release"}, Libraries: []string{"aead.dev/minisign"}},
 		{Of: "internal/heap"},
 		{Of: "internal/lobby"},
 		{Of: "internal/wake"},
