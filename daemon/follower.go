@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
+	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/peer"
 )
 
@@ -33,7 +34,7 @@ func (d *Daemon) followerConfig() follower.Config {
 		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort, Certificates: filepath.Join(d.cfg.Data, "certificates"),
 		Query:  func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		Turned: func() <-chan struct{} { return d.core.Turned() },
-		Probe:  d.probe, PodIPv4: d.podIPv4, LeadIPv4: d.leadIPv4, Listening: d.setListening,
+		Probe:  d.probe, PodIPv4: d.podIPv4, LeadIPv4: d.leadIPv4, Listening: d.setListening, SitesSocket: site.Socket(d.cfg.Socket),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/netstack/site"
 )
 
 // removedError returns the error of a peer whose machine was removed from the cluster.
@@ -39,6 +40,7 @@ func (d *Daemon) retire(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, retireTime)
 	defer cancel()
 	d.cfg.Logger.Info("this machine was removed from the cluster; stopping its pods")
+	site.Stop(site.Socket(d.cfg.Socket))
 	none := func(string) bool { return false }
 	err := d.runtime.Sweep(ctx, none)
 	_, failed := d.network.Sweep(ctx, none)

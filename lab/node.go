@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/site"
 )
 
 // spawn starts the peer of machine n in its network namespace. The peer gets its own session, so that it
@@ -157,6 +158,7 @@ func (l *Lab) Kill(ctx context.Context, n int) error {
 	if err := l.need(n); err != nil {
 		return err
 	}
+	defer site.Stop(site.Socket(l.Socket(n)))
 	return errors.Join(
 		l.lan.LinkDown(n),
 		l.signal(n, unix.SIGKILL, 10*time.Second),

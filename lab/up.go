@@ -9,6 +9,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/netstack/site"
 )
 
 // startTimeout bounds how long a machine may take to become ready.
@@ -116,6 +117,7 @@ func (l *Lab) Down(ctx context.Context) error {
 	var errs []error
 	for n := 1; n <= max(l.state.Nodes, l.highest()); n++ {
 		errs = append(errs, l.stop(n))
+		site.Stop(site.Socket(l.Socket(n)))
 		if l.state.Socket != "" {
 			errs = append(errs, containerd{}.purge(ctx, l.state.Socket, l.Namespace(n)))
 		}

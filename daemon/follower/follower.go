@@ -294,6 +294,8 @@ type Config struct {
 	GossipPort, StreamPort uint16
 	// Certificates is the directory in which the certificates of sites are kept.
 	Certificates string
+	// SitesSocket is the socket of the process that serves sites.
+	SitesSocket string
 	// Holder answers for the addresses of load balancers. The follower runs it.
 	Holder *linux.Holder
 	// Query runs a function with the core.

@@ -32,7 +32,7 @@ func newSites(cfg Config) (*site.Process, error) {
 	}
 	any := netip.IPv6Unspecified()
 	return site.NewProcess(func() *exec.Cmd { return exec.Command(self, "serve-sites") }, site.Settings{
-		HTTP: netip.AddrPortFrom(any, httpPort), HTTPS: netip.AddrPortFrom(any, httpsPort), Storage: cfg.Certificates,
+		HTTP: netip.AddrPortFrom(any, httpPort), HTTPS: netip.AddrPortFrom(any, httpsPort), Storage: cfg.Certificates, Socket: cfg.SitesSocket,
 	}, cfg.Log.With("part", "sites")), nil
 }
 

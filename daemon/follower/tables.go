@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/netstack/linux/hostports"
 	"starling.dev/starling/netstack/linux/policies"
 	"starling.dev/starling/netstack/linux/services"
+	"starling.dev/starling/netstack/site"
 )
 
 // tables are the kernel's tables that the follower fills.
@@ -37,8 +38,10 @@ func (t tables) close() error {
 	return errors.Join(t.table.Close(), t.policies.Close(), t.ports.Close())
 }
 
-// Purge removes the machine's tables of services, policies and host ports. No follower may run.
+// Purge removes the machine's tables of services, policies and host ports, and stops serving sites. No follower
+// may run.
 func Purge(cfg Config) error {
+	site.Stop(cfg.SitesSocket)
 	t, err := openTables(cfg)
 	if err != nil {
 		return err

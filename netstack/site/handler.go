@@ -21,6 +21,10 @@ type handler struct {
 	// written an answer.
 	challenge func(http.ResponseWriter, *http.Request) bool
 	proxy     *httputil.ReverseProxy
+	// leaving makes each answer the last one of its connection.
+	leaving atomic.Bool
+	// requests counts the requests for pods, and failed those that got a status of 500 or more.
+	requests, failed atomic.Int64
 }
 
 func newHandler(endpoints Endpoints, log *slog.Logger) *handler {
@@ -34,7 +38,16 @@ func newHandler(endpoints Endpoints, log *slog.Logger) *handler {
 			r.Out.Host = r.In.Host
 			r.SetXForwarded()
 		},
+		ModifyResponse: func(r *http.Response) error {
+			if r.StatusCode >= http.StatusInternalServerError {
+				h.failed.Add(1)
+			}
+			return nil
+		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
+			if r.Context().Err() == nil { // else the client has left
+				h.failed.Add(1)
+			}
 			log.Debug("could not answer a request", "host", r.Host, "path", r.URL.Path, "error", err)
 			http.Error(w, fmt.Sprintf("starling: %s", reason(err)), status(err))
 		},
@@ -64,6 +77,9 @@ func reason(err error) string {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if h.leaving.Load() && r.Header.Get("Upgrade") == "" {
+		w.Header().Set("Connection", "close")
+	}
 	if r.TLS == nil && h.challenge(w, r) {
 		return
 	}
@@ -82,6 +98,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("starling: site %s has no route for %q", s.Name, r.URL.Path), http.StatusNotFound)
 		return
 	}
+	h.requests.Add(1)
 	c := choice{route, s.Namespace, h.endpoints}
 	h.proxy.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), choiceKey{}, c)))
 }

@@ -25,6 +25,8 @@ const (
 // Process runs the server for sites in a separate process while there are sites. So a flood of
 // requests can't exhaust the peer's memory or crash it. The two processes exchange JSON: the peer
 // sends Settings and then a State at each change, and the server sends a Report at each change.
+//
+// The process outlives the peer, as pods do. The next peer starts a new one, which takes its listeners.
 type Process struct {
 	start func() *exec.Cmd
 	cfg   Settings
@@ -89,6 +91,7 @@ func (p *Process) Run(ctx context.Context) error {
 		}
 		retry = nil
 		if _, wanted := p.current(); !wanted {
+			Stop(p.cfg.Socket) // an earlier peer may have left a process
 			continue
 		}
 		err := p.runOnce(ctx)
@@ -104,7 +107,7 @@ func (p *Process) Run(ctx context.Context) error {
 	}
 }
 
-// runOnce starts the process, and returns when it has ended.
+// runOnce starts the process, and returns when it or the context has ended.
 func (p *Process) runOnce(ctx context.Context) error {
 	theirs, in, err := os.Pipe()
 	if err != nil {
@@ -133,7 +136,10 @@ func (p *Process) runOnce(ctx context.Context) error {
 		}
 	}()
 	err = p.feed(ctx, in, ended)
-	in.Close() // asks the process to end
+	if ctx.Err() != nil {
+		go cmd.Wait()
+		return nil
+	}
 	patience := time.AfterFunc(drainTime+time.Second, func() { _ = cmd.Process.Kill() })
 	defer patience.Stop()
 	if err != nil {
@@ -153,14 +159,14 @@ func (p *Process) feed(ctx context.Context, in *os.File, ended <-chan struct{}) 
 	message := settings
 	for {
 		state, wanted := p.current()
-		if !wanted {
-			return nil
-		}
 		if err := in.SetWriteDeadline(time.Now().Add(takeTime)); err != nil {
 			return err
 		}
 		if _, err := in.Write(append(message, state...)); err != nil {
 			return fmt.Errorf("send the sites to their process: %w", err)
+		}
+		if !wanted {
+			return nil
 		}
 		message = nil
 		select {

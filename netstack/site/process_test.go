@@ -9,7 +9,9 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -36,7 +38,7 @@ func TestProcess(t *testing.T) {
 		cmd := exec.Command(os.Args[0], "sites")
 		started <- cmd
 		return cmd
-	}, Settings{HTTP: w.http, HTTPS: w.https}, slog.New(slog.DiscardHandler))
+	}, Settings{HTTP: w.http, HTTPS: w.https, Socket: filepath.Join(t.TempDir(), "s")}, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- p.Run(ctx) }()
@@ -60,7 +62,7 @@ func TestProcess(t *testing.T) {
 	if err := first.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	second := <-started
+	<-started
 	w.await("second")
 	if err := p.Set(State{}); err != nil {
 		t.Fatal(err)
@@ -70,9 +72,49 @@ func TestProcess(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	if !second.ProcessState.Exited() {
-		t.Errorf("the process ended with %v", second.ProcessState)
+}
+
+// Peers come and go while clients send requests that can't be repeated, on old connections and on new ones.
+func TestNoRequestFailsWhileThePeerRestarts(t *testing.T) {
+	w := &world{t: t, http: freePort(t), https: freePort(t)}
+	cfg := Settings{HTTP: w.http, HTTPS: w.https, Socket: filepath.Join(t.TempDir(), "s")}
+	defer Stop(cfg.Socket)
+	peer := func(text string, sites ...Site) {
+		p := NewProcess(func() *exec.Cmd { return exec.Command(os.Args[0], "sites") }, cfg, slog.New(slog.DiscardHandler))
+		w.pods = map[string][]netip.AddrPort{}
+		w.pod("web", func(rw http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			says(text)(rw, r)
+		})
+		if err := p.Set(State{Sites: sites, Pods: []Pods{{api.Key{Kind: "Service", Namespace: "default", Name: "web"}, "80", w.pods["web"]}}}); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go p.Run(ctx)
+		w.await(text)
 	}
+	shop := named("a", nil, to("/", "web"))
+	peer("first", shop)
+	var clients sync.WaitGroup
+	for i := range 4 {
+		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: i == 0}}
+		clients.Go(func() {
+			for text := []byte(nil); string(text) != "last"; {
+				answer, err := client.Post("http://"+w.http.String(), "text/plain", nil)
+				if err != nil || answer.StatusCode != http.StatusOK {
+					t.Errorf("client %d: %v, %v", i, answer, err)
+					return
+				}
+				text, _ = io.ReadAll(answer.Body)
+			}
+		})
+	}
+	for _, text := range []string{"second", "third", "fourth", "last"} {
+		peer(text, shop)
+	}
+	clients.Wait()
+	peer("") // the site was deleted while no peer ran
 }
 
 // await waits until a site answers with want. An empty want waits until nothing answers.

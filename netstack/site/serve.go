@@ -3,17 +3,17 @@ package site
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/netip"
 	"os"
+	"os/signal"
 	"reflect"
 	"runtime/debug"
 	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
+	"syscall"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/wake"
@@ -23,16 +23,19 @@ import (
 type Settings struct {
 	HTTP, HTTPS netip.AddrPort
 	Storage     string // directory for certificates by ACME
+	Socket      string // as in Config
 }
 
 // Serve is the main function of the process that a [Process] runs. It reads states from in and
-// writes reports to out. It returns when in ends.
+// writes reports to out. When in ends, the peer is gone, and Serve continues with the last
+// state. It returns after a state without sites, or when another process has replaced it.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) error {
 	// The peer is protected from the kernel's OOM killer. This process should not be.
 	if err := os.WriteFile("/proc/self/oom_score_adj", []byte("0"), 0); err != nil {
 		log.Debug("the process keeps the peer's protection", "error", err)
 	}
-	debug.SetGCPercent(50) // less garbage during a flood
+	debug.SetGCPercent(50)         // less garbage during a flood
+	signal.Ignore(syscall.SIGPIPE) // the readers of its output may end before it
 	states := json.NewDecoder(in)
 	var cfg Settings
 	if err := states.Decode(&cfg); err != nil {
@@ -42,7 +45,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 	var others atomic.Pointer[[]netip.Addr]
 	changed := make(chan struct{}, 1)
 	s, err := New(Config{
-		HTTP: cfg.HTTP, HTTPS: cfg.HTTPS, Storage: cfg.Storage, Log: log,
+		HTTP: cfg.HTTP, HTTPS: cfg.HTTPS, Storage: cfg.Storage, Socket: cfg.Socket, Log: log,
 		Endpoints: func(k api.Key, port string) []netip.AddrPort { return (*pods.Load())(k, port) },
 		Others:    func() []netip.Addr { return *others.Load() },
 		Changed: func() {
@@ -52,43 +55,46 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 	if err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
 	ctx, cancel := context.WithCancel(ctx)
-	g.Go(func() error { return s.Run(ctx) })
-	g.Go(func() error { return s.tell(ctx, out, changed) })
-	g.Go(func() error {
-		defer cancel()
-		for {
+	defer cancel()
+	// These two can block on the peer's pipes. They end with the process.
+	go s.tell(ctx, out, changed)
+	go func() {
+		for first := true; ; first = false {
 			var state State
-			if err := states.Decode(&state); errors.Is(err, io.EOF) || ctx.Err() != nil {
-				return nil
-			} else if err != nil {
-				return fmt.Errorf("read the sites: %w", err)
+			if err := states.Decode(&state); err != nil && !first {
+				return
+			}
+			if len(state.Sites) == 0 {
+				cancel()
+				return
 			}
 			endpoints := state.endpoints()
 			pods.Store(&endpoints)
 			others.Store(&state.Others)
 			s.Set(state.Sites)
 		}
-	})
-	return g.Wait()
+	}()
+	return s.Run(ctx)
 }
 
-// tell writes a report whenever its content changes.
-func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{}) error {
+// tell writes a report whenever its content changes, until the peer is gone.
+func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{}) {
 	last, reports := Report{}, json.NewEncoder(out)
-	for wake.On(ctx, changed) {
-		now := Report{Failures: s.Failures()}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		case <-time.After(time.Second): // for the counters
+		}
+		now := Report{Failures: s.Failures(), Errors: s.handler.failed.Load(), Requests: s.handler.requests.Load()}
 		if err := s.Failed(); err != nil {
 			now.Failed = err.Error()
 		}
-		if reflect.DeepEqual(last, now) {
-			continue
-		}
-		if err := reports.Encode(now); err != nil {
-			return fmt.Errorf("report to the peer: %w", err)
+		if !reflect.DeepEqual(last, now) && reports.Encode(now) != nil {
+			return
 		}
 		last = now
 	}
-	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -23,12 +22,16 @@ const (
 	listenAgain = 2 * time.Second
 	// drainTime is the timeout for open requests when the server stops.
 	drainTime = 5 * time.Second
+	// lingerTime is the timeout for downloads and WebSockets of a server that was replaced.
+	lingerTime = 10 * time.Minute
 )
 
 // Config configures a Server.
 type Config struct {
 	HTTP, HTTPS netip.AddrPort // [::]:80 and [::]:443, which accept IPv4 too. Required.
 	Endpoints   Endpoints      // Required.
+	// Socket is the Unix socket at which a server passes its listeners to the next one. Required.
+	Socket string
 	// Storage is the directory for certificates by ACME. If it is empty, no site gets one.
 	// Optional.
 	Storage string
@@ -58,7 +61,7 @@ type Server struct {
 
 // New returns a Server. It starts nothing.
 func New(cfg Config) (*Server, error) {
-	if !cfg.HTTP.IsValid() || !cfg.HTTPS.IsValid() || cfg.Endpoints == nil || cfg.Log == nil {
+	if !cfg.HTTP.IsValid() || !cfg.HTTPS.IsValid() || cfg.Socket == "" || cfg.Endpoints == nil || cfg.Log == nil {
 		return nil, errors.New("configure sites: an address, the endpoints or the logger is missing")
 	}
 	if cfg.Changed == nil {
@@ -102,7 +105,7 @@ func (s *Server) Failures() map[string]string {
 	return s.acme.failures()
 }
 
-// Run serves the ports while there are sites, until the context ends.
+// Run serves the ports while there are sites, until the context ends or another server replaces it.
 func (s *Server) Run(ctx context.Context) error {
 	for {
 		s.mu.Lock()
@@ -111,7 +114,7 @@ func (s *Server) Run(ctx context.Context) error {
 		var retry <-chan time.Time
 		if wanted {
 			err := s.serve(ctx)
-			if ctx.Err() != nil {
+			if ctx.Err() != nil || errors.Is(err, errReplaced) {
 				return nil
 			}
 			s.fail(err)
@@ -138,13 +141,9 @@ func (s *Server) fail(err error) {
 
 // serve serves the ports until the context ends or there are no sites.
 func (s *Server) serve(ctx context.Context) error {
-	plain, err := net.Listen("tcp", s.cfg.HTTP.String())
+	ports, err := listen(s.cfg)
 	if err != nil {
-		return fmt.Errorf("listen for HTTP: %w", err)
-	}
-	secure, err := net.Listen("tcp", s.cfg.HTTPS.String())
-	if err != nil {
-		return errors.Join(fmt.Errorf("listen for HTTPS: %w", err), plain.Close())
+		return err
 	}
 	s.fail(nil)
 	if s.acme != nil {
@@ -165,19 +164,34 @@ func (s *Server) serve(ctx context.Context) error {
 		ErrorLog:  slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug),
 		TLSConfig: &tls.Config{GetCertificate: s.certificate, MinVersion: tls.VersionTLS12},
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return ignoreClosed(server.Serve(s.conns.Listen(plain))) })
-	g.Go(func() error { return ignoreClosed(server.ServeTLS(s.conns.Listen(secure), "", "")) })
-	g.Go(func() error {
-		s.untilIdle(ctx)
-		drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
-		defer cancel()
-		if err := server.Shutdown(drain); err != nil {
-			return server.Close() // for connections that never end by themselves
-		}
-		return nil
-	})
-	return g.Wait()
+	g, serving := errgroup.WithContext(ctx)
+	serving, stop := context.WithCancel(serving)
+	g.Go(func() error { return ignoreClosed(server.Serve(s.conns.Listen(ports[0]))) })
+	g.Go(func() error { return ignoreClosed(server.ServeTLS(s.conns.Listen(ports[1]), "", "")) })
+	g.Go(func() error { return ports.offer(serving, s.cfg.Socket) })
+	s.untilIdle(serving)
+	stop()
+	ports.close()
+	if err = g.Wait(); errors.Is(err, errReplaced) {
+		// Closing an idle connection can fail a request that is on its way. So ask busy clients to leave first.
+		s.handler.leaving.Store(true)
+		s.untilEmpty(ctx, drainTime)
+		go server.Shutdown(ctx)
+		s.untilEmpty(ctx, lingerTime)
+	}
+	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+	defer cancel()
+	if server.Shutdown(drain) != nil {
+		server.Close() // for connections that never end by themselves
+	}
+	return err
+}
+
+// untilEmpty waits until all connections have ended, at most for the given time.
+func (s *Server) untilEmpty(ctx context.Context, most time.Duration) {
+	for end := time.Now().Add(most); s.conns.Len() > 0 && ctx.Err() == nil && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 // untilIdle waits until there are no sites or the context ends.
@@ -193,7 +207,7 @@ func (s *Server) untilIdle(ctx context.Context) {
 }
 
 func ignoreClosed(err error) error {
-	if errors.Is(err, http.ErrServerClosed) {
+	if errors.Is(err, net.ErrClosed) {
 		return nil
 	}
 	return err

@@ -42,7 +42,7 @@ func freePort(t *testing.T) netip.AddrPort {
 func newWorld(t *testing.T, edit func(*Config)) *world {
 	w := &world{t: t, http: freePort(t), https: freePort(t), pods: map[string][]netip.AddrPort{}}
 	cfg := Config{
-		HTTP: w.http, HTTPS: w.https, Log: slog.New(slog.DiscardHandler),
+		HTTP: w.http, HTTPS: w.https, Socket: filepath.Join(t.TempDir(), "s"), Log: slog.New(slog.DiscardHandler),
 		Endpoints: func(k api.Key, _ string) []netip.AddrPort { return w.pods[k.Name] },
 	}
 	if edit != nil {

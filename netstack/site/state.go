@@ -41,4 +41,6 @@ type Report struct {
 	Failed string
 	// Failures lists the hosts without a certificate, with the reasons.
 	Failures map[string]string
+	// Requests counts the requests for pods since the process started, and Errors those with a status of 500 or more.
+	Requests, Errors int64
 }
