@@ -139,9 +139,15 @@ func machineTable(m Machine) *Table {
 		In: LinkMatch{Name: anyPodLink}, Forged: true,
 		Verdict: Drop, Why: "a pod sends from its own addresses only",
 	}}
+	// A resolver fails at once if its query is refused, but repeats one that got no answer.
+	output := []Rule{{
+		Out: LinkMatch{Name: anyPodLink}, NoDNS: true,
+		Verdict: Drop, Why: "DNS clients wait for a peer that restarts",
+	}}
 	return &Table{Chains: []Chain{
 		{Name: "prerouting", Type: "filter", Hook: "prerouting", Priority: -300, Rules: sources},
 		{Name: "forward", Type: "filter", Hook: "forward", Priority: 0, Rules: forward},
+		{Name: "output", Type: "filter", Hook: "output", Priority: 0, Rules: output},
 		{Name: "postrouting", Type: "nat", Hook: "postrouting", Priority: 100, Rules: nat},
 	}}
 }

@@ -37,9 +37,10 @@ const namePrefix = "starling"
 const Domain = "cluster"
 
 // Resolv returns the resolv.conf of a pod in the namespace. A name without dots resolves to a
-// service or a pod of the same namespace.
+// service or a pod of the same namespace. The options repeat a query soon, and long enough for a peer
+// to restart.
 func Resolv(server netip.Addr, namespace string) string {
-	return fmt.Sprintf("nameserver %s\nsearch %s.svc.%s %s.pod.%s svc.%s %s\n",
+	return fmt.Sprintf("nameserver %s\nsearch %s.svc.%s %s.pod.%s svc.%s %s\noptions timeout:3 attempts:5\n",
 		server, namespace, Domain, namespace, Domain, Domain, Domain)
 }
 

@@ -32,7 +32,9 @@ type Rule struct {
 	Direct              bool // only packets that no destination NAT has redirected
 	New                 bool // only packets that open a connection
 	// Forged matches only packets from a link that does not lead to their source.
-	Forged  bool
+	Forged bool
+	// NoDNS matches only the ICMPv6 error that says that no program listens on port 53.
+	NoDNS   bool
 	Verdict Verdict
 	Why     string // a few words, kept as the rule's comment
 }
@@ -77,6 +79,9 @@ func (r Rule) String() string {
 	}
 	if r.Forged {
 		words = append(words, "fib saddr . iif oif 0")
+	}
+	if r.NoDNS {
+		words = append(words, "icmpv6 type destination-unreachable icmpv6 code port-unreachable @th,400,16 0x35")
 	}
 	return strings.Join(append(words, string(r.Verdict)), " ")
 }

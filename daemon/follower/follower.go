@@ -31,6 +31,7 @@ type Follower struct {
 	tables
 	sites  *site.Process
 	nudged chan struct{} // capacity 1: something changed outside of the core
+	loaded chan struct{} // closed when the directory has its first state
 
 	// mu is held while the state is read and applied. It guards the fields below.
 	mu            sync.Mutex
@@ -72,7 +73,7 @@ func New(cfg Config) (*Follower, error) {
 	cfg.Log = cfg.Log.With("part", "services")
 	f := &Follower{
 		cfg: cfg, graph: kinds["Pod"].Graph, directory: service.NewDirectory(), tables: tables, sites: sites,
-		nudged: make(chan struct{}, 1), begun: newBeginning(),
+		nudged: make(chan struct{}, 1), loaded: make(chan struct{}), begun: newBeginning(),
 		left: map[netip.Addr]time.Time{}, draining: map[string]time.Time{},
 		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}},
 	}
@@ -151,6 +152,9 @@ func (f *Follower) Close() error { return f.tables.close() }
 // Directory returns the names of the cluster's services, pods and machines.
 func (f *Follower) Directory() *service.Directory { return f.directory }
 
+// Loaded returns a channel that is closed when the directory has its first state.
+func (f *Follower) Loaded() <-chan struct{} { return f.loaded }
+
 // String returns the task's name.
 func (f *Follower) String() string { return "services" }
 
@@ -183,6 +187,11 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	departed := f.addressesOf(f.change.GonePods)
 	effect := f.directory.Update(f.change)
 	f.change = service.Change{}
+	select {
+	case <-f.loaded:
+	default:
+		close(f.loaded)
+	}
 	if err := f.serveSites(); err != nil {
 		return err
 	}

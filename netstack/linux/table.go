@@ -32,7 +32,8 @@ func compile(t *netstack.Table) nft.Compile {
 	return func(hash string) (content nft.Content) {
 		table, policy := &nftables.Table{Name: netstack.TableName, Family: nftables.TableFamilyINet}, nftables.ChainPolicyAccept
 		hooks := map[string]*nftables.ChainHook{
-			"prerouting": nftables.ChainHookPrerouting, "forward": nftables.ChainHookForward, "postrouting": nftables.ChainHookPostrouting,
+			"prerouting": nftables.ChainHookPrerouting, "forward": nftables.ChainHookForward,
+			"output": nftables.ChainHookOutput, "postrouting": nftables.ChainHookPostrouting,
 		}
 		for _, c := range t.Chains {
 			content.Chains = append(content.Chains, &nftables.Chain{
@@ -66,6 +67,12 @@ func ruleExprs(r netstack.Rule) []expr.Any {
 	if r.Forged {
 		e = append(e, &expr.Fib{Register: 1, ResultOIF: true, FlagSADDR: true, FlagIIF: true},
 			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: make([]byte, 4)})
+	}
+	if r.NoDNS {
+		const port = 8 + 40 + 2 // of the query's destination, behind the ICMPv6 header and the query's IPv6 header
+		e = append(e, &expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1}, &expr.Cmp{Register: 1, Data: []byte{unix.IPPROTO_ICMPV6}},
+			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Len: 2}, &expr.Cmp{Register: 1, Data: []byte{1, 4}},
+			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: port, Len: 2}, &expr.Cmp{Register: 1, Data: []byte{0, 53}})
 	}
 	switch r.Verdict {
 	case netstack.Masquerade:
