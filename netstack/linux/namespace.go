@@ -75,7 +75,7 @@ func MakeNamespace(path string) (fd int, made bool, err error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return fd, false, err
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := makeNamespaceDir(filepath.Dir(path)); err != nil {
 		return -1, false, fmt.Errorf("make the directory of network namespaces: %w", err)
 	}
 	f, err := os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o444)
@@ -94,6 +94,25 @@ func MakeNamespace(path string) (fd int, made bool, err error) {
 	}
 	fd, err = OpenNamespace(path)
 	return fd, true, err
+}
+
+// makeNamespaceDir creates a directory for namespaces. The system's directory must be a shared mount point. Otherwise
+// the first `ip netns add` mounts over it, and the namespaces below that mount can't be removed any more.
+func makeNamespaceDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil || dir != DefaultNamespaces {
+		return err
+	}
+	lock, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	_ = unix.Flock(int(lock.Fd()), unix.LOCK_EX) // as ip does, so that only one process mounts
+	share := func() error { return unix.Mount("", dir, "none", unix.MS_SHARED|unix.MS_REC, "") }
+	if err := share(); !errors.Is(err, unix.EINVAL) {
+		return err
+	}
+	return errors.Join(unix.Mount(dir, dir, "none", unix.MS_BIND|unix.MS_REC, ""), share())
 }
 
 // RemoveNamespace unbinds and removes a named network namespace. Running processes keep it alive,
