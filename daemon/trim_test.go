@@ -29,6 +29,7 @@ func TestTrim(t *testing.T) {
 
 // The runtime's figures mean what wastes assumes.
 func TestReadUse(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection would count the block as live
 	debug.FreeOSMemory()
 	before := readUse()
 	held := make([]byte, 64<<20)
