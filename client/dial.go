@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -10,13 +11,14 @@ import (
 
 	"connectrpc.com/connect"
 
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 )
 
 // Client calls one peer. Call Close to free its connections.
 type Client struct {
 	apiv1connect.StarlingClient
-	http transports
+	http *transports
 }
 
 // maxIdle is the number of idle connections that a client keeps for further calls.
@@ -31,13 +33,33 @@ func New(socket string) *Client {
 		}
 		return conn, nil
 	}
-	t := transports{
+	t := &transports{
 		calls:   &http.Transport{DialContext: dial, DisableCompression: true, MaxIdleConnsPerHost: maxIdle},
 		streams: &http.Transport{DialContext: dial, Protocols: new(http.Protocols)},
 	}
 	t.streams.Protocols.SetUnencryptedHTTP2(true)
 	// Messages stay on this machine, so compression would only cost time.
 	return &Client{apiv1connect.NewStarlingClient(t, "http://peer", connect.WithAcceptCompression("gzip", nil, nil)), t}
+}
+
+// NewRemote returns a client for a peer to which connections are expensive. All calls share one.
+func NewRemote(dial func(context.Context) (net.Conn, error)) *Client {
+	c := New("")
+	c.http.streams.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }
+	c.http.calls = c.http.streams
+	return c
+}
+
+// Upload makes a call that takes a stream of chunks, with the content of r.
+func Upload[T any](ctx context.Context, call func(context.Context) (*connect.ClientStreamForClientSimple[apiv1.Chunk, T], error), r io.Reader) (*T, error) {
+	stream, err := call(ctx)
+	if err == nil {
+		err = apiv1.CopyChunks(stream.Send, r)
+	}
+	if stream == nil || err != nil && !errors.Is(err, io.EOF) { // after io.EOF, the answer has the error
+		return nil, err
+	}
+	return stream.CloseAndReceive()
 }
 
 // Close closes idle connections.
@@ -51,7 +73,7 @@ func (c *Client) Close() {
 type transports struct{ calls, streams *http.Transport }
 
 // Do sends a request of package connect.
-func (t transports) Do(r *http.Request) (*http.Response, error) {
+func (t *transports) Do(r *http.Request) (*http.Response, error) {
 	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/connect+") {
 		return t.streams.RoundTrip(r)
 	}

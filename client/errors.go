@@ -16,20 +16,22 @@ import (
 
 // NoPeerError means that no peer can be reached at a socket.
 type NoPeerError struct {
-	Socket string
+	Socket string // empty for a peer on another machine
 	Err    error
 }
 
 // Error returns what is wrong, and a remedy that depends on the cause.
 func (e *NoPeerError) Error() string {
 	switch {
+	case e.Socket == "":
+		return e.Err.Error()
 	case errors.Is(e.Err, fs.ErrPermission):
 		return fmt.Sprintf("the socket %s may only be used by root; run this with sudo", e.Socket)
 	case errors.Is(e.Err, fs.ErrNotExist), errors.Is(e.Err, syscall.ECONNREFUSED):
 		if lab, machine, ok := labOf(e.Socket); ok {
 			return fmt.Sprintf("machine %s of lab %s does not run; `peer lab status --name %s` tells which do", machine, lab, lab)
 		}
-		return fmt.Sprintf("no peer is running at %s; start one with `peer up`, see `systemctl status starling` if it is a service, or name another with --socket or --lab", e.Socket)
+		return fmt.Sprintf("no peer is running at %s; start one with `peer up`, see `systemctl status starling` if it is a service, or name another with --on, --socket or --lab", e.Socket)
 	}
 	return fmt.Sprintf("connect to the peer at %s: %v", e.Socket, e.Err)
 }

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/upgrade"
 )
 
 // Defaults for a machine that runs one peer.
@@ -62,6 +63,9 @@ type Config struct {
 	LogBudget int64
 	// Version is the program's version, for the machine's status.
 	Version string
+	// ReleaseKey is the public key that signs releases, and Process the process that an upgrade replaces.
+	ReleaseKey string
+	Process    upgrade.Process
 	// Ready, if set, is called once the peer answers commands.
 	Ready  func() error
 	Logger *slog.Logger // required

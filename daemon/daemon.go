@@ -24,6 +24,7 @@ import (
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
 	"starling.dev/starling/store"
+	"starling.dev/starling/upgrade"
 )
 
 // Task is one goroutine of a peer. Constructors start nothing; Run blocks until its context ends.
@@ -58,6 +59,7 @@ type Daemon struct {
 	// listening is closed once the socket for commands is open.
 	listening chan struct{}
 	volumes   *volumes
+	upgrader  *upgrade.Upgrader
 }
 
 // Open opens the data directory and builds the peer. In a new directory, it begins a cluster.
@@ -96,7 +98,7 @@ func (d *Daemon) build(ctx context.Context) error {
 	for _, part := range []func(context.Context) error{
 		d.buildTranslator, d.buildNetwork, d.buildTunnels, d.buildFollower, d.buildNames, d.buildRuntime, d.buildCore,
 		func(context.Context) error { return d.buildGossip(name) },
-		d.buildServer,
+		d.buildServer, d.buildUpgrader,
 	} {
 		if err := part(ctx); err != nil {
 			return err
@@ -192,6 +194,7 @@ func (d *Daemon) tasks() []Task {
 		named("local API", d.serveCommands),
 		named("members' API", d.serveMembers),
 		named("readiness", d.reportReady),
+		named("upgrade", d.upgrader.Run),
 		// Disk and memory.
 		&scrubber{d.cfg.Logger.With("part", "store"), d.store},
 		named("unused memory", trimMemory),
@@ -244,6 +247,7 @@ func (d *Daemon) serverConfig() server.Config {
 	return server.Config{
 		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.neededImages}, Network: serverNetwork{d}, Members: d.transport,
 		Key: d.home.key, Addresses: d.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
+		Releases: d.cfg.releases(), Backup: d.backup,
 	}
 }
 

@@ -33,11 +33,7 @@ const namesAgain = 5 * time.Second
 // serveNames runs the DNS server until the context ends. While its port is taken, the machine's pods run
 // without names, and a warning is logged.
 func (d *Daemon) serveNames(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return nil
-	case <-d.follower.Loaded(): // until then, every query would fail
-	}
+	wake.On(ctx, d.follower.Loaded()) // until then, every query would fail
 	for {
 		err := d.names.Run(ctx)
 		if ctx.Err() != nil {

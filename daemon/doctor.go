@@ -2,9 +2,14 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -22,7 +27,42 @@ func Examine(ctx context.Context) (*apiv1.DoctorResponse, error) {
 	for _, f := range list {
 		out.Findings = append(out.Findings, &apiv1.Finding{What: f.Check, Rule: f.Problem, Remedy: f.Remedy})
 	}
+	out.Findings = append(out.Findings, takenPorts(peerPorts(Config{}.withDefaults(), netip.IPv6Unspecified()))...)
+	if r, err := roomIn(filepath.Dir(DefaultData)); err == nil && r.lacks(false) != "" {
+		out.Findings = append(out.Findings, &apiv1.Finding{What: "disk", Rule: "the disk of " + DefaultData + " has almost no free " + r.lacks(false), Remedy: "free some space there"})
+	}
+	if kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease"); tooOld(string(kernel)) {
+		out.Findings = append(out.Findings, &apiv1.Finding{What: "kernel", Rule: "Linux " + strings.TrimSpace(string(kernel)) + " is older than 6.1", Remedy: "install a newer kernel"})
+	}
 	return out, err
+}
+
+func tooOld(kernel string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(kernel, "%d.%d", &major, &minor)
+	return err == nil && slices.Compare([]int{major, minor}, []int{6, 1}) < 0
+}
+
+// takenPorts reports the ports that other programs use.
+func takenPorts(ports []firewall.Port) (found []*apiv1.Finding) {
+	for _, p := range ports {
+		var l io.Closer
+		var err error
+		if at := fmt.Sprint(":", p.Number); p.Protocol == "udp" {
+			l, err = net.ListenPacket(p.Protocol, at)
+		} else {
+			l, err = net.Listen(p.Protocol, at)
+		}
+		if err == nil {
+			l.Close()
+		} else if errors.Is(err, unix.EADDRINUSE) {
+			found = append(found, &apiv1.Finding{
+				What: "port", Rule: fmt.Sprintf("another program uses %s port %d", p.Protocol, p.Number),
+				Remedy: fmt.Sprintf("find it with `ss -lnp 'sport = :%d'`, and stop it", p.Number),
+			})
+		}
+	}
+	return found
 }
 
 // peerPorts returns the ports at which other machines reach a peer.

@@ -42,6 +42,7 @@ type facts struct {
 	cfg          Config
 	cluster, own netip.Prefix
 	version      func(context.Context) (string, error) // returns the container runtime's version
+	upgrade      func() host.Upgrade
 	// address is where others reach this machine. It may change.
 	address atomic.Pointer[netip.Addr]
 	// delegated says that the cluster's network mode is cloud.
@@ -62,7 +63,7 @@ func (f *facts) OwnPrefix() netip.Prefix { return f.own }
 func (f *facts) Probe(context.Context) (host.MachineFacts, error) {
 	m := host.MachineFacts{
 		CPU: f.cfg.CPU, OS: osName(), Architecture: runtime.GOARCH,
-		Version: f.cfg.Version, Level: int(replica.Level()),
+		Version: f.cfg.Version, Level: int(replica.Level()), Upgrade: f.upgrade(),
 	}
 	if a := f.address.Load(); a != nil {
 		m.Address = a.String()

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/upgrade"
 )
 
 // JoinRequest holds the arguments for joining a cluster.
@@ -34,15 +35,11 @@ func Join(ctx context.Context, cfg Config, req JoinRequest) (warning string, err
 	if err != nil {
 		return "", err
 	}
-	h, member, err := openHome(cfg)
+	h, err := openEmptyHome(cfg)
 	if err != nil {
-		return "", storeError(cfg, err)
+		return "", err
 	}
 	defer func() { err = errors.Join(err, h.store.Close()) }()
-	if member {
-		name, _ := h.name()
-		return "", api.Errorf(api.AlreadyExists, "%s belongs to cluster %s already (as machine %q); run `peer leave --purge` first, or name another --data directory", cfg.Data, h.log.Cluster(), name)
-	}
 	result, err := join.Join(ctx, join.Config{Addr: req.Addr, Token: token, Key: h.key, Name: cfg.Name, Replace: req.Replace})
 	if err != nil {
 		return "", err
@@ -51,6 +48,24 @@ func Join(ctx context.Context, cfg Config, req JoinRequest) (warning string, err
 		return "", fmt.Errorf("this machine was admitted, but can't store that: %w; fix the problem and run the same command again", err)
 	}
 	return result.Warning, nil
+}
+
+// openEmptyHome opens a data directory that belongs to no cluster.
+func openEmptyHome(cfg Config) (*home, error) {
+	h, member, err := openHome(cfg)
+	if err != nil || !member {
+		return h, storeError(cfg, err)
+	}
+	defer h.store.Close()
+	name, _ := h.name()
+	return nil, api.Errorf(api.AlreadyExists, "%s belongs to cluster %s already (as machine %q); run `peer leave --purge` first, or name another --data directory", cfg.Data, h.log.Cluster(), name)
+}
+
+// HasRun reports whether a peer runs on this machine or has run here. If it can't tell, it assumes so.
+func HasRun() bool {
+	_, socket := os.Stat(DefaultSocket)
+	_, data := os.Stat(Config{Data: DefaultData}.storeConfig().Dir)
+	return socket == nil || !errors.Is(data, os.ErrNotExist)
 }
 
 // Purge removes everything that a peer keeps on this machine. The peer must not be running.
@@ -76,7 +91,7 @@ func Purge(ctx context.Context, cfg Config) error {
 		return err
 	}
 	newWitness(witnessDir, h.id()).forget()
-	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", "volumes", "containerd", "certificates"} {
+	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", "volumes", "containerd", "certificates", upgrade.Dir} {
 		if err := os.RemoveAll(filepath.Join(cfg.Data, name)); err != nil {
 			return fmt.Errorf("remove the peer's data: %w", err)
 		}

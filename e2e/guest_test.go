@@ -180,6 +180,7 @@ func (g *guest) begin(t *testing.T, args ...string) {
 	t.Helper()
 	g.cmd = g.command(context.WithoutCancel(t.Context()), g.with(args...)...)
 	g.cmd.Stdout, g.cmd.Stderr = &g.log, &g.log
+	g.cmd.WaitDelay = time.Second // the process that serves sites outlives the peer
 	if err := g.c.lab.Within(guestNumber, g.cmd.Start); err != nil {
 		t.Fatal(err)
 	}

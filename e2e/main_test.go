@@ -114,10 +114,8 @@ func failed(err error) int {
 // build compiles the program and builds the images that the pods run.
 func (c *cluster) build(ctx context.Context) error {
 	hello := filepath.Join(c.dir, "hello")
-	build := exec.CommandContext(ctx, "go", "build", "-o", c.peer, "../cmd/peer")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if printed, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the program: %w\n%s", err, printed)
+	if err := compile(ctx, c.peer, "dev"); err != nil {
+		return err
 	}
 	if err := testimage.Compile(ctx, "..", "./examples/hello", hello); err != nil {
 		return err
@@ -133,6 +131,48 @@ func (c *cluster) build(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// compile builds the program with a version.
+func compile(ctx context.Context, file, version string) error {
+	build := exec.CommandContext(ctx, "go", "build", "-ldflags", "-s -w -X main.version="+version, "-o", file, "../cmd/peer")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if printed, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build the program: %w\n%s", err, printed)
+	}
+	return nil
+}
+
+// another returns a further lab for one test, and its directory. Its machines run the given program once it is up.
+func (c *cluster) another(t *testing.T, program string, nodes int) (other *cluster, dir string) {
+	t.Helper()
+	name := "x" + labName
+	if err := c.command(t.Context(), "lab", "down", "--name", name); err != nil {
+		t.Fatal(err)
+	}
+	l, err := lab.Open(lab.Config{Name: name, Nodes: nodes, Program: program})
+	if err != nil {
+		t.Fatal(err)
+	}
+	other = &cluster{dir: c.dir, peer: c.peer, lab: l}
+	t.Cleanup(func() {
+		if t.Failed() {
+			other.printLogs()
+		}
+		if err := l.Down(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return other, filepath.Join(lab.DataDir, name)
+}
+
+// boot starts a lab that another has returned, and loads the tests' image.
+func (c *cluster) boot(t *testing.T) {
+	t.Helper()
+	if err := c.lab.Up(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.must(t, 1, "image", "load", "-f", c.archive(helloImage))
 }
 
 func (c *cluster) archive(ref string) string {

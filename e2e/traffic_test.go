@@ -23,9 +23,10 @@ type traffic struct {
 	stop   chan struct{}
 	done   sync.WaitGroup
 
-	mu     sync.Mutex // guards the fields below
-	asked  int
-	failed []failure
+	mu      sync.Mutex // guards the fields below
+	asked   int
+	slowest time.Duration
+	failed  []failure
 }
 
 // failure is a request that failed, by the time when it was sent.
@@ -48,6 +49,7 @@ func startTraffic(name string, client *http.Client, url string) *traffic {
 					f.mu.Lock()
 					defer f.mu.Unlock()
 					f.asked++
+					f.slowest = max(f.slowest, time.Since(at))
 					if err != nil {
 						f.failed = append(f.failed, failure{at, err})
 					}
@@ -85,7 +87,7 @@ func (f *traffic) end(t *testing.T, cuts ...time.Time) {
 			bad = append(bad, one)
 		}
 	}
-	t.Logf("%s: %d requests, of which %d failed, the last one %v after the cut", f.name, f.asked, len(f.failed), last)
+	t.Logf("%s: %d requests, of which %d failed, the last one %v after the cut; the slowest took %v", f.name, f.asked, len(f.failed), last, f.slowest)
 	if len(bad) > 0 {
 		end := bad[len(bad)-1]
 		t.Errorf("%s: %d requests failed from %s to %s, the last one with: %v", f.name, len(bad), bad[0].at.Format(clock), end.at.Format(clock), end.err)

@@ -258,6 +258,13 @@ type MachineFacts struct {
 	Delegated bool
 	// Listening names the programs that listen on ports that pods want as host ports.
 	Listening map[uint16]string
+	Upgrade   Upgrade
+}
+
+// Upgrade is the state of a machine's last upgrade. It is zero if there was none.
+type Upgrade struct {
+	Request       int64
+	Phase, Reason string
 }
 
 // Do converts a step's action that takes a [Host] into one for the engine, which does not know the

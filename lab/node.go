@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,7 +31,15 @@ func (l *Lab) spawn(n int, args []string) error {
 		return fmt.Errorf("open the log of %s: %w", Name(n), err)
 	}
 	defer log.Close()
-	cmd := exec.Command(l.cfg.Program, append(args, l.flags(n)...)...)
+	// Each machine has its own link to the program, which an upgrade replaces with a file.
+	program := filepath.Join(l.nodeDir(n), "peer")
+	if _, err := os.Readlink(program); err == nil {
+		os.Remove(program)
+	}
+	if err := os.Symlink(l.cfg.Program, program); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	cmd := exec.Command(program, append(args, l.flags(n)...)...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := l.lan.Within(n, cmd.Start); err != nil {

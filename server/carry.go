@@ -58,28 +58,6 @@ func (w *execWriter) send(m *apiv1.ExecOutput) error {
 	return w.stream.Send(m)
 }
 
-// chunkReader reads the data of a stream's messages.
-type chunkReader[M interface{ GetData() []byte }] struct {
-	receive func() (M, error)
-	rest    []byte
-}
-
-func (r *chunkReader[M]) Read(p []byte) (int, error) {
-	for len(r.rest) == 0 {
-		m, err := r.receive()
-		if errors.Is(err, io.EOF) {
-			return 0, io.EOF
-		}
-		if err != nil {
-			return 0, err
-		}
-		r.rest = m.GetData()
-	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
-}
-
 // Forward carries one TCP connection to a port of a pod, or of one of the pods behind a service or deployment. If the first
 // message closes the connection, Forward only checks that the pod exists.
 func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.ForwardData, apiv1.ForwardData]) error {

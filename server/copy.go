@@ -31,7 +31,7 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 		return relay(stream, other, err, first)
 	}
 	if start.GetWrite() {
-		err = s.cfg.Runtime.WriteFiles(ctx, p.id, p.container, start.GetPath(), &chunkReader[*apiv1.CopyData]{receive: stream.Receive})
+		err = s.cfg.Runtime.WriteFiles(ctx, p.id, p.container, start.GetPath(), &apiv1.ChunkReader[*apiv1.CopyData]{Receive: stream.Receive})
 	} else {
 		w := bufio.NewWriterSize(apiv1.ChunkWriter(func(b []byte) error {
 			return stream.Send(&apiv1.CopyData{Data: b})

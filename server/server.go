@@ -42,6 +42,8 @@ type Runtime interface {
 // Network is the part of the machine's network that the server uses.
 type Network interface {
 	State(ctx context.Context) (string, error)
+	// Health checks services, sites and names.
+	Health() *apiv1.HealthResponse
 	Findings(ctx context.Context) ([]*apiv1.Finding, error)
 	Tunnels(ctx context.Context) (*apiv1.TunnelsResponse, error)
 	Dial(ctx context.Context, podID string, port uint16) (net.Conn, error)
@@ -56,10 +58,13 @@ type Members interface {
 
 // Config configures a server. All fields but Programs are required.
 type Config struct {
-	Driver  *peer.Driver
-	Runtime Runtime
-	Network Network
-	Members Members
+	Driver   *peer.Driver
+	Runtime  Runtime
+	Network  Network
+	Members  Members
+	Releases Releases
+	// Backup writes the cluster's state.
+	Backup func(context.Context, io.Writer) error
 	// Key signs this machine's changes to the cluster's membership.
 	Key ed25519.PrivateKey
 	// Addresses returns where newcomers can reach this machine, as "host:port", best first.

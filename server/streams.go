@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -232,16 +231,11 @@ func imagesTo(machine string, list []oci.Image) []*apiv1.Image {
 }
 
 // LoadImage imports images from an archive.
-func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.ImageChunk]) (*apiv1.ImagesResponse, error) {
+func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 	if err := s.locals("loading an image"); err != nil {
 		return nil, err
 	}
-	list, err := s.cfg.Runtime.Import(ctx, &chunkReader[*apiv1.ImageChunk]{receive: func() (*apiv1.ImageChunk, error) {
-		if !in.Receive() {
-			return nil, cmp.Or(in.Err(), io.EOF)
-		}
-		return in.Msg(), nil
-	}})
+	list, err := s.cfg.Runtime.Import(ctx, apiv1.ReadChunks(in))
 	if err != nil {
 		return nil, wire(err)
 	}
@@ -283,16 +277,10 @@ func (s *Server) removeImages(ctx context.Context, refs []string) (gone []oci.Im
 }
 
 // ExportImage sends an image that this machine holds to another.
-func (s *Server) ExportImage(ctx context.Context, req *apiv1.ExportImageRequest, out *connect.ServerStream[apiv1.ImageChunk]) error {
-	w := bufio.NewWriterSize(apiv1.ChunkWriter(func(b []byte) error {
-		return out.Send(&apiv1.ImageChunk{Data: b})
-	}), apiv1.ChunkSize)
-	err := s.cfg.Runtime.Export(ctx, req.GetRef(), w)
+func (s *Server) ExportImage(ctx context.Context, req *apiv1.ExportImageRequest, out *connect.ServerStream[apiv1.Chunk]) error {
+	err := apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Runtime.Export(ctx, req.GetRef(), w) })
 	if errors.Is(err, oci.ErrNotHeld) {
 		return wire(api.Errorf(api.NotFound, "image %s is not on this machine", req.GetRef()))
-	}
-	if err == nil {
-		err = w.Flush()
 	}
 	return wire(err)
 }

@@ -177,6 +177,11 @@ func eachActor(txn *badger.Txn, visit func(crdt.ActorID) error) error {
 // Check reads and checks all stored data, like Recover, but commits may run at the same
 // time.
 func (s *Store) Check() (Recovery, error) {
+	return s.Snapshot(func(crdt.Batch) error { return nil }, func(crdt.LocalWrite) error { return nil })
+}
+
+// Snapshot is like Check, and passes the sound records of one moment to the functions, which must not keep them.
+func (s *Store) Snapshot(batch func(crdt.Batch) error, local func(crdt.LocalWrite) error) (Recovery, error) {
 	s.gate.RLock()
 	defer s.gate.RUnlock()
 	s.mu.Lock()
@@ -189,13 +194,18 @@ func (s *Store) Check() (Recovery, error) {
 	defer txn.Discard()
 	r := recovery{
 		Recovery: Recovery{Verdict: s.verdict, Own: last.mark.own},
-		fn:       func(crdt.Batch) error { return nil }, firsts: map[crdt.ActorID]uint64{},
+		fn:       batch, firsts: map[crdt.ActorID]uint64{},
 	}
 	batches, err := scan(txn, []byte{prefixBatch}, r.batch)
 	if err != nil {
 		return r.Recovery, fmt.Errorf("check: %w", err)
 	}
-	locals, err := scan(txn, []byte{prefixLocal}, r.local)
+	locals, err := scan(txn, []byte{prefixLocal}, func(rec record) error {
+		if rec.err != nil {
+			return r.local(rec)
+		}
+		return local(crdt.LocalWrite{Key: parseLocalKey(rec.base), Value: rec.payload})
+	})
 	if err != nil {
 		return r.Recovery, fmt.Errorf("check: %w", err)
 	}

@@ -4122,27 +4122,27 @@ func (x *ResetQuorumResponse) GetView() *View {
 	return nil
 }
 
-type ImageChunk struct {
+type Chunk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ImageChunk) Reset() {
-	*x = ImageChunk{}
+func (x *Chunk) Reset() {
+	*x = Chunk{}
 	mi := &file_starling_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ImageChunk) String() string {
+func (x *Chunk) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ImageChunk) ProtoMessage() {}
+func (*Chunk) ProtoMessage() {}
 
-func (x *ImageChunk) ProtoReflect() protoreflect.Message {
+func (x *Chunk) ProtoReflect() protoreflect.Message {
 	mi := &file_starling_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4154,12 +4154,12 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
-func (*ImageChunk) Descriptor() ([]byte, []int) {
+// Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
+func (*Chunk) Descriptor() ([]byte, []int) {
 	return file_starling_proto_rawDescGZIP(), []int{55}
 }
 
-func (x *ImageChunk) GetData() []byte {
+func (x *Chunk) GetData() []byte {
 	if x != nil {
 		return x.Data
 	}
@@ -5695,6 +5695,258 @@ func (x *VerifyResponse) GetView() *View {
 	return nil
 }
 
+type Release struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       string                 `protobuf:"bytes,1,opt,name=version,proto3" json:"version,omitempty"`
+	Arch          string                 `protobuf:"bytes,2,opt,name=arch,proto3" json:"arch,omitempty"`
+	Digest        string                 `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"` // the archive's SHA-256, in hex
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Release) Reset() {
+	*x = Release{}
+	mi := &file_starling_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Release) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Release) ProtoMessage() {}
+
+func (x *Release) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Release.ProtoReflect.Descriptor instead.
+func (*Release) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *Release) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *Release) GetArch() string {
+	if x != nil {
+		return x.Arch
+	}
+	return ""
+}
+
+func (x *Release) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+type HealthRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HealthRequest) Reset() {
+	*x = HealthRequest{}
+	mi := &file_starling_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HealthRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HealthRequest) ProtoMessage() {}
+
+func (x *HealthRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
+func (*HealthRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{80}
+}
+
+type HealthResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Checks        map[string]*Check      `protobuf:"bytes,1,rep,name=checks,proto3" json:"checks,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by the name of an object, or of a part of the peer
+	Requests      int64                  `protobuf:"varint,2,opt,name=requests,proto3" json:"requests,omitempty"`                                                                      // to sites, since the peer started
+	Errors        int64                  `protobuf:"varint,3,opt,name=errors,proto3" json:"errors,omitempty"`                                                                          // the requests with a status of 500 or more
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HealthResponse) Reset() {
+	*x = HealthResponse{}
+	mi := &file_starling_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HealthResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HealthResponse) ProtoMessage() {}
+
+func (x *HealthResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
+func (*HealthResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *HealthResponse) GetChecks() map[string]*Check {
+	if x != nil {
+		return x.Checks
+	}
+	return nil
+}
+
+func (x *HealthResponse) GetRequests() int64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
+}
+
+func (x *HealthResponse) GetErrors() int64 {
+	if x != nil {
+		return x.Errors
+	}
+	return 0
+}
+
+type Check struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Fault         string                 `protobuf:"bytes,1,opt,name=fault,proto3" json:"fault,omitempty"`                 // empty: it works
+	Spec          string                 `protobuf:"bytes,2,opt,name=spec,proto3" json:"spec,omitempty"`                   // of an object: changes with each edit
+	Processes     []int64                `protobuf:"varint,3,rep,packed,name=processes,proto3" json:"processes,omitempty"` // of a pod's containers
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Check) Reset() {
+	*x = Check{}
+	mi := &file_starling_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Check) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Check) ProtoMessage() {}
+
+func (x *Check) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Check.ProtoReflect.Descriptor instead.
+func (*Check) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *Check) GetFault() string {
+	if x != nil {
+		return x.Fault
+	}
+	return ""
+}
+
+func (x *Check) GetSpec() string {
+	if x != nil {
+		return x.Spec
+	}
+	return ""
+}
+
+func (x *Check) GetProcesses() []int64 {
+	if x != nil {
+		return x.Processes
+	}
+	return nil
+}
+
+type BackupRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupRequest) Reset() {
+	*x = BackupRequest{}
+	mi := &file_starling_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupRequest) ProtoMessage() {}
+
+func (x *BackupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
+func (*BackupRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{83}
+}
+
 var File_starling_proto protoreflect.FileDescriptor
 
 const file_starling_proto_rawDesc = "" +
@@ -6052,9 +6304,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x14\n" +
 	"\x12ResetQuorumRequest\"<\n" +
 	"\x13ResetQuorumResponse\x12%\n" +
-	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\" \n" +
-	"\n" +
-	"ImageChunk\x12\x12\n" +
+	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x1b\n" +
+	"\x05Chunk\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"&\n" +
 	"\x12ExportImageRequest\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\")\n" +
@@ -6190,13 +6441,30 @@ const file_starling_proto_rawDesc = "" +
 	"\x05proof\x18\x01 \x01(\tR\x05proof\x12\x18\n" +
 	"\adrawing\x18\x02 \x01(\tR\adrawing\x12\x18\n" +
 	"\amisfits\x18\x03 \x03(\tR\amisfits\x12%\n" +
-	"\x04view\x18\x04 \x01(\v2\x11.starling.v1.ViewR\x04view*{\n" +
+	"\x04view\x18\x04 \x01(\v2\x11.starling.v1.ViewR\x04view\"O\n" +
+	"\aRelease\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\tR\aversion\x12\x12\n" +
+	"\x04arch\x18\x02 \x01(\tR\x04arch\x12\x16\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\x0f\n" +
+	"\rHealthRequest\"\xd4\x01\n" +
+	"\x0eHealthResponse\x12?\n" +
+	"\x06checks\x18\x01 \x03(\v2'.starling.v1.HealthResponse.ChecksEntryR\x06checks\x12\x1a\n" +
+	"\brequests\x18\x02 \x01(\x03R\brequests\x12\x16\n" +
+	"\x06errors\x18\x03 \x01(\x03R\x06errors\x1aM\n" +
+	"\vChecksEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
+	"\x05value\x18\x02 \x01(\v2\x12.starling.v1.CheckR\x05value:\x028\x01\"O\n" +
+	"\x05Check\x12\x14\n" +
+	"\x05fault\x18\x01 \x01(\tR\x05fault\x12\x12\n" +
+	"\x04spec\x18\x02 \x01(\tR\x04spec\x12\x1c\n" +
+	"\tprocesses\x18\x03 \x03(\x03R\tprocesses\"\x0f\n" +
+	"\rBackupRequest*{\n" +
 	"\bEditKind\x12\x19\n" +
 	"\x15EDIT_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xe4\x0f\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xd1\x11\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12D\n" +
@@ -6214,10 +6482,10 @@ const file_starling_proto_rawDesc = "" +
 	"\bMachines\x12\x1c.starling.v1.MachinesRequest\x1a\x1d.starling.v1.MachinesResponse\x12A\n" +
 	"\x06Invite\x12\x1a.starling.v1.InviteRequest\x1a\x1b.starling.v1.InviteResponse\x12V\n" +
 	"\rRemoveMachine\x12!.starling.v1.RemoveMachineRequest\x1a\".starling.v1.RemoveMachineResponse\x12P\n" +
-	"\vResetQuorum\x12\x1f.starling.v1.ResetQuorumRequest\x1a .starling.v1.ResetQuorumResponse\x12C\n" +
-	"\tLoadImage\x12\x17.starling.v1.ImageChunk\x1a\x1b.starling.v1.ImagesResponse(\x01\x12A\n" +
-	"\x06Images\x12\x1a.starling.v1.ImagesRequest\x1a\x1b.starling.v1.ImagesResponse\x12I\n" +
-	"\vExportImage\x12\x1f.starling.v1.ExportImageRequest\x1a\x17.starling.v1.ImageChunk0\x01\x12M\n" +
+	"\vResetQuorum\x12\x1f.starling.v1.ResetQuorumRequest\x1a .starling.v1.ResetQuorumResponse\x12>\n" +
+	"\tLoadImage\x12\x12.starling.v1.Chunk\x1a\x1b.starling.v1.ImagesResponse(\x01\x12A\n" +
+	"\x06Images\x12\x1a.starling.v1.ImagesRequest\x1a\x1b.starling.v1.ImagesResponse\x12D\n" +
+	"\vExportImage\x12\x1f.starling.v1.ExportImageRequest\x1a\x12.starling.v1.Chunk0\x01\x12M\n" +
 	"\fRemoveImages\x12 .starling.v1.RemoveImagesRequest\x1a\x1b.starling.v1.ImagesResponse\x128\n" +
 	"\x03Top\x12\x17.starling.v1.TopRequest\x1a\x18.starling.v1.TopResponse\x12D\n" +
 	"\aTunnels\x12\x1b.starling.v1.TunnelsRequest\x1a\x1c.starling.v1.TunnelsResponse\x12A\n" +
@@ -6226,7 +6494,11 @@ const file_starling_proto_rawDesc = "" +
 	"\x06Verify\x12\x1a.starling.v1.VerifyRequest\x1a\x1b.starling.v1.VerifyResponse\x12D\n" +
 	"\aExplain\x12\x1b.starling.v1.ExplainRequest\x1a\x1c.starling.v1.ExplainResponse\x12=\n" +
 	"\x06Attach\x12\x1a.starling.v1.AttachRequest\x1a\x15.starling.v1.StepCall0\x01\x12>\n" +
-	"\x06Finish\x12\x17.starling.v1.StepResult\x1a\x1b.starling.v1.FinishResponse\x12>\n" +
+	"\x06Finish\x12\x17.starling.v1.StepResult\x1a\x1b.starling.v1.FinishResponse\x129\n" +
+	"\vLoadRelease\x12\x12.starling.v1.Chunk\x1a\x14.starling.v1.Release(\x01\x12;\n" +
+	"\rExportRelease\x12\x14.starling.v1.Release\x1a\x12.starling.v1.Chunk0\x01\x12A\n" +
+	"\x06Health\x12\x1a.starling.v1.HealthRequest\x1a\x1b.starling.v1.HealthResponse\x12:\n" +
+	"\x06Backup\x12\x1a.starling.v1.BackupRequest\x1a\x12.starling.v1.Chunk0\x01\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
 
 var (
@@ -6242,7 +6514,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                 // 0: starling.v1.EditKind
 	(*Key)(nil),                   // 1: starling.v1.Key
@@ -6300,7 +6572,7 @@ var file_starling_proto_goTypes = []any{
 	(*RemoveMachineResponse)(nil), // 53: starling.v1.RemoveMachineResponse
 	(*ResetQuorumRequest)(nil),    // 54: starling.v1.ResetQuorumRequest
 	(*ResetQuorumResponse)(nil),   // 55: starling.v1.ResetQuorumResponse
-	(*ImageChunk)(nil),            // 56: starling.v1.ImageChunk
+	(*Chunk)(nil),                 // 56: starling.v1.Chunk
 	(*ExportImageRequest)(nil),    // 57: starling.v1.ExportImageRequest
 	(*RemoveImagesRequest)(nil),   // 58: starling.v1.RemoveImagesRequest
 	(*ImagesRequest)(nil),         // 59: starling.v1.ImagesRequest
@@ -6324,22 +6596,28 @@ var file_starling_proto_goTypes = []any{
 	(*ExplainResponse)(nil),       // 77: starling.v1.ExplainResponse
 	(*VerifyRequest)(nil),         // 78: starling.v1.VerifyRequest
 	(*VerifyResponse)(nil),        // 79: starling.v1.VerifyResponse
-	nil,                           // 80: starling.v1.View.SilentSinceMsEntry
-	nil,                           // 81: starling.v1.Edit.FieldsEntry
-	nil,                           // 82: starling.v1.Object.FieldsEntry
-	nil,                           // 83: starling.v1.Object.StatusEntry
-	nil,                           // 84: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 85: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 86: starling.v1.StepCall.FieldsEntry
-	nil,                           // 87: starling.v1.StepCall.PreviousEntry
-	nil,                           // 88: starling.v1.StepResult.OutputsEntry
-	nil,                           // 89: starling.v1.ChildSpec.FieldsEntry
+	(*Release)(nil),               // 80: starling.v1.Release
+	(*HealthRequest)(nil),         // 81: starling.v1.HealthRequest
+	(*HealthResponse)(nil),        // 82: starling.v1.HealthResponse
+	(*Check)(nil),                 // 83: starling.v1.Check
+	(*BackupRequest)(nil),         // 84: starling.v1.BackupRequest
+	nil,                           // 85: starling.v1.View.SilentSinceMsEntry
+	nil,                           // 86: starling.v1.Edit.FieldsEntry
+	nil,                           // 87: starling.v1.Object.FieldsEntry
+	nil,                           // 88: starling.v1.Object.StatusEntry
+	nil,                           // 89: starling.v1.MachineInfo.LabelsEntry
+	nil,                           // 90: starling.v1.DebugResponse.FiguresEntry
+	nil,                           // 91: starling.v1.StepCall.FieldsEntry
+	nil,                           // 92: starling.v1.StepCall.PreviousEntry
+	nil,                           // 93: starling.v1.StepResult.OutputsEntry
+	nil,                           // 94: starling.v1.ChildSpec.FieldsEntry
+	nil,                           // 95: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	80,  // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	85,  // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	81,  // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	86,  // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -6356,8 +6634,8 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 17: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
 	1,   // 18: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	1,   // 19: starling.v1.Object.key:type_name -> starling.v1.Key
-	82,  // 20: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	83,  // 21: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	87,  // 20: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	88,  // 21: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	19,  // 22: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	18,  // 23: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	2,   // 24: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -6387,7 +6665,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 48: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	42,  // 49: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	1,   // 50: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	84,  // 51: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	89,  // 51: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	48,  // 52: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	2,   // 53: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	2,   // 54: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -6399,82 +6677,92 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 60: starling.v1.TopResponse.view:type_name -> starling.v1.View
 	66,  // 61: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	2,   // 62: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	85,  // 63: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	90,  // 63: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	2,   // 64: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	71,  // 65: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	1,   // 66: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	86,  // 67: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	87,  // 68: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	88,  // 69: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	91,  // 67: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	92,  // 68: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	93,  // 69: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	74,  // 70: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	89,  // 71: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	94,  // 71: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	2,   // 72: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	2,   // 73: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	5,   // 74: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 75: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 76: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 77: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 78: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	25,  // 79: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	32,  // 80: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	35,  // 81: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	37,  // 82: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	38,  // 83: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	40,  // 84: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	43,  // 85: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	46,  // 86: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	47,  // 87: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	50,  // 88: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	52,  // 89: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	54,  // 90: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	56,  // 91: starling.v1.Starling.LoadImage:input_type -> starling.v1.ImageChunk
-	59,  // 92: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	57,  // 93: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	58,  // 94: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	62,  // 95: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	29,  // 96: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	65,  // 97: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	12,  // 98: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	78,  // 99: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	76,  // 100: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	70,  // 101: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	73,  // 102: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	68,  // 103: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 104: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 105: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 106: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 107: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 108: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	27,  // 109: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	34,  // 110: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	36,  // 111: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 112: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	39,  // 113: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	45,  // 114: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	43,  // 115: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	46,  // 116: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	49,  // 117: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	51,  // 118: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	53,  // 119: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	55,  // 120: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	61,  // 121: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	61,  // 122: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	56,  // 123: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	61,  // 124: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	64,  // 125: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	30,  // 126: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	67,  // 127: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	15,  // 128: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	79,  // 129: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	77,  // 130: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	72,  // 131: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	75,  // 132: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	69,  // 133: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	104, // [104:134] is the sub-list for method output_type
-	74,  // [74:104] is the sub-list for method input_type
-	74,  // [74:74] is the sub-list for extension type_name
-	74,  // [74:74] is the sub-list for extension extendee
-	0,   // [0:74] is the sub-list for field type_name
+	95,  // 74: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	83,  // 75: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 76: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 77: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 78: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	17,  // 79: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	23,  // 80: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	25,  // 81: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	32,  // 82: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	35,  // 83: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	37,  // 84: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	38,  // 85: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	40,  // 86: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	43,  // 87: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	46,  // 88: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	47,  // 89: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	50,  // 90: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	52,  // 91: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	54,  // 92: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	56,  // 93: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	59,  // 94: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	57,  // 95: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	58,  // 96: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	62,  // 97: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	29,  // 98: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	65,  // 99: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	12,  // 100: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	78,  // 101: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	76,  // 102: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	70,  // 103: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	73,  // 104: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	56,  // 105: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	80,  // 106: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	81,  // 107: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	84,  // 108: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	68,  // 109: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 110: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 111: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	7,   // 112: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	20,  // 113: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	24,  // 114: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	27,  // 115: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	34,  // 116: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	36,  // 117: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	22,  // 118: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	39,  // 119: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	45,  // 120: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	43,  // 121: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	46,  // 122: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	49,  // 123: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	51,  // 124: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	53,  // 125: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	55,  // 126: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	61,  // 127: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	61,  // 128: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	56,  // 129: starling.v1.Starling.ExportImage:output_type -> starling.v1.Chunk
+	61,  // 130: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	64,  // 131: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	30,  // 132: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	67,  // 133: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	15,  // 134: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	79,  // 135: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	77,  // 136: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	72,  // 137: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	75,  // 138: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	80,  // 139: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	56,  // 140: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	82,  // 141: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	56,  // 142: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	69,  // 143: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	110, // [110:144] is the sub-list for method output_type
+	76,  // [76:110] is the sub-list for method input_type
+	76,  // [76:76] is the sub-list for extension type_name
+	76,  // [76:76] is the sub-list for extension extendee
+	0,   // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -6488,7 +6776,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   89,
+			NumMessages:   95,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

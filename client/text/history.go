@@ -15,7 +15,7 @@ func (s Style) History(entries []*apiv1.HistoryEntry, withDiff bool) string {
 	for i := len(entries) - 1; i >= 0; i-- {
 		rows = append(rows, s.historyRow(entries[i]))
 	}
-	text := table(rows)
+	text := Table(rows)
 	if !withDiff {
 		return text
 	}

@@ -31,7 +31,7 @@ func (s Style) Machines(m *apiv1.MachinesResponse, wide bool) string {
 		}
 		rows = append(rows, row)
 	}
-	return table(rows)
+	return Table(rows)
 }
 
 func selfMark(i *apiv1.MachineInfo) string {
@@ -62,7 +62,7 @@ func (s Style) Images(list []*apiv1.Image) string {
 	for _, i := range list {
 		rows = append(rows, []string{i.GetName(), shortDigest(i.GetDigest()), size(i.GetSize()), i.GetMachine()})
 	}
-	return table(rows)
+	return Table(rows)
 }
 
 // Top lists the resource usage of containers, sorted by CPU or memory, highest first.
@@ -82,7 +82,7 @@ func (s Style) Top(list []*apiv1.ContainerUsage, byMemory bool) string {
 			ofLimit(size(u.GetMemory()), u.GetMemoryLimit(), size),
 		})
 	}
-	return table(rows)
+	return Table(rows)
 }
 
 func ofLimit(used string, limit int64, format func(int64) string) string {

@@ -49,7 +49,7 @@ func (s Style) objectTable(columns []column, list []*apiv1.Object, wide bool) st
 		}
 		rows = append(rows, row)
 	}
-	return table(rows)
+	return Table(rows)
 }
 
 func (s Style) columnsOf(kind string) []column {

@@ -71,7 +71,7 @@ func planSteps(steps []*apiv1.PlanStep) string {
 	if len(stay) > 0 {
 		rows = append(rows, []string{"stay", strings.Join(stay, ", ")}) // the last cell doesn't widen its column
 	}
-	return table(rows)
+	return Table(rows)
 }
 
 func reason(st *apiv1.PlanStep) string {

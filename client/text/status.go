@@ -26,7 +26,7 @@ func (s Style) Overview(list []*apiv1.ObjectState) string {
 			orNone(machineOf(o.GetObject())), s.now(o),
 		})
 	}
-	return s.fit(table(rows)) + "\n" + summary(len(list), counts)
+	return s.fit(Table(rows)) + "\n" + summary(len(list), counts)
 }
 
 func summary(n int, counts map[string]int) string {
@@ -90,7 +90,7 @@ func (s Style) Status(o *apiv1.ObjectState) string {
 			rows = append(rows, s.stepRow("", st))
 		}
 	}
-	b.WriteString("\n" + table(rows))
+	b.WriteString("\n" + Table(rows))
 	b.WriteString(imagesOf(o.GetObject()))
 	for _, c := range o.GetObject().GetConflicts() {
 		fmt.Fprintf(&b, "\n%s: %s\n", s.paint(sgrRed, "conflict in "+c.GetPath()), strings.Join(c.GetClaims(), ", "))

@@ -73,8 +73,8 @@ func (s Style) verdict(word string) string {
 	return word
 }
 
-// table aligns rows of cells. It removes trailing spaces.
-func table(rows [][]string) string {
+// Table aligns rows of cells. It removes trailing spaces.
+func Table(rows [][]string) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 3, ' ', 0)
 	for _, row := range rows {

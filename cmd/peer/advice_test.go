@@ -57,7 +57,7 @@ func checkAdvice(t *testing.T, root *cobra.Command, path, line string) {
 		return // a flag of every command, or a placeholder
 	}
 	cmd, rest, err := root.Find(args)
-	if err != nil || cmd == root || cmd.Hidden || cmd.HasAvailableSubCommands() && len(rest) > 0 && rest[0][0] != '%' {
+	if err != nil || cmd == root || cmd.Hidden || cmd.HasAvailableSubCommands() && len(rest) > 0 && rest[0][0] != '%' && !strings.Contains(cmd.Use, " ") {
 		t.Errorf("%s: there is no `peer %s`", path, line)
 		return
 	}

@@ -1,8 +1,12 @@
 package main
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/user"
 	"time"
@@ -14,6 +18,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
+	"starling.dev/starling/remote"
 )
 
 // cli is shared by all commands. It holds the terminal, the environment and the global flags.
@@ -25,7 +30,7 @@ type cli struct {
 	color     bool
 	width     int // of the output's terminal; 0 if the output is no terminal
 
-	socket, lab, as string
+	socket, lab, on, as string
 
 	client *client.Client // nil until a command needs it
 	kinds  *api.Catalog   // nil until the peer was asked for it
@@ -50,17 +55,46 @@ func (c *cli) addFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.StringVar(&c.socket, "socket", "", "the peer's socket (default "+client.DefaultSocket+", or $"+client.SocketEnv+")")
 	f.StringVar(&c.lab, "lab", "", "connect to machine `N` of the lab on this computer, or to NAME/N of another lab")
+	f.StringVar(&c.on, "on", "", "connect over SSH, to ssh://USER@HOST or to the context of this `NAME` (default: the current context)")
 	f.StringVar(&c.as, "as", "", "the author of changes (default: the user who is logged in)")
 }
 
 // socketPath returns the socket of the peer that the flags name. It fails if they contradict each other.
 func (c *cli) socketPath() (string, error) {
+	if c.on != "" && c.socket+c.lab != "" {
+		return "", errors.New("--on and --socket or --lab name two peers; give one of them")
+	}
 	return client.Selection{Socket: c.socket, Lab: c.lab, Env: c.env(client.SocketEnv)}.Path()
+}
+
+// onEnv is the environment variable for --on.
+const onEnv = "PEER_ON"
+
+// context returns the context that commands use, and its name. The name is empty if a socket was chosen instead.
+func (c *cli) context() (name string, on remote.Context, err error) {
+	if c.on == "" && c.socket+c.lab+c.env(client.SocketEnv) != "" {
+		return "", on, nil
+	}
+	all, err := remote.Load(c.env)
+	if err != nil {
+		return "", on, err
+	}
+	name = cmp.Or(c.on, c.env(onEnv), all.Current)
+	on, err = all.Find(name)
+	return name, on, err
 }
 
 // peer returns the client of the peer that the flags name. The root command has checked them.
 func (c *cli) peer() *client.Client {
-	if c.client == nil {
+	if c.client != nil {
+		return c.client
+	}
+	switch _, on, err := c.context(); {
+	case err != nil:
+		c.client = client.NewRemote(func(context.Context) (net.Conn, error) { return nil, &client.NoPeerError{Err: err} })
+	case len(on.Hosts) > 0:
+		c.client = on.Client(func(err error) { c.say("%v", err) })
+	default:
 		path, _ := c.socketPath()
 		c.client = client.New(path)
 	}

@@ -11,10 +11,11 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/daemon"
+	"starling.dev/starling/upgrade"
 )
 
-// version is set by the build (-ldflags "-X main.version=…").
-var version = "dev"
+// The build sets these (-ldflags "-X main.version=…"). releaseKey is the public key that signs releases.
+var version, releaseKey = "dev", ""
 
 // daemonFlags are the flags that `up`, `join`, `install` and `leave --purge` share.
 type daemonFlags struct {
@@ -55,7 +56,7 @@ func (f *daemonFlags) add(c *cobra.Command) {
 // config converts the flags to a configuration. It fails if one of them is invalid.
 func (f *daemonFlags) config() (daemon.Config, error) {
 	cfg := f.cfg
-	cfg.Version = version
+	cfg.Version, cfg.ReleaseKey, cfg.Process = version, releaseKey, upgrade.Current()
 	var err error
 	if f.bind != "" {
 		if cfg.Bind, err = netip.ParseAddr(f.bind); err != nil {

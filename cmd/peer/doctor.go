@@ -19,7 +19,7 @@ func doctorCommand(c *cli) *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			got, err := c.peer().Doctor(cmd.Context(), &apiv1.DoctorRequest{})
-			if none := (*client.NoPeerError)(nil); errors.As(err, &none) && c.lab == "" {
+			if none := (*client.NoPeerError)(nil); errors.As(err, &none) && none.Socket != "" && c.lab == "" {
 				c.say("no peer is running here, so only the machine itself was checked")
 				got, err = daemon.Examine(cmd.Context())
 			}

@@ -38,7 +38,7 @@ type fake struct {
 	machines func() (*apiv1.MachinesResponse, error)
 	invite   func(*apiv1.InviteRequest) (*apiv1.InviteResponse, error)
 	remove   func(*apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error)
-	load     func(*connect.ClientStream[apiv1.ImageChunk]) (*apiv1.ImagesResponse, error)
+	load     func(*connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error)
 	images   func() (*apiv1.ImagesResponse, error)
 	doctor   func() (*apiv1.DoctorResponse, error)
 	debug    func() (*apiv1.DebugResponse, error)
@@ -125,7 +125,7 @@ func (f *fake) ResetQuorum(context.Context, *apiv1.ResetQuorumRequest) (*apiv1.R
 func (f *fake) RemoveMachine(_ context.Context, r *apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error) {
 	return call(f.remove, r)
 }
-func (f *fake) LoadImage(_ context.Context, s *connect.ClientStream[apiv1.ImageChunk]) (*apiv1.ImagesResponse, error) {
+func (f *fake) LoadImage(_ context.Context, s *connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 	return call(f.load, s)
 }
 func (f *fake) Images(context.Context, *apiv1.ImagesRequest) (*apiv1.ImagesResponse, error) {

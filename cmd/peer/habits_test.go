@@ -100,7 +100,7 @@ func TestWrongFlagsAreSaid(t *testing.T) {
 		"logs web -p":                "`peer logs` has no flag -p: write --previous",
 		"logs web --tail x":          `--tail "x": write a whole number`,
 		"logs web --tail 9999999999": "the number is too large",
-		"machine frob":               "unknown command `peer machine frob`; the commands are drain, label, ls",
+		"machine frob":               "unknown command `peer machine frob`; the commands are add, drain, label, ls",
 		"lab frob":                   "unknown command `peer lab frob`",
 		"help frob":                  "no help available for frob",
 		"get web@3":                  "peer get pod/web --at 3",

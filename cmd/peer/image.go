@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 )
 
 func imageCommand(c *cli) *cobra.Command {
@@ -83,7 +84,7 @@ func imageLoadCommand(c *cli) *cobra.Command {
 				return err
 			}
 			defer archive.Close()
-			got, err := c.load(cmd.Context(), archive)
+			got, err := client.Upload(cmd.Context(), c.peer().LoadImage, archive)
 			if err != nil {
 				return err
 			}
@@ -106,25 +107,4 @@ func (c *cli) open(file string) (io.ReadCloser, error) {
 		return nil, fmt.Errorf("read the archive: %w", err)
 	}
 	return f, nil
-}
-
-func (c *cli) load(ctx context.Context, archive io.Reader) (*apiv1.ImagesResponse, error) {
-	stream, err := c.peer().LoadImage(ctx)
-	if err != nil {
-		return nil, err
-	}
-	buf := make([]byte, apiv1.ChunkSize)
-	for {
-		n, err := archive.Read(buf)
-		if n > 0 && stream.Send(&apiv1.ImageChunk{Data: buf[:n]}) != nil {
-			break // the answer reports the error
-		}
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read the archive: %w", err)
-		}
-	}
-	return stream.CloseAndReceive()
 }

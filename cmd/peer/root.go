@@ -38,6 +38,7 @@ func rootCommand(c *cli) *cobra.Command {
 		getCommand(c), statusCommand(c), whyCommand(c), historyCommand(c), eventsCommand(c), analyzeCommand(c), metricsCommand(c), explainCommand(c), verifyCommand(c),
 		logsCommand(c), execCommand(c), forwardCommand(c), waitCommand(c),
 		machineCommand(c), inviteCommand(c), imageCommand(c), copyCommand(c), importCommand(c), topCommand(c), doctorCommand(c), debugCommand(c),
+		contextCommand(c), relayCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)),
 		here(upCommand()), here(joinCommand()), here(installCommand()), here(leaveCommand()), labCommand(), simCommand(c),
 		helperCommand("logger ARG", oci.RunLogger), helperCommand("guard ARG", oci.RunGuard), serveSitesCommand(), demoImageCommand(),
 		exitCodesTopic(),
@@ -55,7 +56,7 @@ const labEnv = "PEER_LAB"
 // and services belong to this computer.
 func here(cmd *cobra.Command) *cobra.Command {
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, flag := range []string{"lab", "socket"} {
+		for _, flag := range []string{"lab", "socket", "on"} {
 			if cmd.Flags().Changed(flag) {
 				return fmt.Errorf("--%s: peer %s acts on the machine that it runs on; run it there. In a lab, "+
 					"remove a machine with `peer lab kill N` and `peer machine remove NAME`", flag, cmd.Name())

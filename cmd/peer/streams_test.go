@@ -96,7 +96,7 @@ func TestExecFailsClearly(t *testing.T) {
 func TestImageLoadSendsTheArchive(t *testing.T) {
 	archive := bytes.Repeat([]byte("0123456789"), apiv1.ChunkSize/4)
 	var got bytes.Buffer
-	f := &fake{load: func(s *connect.ClientStream[apiv1.ImageChunk]) (*apiv1.ImagesResponse, error) {
+	f := &fake{load: func(s *connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 		for s.Receive() {
 			got.Write(s.Msg().GetData())
 		}
@@ -107,7 +107,7 @@ func TestImageLoadSendsTheArchive(t *testing.T) {
 	if !bytes.Equal(got.Bytes(), archive) {
 		t.Errorf("%d bytes arrived, want the %d that were sent", got.Len(), len(archive))
 	}
-	f.load = func(*connect.ClientStream[apiv1.ImageChunk]) (*apiv1.ImagesResponse, error) {
+	f.load = func(*connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 		return nil, connect.NewError(connect.CodeInvalidArgument, errors.New("this is no archive"))
 	}
 	o = execute(t, f.serve(t), typed{args: []string{"image", "load", "-f", "-"}, in: bytes.NewReader(archive)})

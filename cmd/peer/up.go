@@ -39,10 +39,13 @@ func upCommand() *cobra.Command {
 // runPeer runs a peer until the context ends. SIGTERM stops the peer, but not its pods.
 func runPeer(ctx context.Context, cfg daemon.Config) error {
 	cfg.Ready = systemdNotifier()
-	d, err := daemon.Open(ctx, cfg)
-	if err == nil {
-		err = d.Run(ctx)
-	}
+	err := cfg.Process.Run(ctx, cfg.Data, cfg.Socket, cfg.Logger, func() error {
+		d, err := daemon.Open(ctx, cfg)
+		if err != nil {
+			return err
+		}
+		return d.Run(ctx)
+	})
 	if client.Is(err, api.MachineRemoved) || errors.Is(err, linux.ErrNoIPv6) {
 		return &exitStatus{exitUnable, err}
 	}
@@ -73,6 +76,12 @@ func joinCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if cfg.Process.Restarted() {
+				return runPeer(c.Context(), cfg)
+			}
+			if req.Token == stdinName {
+				_, _ = fmt.Fscan(c.InOrStdin(), &req.Token) // a missing token is reported as invalid
+			}
 			warning, err := daemon.Join(c.Context(), cfg, req)
 			if err != nil {
 				return err
@@ -88,7 +97,7 @@ func joinCommand() *cobra.Command {
 		},
 	}
 	f.add(c)
-	c.Flags().StringVar(&req.Token, "token", "", "the token that peer invite printed")
+	c.Flags().StringVar(&req.Token, "token", "", "the token that peer invite printed, or - for the standard input")
 	c.Flags().StringVar(&replace, "replace", "", "name of a failed machine that this one replaces")
 	c.Flags().BoolVar(&stay, "no-run", false, "only join, without running the peer")
 	return c

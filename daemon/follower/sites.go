@@ -115,3 +115,13 @@ func (f *Follower) sitesState() string {
 	}
 	return b.String()
 }
+
+// Health returns the fault of the machine's services, or "" if they work, and the report of its sites.
+func (f *Follower) Health() (services string, sites site.Report) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.inStep {
+		services = "the kernel's tables are not up to date"
+	}
+	return services, f.sites.Report()
+}

@@ -11,12 +11,18 @@ import (
 // Replace writes a file that only its owner may read. After a crash, the file has either its old or its new content.
 // Calls for the same path must not overlap.
 func Replace(path string, data []byte) error {
-	next := path + ".new"
-	err := Create(next, func(w io.Writer) error {
+	return ReplaceWith(path, func(w io.Writer) error {
 		_, err := w.Write(data)
 		return err
 	})
-	if err != nil {
+}
+
+// ReplaceWith is like Replace, and lets write fill the file.
+func ReplaceWith(path string, write func(io.Writer) error) error {
+	next := path + ".new"
+	os.Remove(next) // it may have another owner or mode
+	if err := Create(next, write); err != nil {
+		os.Remove(next)
 		return err
 	}
 	if err := os.Rename(next, path); err != nil {

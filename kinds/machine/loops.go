@@ -38,7 +38,7 @@ func inventory() lifecycle.Loop {
 			Reads: []string{"spec.address"},
 			Outputs: []string{
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
-				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated",
+				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
 			},
 			Timeout: 10 * time.Second,
 			Do:      host.Do(probe),
@@ -65,6 +65,9 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		"status.version":         api.Str(inv.Version),
 		"status.level":           api.Int(inv.Level),
 		"status.address":         api.Str(address),
+	}
+	if u := inv.Upgrade; u.Phase != "" {
+		out["status.upgrade.request"], out["status.upgrade.phase"], out["status.upgrade.reason"] = api.Int(u.Request), api.Str(u.Phase), api.Str(u.Reason)
 	}
 	if inv.Delegated {
 		out["status.delegated"] = api.Bool(true)

@@ -70,7 +70,7 @@ func ruleExprs(r netstack.Rule) []expr.Any {
 	}
 	if r.NoDNS {
 		const port = 8 + 40 + 2 // of the query's destination, behind the ICMPv6 header and the query's IPv6 header
-		e = append(e, &expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1}, &expr.Cmp{Register: 1, Data: []byte{unix.IPPROTO_ICMPV6}},
+		e = append(append(e, nft.Protocol(unix.IPPROTO_ICMPV6)...),
 			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Len: 2}, &expr.Cmp{Register: 1, Data: []byte{1, 4}},
 			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: port, Len: 2}, &expr.Cmp{Register: 1, Data: []byte{0, 53}})
 	}

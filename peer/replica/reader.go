@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"strings"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/peer/wire"
@@ -46,4 +48,9 @@ func (r Reader) Count(figures map[string]int64) {
 	j, k := r.c.journal, r.c.compaction
 	figures["actors"], figures["entries"], figures["unreadable"] = int64(len(j.log.Heads())), int64(j.entries()), int64(j.unreadable)
 	figures["compacted"], figures["collected"] = int64(k.stubs()), int64(len(k.collected))
+}
+
+// PartOfLog reports whether a key of the private key space is needed to read the log, on any machine.
+func PartOfLog(key string) bool {
+	return strings.HasPrefix(key, forkPrefix) || strings.HasPrefix(key, compactPrefix) || strings.HasPrefix(key, collectedPrefix)
 }

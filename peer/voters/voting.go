@@ -145,6 +145,11 @@ func (v *Voting) resign(local map[string][]byte) {
 	v.drawToken()
 }
 
+// SaveToken returns the write that gives a new disk the token of a seat.
+func SaveToken(token uint64) crdt.LocalWrite {
+	return crdt.LocalWrite{Key: keyToken, Value: binary.BigEndian.AppendUint64(nil, token)}
+}
+
 func (v *Voting) drawToken() {
 	v.token = v.random.Uint64() | 1 // never 0
 	v.core.Save(keyToken, binary.BigEndian.AppendUint64(nil, v.token))

@@ -95,6 +95,14 @@ const (
 	StarlingAttachProcedure = "/starling.v1.Starling/Attach"
 	// StarlingFinishProcedure is the fully-qualified name of the Starling's Finish RPC.
 	StarlingFinishProcedure = "/starling.v1.Starling/Finish"
+	// StarlingLoadReleaseProcedure is the fully-qualified name of the Starling's LoadRelease RPC.
+	StarlingLoadReleaseProcedure = "/starling.v1.Starling/LoadRelease"
+	// StarlingExportReleaseProcedure is the fully-qualified name of the Starling's ExportRelease RPC.
+	StarlingExportReleaseProcedure = "/starling.v1.Starling/ExportRelease"
+	// StarlingHealthProcedure is the fully-qualified name of the Starling's Health RPC.
+	StarlingHealthProcedure = "/starling.v1.Starling/Health"
+	// StarlingBackupProcedure is the fully-qualified name of the Starling's Backup RPC.
+	StarlingBackupProcedure = "/starling.v1.Starling/Backup"
 	// StarlingDebugProcedure is the fully-qualified name of the Starling's Debug RPC.
 	StarlingDebugProcedure = "/starling.v1.Starling/Debug"
 )
@@ -128,11 +136,11 @@ type StarlingClient interface {
 	RemoveMachine(context.Context, *v1.RemoveMachineRequest) (*v1.RemoveMachineResponse, error)
 	// ResetQuorum makes the machine that is asked the only voter, until others join it.
 	ResetQuorum(context.Context, *v1.ResetQuorumRequest) (*v1.ResetQuorumResponse, error)
-	LoadImage(context.Context) (*connect.ClientStreamForClientSimple[v1.ImageChunk, v1.ImagesResponse], error)
+	LoadImage(context.Context) (*connect.ClientStreamForClientSimple[v1.Chunk, v1.ImagesResponse], error)
 	Images(context.Context, *v1.ImagesRequest) (*v1.ImagesResponse, error)
 	// ExportImage sends an image that this machine holds, as an archive: so an image
 	// comes into the cluster once. The error is NotFound where it isn't held.
-	ExportImage(context.Context, *v1.ExportImageRequest) (*connect.ServerStreamForClient[v1.ImageChunk], error)
+	ExportImage(context.Context, *v1.ExportImageRequest) (*connect.ServerStreamForClient[v1.Chunk], error)
 	// RemoveImages takes images away from the machine that is asked: the named ones, unless
 	// something needs them; without names, all that nothing needs and nobody loaded.
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
@@ -155,6 +163,14 @@ type StarlingClient interface {
 	Attach(context.Context, *v1.AttachRequest) (*connect.ServerStreamForClient[v1.StepCall], error)
 	// Finish ends a call.
 	Finish(context.Context, *v1.StepResult) (*v1.FinishResponse, error)
+	// LoadRelease verifies the archive of a release, and keeps it for an upgrade.
+	LoadRelease(context.Context) (*connect.ClientStreamForClientSimple[v1.Chunk, v1.Release], error)
+	// ExportRelease sends the archive of a release. The error is NotFound where it isn't held.
+	ExportRelease(context.Context, *v1.Release) (*connect.ServerStreamForClient[v1.Chunk], error)
+	// Health checks the machine that is asked. During an upgrade, the old program asks the new one.
+	Health(context.Context, *v1.HealthRequest) (*v1.HealthResponse, error)
+	// Backup sends the cluster's state and the machine's keys, not encrypted.
+	Backup(context.Context, *v1.BackupRequest) (*connect.ServerStreamForClient[v1.Chunk], error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -272,7 +288,7 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("ResetQuorum")),
 			connect.WithClientOptions(opts...),
 		),
-		loadImage: connect.NewClient[v1.ImageChunk, v1.ImagesResponse](
+		loadImage: connect.NewClient[v1.Chunk, v1.ImagesResponse](
 			httpClient,
 			baseURL+StarlingLoadImageProcedure,
 			connect.WithSchema(starlingMethods.ByName("LoadImage")),
@@ -284,7 +300,7 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Images")),
 			connect.WithClientOptions(opts...),
 		),
-		exportImage: connect.NewClient[v1.ExportImageRequest, v1.ImageChunk](
+		exportImage: connect.NewClient[v1.ExportImageRequest, v1.Chunk](
 			httpClient,
 			baseURL+StarlingExportImageProcedure,
 			connect.WithSchema(starlingMethods.ByName("ExportImage")),
@@ -344,6 +360,30 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Finish")),
 			connect.WithClientOptions(opts...),
 		),
+		loadRelease: connect.NewClient[v1.Chunk, v1.Release](
+			httpClient,
+			baseURL+StarlingLoadReleaseProcedure,
+			connect.WithSchema(starlingMethods.ByName("LoadRelease")),
+			connect.WithClientOptions(opts...),
+		),
+		exportRelease: connect.NewClient[v1.Release, v1.Chunk](
+			httpClient,
+			baseURL+StarlingExportReleaseProcedure,
+			connect.WithSchema(starlingMethods.ByName("ExportRelease")),
+			connect.WithClientOptions(opts...),
+		),
+		health: connect.NewClient[v1.HealthRequest, v1.HealthResponse](
+			httpClient,
+			baseURL+StarlingHealthProcedure,
+			connect.WithSchema(starlingMethods.ByName("Health")),
+			connect.WithClientOptions(opts...),
+		),
+		backup: connect.NewClient[v1.BackupRequest, v1.Chunk](
+			httpClient,
+			baseURL+StarlingBackupProcedure,
+			connect.WithSchema(starlingMethods.ByName("Backup")),
+			connect.WithClientOptions(opts...),
+		),
 		debug: connect.NewClient[v1.DebugRequest, v1.DebugResponse](
 			httpClient,
 			baseURL+StarlingDebugProcedure,
@@ -372,9 +412,9 @@ type starlingClient struct {
 	invite        *connect.Client[v1.InviteRequest, v1.InviteResponse]
 	removeMachine *connect.Client[v1.RemoveMachineRequest, v1.RemoveMachineResponse]
 	resetQuorum   *connect.Client[v1.ResetQuorumRequest, v1.ResetQuorumResponse]
-	loadImage     *connect.Client[v1.ImageChunk, v1.ImagesResponse]
+	loadImage     *connect.Client[v1.Chunk, v1.ImagesResponse]
 	images        *connect.Client[v1.ImagesRequest, v1.ImagesResponse]
-	exportImage   *connect.Client[v1.ExportImageRequest, v1.ImageChunk]
+	exportImage   *connect.Client[v1.ExportImageRequest, v1.Chunk]
 	removeImages  *connect.Client[v1.RemoveImagesRequest, v1.ImagesResponse]
 	top           *connect.Client[v1.TopRequest, v1.TopResponse]
 	tunnels       *connect.Client[v1.TunnelsRequest, v1.TunnelsResponse]
@@ -384,6 +424,10 @@ type starlingClient struct {
 	explain       *connect.Client[v1.ExplainRequest, v1.ExplainResponse]
 	attach        *connect.Client[v1.AttachRequest, v1.StepCall]
 	finish        *connect.Client[v1.StepResult, v1.FinishResponse]
+	loadRelease   *connect.Client[v1.Chunk, v1.Release]
+	exportRelease *connect.Client[v1.Release, v1.Chunk]
+	health        *connect.Client[v1.HealthRequest, v1.HealthResponse]
+	backup        *connect.Client[v1.BackupRequest, v1.Chunk]
 	debug         *connect.Client[v1.DebugRequest, v1.DebugResponse]
 }
 
@@ -517,7 +561,7 @@ func (c *starlingClient) ResetQuorum(ctx context.Context, req *v1.ResetQuorumReq
 }
 
 // LoadImage calls starling.v1.Starling.LoadImage.
-func (c *starlingClient) LoadImage(ctx context.Context) (*connect.ClientStreamForClientSimple[v1.ImageChunk, v1.ImagesResponse], error) {
+func (c *starlingClient) LoadImage(ctx context.Context) (*connect.ClientStreamForClientSimple[v1.Chunk, v1.ImagesResponse], error) {
 	return c.loadImage.CallClientStreamSimple(ctx)
 }
 
@@ -531,7 +575,7 @@ func (c *starlingClient) Images(ctx context.Context, req *v1.ImagesRequest) (*v1
 }
 
 // ExportImage calls starling.v1.Starling.ExportImage.
-func (c *starlingClient) ExportImage(ctx context.Context, req *v1.ExportImageRequest) (*connect.ServerStreamForClient[v1.ImageChunk], error) {
+func (c *starlingClient) ExportImage(ctx context.Context, req *v1.ExportImageRequest) (*connect.ServerStreamForClient[v1.Chunk], error) {
 	return c.exportImage.CallServerStream(ctx, connect.NewRequest(req))
 }
 
@@ -612,6 +656,30 @@ func (c *starlingClient) Finish(ctx context.Context, req *v1.StepResult) (*v1.Fi
 	return nil, err
 }
 
+// LoadRelease calls starling.v1.Starling.LoadRelease.
+func (c *starlingClient) LoadRelease(ctx context.Context) (*connect.ClientStreamForClientSimple[v1.Chunk, v1.Release], error) {
+	return c.loadRelease.CallClientStreamSimple(ctx)
+}
+
+// ExportRelease calls starling.v1.Starling.ExportRelease.
+func (c *starlingClient) ExportRelease(ctx context.Context, req *v1.Release) (*connect.ServerStreamForClient[v1.Chunk], error) {
+	return c.exportRelease.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// Health calls starling.v1.Starling.Health.
+func (c *starlingClient) Health(ctx context.Context, req *v1.HealthRequest) (*v1.HealthResponse, error) {
+	response, err := c.health.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Backup calls starling.v1.Starling.Backup.
+func (c *starlingClient) Backup(ctx context.Context, req *v1.BackupRequest) (*connect.ServerStreamForClient[v1.Chunk], error) {
+	return c.backup.CallServerStream(ctx, connect.NewRequest(req))
+}
+
 // Debug calls starling.v1.Starling.Debug.
 func (c *starlingClient) Debug(ctx context.Context, req *v1.DebugRequest) (*v1.DebugResponse, error) {
 	response, err := c.debug.CallUnary(ctx, connect.NewRequest(req))
@@ -650,11 +718,11 @@ type StarlingHandler interface {
 	RemoveMachine(context.Context, *v1.RemoveMachineRequest) (*v1.RemoveMachineResponse, error)
 	// ResetQuorum makes the machine that is asked the only voter, until others join it.
 	ResetQuorum(context.Context, *v1.ResetQuorumRequest) (*v1.ResetQuorumResponse, error)
-	LoadImage(context.Context, *connect.ClientStream[v1.ImageChunk]) (*v1.ImagesResponse, error)
+	LoadImage(context.Context, *connect.ClientStream[v1.Chunk]) (*v1.ImagesResponse, error)
 	Images(context.Context, *v1.ImagesRequest) (*v1.ImagesResponse, error)
 	// ExportImage sends an image that this machine holds, as an archive: so an image
 	// comes into the cluster once. The error is NotFound where it isn't held.
-	ExportImage(context.Context, *v1.ExportImageRequest, *connect.ServerStream[v1.ImageChunk]) error
+	ExportImage(context.Context, *v1.ExportImageRequest, *connect.ServerStream[v1.Chunk]) error
 	// RemoveImages takes images away from the machine that is asked: the named ones, unless
 	// something needs them; without names, all that nothing needs and nobody loaded.
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
@@ -677,6 +745,14 @@ type StarlingHandler interface {
 	Attach(context.Context, *v1.AttachRequest, *connect.ServerStream[v1.StepCall]) error
 	// Finish ends a call.
 	Finish(context.Context, *v1.StepResult) (*v1.FinishResponse, error)
+	// LoadRelease verifies the archive of a release, and keeps it for an upgrade.
+	LoadRelease(context.Context, *connect.ClientStream[v1.Chunk]) (*v1.Release, error)
+	// ExportRelease sends the archive of a release. The error is NotFound where it isn't held.
+	ExportRelease(context.Context, *v1.Release, *connect.ServerStream[v1.Chunk]) error
+	// Health checks the machine that is asked. During an upgrade, the old program asks the new one.
+	Health(context.Context, *v1.HealthRequest) (*v1.HealthResponse, error)
+	// Backup sends the cluster's state and the machine's keys, not encrypted.
+	Backup(context.Context, *v1.BackupRequest, *connect.ServerStream[v1.Chunk]) error
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -862,6 +938,30 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Finish")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingLoadReleaseHandler := connect.NewClientStreamHandlerSimple(
+		StarlingLoadReleaseProcedure,
+		svc.LoadRelease,
+		connect.WithSchema(starlingMethods.ByName("LoadRelease")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingExportReleaseHandler := connect.NewServerStreamHandlerSimple(
+		StarlingExportReleaseProcedure,
+		svc.ExportRelease,
+		connect.WithSchema(starlingMethods.ByName("ExportRelease")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingHealthHandler := connect.NewUnaryHandlerSimple(
+		StarlingHealthProcedure,
+		svc.Health,
+		connect.WithSchema(starlingMethods.ByName("Health")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingBackupHandler := connect.NewServerStreamHandlerSimple(
+		StarlingBackupProcedure,
+		svc.Backup,
+		connect.WithSchema(starlingMethods.ByName("Backup")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingDebugHandler := connect.NewUnaryHandlerSimple(
 		StarlingDebugProcedure,
 		svc.Debug,
@@ -928,6 +1028,14 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingAttachHandler.ServeHTTP(w, r)
 		case StarlingFinishProcedure:
 			starlingFinishHandler.ServeHTTP(w, r)
+		case StarlingLoadReleaseProcedure:
+			starlingLoadReleaseHandler.ServeHTTP(w, r)
+		case StarlingExportReleaseProcedure:
+			starlingExportReleaseHandler.ServeHTTP(w, r)
+		case StarlingHealthProcedure:
+			starlingHealthHandler.ServeHTTP(w, r)
+		case StarlingBackupProcedure:
+			starlingBackupHandler.ServeHTTP(w, r)
 		case StarlingDebugProcedure:
 			starlingDebugHandler.ServeHTTP(w, r)
 		default:
@@ -1007,7 +1115,7 @@ func (UnimplementedStarlingHandler) ResetQuorum(context.Context, *v1.ResetQuorum
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ResetQuorum is not implemented"))
 }
 
-func (UnimplementedStarlingHandler) LoadImage(context.Context, *connect.ClientStream[v1.ImageChunk]) (*v1.ImagesResponse, error) {
+func (UnimplementedStarlingHandler) LoadImage(context.Context, *connect.ClientStream[v1.Chunk]) (*v1.ImagesResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.LoadImage is not implemented"))
 }
 
@@ -1015,7 +1123,7 @@ func (UnimplementedStarlingHandler) Images(context.Context, *v1.ImagesRequest) (
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Images is not implemented"))
 }
 
-func (UnimplementedStarlingHandler) ExportImage(context.Context, *v1.ExportImageRequest, *connect.ServerStream[v1.ImageChunk]) error {
+func (UnimplementedStarlingHandler) ExportImage(context.Context, *v1.ExportImageRequest, *connect.ServerStream[v1.Chunk]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ExportImage is not implemented"))
 }
 
@@ -1053,6 +1161,22 @@ func (UnimplementedStarlingHandler) Attach(context.Context, *v1.AttachRequest, *
 
 func (UnimplementedStarlingHandler) Finish(context.Context, *v1.StepResult) (*v1.FinishResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Finish is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) LoadRelease(context.Context, *connect.ClientStream[v1.Chunk]) (*v1.Release, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.LoadRelease is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) ExportRelease(context.Context, *v1.Release, *connect.ServerStream[v1.Chunk]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ExportRelease is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Health(context.Context, *v1.HealthRequest) (*v1.HealthResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Health is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Backup(context.Context, *v1.BackupRequest, *connect.ServerStream[v1.Chunk]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Backup is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error) {

@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"filippo.io/age"
+	"filippo.io/age/agessh"
+	"golang.org/x/crypto/ssh"
+
+	"starling.dev/starling/internal/fsync"
+)
+
+// Ask asks a person for a passphrase.
+type Ask func(prompt string) (string, error)
+
+// Recipients returns who can read a backup: the owners of public SSH or age keys, given as text or in files. Without
+// keys, it asks for a passphrase.
+func Recipients(keys []string, ask Ask) (list []age.Recipient, err error) {
+	if len(keys) == 0 {
+		r, err := newPassphrase(ask)
+		return []age.Recipient{r}, err
+	}
+	for _, key := range keys {
+		file, _ := os.ReadFile(key) // or else it is the key itself
+		for line := range strings.Lines(cmp.Or(string(file), key)) {
+			if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+				continue
+			}
+			r, err := agessh.ParseRecipient(line)
+			if err != nil {
+				r, err = age.ParseX25519Recipient(line)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("%s is neither a public key (ssh-ed25519, ssh-rsa or age1) nor a file with such keys", key)
+			}
+			list = append(list, r)
+		}
+	}
+	return list, nil
+}
+
+func newPassphrase(ask Ask) (age.Recipient, error) {
+	first, err := ask("Passphrase for the backup")
+	if err != nil {
+		return nil, err
+	}
+	if second, err := ask("Repeat it"); err != nil || first != second {
+		return nil, cmp.Or(err, errors.New("the passphrases differ"))
+	}
+	return age.NewScryptRecipient(first)
+}
+
+// Encrypt copies a backup to w, encrypted.
+func Encrypt(w io.Writer, plain io.Reader, to []age.Recipient) error {
+	out, err := age.Encrypt(w, to...)
+	if err != nil {
+		return err
+	}
+	if _, err := io.Copy(out, plain); err != nil {
+		return err
+	}
+	return out.Close()
+}
+
+// Save encrypts a backup to a file. It replaces an older file only when the new one is complete.
+func Save(file string, plain io.Reader, to []age.Recipient) error {
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file; name one, or - for the standard output", file)
+	}
+	return fsync.ReplaceWith(file, func(w io.Writer) error { return Encrypt(w, plain, to) })
+}
+
+// Decrypt opens a backup with the private key in keyFile, or with a passphrase. It returns a backup that is not
+// encrypted as it is.
+func Decrypt(from io.Reader, keyFile string, ask Ask) (plain io.Reader, err error) {
+	const magic, byPassphrase = "age-encryption.org/v1\n", "-> scrypt"
+	in := bufio.NewReader(from)
+	var keys []age.Identity
+	switch head, _ := in.Peek(len(magic + byPassphrase)); {
+	case !bytes.HasPrefix(head, []byte(magic)):
+		return in, nil
+	case bytes.HasSuffix(head, []byte(byPassphrase)):
+		passphrase, asked := ask("Passphrase of the backup")
+		key, failed := age.NewScryptIdentity(passphrase)
+		keys, err = []age.Identity{key}, cmp.Or(asked, failed)
+	case keyFile == "":
+		err = errors.New("the backup is encrypted for a key; name the file of the private key with --identity")
+	default:
+		keys, err = identities(keyFile, ask)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if plain, err = age.Decrypt(in, keys...); errors.As(err, new(*age.NoIdentityMatchError)) {
+		return nil, errors.New("this passphrase or key does not open the backup")
+	}
+	return plain, err
+}
+
+func identities(file string, ask Ask) ([]age.Identity, error) {
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	if list, err := age.ParseIdentities(bytes.NewReader(raw)); err == nil {
+		return list, nil
+	}
+	key, err := agessh.ParseIdentity(raw)
+	if locked, ok := errors.AsType[*ssh.PassphraseMissingError](err); ok && locked.PublicKey != nil {
+		key, err = agessh.NewEncryptedSSHIdentity(locked.PublicKey, raw, func() ([]byte, error) {
+			passphrase, err := ask("Passphrase of " + file)
+			return []byte(passphrase), err
+		})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the private SSH or age key in %s: %w", file, err)
+	}
+	return []age.Identity{key}, nil
+}

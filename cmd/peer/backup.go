@@ -1,0 +1,129 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/backup"
+	"starling.dev/starling/daemon"
+	"starling.dev/starling/remote"
+)
+
+const passphraseEnv = "STARLING_PASSPHRASE"
+
+func backupCommand(c *cli) *cobra.Command {
+	var keys []string
+	cmd := &cobra.Command{
+		Use: "backup FILE", Short: "Save the cluster's identity, objects and history in an encrypted file",
+		Long: "Save the cluster's identity, objects and history. Volumes and images are not included. The file is encrypted for\n" +
+			"the keys of --to, or with a passphrase from the terminal or $" + passphraseEnv + ". FILE - is the standard output.",
+		Example: "  peer backup shop.backup --to ~/.ssh/id_ed25519.pub",
+		Args:    cobra.MatchAll(fileArg, cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			got, err := c.peer().Machines(cmd.Context(), &apiv1.MachinesRequest{})
+			if err != nil {
+				return err
+			}
+			to, err := backup.Recipients(keys, c.passphrase)
+			if err != nil {
+				return err
+			}
+			in, err := c.peer().Backup(cmd.Context(), &apiv1.BackupRequest{})
+			if err != nil {
+				return err
+			}
+			defer c.view(got.GetView())
+			if args[0] == stdinName {
+				return backup.Encrypt(c.out, apiv1.ReadChunks(in), to)
+			}
+			if err = backup.Save(args[0], apiv1.ReadChunks(in), to); err == nil {
+				c.print(fmt.Sprintf("%s holds cluster %s, without volumes and images\n", args[0], got.GetCluster()))
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringArrayVar(&keys, "to", nil, "a public SSH or age `KEY` that can open the backup, or its file; may be repeated")
+	return cmd
+}
+
+func restoreCommand(c *cli) *cobra.Command {
+	f, in := &daemonFlags{}, remote.Installer{Say: c.say}
+	var identity, name string
+	cmd := &cobra.Command{
+		Use: "restore FILE [USER@HOST... [-- FLAGS OF up]]", Short: "Restore a cluster from a backup, on new machines",
+		Long: "Restore a cluster on the hosts, which are set up as by `peer machine add`, or else on this machine.\n" +
+			"The old machines are removed from the restored cluster. If one of them still works, you need no backup: add new\nmachines to it.",
+		Example: "  peer restore shop.backup root@m1 root@m2 root@m3 --identity ~/.ssh/id_ed25519",
+		Args:    fileArg,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			file, err := c.open(args[0])
+			if err != nil {
+				return err
+			}
+			defer file.Close()
+			if in.Backup, err = backup.Decrypt(file, identity, c.passphrase); err != nil {
+				return err
+			}
+			if in.Name = f.cfg.Name; len(args) > 1 {
+				all, err := remote.Load(c.env)
+				if err = errors.Join(err, in.Parse(args[1:], cmd.ArgsLenAtDash()-1)); err != nil {
+					return err
+				}
+				return in.Create(cmd.Context(), all, name)
+			}
+			cfg, err := f.config()
+			if err != nil {
+				return err
+			}
+			made, err := daemon.Restore(cfg, in.Backup, in.EmptyVolumes)
+			if err == nil {
+				c.print("restored the cluster as of " + made.UTC().Format(time.RFC3339) + "\n")
+				c.say("This machine is its only member. Start the peer with `peer install`, and add the other machines.")
+			}
+			return err
+		},
+	}
+	f.add(cmd)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Name != "name" && f.Name != "data" })
+	cmd.Flags().StringVarP(&identity, "identity", "i", "", "`FILE` with the private SSH or age key that opens the backup")
+	cmd.Flags().StringVar(&name, "new", "restored", "`NAME` of the context for the hosts")
+	cmd.Flags().BoolVar(&in.EmptyVolumes, "empty-volumes", false, "let pods start without the data of their volumes")
+	cmd.Flags().BoolVar(&in.SkipChecks, "skip-checks", false, "use a host although its checks find problems")
+	return cmd
+}
+
+func fileArg(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return fmt.Errorf("name the file: %s", cmd.UseLine())
+	}
+	return nil
+}
+
+// passphrase reads a passphrase from the environment or the terminal.
+func (c *cli) passphrase(prompt string) (string, error) {
+	if given := c.env(passphraseEnv); given != "" {
+		return given, nil
+	}
+	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
+	if err != nil {
+		return "", errors.New("there is no terminal to ask for a passphrase; set $" + passphraseEnv)
+	}
+	defer tty.Close()
+	before, err := term.MakeRaw(int(tty.Fd())) // so that Ctrl-C ends the input
+	if err != nil {
+		return "", err
+	}
+	defer term.Restore(int(tty.Fd()), before)
+	typed, err := term.NewTerminal(tty, "").ReadPassword(prompt + ": ")
+	if err != nil {
+		return "", &exitStatus{code: exitInterrupted}
+	}
+	return typed, nil
+}

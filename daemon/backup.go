@@ -1,0 +1,138 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	mathrand "math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/backup"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/voters"
+)
+
+// backup writes the cluster's state, as this machine knows it.
+func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
+	h := backup.Header{
+		Version: d.cfg.Version, Time: time.Now(), Genesis: d.home.log.Genesis().Bytes(), MachineKey: d.home.key,
+		Cuts: map[crdt.MachineID]crdt.Heads{}, Volumes: map[string]string{},
+	}
+	if h.RootKey, err = identity.LoadKey(filepath.Join(d.cfg.Data, "root.key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	err = d.core.Query(ctx, func(c *peer.Core) {
+		for _, m := range c.Members() {
+			h.Cuts[m.ID] = c.CutOf(m.ID)
+		}
+		for _, o := range c.Objects("Pod") {
+			if status := o.Status(); len(status.Keys("status.volumes")) > 0 && !o.Deleted {
+				h.Volumes[o.ID] = fmt.Sprintf("%s on %s", o.Key, status.String("status.machine"))
+			}
+		}
+	})
+	s, failed := d.store(ctx)
+	if err = cmp.Or(err, failed); err != nil {
+		return err
+	}
+	if _, member := h.Cuts[d.home.id()]; !member {
+		return api.Errorf(api.Invalid, "this machine has left the cluster; make the backup on a member")
+	}
+	// The snapshot goes to a file first, because a slow reader would keep the store from being reopened.
+	f, err := os.CreateTemp(d.cfg.Data, "backup")
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := cmp.Or(os.Remove(f.Name()), backup.Write(f, h, s)); err != nil {
+		return err
+	}
+	_, err = io.Copy(w, io.NewSectionReader(f, 0, 1<<62))
+	return err
+}
+
+// Restore makes this machine the only member of the cluster in a backup. Unless emptyVolumes is set, it fails if
+// the data directory lacks the volumes of a pod. It restores everything or nothing, and returns the backup's time.
+func Restore(cfg Config, plain io.Reader, emptyVolumes bool) (time.Time, error) {
+	cfg = cfg.withDefaults()
+	from, err := backup.NewReader(plain)
+	if err = cmp.Or(cfg.validate(), err); err != nil {
+		return time.Time{}, err
+	}
+	return from.Time, restore(cfg, from, emptyVolumes)
+}
+
+func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
+	h, err := openEmptyHome(cfg)
+	if err != nil {
+		return err
+	}
+	if err := h.store.Close(); err != nil {
+		return err
+	}
+	if err := missingVolumes(cfg, from.Volumes); err != nil && !emptyVolumes {
+		return err
+	}
+	aside := cfg
+	aside.Data = filepath.Join(cfg.Data, "restoring")
+	defer os.RemoveAll(aside.Data)
+	if err := errors.Join(os.RemoveAll(aside.Data), os.RemoveAll(cfg.storeConfig().Dir)); err != nil {
+		return err
+	}
+	if h, err = openEmptyHome(aside); err != nil {
+		return err
+	}
+	if err := errors.Join(h.restore(from), h.store.Close()); err != nil {
+		return err
+	}
+	for _, name := range []string{"root.key", "machine.key", "store"} { // the store makes the machine a member
+		if err := os.Rename(filepath.Join(aside.Data, name), filepath.Join(cfg.Data, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return fsync.Dir(cfg.Data)
+}
+
+func missingVolumes(cfg Config, pods map[string]string) error {
+	v := volumes{dir: filepath.Join(cfg.Data, "volumes")}
+	var missing []string
+	for id, pod := range pods {
+		if _, err := os.Stat(v.kept(id)); err != nil {
+			missing = append(missing, fmt.Sprintf("  %s: %s\n", pod, v.kept(id)))
+		}
+	}
+	if slices.Sort(missing); len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("a backup holds no volumes, and this machine lacks those of\n%s"+
+		"Nothing was restored. Copy these directories here, or use --empty-volumes to start the pods without their data", strings.Join(missing, ""))
+}
+
+func (h *home) restore(from *backup.Reader) (err error) {
+	if h.log, err = from.CopyTo(h.store); err != nil {
+		return err
+	}
+	if from.RootKey != nil {
+		if err := identity.SaveKey(filepath.Join(h.cfg.Data, "root.key"), from.RootKey); err != nil {
+			return err
+		}
+	}
+	s := identity.Successor{Key: h.key, Name: h.cfg.Name, Token: mathrand.Uint64() | 1, Cuts: from.Cuts}
+	if err := h.log.Restore(from.MachineKey, s, time.Now(), rand.Reader); err != nil {
+		return err
+	}
+	h.facts = homeFacts{Name: h.cfg.Name}
+	return errors.Join(h.store.Commit(crdt.Commit{Local: []crdt.LocalWrite{voters.SaveToken(s.Token)}}), h.save())
+}

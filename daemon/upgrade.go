@@ -1,0 +1,90 @@
+package daemon
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"iter"
+	"math/rand/v2"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/server"
+	"starling.dev/starling/upgrade"
+)
+
+func (c Config) releases() upgrade.Releases { return upgrade.Releases{Data: c.Data, Key: c.ReleaseKey} }
+
+func (d *Daemon) buildUpgrader(context.Context) error {
+	d.upgrader = upgrade.New(upgrade.Config{
+		Releases: d.cfg.releases(), Process: d.cfg.Process, Self: d.selfKey().Name, Version: d.cfg.Version,
+		Machines: d.upgrades, Turned: d.core.Turned, Sources: d.releaseSources, Log: d.cfg.Logger.With("part", "upgrade"),
+		Health:  func(ctx context.Context) (*apiv1.HealthResponse, error) { return d.api.Health(ctx, nil) },
+		Changed: func() { d.post(engine.Again{Key: d.selfKey(), Step: "inventory"}) },
+	})
+	d.facts.upgrade = d.upgrader.Report
+	return nil
+}
+
+// upgrades returns the state of all members' upgrades while this machine waits for its own.
+func (d *Daemon) upgrades(ctx context.Context) []upgrade.Machine {
+	var all []upgrade.Machine
+	err := d.core.Query(ctx, func(c *peer.Core) {
+		of := func(name string, alive bool) (m upgrade.Machine) {
+			if seen, ok := c.See(api.Key{Kind: "Machine", Name: name}); ok {
+				m = upgrade.MachineOf(name, alive, seen.Object.Fields, seen.Object.Status())
+			}
+			return m
+		}
+		if c.Synced() && of(c.Self().Name, true).Phase == upgrade.Waiting {
+			for _, m := range c.Members() {
+				all = append(all, of(m.Name, m.Alive))
+			}
+		}
+	})
+	if err != nil {
+		return nil
+	}
+	return all
+}
+
+// releaseTime bounds the download of a release from one machine.
+const releaseTime = 5 * time.Minute
+
+// releaseSources asks the reachable members for a release, in random order. It skips those that don't have it.
+func (d *Daemon) releaseSources(ctx context.Context, want *apiv1.Release) iter.Seq[io.Reader] {
+	return func(yield func(io.Reader) bool) {
+		members := d.membership.Members()
+		for _, i := range rand.Perm(len(members)) {
+			m := members[i]
+			if !m.Alive || m.ID == d.home.id() {
+				continue
+			}
+			ctx, cancel := context.WithTimeout(ctx, releaseTime)
+			in, err := server.NewMemberClient(d.transport.HTTPClient(m.ID), m.ID.String()).ExportRelease(ctx, want)
+			enough := err == nil && in.Receive() && !yield(io.MultiReader(bytes.NewReader(in.Msg().GetData()), apiv1.ReadChunks(in)))
+			cancel()
+			if enough {
+				return
+			}
+		}
+	}
+}
+
+// Health implements server.Network.
+func (n serverNetwork) Health() *apiv1.HealthResponse {
+	services, sites := n.d.follower.Health()
+	names := ""
+	select {
+	case <-n.d.names.Ready():
+	default:
+		names = "the server does not listen"
+	}
+	return &apiv1.HealthResponse{
+		Checks:   map[string]*apiv1.Check{"services": {Fault: services}, "sites": {Fault: sites.Failed}, "DNS": {Fault: names}},
+		Requests: sites.Requests, Errors: sites.Errors,
+	}
+}

@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"path/filepath"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	apiv1 "starling.dev/starling/api/v1"
+)
+
+// identity returns the cluster's ID and the history of the deployment web.
+func (c *cluster) identity(t *testing.T, n int) (string, *apiv1.HistoryResponse) {
+	t.Helper()
+	got, err := c.lab.Client(n).Machines(t.Context(), &apiv1.MachinesRequest{})
+	history, failed := c.lab.Client(n).History(t.Context(), &apiv1.HistoryRequest{Key: &apiv1.Key{Kind: "Deployment", Namespace: "default", Name: "web"}, Diff: true})
+	if err != nil || failed != nil || len(history.GetEntries()) < 2 {
+		t.Fatal(history, err, failed)
+	}
+	history.View = nil
+	return got.GetCluster(), history
+}
+
+// A backup from a machine without the root key restores the cluster on empty disks, with its identity and history.
+// All pods run again, also one that needs a quorum.
+func TestBackupIsRestoredOnNewMachines(t *testing.T) {
+	t.Setenv("STARLING_PASSPHRASE", "right")
+	file := filepath.Join(t.TempDir(), "backup")
+	old, _ := need(t).another(t, shared.peer, 3)
+	old.boot(t)
+	old.apply(t, 3, "alice", join(shop, podSpec{name: "db", args: serve, more: "  volumes: {data: {type: directory}}\n"}.String(),
+		podSpec{name: "leased", args: serve, more: "  onLoss: failover\n"}.String()))
+	old.must(t, 3, "--as", "bob", "scale", "web", "3")
+	old.awaitRev(t, 2, "deployment/web", "2")
+	old.awaitReady(t, 2, "leased")
+	db := old.awaitReady(t, 2, "db").GetObject().GetId()
+	id, history := old.identity(t, 2)
+	says(t, old.must(t, 2, "backup", file), id)
+
+	c, dir := shared.another(t, shared.peer, 3) // removes the old lab
+	data := filepath.Join(dir, "1/data")
+	restore := func(file string) answer {
+		return c.program(t, "", "restore", file, "--data", data, "--name=m1", "--machine-id=lab-"+filepath.Base(dir)+"-1")
+	}
+	refuses(t, restore(file), "pod/db", "volumes/kept/"+db, "Nothing was restored", "--empty-volumes")
+	rows := writeFile(t, filepath.Join(data, "volumes/kept", db, "data/rows"), nil)
+	says(t, restore(file).String(), "exit code 0", "restored the cluster")
+	refuses(t, restore(file), "belongs to cluster "+id)
+	c.boot(t)
+	if gotID, got := c.identity(t, 1); gotID != id || !proto.Equal(got, history) {
+		t.Errorf("cluster %s with history\n%v\nbecame %s with\n%v", id, history, gotID, got)
+	}
+	until(t, "the pods without a lease run", func() bool { return len(c.processes(t)) >= 4 })
+	if got := c.awaitReady(t, 3, "db").status("volumes.data"); got != filepath.Dir(rows) {
+		t.Errorf("the volume is %s, but its data is in %s", got, rows)
+	}
+	c.must(t, 1, "wait", "leased", "--timeout=75s")
+	c.awaitVoters(t)
+	c.must(t, 3, "rollback", "deployment/web")
+	until(t, "all pods run", func() bool { return len(c.processes(t)) == 7 })
+}

@@ -1,0 +1,148 @@
+package e2e
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"aead.dev/minisign"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/release"
+	"starling.dev/starling/release/releasetest"
+)
+
+// shop is a deployment behind a site.
+const shop = `kind: Deployment
+name: web
+spec:
+  replicas: 5
+  containers:
+    app:
+      image: localhost/hello:1
+      args: [--listen, "[::]:8080"]
+      ports: {http: 8080}
+      probes: {readiness: {http: ":8080/ready", period: 1s, timeout: 5s}}
+---
+kind: Site
+name: shop
+spec: {hosts: [shop.example.com], to: "web:http"}
+`
+
+func writeFile(t *testing.T, path string, content []byte) string {
+	t.Helper()
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func readFile(t *testing.T, path string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return content
+}
+
+// releaseOf returns the archive of a program.
+func releaseOf(t *testing.T, key minisign.PrivateKey, version string, program []byte) string {
+	id := release.ID{Version: version, Arch: runtime.GOARCH}
+	return writeFile(t, filepath.Join(t.TempDir(), id.File()), releasetest.Archive(t, program, release.Sign(key, id, program)))
+}
+
+// broken returns a release that runs a script in place of the peer.
+func broken(t *testing.T, key minisign.PrivateKey, script string) string {
+	return releaseOf(t, key, "bad", []byte("#!/bin/sh\n[ $1 = version ] && exec echo bad\n"+script))
+}
+
+// processes returns the process of each pod.
+func (c *cluster) processes(t *testing.T) map[string]int64 {
+	t.Helper()
+	got, err := c.lab.Client(1).Get(t.Context(), &apiv1.GetRequest{Kind: "Pod"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pids := map[string]int64{}
+	for _, o := range got.GetObjects() {
+		if pid := (seen{&apiv1.ObjectState{Object: o}}).number("containers.app.pid"); alive(pid) {
+			pids[o.GetKey().GetName()] = pid
+		}
+	}
+	return pids
+}
+
+// Five machines are upgraded while requests go to a site and a service. No request fails, and no container restarts,
+// also when a version is broken. STARLING_PREVIOUS names the program of an earlier release to begin with.
+func TestUpgradeUnderLoad(t *testing.T) {
+	c, dir := need(t).another(t, cmp.Or(os.Getenv("STARLING_PREVIOUS"), shared.peer), 5)
+	next := filepath.Join(t.TempDir(), "peer")
+	if err := compile(t.Context(), next, "next"); err != nil {
+		t.Fatal(err)
+	}
+	public, key := releasetest.Keys(t)
+	good := releaseOf(t, key, "next", readFile(t, next))
+	c.boot(t)
+	refuses(t, c.ask(t, 3, "", "upgrade", good), "unknown key", "release.pub")
+	for n := 1; n <= 5; n++ {
+		writeFile(t, filepath.Join(dir, fmt.Sprint(n), "data/release.pub"), []byte(public.String()))
+	}
+	c.must(t, 1, "machine", "label", "m4", "at=m4")
+	c.apply(t, 1, "alice", join(shop, podSpec{name: "client", args: serve, require: "at: m4", grace: "30s", more: "  onLoss: failover\n"}.String()))
+	targets := map[string]target{
+		"service": {c.awaitReady(t, 1, "client").client(), "http://[" + c.awaitReady(t, 1, "deployment/web").status("address") + "]:8080/"},
+		"site":    {clientAt(func(f func() error) error { return c.lab.Within(5, f) }, netip.AddrPortFrom(c.lab.Address(1), 80)), "http://shop.example.com/"},
+	}
+	before := c.processes(t)
+	for name, to := range targets {
+		until(t, "the "+name+" answers", func() bool {
+			_, err := get(to.client, to.url)
+			return err == nil
+		})
+		to.client.Timeout = patience // a busy computer can stand still for seconds
+		defer startTraffic(name, to.client, to.url).end(t)
+	}
+	upgrade := func(args ...string) answer {
+		return c.ask(t, 3, "", append(append([]string{"upgrade"}, args...), "--check=2s")...)
+	}
+
+	refuses(t, upgrade(broken(t, key, "exit 3")), "m1 failed to run bad", "exit status 3", "the upgrade has stopped")
+	refuses(t, upgrade(broken(t, key, "exec sleep 600"), "--timeout=5s"), "m1 failed to run bad", "does not answer")
+	says(t, c.must(t, 2, "upgrade", "status"), "m1", "failed", "m2", "waiting for m1", "m5", "waiting for m1")
+	says(t, c.must(t, 2, "upgrade", "pause"), "m2", "paused", "m5", "paused")
+
+	says(t, upgrade(good, "--only=m2,m4").String(), "exit code 0", "m1", "paused", "m2", "next", "done", "m3", "paused", "m4", "next", "done")
+	if a := upgrade("finish"); a.code != 0 || strings.Count(a.out, "next") != 5 || strings.Count(a.out, "done") != 5 {
+		t.Fatal(a)
+	}
+	if err := cmp.Or(c.lab.Stop(1), c.lab.Start(t.Context(), 1)); err != nil {
+		t.Fatal(err)
+	}
+	if string(readFile(t, fmt.Sprintf("/proc/%d/exe", c.lab.PID(1)))) != string(readFile(t, next)) {
+		t.Error("m1 runs another program after a restart")
+	}
+	if after := c.processes(t); len(before) != 6 || !maps.Equal(before, after) {
+		t.Errorf("the containers were %v, and are %v", before, after)
+	}
+}
+
+// A pod's query gets no refusal while the peer is down. So its resolver repeats the query, and doesn't fail.
+func TestNamesWaitForARestartingPeer(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/client")
+	c.whole(t)
+	c.apply(t, 1, "alice", podSpec{name: "client", args: serve, grace: "1m"}.String())
+	client := c.awaitReady(t, 1, "client")
+	own := c.nameserver(t, client)
+	if err := c.lab.Stop(client.machine(t)); err != nil {
+		t.Fatal(err)
+	}
+	says(t, client.resolve(t, own, "client.default.pod.cluster. AAAA"), "timeout")
+}

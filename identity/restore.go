@@ -1,0 +1,44 @@
+package identity
+
+import (
+	"crypto/ed25519"
+	"io"
+	"time"
+
+	"starling.dev/starling/crdt"
+)
+
+// Successor is a new machine that replaces all members of a cluster that is restored from a backup.
+type Successor struct {
+	Key  ed25519.PrivateKey
+	Name string
+	// Token identifies its seat among the voters.
+	Token uint64
+	// Cuts holds the heads of the old members' logs, up to which their entries stay valid.
+	Cuts map[crdt.MachineID]crdt.Heads
+}
+
+// Restore makes a successor the only member and the only voter. sponsor is the key of an old member. It admits the
+// successor, and loses its authority like the others.
+func (l *Log) Restore(sponsor ed25519.PrivateKey, s Successor, now time.Time, rnd io.Reader) error {
+	old, clock := l.Snapshot().Members(), ClockAt(now)
+	token, err := NewKey(rnd)
+	if err != nil {
+		return err
+	}
+	grant, err := l.issue(sponsor, clock, Grant{TokenKey: publicOf(token), Sponsor: IDOf(publicOf(sponsor)), ExpiresUnixMillis: uint64(now.UnixMilli())})
+	if err != nil {
+		return err
+	}
+	admit := Admit{PublicKey: publicOf(s.Key), Name: s.Name, Grant: grant.id}
+	admit.Proof = ed25519.Sign(token, proofContent(l.id, admit.PublicKey, admit.Name, admit.Binding))
+	if _, err := l.issue(sponsor, clock, admit); err != nil {
+		return err
+	}
+	for _, m := range old {
+		if _, err := l.RemoveMachine(s.Key, clock, Remove{Machine: m.ID, Reason: "the cluster was restored from a backup", Cut: s.Cuts[m.ID]}); err != nil {
+			return err
+		}
+	}
+	return l.ResetVoters(s.Key, clock, s.Token)
+}

@@ -1,0 +1,237 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+)
+
+// Installer makes hosts members of a cluster.
+type Installer struct {
+	// Name is the machine's name. Default: its host name. Replace is the name of a silent machine that it replaces.
+	Name, Replace string
+	// SkipChecks adds a host although `peer doctor` finds problems there.
+	SkipChecks bool
+	// Backup, if set, holds the cluster that Create restores. It is not encrypted. EmptyVolumes lets pods start
+	// without their data.
+	Backup       io.Reader
+	EmptyVolumes bool
+	// Say reports progress. Required.
+	Say func(format string, args ...any)
+
+	hosts []Host
+	flags []string // of `peer up`
+}
+
+// Parse sets the hosts. The arguments from index dash on are flags of `peer up`, unless dash is negative.
+func (in *Installer) Parse(args []string, dash int) (err error) {
+	if dash >= 0 {
+		args, in.flags = args[:dash], args[dash:]
+	}
+	switch {
+	case len(args) == 0:
+		return errors.New("name a machine, as in root@192.0.2.7")
+	case len(args) > 1 && in.Name+in.Replace != "":
+		return errors.New("--name and --replace apply to one machine; add the machines one by one")
+	case slices.ContainsFunc(in.flags, func(f string) bool { return !strings.HasPrefix(f, "--") }):
+		return errors.New("write the flags after -- as --FLAG=VALUE")
+	case in.Name != "":
+		in.flags = append(in.flags, "--name="+in.Name)
+	}
+	in.hosts, err = parseHosts(args...)
+	return err
+}
+
+// Create creates a cluster on the first host and adds the others. It saves them as the current context.
+func (in Installer) Create(ctx context.Context, all *Contexts, name string) error {
+	if err := all.checkNew(name); err != nil {
+		return fmt.Errorf("%w (--new NAME)", err)
+	}
+	if err := in.begin(ctx, in.hosts[0]); err != nil {
+		return err
+	}
+	if err := all.Add(ctx, name, []string{string(in.hosts[0])}); err != nil {
+		return err
+	}
+	if err := all.Save(); err != nil {
+		return err
+	}
+	in.Say("Your commands now go to this cluster, as context %s.", name)
+	in.hosts = in.hosts[1:]
+	return in.Add(ctx, all, name, all.Named[name].Client(func(error) {}))
+}
+
+// Add adds the hosts to the cluster of a peer, and to the context of that name, if there is one.
+func (in Installer) Add(ctx context.Context, all *Contexts, name string, peer *client.Client) error {
+	for _, h := range in.hosts {
+		if err := in.join(ctx, h, peer); err != nil {
+			return err
+		}
+		if c, ok := all.Named[name]; ok && !slices.Contains(c.Hosts, h) {
+			all.Named[name] = Context{c.Cluster, append(c.Hosts, h)}
+			if err := all.Save(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (in Installer) begin(ctx context.Context, h Host) error {
+	if _, err := h.machines(ctx); err == nil && in.Backup != nil {
+		return fmt.Errorf("%s is a member of a cluster; restore on another machine, or run `peer leave --purge` there first", h)
+	} else if err == nil {
+		in.Say("%s: is a member of a cluster already", h)
+		return nil
+	}
+	said, err := "creating a cluster", in.prepare(ctx, h, 0)
+	if err == nil && in.Backup != nil {
+		said, err = h.run(ctx, in.Backup, fmt.Sprintf("peer restore - --empty-volumes=%t%s", in.EmptyVolumes, in.homeFlags()))
+	}
+	if err != nil {
+		return err
+	}
+	in.Say("%s: %s", h, strings.TrimSpace(said))
+	return in.start(ctx, h)
+}
+
+func (in Installer) join(ctx context.Context, h Host, peer *client.Client) error {
+	ours, err := peer.Machines(ctx, &apiv1.MachinesRequest{})
+	if err != nil {
+		return err
+	}
+	ahead := time.Until(time.UnixMilli(ours.GetView().GetTimeMs()))
+	if theirs, err := h.machines(ctx); err == nil {
+		if !slices.ContainsFunc(ours.GetMachines(), func(m *apiv1.MachineInfo) bool { return m.GetId() == theirs.Self().GetId() }) {
+			return fmt.Errorf("%s is a member of another cluster; run `peer leave --purge` there first", h)
+		}
+		in.Say("%s: is a member already, as %s", h, theirs.Self().GetName())
+		return nil
+	}
+	if err := in.prepare(ctx, h, ahead); err != nil {
+		return err
+	}
+	invited, err := peer.Invite(ctx, &apiv1.InviteRequest{TtlMs: (10 * time.Minute).Milliseconds(), Note: "for " + string(h)})
+	if err != nil {
+		return err
+	}
+	in.Say("%s: joining", h)
+	script := "peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags() // other users can read arguments
+	_, err = h.run(ctx, strings.NewReader(invited.GetToken()), script)
+	if err != nil && !strings.Contains(err.Error(), "belongs to cluster "+ours.GetCluster()+" already") {
+		return err
+	}
+	return in.start(ctx, h)
+}
+
+// homeFlags returns the flags that decide where and under which name the machine keeps its membership.
+func (in Installer) homeFlags() string {
+	var flags []string
+	for _, f := range in.flags {
+		if strings.HasPrefix(f, "--data=") || strings.HasPrefix(f, "--machine-id=") || strings.HasPrefix(f, "--name=") {
+			flags = append(flags, f)
+		}
+	}
+	return quote(flags...)
+}
+
+const (
+	// factsScript prints one line for prepare.
+	factsScript = `has() { for p; do command -v $p >/dev/null || { echo false; return; }; done; echo true; }
+echo "facts: $(uname -m) $(date +%s) $(has systemctl) $(has containerd runc nft ip conntrack) $(has peer)"`
+	packagesScript = `command -v apt-get >/dev/null || { echo "install containerd, runc, nftables, iproute2 and conntrack there first" >&2; exit 1; }
+export DEBIAN_FRONTEND=noninteractive
+packages="nftables iproute2 conntrack"
+command -v containerd >/dev/null || packages="$packages containerd runc"
+apt-get -qq update
+apt-get -qq -o DPkg::Lock::Timeout=300 install -y --no-install-recommends $packages`
+	// programScript takes the program's size, since a connection that breaks only ends the input.
+	programScript = `cd /usr/local/bin; cat >peer.new; [ $(wc -c <peer.new) = %d ]; chmod 755 peer.new; sync peer.new; mv peer.new peer`
+)
+
+// maxSkew is how much a new machine's clock may be wrong.
+const maxSkew = time.Minute
+
+// prepare installs what the host lacks, and checks it. ahead is how far the cluster's clock is ahead of ours.
+func (in Installer) prepare(ctx context.Context, h Host, ahead time.Duration) error {
+	out, err := h.run(ctx, nil, factsScript)
+	if err != nil {
+		return err
+	}
+	var arch string
+	var clock int64
+	var systemd, packages, program bool
+	_, facts, _ := strings.Cut(out, "facts:")
+	if _, err := fmt.Sscan(facts, &arch, &clock, &systemd, &packages, &program); err != nil {
+		return fmt.Errorf("%s: unexpected output of the shell: %q", h, out)
+	}
+	switch skew := (time.Until(time.Unix(clock, 0)) - ahead).Abs(); {
+	case !systemd:
+		return fmt.Errorf("%s has no systemd; use `peer invite`, and run `peer up` with its own service manager", h)
+	case skew > maxSkew && !in.SkipChecks:
+		return fmt.Errorf("%s: its clock is wrong by %s; set it, for example with `timedatectl set-ntp true`", h, skew.Round(time.Second))
+	case !program && map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[arch] != runtime.GOARCH:
+		return fmt.Errorf("%s is an %s machine, but this program is for %s; install the right package there first", h, arch, runtime.GOARCH)
+	case !packages:
+		in.Say("%s: installing containerd and the network's tools", h)
+		if _, err := h.run(ctx, nil, packagesScript); err != nil {
+			return err
+		}
+	}
+	if !program {
+		in.Say("%s: copying the program", h)
+		err = copyProgram(ctx, h)
+	}
+	if err != nil || in.SkipChecks {
+		return err
+	}
+	if out, err = h.run(ctx, nil, "peer doctor"); err != nil && out != "" {
+		return fmt.Errorf("%s was not added, because it has these problems:\n%sFix them and run this command again, or use --skip-checks", h, out)
+	}
+	return err
+}
+
+func copyProgram(ctx context.Context, h Host) error {
+	self, err := os.Open("/proc/self/exe")
+	if err != nil {
+		return err
+	}
+	defer self.Close()
+	info, err := self.Stat()
+	if err == nil {
+		_, err = h.run(ctx, self, fmt.Sprintf(programScript, info.Size()))
+	}
+	return err
+}
+
+// start starts the service, waits until the machine works, and reports the problems that remain.
+func (in Installer) start(ctx context.Context, h Host) error {
+	if _, err := h.run(ctx, nil, "peer install --"+quote(in.flags...)); err != nil {
+		return err
+	}
+	peer := Context{Hosts: []Host{h}}.Client(nil)
+	defer peer.Close()
+	got, err := peer.Machines(ctx, &apiv1.MachinesRequest{})
+	if err != nil {
+		return err
+	}
+	name := got.Self().GetName()
+	if out, err := h.run(ctx, nil, "peer wait --for converged --timeout 2m"+quote("machine/"+name)); err != nil {
+		return errors.Join(err, errors.New(out))
+	}
+	why, err := peer.Why(ctx, &apiv1.WhyRequest{Key: &apiv1.Key{Kind: "Machine", Name: name}})
+	for _, f := range why.GetBeside() {
+		in.Say("%s: %s. %s", h, f.GetSentence(), f.GetFix())
+	}
+	in.Say("%s: runs as machine %s", h, name)
+	return err
+}
