@@ -2,6 +2,8 @@ package wire
 
 import (
 	"bytes"
+	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,10 +12,9 @@ import (
 	"starling.dev/starling/quorum"
 )
 
-// A hostile frame never causes a panic, and a decoded message survives another round of encoding.
-func FuzzDecode(f *testing.F) {
+func samples() []Message {
 	heads := crdt.Heads{{1}: {Seq: 7, Hash: crdt.ID{2}}, {3}: {Seq: 1 << 40}}
-	for _, m := range []Message{
+	return []Message{
 		Push{Batches: [][]byte{{1, 2, 3}, {}}, Fresh: true}, Push{Last: true}, Digest{Heads: crdt.ID{1}, Auth: crdt.ID{2}},
 		Vector{Heads: heads, Last: true, Want: []byte{1, 9}}, Sums{Heads: &crdt.Sums{{3}}}, Ack{Heads: heads}, Have{Heads: heads}, Prune{Actor: crdt.ActorID{6}},
 		Graft{Ranges: []crdt.Range{{Actor: crdt.ActorID{1}, From: 1, To: 9}}}, Pull{Ranges: []crdt.Range{{Actor: crdt.ActorID{2}, From: 3, To: 4}}},
@@ -25,7 +26,29 @@ func FuzzDecode(f *testing.F) {
 		Answered{Key: "lease/1", Reply: quorum.Reply{Phase: quorum.Prepare, OK: true, Value: []byte{4}}},
 		Copy{Set: crdt.ID{3}, Registers: []Register{{Key: "voters", Acceptor: quorum.Acceptor{Value: []byte{5}}}}},
 		Ask{Machine: crdt.MachineID{1}, Nonce: 7}, Vote{Machine: crdt.MachineID{1}, Nonce: 7, Silent: true},
-	} {
+	}
+}
+
+// Peers of version 0.1.0 send and expect these frames. Add samples, but never change the file.
+func TestReleasedMessagesKeepTheirEncoding(t *testing.T) {
+	var frames []string
+	for _, m := range samples() {
+		frames = append(frames, fmt.Sprintf("%x", Encode(m)))
+	}
+	released, err := os.ReadFile("testdata/v0.1.0/frames.hex")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range strings.Fields(string(released)) {
+		if _, err := Decode(Encode(samples()[i])); err != nil || frames[i] != want {
+			t.Errorf("%T is encoded as %s, want %s (%v)", samples()[i], frames[i], want, err)
+		}
+	}
+}
+
+// A hostile frame never causes a panic, and a decoded message survives another round of encoding.
+func FuzzDecode(f *testing.F) {
+	for _, m := range samples() {
 		f.Add(Encode(m))
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
