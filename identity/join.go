@@ -153,7 +153,7 @@ func (v *chainCheck) record(raw []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := rec.Verify(v.id); err != nil {
+	if err := rec.verify(crdt.VerifyEd25519, v.id); err != nil {
 		return err
 	}
 	issuer := rec.IssuerID()

@@ -14,6 +14,8 @@ import (
 // order and however often the records arrived. Only [Log.Since] and [Log.Len] depend on this copy's
 // own order, for its disk.
 type Log struct {
+	// Verify checks signatures. A simulation replaces it, before the first snapshot, to check each only once.
+	Verify  crdt.Verifier
 	genesis Genesis
 	id      ClusterID
 	nodes   []*node
@@ -43,6 +45,7 @@ func NewLog(g Genesis) (*Log, error) {
 		return nil, err
 	}
 	return &Log{
+		Verify:  crdt.VerifyEd25519,
 		genesis: g,
 		id:      g.ID(),
 		index:   map[crdt.ID]int{},
@@ -145,7 +148,7 @@ func (l *Log) Add(raw []byte) (grew bool, err error) {
 	if _, known := l.index[rec.id]; known {
 		return false, nil
 	}
-	if err := rec.Verify(l.id); err != nil {
+	if err := rec.verify(l.Verify, l.id); err != nil {
 		return false, err
 	}
 	return l.AddVerified(rec)

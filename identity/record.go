@@ -138,10 +138,12 @@ func (d *decoder) ids(limit int) []crdt.ID {
 	return ids
 }
 
-// Verify checks the signature for a cluster. The error wraps [ErrForged].
-func (r Record) Verify(cluster ClusterID) error {
+// CheckRecord checks that a record was signed for this cluster. The error wraps [ErrForged].
+func (s *Snapshot) CheckRecord(r Record) error { return r.verify(s.verify, s.cluster) }
+
+func (r Record) verify(check crdt.Verifier, cluster ClusterID) error {
 	content := r.raw[:len(r.raw)-ed25519.SignatureSize]
-	if !ed25519.Verify(r.Issuer, signed(cluster, content), r.Sig) {
+	if !check(r.Issuer, signed(cluster, content), r.Sig) {
 		return fmt.Errorf("%w: the signature of %s record %s is wrong, or of another cluster", ErrForged, r.Kind, r.id)
 	}
 	return nil

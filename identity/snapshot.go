@@ -32,6 +32,7 @@ type Machine struct {
 // Snapshot is the state of a log at one time. It is immutable, and any number of goroutines may
 // read it. It implements [Trust].
 type Snapshot struct {
+	verify   crdt.Verifier
 	cluster  ClusterID
 	judge    *view // fully computed: reading it writes nothing
 	machines []Machine
@@ -53,6 +54,7 @@ func (l *Log) Snapshot() *Snapshot {
 func newSnapshot(l *Log) *Snapshot {
 	nodes := slices.Clip(l.nodes)
 	s := &Snapshot{
+		verify:  l.Verify,
 		cluster: l.id,
 		judge:   newJudge(l.genesis, nodes).view(union([]past{{{0, len(nodes)}}}, nil)),
 		byID:    map[crdt.MachineID]int{},

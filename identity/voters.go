@@ -129,7 +129,7 @@ func voteText(cluster ClusterID, ballot []byte, set crdt.ID) []byte {
 // CheckVote reports whether a machine of the cluster signed the vote.
 func (s *Snapshot) CheckVote(ballot []byte, set crdt.ID, v Vote) bool {
 	m, ok := s.ByID(v.Machine)
-	return ok && ed25519.Verify(m.PublicKey, voteText(s.cluster, ballot, set), v.Signature)
+	return ok && s.verify(m.PublicKey, voteText(s.cluster, ballot, set), v.Signature)
 }
 
 // SignSeat returns a machine's signed request for a seat in the set after the given one.
@@ -144,7 +144,7 @@ func seatText(cluster ClusterID, after crdt.ID, token uint64) []byte {
 // CheckSeat reports whether a machine of the cluster signed the request for the seat.
 func (s *Snapshot) CheckSeat(after crdt.ID, seat Seat, signature []byte) bool {
 	m, ok := s.ByID(seat.Machine)
-	return ok && ed25519.Verify(m.PublicKey, seatText(s.cluster, after, seat.Token), signature)
+	return ok && s.verify(m.PublicKey, seatText(s.cluster, after, seat.Token), signature)
 }
 
 // signed checks the votes of a record. The signers must have been admitted in its past.
@@ -156,7 +156,7 @@ func (l *Log) signed(b Voters, before past) bool {
 			return true
 		}
 		a, _ := admission(l.nodes[l.admits[v.Machine][i]].rec.Body)
-		return !ed25519.Verify(a.PublicKey, text, v.Signature)
+		return !l.Verify(a.PublicKey, text, v.Signature)
 	})
 }
 

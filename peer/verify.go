@@ -120,7 +120,7 @@ func (v *Verifier) records(m wire.AuthRecords) (wire.Message, error) {
 	share(len(m.Records), func(i int) {
 		rec, err := identity.ParseRecord(m.Records[i])
 		if err == nil {
-			err = rec.Verify(snapshot.Cluster())
+			err = snapshot.CheckRecord(rec)
 		}
 		faults[i] = err
 	})
