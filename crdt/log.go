@@ -80,6 +80,7 @@ type Log struct {
 	births map[ActorID]Birth
 	forks  map[ActorID]Fork
 	sums   Sums
+	digest ID // of sums; zero if outdated
 }
 
 // NewLog returns an empty log.
@@ -219,6 +220,7 @@ func (l *Log) Convict(f Fork) bool {
 }
 
 func (l *Log) setHead(actor ActorID, h Head) {
+	l.digest = ID{}
 	if old, ok := l.heads[actor]; ok {
 		l.sums.Remove(actor, headHash(actor, old))
 		delete(l.heads, actor)
@@ -242,7 +244,12 @@ func (l *Log) Head(actor ActorID) Head { return l.heads[actor] }
 func (l *Log) Heads() Heads { return maps.Clone(l.heads) }
 
 // Digest returns the hash of all heads. Equal heads have equal digests.
-func (l *Log) Digest() ID { return l.sums.Digest() }
+func (l *Log) Digest() ID {
+	if l.digest.IsZero() {
+		l.digest = l.sums.Digest()
+	}
+	return l.digest
+}
 
 // Sums returns the hashes of the heads, by bucket.
 func (l *Log) Sums() Sums { return l.sums }

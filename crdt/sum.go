@@ -79,11 +79,11 @@ func (s Sums) Digest() ID {
 	if s == (Sums{}) {
 		return ID{}
 	}
-	h := sha256.New()
+	var all [Buckets * len(ID{})]byte
 	for i := range s {
-		h.Write(s[i][:])
+		*(*ID)(all[i*len(ID{}):]) = s[i]
 	}
-	return ID(h.Sum(nil))
+	return sha256.Sum256(all[:])
 }
 
 // Differ returns the buckets in which s and o differ, in order.

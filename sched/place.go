@@ -206,11 +206,8 @@ func memory(b int64) string {
 // Score is the rendezvous (highest random weight) hash of an object and a member,
 // after Thaler and Ravishankar, "A Name-Based Mapping Scheme for Rendezvous" (1996).
 func Score(object, member string) uint64 {
-	h := sha256.New()
-	h.Write([]byte(object))
-	h.Write([]byte{0})
-	h.Write([]byte(member))
-	return binary.BigEndian.Uint64(h.Sum(nil))
+	sum := sha256.Sum256(append(append(append(make([]byte, 0, 128), object...), 0), member...))
+	return binary.BigEndian.Uint64(sum[:])
 }
 
 // Executor returns the member with the highest score; ties go to the lesser name. When a member

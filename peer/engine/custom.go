@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/registry"
+	"starling.dev/starling/peer/turn"
 )
 
 // define handles a changed Kind, Step or Target. It updates a custom kind from its Kind object.
@@ -52,7 +53,7 @@ func (e *world) Registered() *registry.Registration {
 			}
 		}
 	}
-	for _, name := range sortedKeys(e.reg.Kinds) {
+	for _, name := range turn.SortedKeys(e.reg.Kinds) {
 		if old.Kinds[name].Signature != e.reg.Kinds[name].Signature {
 			e.recompose(name)
 		}
@@ -104,7 +105,7 @@ func (e *world) recompose(name string) {
 // kind remain, which happens after a partition.
 func (e *world) tables(customs map[string]registry.Custom, fresh []registry.Applicant) *api.Catalog {
 	var tables []api.Table
-	for _, name := range sortedKeys(customs) {
+	for _, name := range turn.SortedKeys(customs) {
 		made := slices.ContainsFunc(fresh, func(a registry.Applicant) bool { return a.Object.Key == custom.KindObject(name) })
 		if made || e.Alive(name) || len(e.list(name)) > 0 {
 			tables = append(tables, customs[name].Table)

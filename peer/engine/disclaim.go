@@ -3,6 +3,7 @@ package engine
 import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/turn"
 )
 
 // An incarnation that loses its name to a concurrent creation keeps its results. It gets the name
@@ -45,7 +46,7 @@ func (e *runner) disclaimAgain(t *tracked) {
 		return
 	}
 	id := t.snap().ID
-	for _, name := range sortedKeys(e.effects.byID[id]) {
+	for _, name := range turn.SortedKeys(e.effects.byID[id]) {
 		ef := e.effects.byID[id][name]
 		if _, busy := t.running[name]; busy || !ef.Back {
 			continue
@@ -56,7 +57,7 @@ func (e *runner) disclaimAgain(t *tracked) {
 			e.disclaim(t, id, &step)
 		}
 	}
-	for _, name := range sortedKeys(t.disclaimed) {
+	for _, name := range turn.SortedKeys(t.disclaimed) {
 		r, said := t.snap().Results[name], t.disclaimed[name]
 		switch step, ok := t.kind.Graph.Step(name); {
 		case said.id != id:

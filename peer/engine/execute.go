@@ -233,7 +233,7 @@ func (e *runner) cancel(t *tracked, step string) {
 // startReport replicates the start of long steps, and returns when the next report is due.
 func (e *runner) startReport(t *tracked) time.Time {
 	var next time.Time
-	for _, step := range sortedKeys(t.running) {
+	for _, step := range turn.SortedKeys(t.running) {
 		a := t.running[step]
 		if a.reported || a.undo || a.stray || a.objectID != t.snap().ID {
 			continue

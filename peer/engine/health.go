@@ -5,6 +5,7 @@ import (
 	"starling.dev/starling/crdt"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/turn"
 )
 
 // Probed is a new probe result of a container on this machine. It is never replicated; only the
@@ -63,8 +64,8 @@ func (q Queries) Here() []*lifecycle.Object {
 
 // Probes returns the last probe results of this machine.
 func (e *Engine) Probes() (list []Probed) {
-	for _, id := range sortedKeys(e.health) {
-		for _, container := range sortedKeys(e.health[id]) {
+	for _, id := range turn.SortedKeys(e.health) {
+		for _, container := range turn.SortedKeys(e.health[id]) {
 			list = append(list, e.health[id][container])
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/registry"
+	"starling.dev/starling/peer/turn"
 )
 
 // Attached reports that the program of a custom loop has attached to this peer. Steps that waited
@@ -106,7 +107,7 @@ func (e *table) EditedAt(ref crdt.Ref, by api.Authors) (at uint64) {
 func (e *Engine) attached(a Attached) {
 	for _, t := range e.objects {
 		woken := false
-		for _, step := range sortedKeys(t.tries) {
+		for _, step := range turn.SortedKeys(t.tries) {
 			if t.kind.Graph.StepOwner(step) == a.Loop {
 				t.tries[step].woken, t.tries[step].next = true, e.turn.Now
 				woken = true
@@ -122,7 +123,7 @@ func (e *Engine) attached(a Attached) {
 // Graphs returns the current lifecycles of all kinds, sorted by kind.
 func (q Queries) Graphs() []*lifecycle.Graph {
 	var list []*lifecycle.Graph
-	for _, name := range sortedKeys(q.e.reg.Kinds) {
+	for _, name := range turn.SortedKeys(q.e.reg.Kinds) {
 		if _, there := q.Catalog().KindByName(name); there {
 			list = append(list, q.e.reg.Kinds[name].Kind.Graph)
 		}

@@ -29,7 +29,7 @@ type judge struct {
 func (e *judge) concerns(t *tracked) bool {
 	self := e.turn.Self.Name
 	machine := t.machine()
-	if t.snap().Deleted || machine == self || e.executor(t) == self || len(t.running) > 0 || e.effects.any(t.snap().ID) {
+	if t.snap().Deleted || machine == self || e.executes(t) || len(t.running) > 0 || e.effects.any(t.snap().ID) {
 		return true
 	}
 	if _, promised := e.held.byID[t.snap().ID]; promised {

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -120,12 +119,4 @@ func (e *Engine) recover(local map[string][]byte) error {
 	}
 	e.sortQueue()
 	return nil
-}
-
-// sortedKeys returns the keys of a map in order. The map is usually empty.
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
-	if len(m) == 0 {
-		return nil
-	}
-	return slices.Sorted(maps.Keys(m))
 }

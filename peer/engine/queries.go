@@ -37,10 +37,7 @@ func (q Queries) See(key api.Key) (Seen, bool) {
 }
 
 func (q Queries) see(t *tracked) Seen {
-	snap := t.snap()
-	if t.kind.Derive != nil {
-		snap = q.e.withDerived(t.snap(), t.kind.Derive(t.snap(), &view{e: q.e.judge}))
-	}
+	snap := q.e.derive(t, &view{e: q.e.judge})
 	folded, _ := q.e.replica.State().Object(t.ref)
 	s := Seen{Invalid: t.cached().invalid, Object: snap, Folded: folded, Kind: t.kind, Eval: t.kind.Graph.Evaluate(snap, q.e.goal(t), q.e.env(t, snap))}
 	q.e.stays(t, &s.Eval)

@@ -8,7 +8,7 @@ import (
 
 // ask asks the voters about every machine that an object waits for, if it is time.
 func (e *Engine) ask() {
-	for _, name := range sortedKeys(e.asked) {
+	for _, name := range turn.SortedKeys(e.asked) {
 		if id, ok := e.turn.Trust.IDOf(name); ok && e.silence.Ask(id) {
 			e.SilenceChanged(name)
 		}

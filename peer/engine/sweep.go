@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/turn"
 )
 
 // A disk that was restored from an older copy may not know all containers on its machine. So each
@@ -51,7 +52,7 @@ func (e *Engine) awaitsStart(t *tracked, run lifecycle.Run) bool {
 // hostScanned adopts the reservations that the startup scan found, and wakes the objects that waited for it.
 func (e *Engine) hostScanned(s HostScanned) {
 	e.unscanned = false
-	for _, id := range sortedKeys(s.Runs) {
+	for _, id := range turn.SortedKeys(s.Runs) {
 		e.held.promise(id, e.held.byID[id].Most(s.Runs[id]))
 	}
 	e.wakeOwn()

@@ -185,6 +185,15 @@ func (e *table) executor(t *tracked) string {
 	return t.executor
 }
 
+// executes reports whether this peer is the object's executor. It is not, as long as a member that once
+// won against it is eligible.
+func (e *table) executes(t *tracked) bool {
+	if id, ok := e.turn.Trust.IDOf(t.executor); ok && id != e.turn.Self.ID && e.turn.Members.Alive(id) {
+		return false
+	}
+	return e.executor(t) == e.turn.Self.Name
+}
+
 func (e *table) goal(t *tracked) string {
 	if t.snap().Deleted {
 		return lifecycle.Deleted

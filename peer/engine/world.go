@@ -108,7 +108,7 @@ func (e *world) MemberChanged(name string) {
 func (e *world) ClusterChanged() {
 	e.eligible, e.routes = nil, routes{}
 	for _, t := range e.objects {
-		if t.warm = nil; t.unseen { // it may contain old names of machines
+		if t.warm, t.executor = nil, ""; t.unseen { // they may contain old names of machines
 			continue
 		}
 		e.refresh(t)
@@ -121,7 +121,7 @@ func (e *world) ClusterChanged() {
 // skips objects that were left to others, unless this peer executes them now.
 func (e *world) markUnsettled() {
 	for ref, t := range e.objects {
-		if t.life == 0 || t.unseen || t.verdict == lifecycle.Converged || t.left && e.executor(t) != e.turn.Self.Name {
+		if t.life == 0 || t.unseen || t.verdict == lifecycle.Converged || t.left && !e.executes(t) {
 			continue
 		}
 		e.mark(ref)

@@ -46,10 +46,11 @@ type compaction struct {
 	segments   map[crdt.Segment]*compacted
 	// busy holds the segments that the sweep must visit.
 	busy map[crdt.Segment]bool
-	// sums are the hashes of the entries that are ignored here; nil if outdated.
-	sums  *crdt.Sums
-	sweep time.Time // when to continue it; zero if there is no work
-	own   ownLogs
+	// sums are the hashes of the entries that are ignored here.
+	sums   crdt.Sums
+	digest crdt.ID   // of sums; zero if outdated
+	sweep  time.Time // when to continue it; zero if there is no work
+	own    ownLogs
 	// collected maps incarnations that were dropped here, since their creation is covered, to the
 	// segment of the creation. This machine covers its own entries about them next.
 	collected map[crdt.ID]crdt.Segment
@@ -73,7 +74,7 @@ type compacted struct {
 	again            time.Time // when to check the waiting entries again
 	// stubs are the covered entries without content on disk.
 	stubs crdt.Seqs
-	// stated hashes the covered entries, and effective those that are ignored. Zero means outdated.
+	// stated hashes the covered entries, and effective those that are ignored.
 	stated, effective crdt.ID
 	// forced is set when another peer with the same log ignores the pending entries.
 	forced bool
@@ -112,16 +113,21 @@ func (k *compaction) learn(st crdt.Compacted) bool {
 	}
 	k.segments[s] = l
 	l.said = append(slices.DeleteFunc(l.said, func(old crdt.Compacted) bool { return len(old.Seqs.Minus(st.Seqs)) == 0 }), st)
-	l.covered, l.stated = l.covered.Union(fresh), crdt.ID{}
+	l.covered = l.covered.Union(fresh)
 	l.pending = l.pending.Union(fresh.Within(1, k.c.journal.log.Head(s.Actor).Seq))
-	k.inEffect(l)
+	k.inEffect(s, l)
 	k.save(s)
 	k.look(s)
 	return true
 }
 
-// inEffect records that more entries of a segment are ignored.
-func (k *compaction) inEffect(l *compacted) { l.effective, k.sums, k.unsaved = crdt.ID{}, nil, true }
+// inEffect updates the hashes after more entries of a segment were covered or ignored.
+func (k *compaction) inEffect(s crdt.Segment, l *compacted) {
+	k.sums.Remove(s.Actor, l.effective)
+	l.stated, l.effective = hashSeqs(s, l.covered), hashSeqs(s, l.covered.Minus(l.pending))
+	k.sums.Add(s.Actor, l.effective)
+	k.digest, k.unsaved = crdt.ID{}, true
+}
 
 // save makes the state of a segment durable.
 func (k *compaction) save(s crdt.Segment) {
@@ -153,46 +159,21 @@ func (k *compaction) arrived(actor crdt.ActorID, from, to uint64) {
 	}
 }
 
-// inEffectSums returns the hashes of the ignored entries. With the log they determine the state.
-func (k *compaction) inEffectSums() crdt.Sums {
-	if k.sums == nil {
-		sums := k.fold(func(l *compacted, s crdt.Segment) crdt.ID { return l.inEffect(s) })
-		k.sums = &sums
+// ignored returns the digest of the ignored entries. With the log they determine the state.
+func (k *compaction) ignored() crdt.ID {
+	if k.digest.IsZero() {
+		k.digest = k.sums.Digest()
 	}
-	return *k.sums
+	return k.digest
 }
 
 // within returns the digest of the ignored entries up to the given heads.
 func (k *compaction) within(heads crdt.Heads) crdt.ID {
-	return k.fold(func(l *compacted, s crdt.Segment) crdt.ID {
-		return hashSeqs(s, l.covered.Minus(l.pending).Within(1, heads[s.Actor].Seq))
-	}).Digest()
-}
-
-// fold adds up the hashes of all segments, except those that are zero.
-func (k *compaction) fold(of func(*compacted, crdt.Segment) crdt.ID) (sums crdt.Sums) {
+	var sums crdt.Sums
 	for s, l := range k.segments { // the order has no effect
-		if one := of(l, s); !one.IsZero() {
-			sums.Add(s.Actor, one)
-		}
+		sums.Add(s.Actor, hashSeqs(s, l.covered.Minus(l.pending).Within(1, heads[s.Actor].Seq)))
 	}
-	return sums
-}
-
-// known returns the hash of the covered entries.
-func (l *compacted) known(s crdt.Segment) crdt.ID {
-	if l.stated.IsZero() {
-		l.stated = hashSeqs(s, l.covered)
-	}
-	return l.stated
-}
-
-// inEffect returns the hash of the ignored entries; zero if there are none.
-func (l *compacted) inEffect(s crdt.Segment) crdt.ID {
-	if l.effective.IsZero() {
-		l.effective = hashSeqs(s, l.covered.Minus(l.pending))
-	}
-	return l.effective
+	return sums.Digest()
 }
 
 func sortedSegments[V any](m map[crdt.Segment]V) []crdt.Segment {
@@ -252,8 +233,10 @@ func (k *compaction) load(local map[string][]byte) error {
 		}
 		s := l.said[0].Segment()
 		k.segments[s] = l
+		k.inEffect(s, l)
 		k.look(s)
 	}
+	k.unsaved = false
 	return nil
 }
 
@@ -330,7 +313,7 @@ func (k *compaction) step(s crdt.Segment, l *compacted, run crdt.Span) {
 	}
 	if len(found.settled) > 0 {
 		l.pending = l.pending.Minus(found.settled)
-		k.inEffect(l)
+		k.inEffect(s, l)
 	}
 	if len(found.stubs) > 0 {
 		k.save(s)

@@ -90,11 +90,7 @@ func (k *compaction) ownPass() {
 			from: 1, found: map[crdt.Segment]crdt.Seqs{}, ended: map[crdt.Segment]crdt.Seqs{},
 			of: maps.Clone(k.collected), founded: map[crdt.Segment]map[crdt.Segment]bool{}, begun: now,
 		}
-		for _, actor := range sortedActors(k.c.journal.log.Heads()) {
-			if k.c.journal.machine(actor) == k.c.turn.Self.ID {
-				o.pass.actors = append(o.pass.actors, actor)
-			}
-		}
+		o.pass.actors = sortedActors(k.c.journal.logsOf(k.c.turn.Self.ID))
 	}
 	k.readOwn(o.pass, limits)
 	o.next = k.c.turn.Now.Add(sweepEvery)

@@ -70,7 +70,7 @@ func (k *compaction) offer(to crdt.MachineID, buckets, want []byte) {
 		m := wire.CompactedOffer{Heads: heads, Sets: make(map[crdt.Segment]wire.Standing, len(page))}
 		for _, s := range page {
 			l := k.segments[s]
-			m.Sets[s] = wire.Standing{Stated: l.known(s), InEffect: l.inEffect(s), Settled: len(l.pending.Minus(l.waiting)) == 0}
+			m.Sets[s] = wire.Standing{Stated: l.stated, InEffect: l.effective, Settled: len(l.pending.Minus(l.waiting)) == 0}
 		}
 		if last {
 			m.Want = want
@@ -87,9 +87,9 @@ func (k *compaction) receiveOffer(from crdt.MachineID, m wire.CompactedOffer) {
 	for _, s := range sortedSegments(m.Sets) {
 		l, theirs := k.segments[s], m.Sets[s]
 		switch {
-		case l == nil || l.known(s) != theirs.Stated:
+		case l == nil || l.stated != theirs.Stated:
 			missing = append(missing, s)
-		case theirs.Settled && l.inEffect(s) != theirs.InEffect && m.Heads == k.c.journal.log.Digest() && len(l.pending) > 0 && !l.forced:
+		case theirs.Settled && l.effective != theirs.InEffect && m.Heads == k.c.journal.log.Digest() && len(l.pending) > 0 && !l.forced:
 			l.forced, l.waiting = true, nil // the entries that supersede them may have arrived
 			k.look(s)
 		}

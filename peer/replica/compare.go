@@ -41,8 +41,7 @@ func (c *Replica) receiveSums(from crdt.MachineID, m wire.Sums) {
 		c.spread.differ(from, m.Heads)
 	}
 	if m.Compacted != nil {
-		own := c.compaction.inEffectSums()
-		if buckets := own.Differ(m.Compacted); len(buckets) > 0 {
+		if buckets := c.compaction.sums.Differ(m.Compacted); len(buckets) > 0 {
 			c.compaction.offer(from, buckets, buckets)
 		}
 	}

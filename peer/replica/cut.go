@@ -13,12 +13,7 @@ import (
 // removal. If the machine has more logs than a cut can list, CutOf returns the latest ones; what
 // loops decided in the others is decided again.
 func (r Reader) CutOf(id crdt.MachineID) crdt.Heads {
-	cut := crdt.Heads{}
-	for actor, head := range r.c.journal.log.Heads() {
-		if r.c.journal.machine(actor) == id {
-			cut[actor] = head
-		}
-	}
+	cut := r.c.journal.logsOf(id)
 	if len(cut) <= identity.MaxCut {
 		return cut
 	}
@@ -30,6 +25,13 @@ func (r Reader) CutOf(id crdt.MachineID) crdt.Heads {
 		delete(cut, actor)
 	}
 	return cut
+}
+
+// logsOf returns the heads of a machine's logs.
+func (j *journal) logsOf(id crdt.MachineID) crdt.Heads {
+	heads := j.log.Heads()
+	maps.DeleteFunc(heads, func(actor crdt.ActorID, _ crdt.Head) bool { return j.machine(actor) != id })
+	return heads
 }
 
 // boots numbers the logs of a machine from 1, in the order of their births.

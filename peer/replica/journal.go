@@ -336,10 +336,3 @@ func (j *journal) sealBatch(changes [][]byte) {
 
 // ownSeq returns the sequence number of the last own change, sealed or not.
 func (j *journal) ownSeq() uint64 { return j.log.Head(j.actor).Seq + uint64(len(j.turn)) }
-
-func (j *journal) entries() (n uint64) {
-	for _, h := range j.log.Heads() {
-		n += h.Seq
-	}
-	return n
-}

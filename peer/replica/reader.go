@@ -33,7 +33,7 @@ func (r Reader) Heads() crdt.Heads { return r.c.journal.log.Heads() }
 
 // Digest returns the hashes of everything that this peer holds. It begins an anti-entropy exchange.
 func (r Reader) Digest() wire.Digest {
-	return wire.Digest{Heads: r.c.journal.log.Digest(), Auth: r.c.turn.Trust.Root, Compacted: r.c.compaction.inEffectSums().Digest()}
+	return wire.Digest{Heads: r.c.journal.log.Digest(), Auth: r.c.turn.Trust.Root, Compacted: r.c.compaction.ignored()}
 }
 
 // Synced reports whether another member has confirmed, since the start, that this peer's state is
@@ -46,7 +46,7 @@ func (r Reader) SyncedWithMost() bool { return len(r.c.spread.synced) >= len(r.c
 // Count adds counters for tests and diagnosis to figures.
 func (r Reader) Count(figures map[string]int64) {
 	j, k := r.c.journal, r.c.compaction
-	figures["actors"], figures["entries"], figures["unreadable"] = int64(len(j.log.Heads())), int64(j.entries()), int64(j.unreadable)
+	figures["actors"], figures["entries"], figures["unreadable"] = int64(len(j.log.Heads())), int64(j.log.Entries()), int64(j.unreadable)
 	figures["compacted"], figures["collected"] = int64(k.stubs()), int64(len(k.collected))
 }
 

@@ -152,12 +152,10 @@ func (r *replicator) receiveDigest(from crdt.MachineID, m wire.Digest) {
 	own := r.c.Digest()
 	differ := wire.Sums{}
 	if m.Heads != own.Heads {
-		sums := r.c.journal.log.Sums()
-		differ.Heads = &sums
+		differ.Heads = new(r.c.journal.log.Sums())
 	}
 	if m.Compacted != own.Compacted {
-		sums := r.c.compaction.inEffectSums()
-		differ.Compacted = &sums
+		differ.Compacted = new(r.c.compaction.sums)
 	}
 	if differ != (wire.Sums{}) {
 		r.c.turn.Send(from, differ)

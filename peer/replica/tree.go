@@ -181,9 +181,8 @@ func (r *replicator) arrived(from crdt.MachineID, actor crdt.ActorID, fresh bool
 // receiveHave records announced entries that are not here yet.
 func (r *replicator) receiveHave(from crdt.MachineID, m wire.Have) {
 	r.noteAcked(from, m.Heads)
-	for _, actor := range sortedActors(m.Heads) {
-		seq := m.Heads[actor].Seq
-		if seq <= r.c.journal.log.Head(actor).Seq {
+	for actor, head := range m.Heads { // the order has no effect
+		if head.Seq <= r.c.journal.log.Head(actor).Seq {
 			continue
 		}
 		g := r.missing[actor]
@@ -191,7 +190,7 @@ func (r *replicator) receiveHave(from crdt.MachineID, m wire.Have) {
 			g = &missing{seen: r.c.turn.Now, due: r.c.turn.Now.Add(r.patience(actor))}
 			r.missing[actor] = g
 		}
-		g.seq = max(g.seq, seq)
+		g.seq = max(g.seq, head.Seq)
 		if !slices.Contains(g.from, from) {
 			g.from = append(g.from, from)
 		}

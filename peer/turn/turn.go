@@ -1,7 +1,9 @@
 package turn
 
 import (
+	"cmp"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -65,4 +67,14 @@ func Earliest(times ...time.Time) time.Time {
 		}
 	}
 	return first
+}
+
+// SortedKeys returns the keys of a map in order. It allocates nothing for an empty map.
+func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
+	keys := make([]K, 0, len(m))
+	for k := range m {
+		keys = append(keys, k)
+	}
+	slices.Sort(keys)
+	return keys
 }

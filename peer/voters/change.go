@@ -303,12 +303,16 @@ func (v *Voting) able(m crdt.MachineID) bool {
 	if m == v.self {
 		return v.votes(v.set.Epoch)
 	}
-	return v.clock.Now.Sub(v.seats[m].told) > 2*offerEvery
+	c, told := v.seats[m]
+	return !told || v.clock.Now.Sub(c.told) > 2*offerEvery
 }
 
 func (v *Voting) restorable() bool {
-	_, reset := v.trust.Known.VoterSet(v.id)
-	if v.key == nil || !v.resetAt.IsZero() || !v.Lists(v.self) || reset && v.seated() {
+	if v.key == nil || !v.resetAt.IsZero() || !v.Lists(v.self) {
+		return false
+	}
+	able, need := v.Quorum()
+	if _, reset := v.trust.Known.VoterSet(v.id); able >= need || reset && v.seated() {
 		return false
 	}
 	last, removed := v.chosen(), 0
@@ -317,8 +321,7 @@ func (v *Voting) restorable() bool {
 			removed++
 		}
 	}
-	able, need := v.Quorum()
-	return able < need && removed < quorum.Majority(len(last.Seats)) &&
+	return removed < quorum.Majority(len(last.Seats)) &&
 		!slices.ContainsFunc(v.trust.List, func(m turn.Machine) bool { return !v.core.Reached(m.ID) })
 }
 

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -124,7 +122,7 @@ func (l *Leases) release(id string) {
 
 // Settle requests the leases that are due, and records those that have ended.
 func (l *Leases) Settle() {
-	for _, id := range slices.Sorted(maps.Keys(l.all)) {
+	for _, id := range turn.SortedKeys(l.all) {
 		s := l.all[id]
 		if s.held && l.voting.clock.Boot >= s.until {
 			s.held, s.why = false, "it could not be renewed in time"

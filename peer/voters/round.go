@@ -1,12 +1,11 @@
 package voters
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
 	"starling.dev/starling/quorum"
 )
@@ -104,7 +103,7 @@ func (v *Voting) end(a *attempt) {
 
 // overdue repeats requests that may be lost, and ends rounds that timed out.
 func (v *Voting) overdue() {
-	for _, key := range slices.Sorted(maps.Keys(v.attempts)) {
+	for _, key := range turn.SortedKeys(v.attempts) {
 		a := v.attempts[key]
 		switch {
 		case !v.clock.Now.Before(a.until):

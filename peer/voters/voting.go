@@ -4,7 +4,6 @@ import (
 	"crypto/ed25519"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -118,7 +117,7 @@ func (v *Voting) Load(local map[string][]byte, sound bool) error {
 		v.set = last // follow continues from this set
 	}
 	v.id = v.set.ID()
-	for _, key := range slices.Sorted(maps.Keys(local)) {
+	for _, key := range turn.SortedKeys(local) {
 		name, ok := strings.CutPrefix(key, registerPrefix)
 		if !ok {
 			continue
@@ -137,7 +136,7 @@ func (v *Voting) Load(local map[string][]byte, sound bool) error {
 // resign deletes the seat and its registers. It saves a new token at once. Otherwise the next start
 // could take an old disk for that of a new cluster.
 func (v *Voting) resign(local map[string][]byte) {
-	for _, key := range slices.Sorted(maps.Keys(local)) {
+	for _, key := range turn.SortedKeys(local) {
 		if key == keyReady || strings.HasPrefix(key, registerPrefix) {
 			v.core.Save(key, nil)
 		}
@@ -249,7 +248,7 @@ func (v *Voting) compare(next identity.VoterSet) (before identity.VoterSet, rese
 
 // forget deletes all registers, since their quorum is no longer valid.
 func (v *Voting) forget() {
-	for _, key := range slices.Sorted(maps.Keys(v.registers)) {
+	for _, key := range turn.SortedKeys(v.registers) {
 		v.drop(key)
 	}
 	v.ready = crdt.ID{}
@@ -266,7 +265,7 @@ func (v *Voting) adopt(next identity.VoterSet, id crdt.ID) {
 	clear(v.copied)
 	clear(v.seats)
 	clear(v.counters)
-	for _, key := range slices.Sorted(maps.Keys(v.attempts)) {
+	for _, key := range turn.SortedKeys(v.attempts) {
 		v.end(v.attempts[key])
 	}
 	v.Touch()
