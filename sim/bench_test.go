@@ -37,7 +37,7 @@ func BenchmarkRun(b *testing.B) {
 }
 
 // processorTime returns the CPU time of this process. The wall clock would include other processes.
-func processorTime(b *testing.B) time.Duration {
+func processorTime(b testing.TB) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		b.Fatal(err)

@@ -36,10 +36,11 @@ type checker struct {
 	// damages holds when a disk last lost data.
 	damages map[*machine]time.Duration
 	// looked holds the last version of each machine's copy of an object.
-	looked  map[lookedAt][]*crdt.Object
-	written map[crdt.Ref]int // entries by object
-	total   int
-	spent   map[spender]spending // by loop, in each life of a store
+	looked   map[lookedAt][]*crdt.Object
+	written  map[crdt.Ref]int // entries by object
+	total    int
+	restless api.Key              // the last object that was not at rest
+	spent    map[spender]spending // by loop, in each life of a store
 }
 
 // said describes a change that was seen.
@@ -133,7 +134,7 @@ func (c *checker) batch(m *machine, b crdt.Batch, touched map[crdt.Ref]bool) {
 		c.owners[b.Actor] = crdt.MachineIDOf(b.Birth.PublicKey)
 	}
 	log := c.entries[b.Actor]
-	hashes := b.Hashes()
+	ids, hashes := b.Names()
 	for i, raw := range b.Changes {
 		seq := b.First + uint64(i)
 		switch have := uint64(len(log)); {
@@ -146,7 +147,7 @@ func (c *checker) batch(m *machine, b crdt.Batch, touched map[crdt.Ref]bool) {
 			log = append(log, hashes[i])
 			c.change(b.Actor, seq, raw)
 		}
-		if s, ok := c.changes[crdt.ChangeID(b.Actor, raw)]; ok {
+		if s, ok := c.changes[ids[i]]; ok {
 			touched[s.ref] = true
 			c.revived(m, s)
 		}

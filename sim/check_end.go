@@ -72,10 +72,14 @@ func (c *checker) unrest() string {
 		if _, ok := m.core.See(machineKey(m.core.Self().Name)); !ok {
 			return m.name + " has no object yet"
 		}
+		if o, ok := m.core.See(c.restless); ok && c.unsettled(m, o) != "" {
+			return c.unsettled(m, o)
+		}
 	}
 	for _, m := range up {
 		for _, o := range m.core.List("") {
 			if why := c.unsettled(m, o); why != "" {
+				c.restless = o.Object.Key
 				return why
 			}
 		}

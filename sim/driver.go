@@ -50,14 +50,13 @@ func (m *machine) turn() {
 	}
 	now, n := m.clock(), min(len(m.inbox), turnLimit)
 	m.core.Boot(m.boot())
-	events := m.inbox[:n]
-	m.inbox = m.inbox[n:]
 	if n == 0 {
 		m.core.Step(now, peer.Tick{})
 	}
-	for _, e := range events {
+	for _, e := range m.inbox[:n] {
 		m.core.Step(now, e)
 	}
+	m.inbox = slices.Delete(m.inbox, 0, n)
 	m.w.figures.Turns++
 	m.ready = m.core.Ready()
 	r := &m.ready

@@ -19,8 +19,8 @@ type view struct {
 // truth returns what gossip would say if it were never wrong: a machine is alive if it answers,
 // directly or through one other machine.
 func (n *network) truth(a, b *machine) bool {
-	if n.twoWay(a, b) {
-		return true
+	if direct := n.twoWay(a, b); direct || b.core == nil {
+		return direct
 	}
 	for _, via := range n.w.machines {
 		if via != a && via != b && n.twoWay(a, via) && n.twoWay(via, b) {

@@ -159,6 +159,7 @@ func (m *machine) open() error {
 	if err != nil {
 		return err
 	}
+	log.Verify = m.w.verifyOnce
 	self, ok := log.Snapshot().ByID(m.id)
 	if !ok {
 		return errNotMember
@@ -169,6 +170,7 @@ func (m *machine) open() error {
 		Self: turn.Machine{ID: m.id, Name: self.Name}, Key: m.key, Trust: log, Kinds: m.w.kinds, Seed: m.w.random.boot.Uint64(),
 		Config: replica.Config{
 			PublicKey: publicOf(m.key), Sign: m.signer(), HashAt: m.disk.Hash, Level: m.level, Stored: m.disk.Stored, Retention: m.w.weather.retention,
+			Ownership: m.w.owners,
 		},
 	}
 	sound := !m.unsound
@@ -243,7 +245,7 @@ func (w *World) verify() crdt.Verifier {
 	case w.hooks.verify != nil:
 		return w.hooks.verify
 	case w.weather.realKeys:
-		return crdt.VerifyEd25519
+		return w.verifyOnce
 	}
 	return cheapVerifier
 }

@@ -21,6 +21,17 @@ func publicOf(key ed25519.PrivateKey) ed25519.PublicKey {
 	return key.Public().(ed25519.PublicKey)
 }
 
+// verifyOnce checks an Ed25519 signature once for all machines.
+func (w *World) verifyOnce(pub ed25519.PublicKey, msg, sig []byte) bool {
+	key := [3]string{string(pub), string(msg), string(sig)}
+	valid, known := w.verified.Load(key)
+	if !known {
+		valid = crdt.VerifyEd25519(pub, msg, sig)
+		w.verified.Store(key, valid)
+	}
+	return valid.(bool)
+}
+
 // cheapSigner returns a fast signer without a secret. The signatures still differ for each key and
 // message, so that accidental changes and forgeries are detected.
 func cheapSigner(pub ed25519.PublicKey) crdt.Signer {

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"fmt"
+	"sync"
 	"time"
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
+	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
 )
@@ -27,6 +29,8 @@ type World struct {
 	root     ed25519.PrivateKey
 	genesis  identity.Genesis
 	kinds    map[string]registry.Compiled
+	owners   replica.Ownership
+	verified sync.Map // results of verifyOnce
 	machines []*machine
 	byID     map[crdt.MachineID]*machine
 	net      *network
@@ -91,7 +95,7 @@ func newWorld(cfg Config, h hooks) (*World, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &World{cfg: cfg, kinds: kinds, hooks: h, byID: map[crdt.MachineID]*machine{}, figures: newFigures()}
+	w := &World{cfg: cfg, kinds: kinds, owners: replica.Config{}.WithDefaults().Ownership, hooks: h, byID: map[crdt.MachineID]*machine{}, figures: newFigures()}
 	w.random = streams{
 		net: newSource(cfg.Seed, "net"), gossip: newSource(cfg.Seed, "gossip"), disk: newSource(cfg.Seed, "disk"),
 		host: newSource(cfg.Seed, "host"), people: newSource(cfg.Seed, "people"), chaos: newSource(cfg.Seed, "chaos"),

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 
 	"starling.dev/starling/crdt"
 )
@@ -33,8 +34,10 @@ type Disk struct {
 
 // happened is a commit, or the loss of an actor's log from one of its batches on.
 type happened struct {
-	commit crdt.Commit
-	rotten *rotten
+	batches, compacted []encoded
+	local              []crdt.LocalWrite
+	high               crdt.HighWater
+	rotten             *rotten
 }
 
 type rotten struct {
@@ -73,17 +76,8 @@ func (d *Disk) remember(h happened) error {
 		return nil
 	}
 	h = d.history[0]
-	d.history = slices.Delete(d.history, 0, 1)
+	d.history = d.history[1:]
 	return d.base.happen(h)
-}
-
-// happen applies an event.
-func (c *content) happen(h happened) error {
-	if h.rotten != nil {
-		c.rot(*h.rotten)
-		return nil
-	}
-	return c.apply(h.commit)
 }
 
 // copy returns an independent copy.
@@ -99,13 +93,12 @@ func emptyContent() content {
 	return content{logs: map[crdt.ActorID]*actorLog{}, local: map[string][]byte{}}
 }
 
-// Write writes a commit to the disk, without making it durable.
+// Write writes a commit to the disk, without making it durable. The caller must not change it until then.
 func (d *Disk) Write(c crdt.Commit) error {
 	if d.Full {
 		return fmt.Errorf("write: %w", errFull)
 	}
-	own := clone(c)
-	d.pending = &own
+	d.pending = &c
 	return nil
 }
 
@@ -121,10 +114,13 @@ func (d *Disk) flush() error {
 	if d.pending == nil {
 		return nil
 	}
-	if err := d.durable.apply(*d.pending); err != nil {
+	done := happened{batches: encode(d.pending.Batches), compacted: encode(d.pending.Compacted), high: d.pending.HighWater}
+	for _, w := range d.pending.Local {
+		done.local = append(done.local, crdt.LocalWrite{Key: w.Key, Value: bytes.Clone(w.Value)})
+	}
+	if err := d.durable.happen(done); err != nil {
 		return err
 	}
-	done := happened{commit: *d.pending}
 	d.pending = nil
 	return d.remember(done)
 }
@@ -193,48 +189,45 @@ func (d *Disk) Actors() []crdt.ActorID {
 	return slices.SortedFunc(maps.Keys(d.durable.logs), crdt.ActorID.Compare)
 }
 
-// clone copies a commit, since its slices belong to the caller.
-func clone(c crdt.Commit) crdt.Commit {
-	batches := cloneBatches(c.Batches)
-	local := make([]crdt.LocalWrite, len(c.Local))
-	for i, w := range c.Local {
-		local[i] = crdt.LocalWrite{Key: w.Key, Value: bytes.Clone(w.Value)}
-	}
-	return crdt.Commit{Batches: batches, Compacted: cloneBatches(c.Compacted), Local: local, HighWater: c.HighWater}
+// encoded is a batch on its way to the disk.
+type encoded struct {
+	storedBatch
+	actor  crdt.ActorID
+	hashes []crdt.ID
+	sig    []byte
 }
 
-func cloneBatches(list []crdt.Batch) []crdt.Batch {
-	batches := make([]crdt.Batch, len(list))
-	for i, b := range list {
-		b.Changes = slices.Clone(b.Changes)
-		for j := range b.Changes {
-			b.Changes[j] = bytes.Clone(b.Changes[j])
-		}
-		batches[i] = b
+func encode(batches []crdt.Batch) (list []encoded) {
+	for _, b := range batches {
+		list = append(list, encoded{storedBatch{b.First, b.Last(), b.Encode()}, b.Actor, b.Hashes(), b.Sig})
 	}
-	return batches
+	return list
 }
 
-func (c *content) apply(commit crdt.Commit) error {
-	for _, b := range commit.Batches {
-		if err := c.log(b.Actor).add(b); err != nil {
+// happen applies an event.
+func (c *content) happen(h happened) error {
+	if h.rotten != nil {
+		c.rot(*h.rotten)
+	}
+	for _, b := range h.batches {
+		if err := c.log(b.actor).add(b); err != nil {
 			return err
 		}
 	}
-	for _, b := range commit.Compacted {
-		if l := c.logs[b.Actor]; l != nil {
+	for _, b := range h.compacted {
+		if l := c.logs[b.actor]; l != nil {
 			l.compact(b)
 		}
 	}
-	for _, w := range commit.Local {
+	for _, w := range h.local {
 		if w.Value == nil {
 			delete(c.local, w.Key)
 		} else {
 			c.local[w.Key] = w.Value
 		}
 	}
-	if !commit.HighWater.Actor.IsZero() {
-		c.high = commit.HighWater
+	if !h.high.Actor.IsZero() {
+		c.high = h.high
 	}
 	return nil
 }
@@ -249,17 +242,17 @@ func (c *content) log(actor crdt.ActorID) *actorLog {
 }
 
 // add inserts a batch, unless it exists. It may overlap the end of the log.
-func (l *actorLog) add(b crdt.Batch) error {
-	if b.First > uint64(len(l.hashes))+1 {
-		return fmt.Errorf("write batch %d of actor %s: the entries before it are missing", b.First, b.Actor)
+func (l *actorLog) add(b encoded) error {
+	if b.first > uint64(len(l.hashes))+1 {
+		return fmt.Errorf("write batch %d of actor %s: the entries before it are missing", b.first, b.actor)
 	}
-	i, found := slices.BinarySearchFunc(l.batches, b.First, func(s storedBatch, first uint64) int { return cmp.Compare(s.first, first) })
+	i, found := slices.BinarySearchFunc(l.batches, b.first, func(s storedBatch, first uint64) int { return cmp.Compare(s.first, first) })
 	if found {
 		return nil
 	}
-	l.batches = slices.Insert(l.batches, i, storedBatch{b.First, b.Last(), b.Encode()})
-	for i, h := range b.Hashes() {
-		if b.First+uint64(i) == uint64(len(l.hashes))+1 {
+	l.batches = slices.Insert(l.batches, i, b.storedBatch)
+	for i, h := range b.hashes {
+		if b.first+uint64(i) == uint64(len(l.hashes))+1 {
 			l.hashes = append(l.hashes, h)
 		}
 	}
@@ -268,40 +261,29 @@ func (l *actorLog) add(b crdt.Batch) error {
 
 // compact replaces batches with the compacted batch that was made from them. Invariant: no entry's
 // hash changes.
-func (l *actorLog) compact(b crdt.Batch) {
-	i, found := slices.BinarySearchFunc(l.batches, b.First, func(s storedBatch, first uint64) int { return cmp.Compare(s.first, first) })
+func (l *actorLog) compact(b encoded) {
+	i, found := slices.BinarySearchFunc(l.batches, b.first, func(s storedBatch, first uint64) int { return cmp.Compare(s.first, first) })
 	if !found {
 		return
 	}
 	j := i
-	for next := b.First; next <= b.Last(); j++ {
+	for next := b.first; next <= b.last; j++ {
 		if j == len(l.batches) || l.batches[j].first != next {
 			return
 		}
 		next = l.batches[j].last + 1
 	}
 	last, err := crdt.DecodeBatch(l.batches[j-1].raw)
-	if err != nil || last.Head() != b.Head() || !bytes.Equal(last.Sig, b.Sig) {
+	if err != nil || last.LastHash() != b.hashes[len(b.hashes)-1] || !bytes.Equal(last.Sig, b.sig) {
 		return
 	}
-	l.batches = slices.Replace(l.batches, i, j, storedBatch{b.First, b.Last(), b.Encode()})
+	l.batches = slices.Replace(l.batches, i, j, b.storedBatch)
 }
 
 // Batches calls yield for every batch, sorted by actor and first entry. It returns the high-water
 // mark of the last commit that has one.
 func (d *Disk) Batches(yield func(crdt.Batch) error) (crdt.HighWater, error) {
-	for _, actor := range slices.SortedFunc(maps.Keys(d.durable.logs), crdt.ActorID.Compare) {
-		for _, stored := range d.durable.logs[actor].batches {
-			b, err := crdt.DecodeBatch(stored.raw)
-			if err != nil {
-				return d.durable.high, err
-			}
-			if err := yield(b); err != nil {
-				return d.durable.high, err
-			}
-		}
-	}
-	return d.durable.high, nil
+	return d.Since(nil, yield)
 }
 
 // Checkpoint opens the last saved checkpoint. It returns nil if there is none.
@@ -332,12 +314,23 @@ func (d *Disk) Since(heads crdt.Heads, yield func(crdt.Batch) error) (crdt.HighW
 			return d.durable.high, errBehind
 		}
 	}
-	return d.Batches(func(b crdt.Batch) error {
-		if b.Last() <= heads[b.Actor].Seq {
-			return nil
+	for _, actor := range d.Actors() {
+		for _, stored := range d.durable.logs[actor].from(heads[actor].Seq + 1) {
+			b, err := crdt.DecodeBatch(stored.raw)
+			if err == nil {
+				err = yield(b)
+			}
+			if err != nil {
+				return d.durable.high, err
+			}
 		}
-		return yield(b)
-	})
+	}
+	return d.durable.high, nil
+}
+
+// from returns the batches from the first one that reaches an entry.
+func (l *actorLog) from(seq uint64) []storedBatch {
+	return l.batches[sort.Search(len(l.batches), func(i int) bool { return l.batches[i].last >= seq }):]
 }
 
 // HighWater returns the high-water mark of the last commit that has one.
@@ -355,11 +348,8 @@ func (d *Disk) ReadRange(r crdt.Range, maxBytes int) [][]byte {
 	}
 	var out [][]byte
 	size := 0
-	for _, b := range l.batches {
-		if b.last < r.From || b.first > r.To {
-			continue
-		}
-		if size += len(b.raw); size > maxBytes && len(out) > 0 {
+	for _, b := range l.from(r.From) {
+		if size += len(b.raw); b.first > r.To || size > maxBytes && len(out) > 0 {
 			break
 		}
 		out = append(out, b.raw)
