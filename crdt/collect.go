@@ -12,14 +12,8 @@ import (
 
 // Ended reports whether an incarnation may be collected, as far as the fold knows. It must be
 // deleted, a loop must have created it and own its spec, so that no edit revives it, and no person
-// may have changed it. latest is the greatest stamp in its history up to now. Later stamps tell
-// nothing about its age, since they go back to a clock that was ahead.
-func (s *State) Ended(ref Ref, created ID, now uint64) (latest uint64, ended bool) {
-	note := func(stamp uint64) {
-		if stamp <= now {
-			latest = max(latest, stamp)
-		}
-	}
+// may have changed it. latest is the latest time in its history, as when reads it from the stamps.
+func (s *State) Ended(ref Ref, created ID, when func(stamp uint64) uint64) (latest uint64, ended bool) {
 	sl := s.at(ref)
 	if sl == nil {
 		return 0, false
@@ -33,14 +27,14 @@ func (s *State) Ended(ref Ref, created ID, now uint64) (latest uint64, ended boo
 		if isPerson(n.author) {
 			return 0, false
 		}
-		note(n.stamp)
+		latest = max(latest, when(n.stamp))
 	}
 	for _, o := range line.gens {
 		if o.live() {
 			return 0, false
 		}
 		for _, g := range o.results {
-			note(g.stamp)
+			latest = max(latest, when(g.stamp))
 		}
 	}
 	return latest, true
@@ -72,9 +66,13 @@ func (s *State) Collect(ref Ref, created ID) bool {
 }
 
 // Void reports whether a compacted change has no effect on the state because its incarnation is
-// unknown. If the change waits for the incarnation, Void drops it.
+// unknown, or its level too high. If the change waits, Void drops it.
 func (s *State) Void(c Change, id ID) bool {
-	if c.Incarnation.IsZero() || c.Level > s.level || shapeOf(&c).malformed != "" {
+	if c.Level > s.level {
+		s.room.drop(id)
+		return true
+	}
+	if c.Incarnation.IsZero() || shapeOf(&c).malformed != "" {
 		return false
 	}
 	if sl := s.at(c.Object); sl != nil {
@@ -118,7 +116,7 @@ func (r *room) drop(id ID) {
 
 // discard removes a slot that holds nothing any more.
 func (s *State) discard(sl *slot) {
-	if sl.discarded || sl.held > 0 || len(sl.lines) > 0 || len(sl.refusals) > 0 {
+	if sl.discarded || len(sl.lines) > 0 || len(sl.refusals) > 0 {
 		return
 	}
 	s.forget(sl)

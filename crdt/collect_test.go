@@ -2,7 +2,6 @@ package crdt
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"testing"
 
@@ -59,7 +58,7 @@ func TestCollectingIsFoldingWithout(t *testing.T) {
 		applyAll(whole, entries...)
 		covered, ended := map[ID]bool{}, map[ID]bool{}
 		for _, e := range entries {
-			if _, ok := whole.Ended(e.change.Object, e.id, math.MaxUint64); ok && rapid.IntRange(0, 3).Draw(rt, "collect") > 0 {
+			if _, ok := whole.Ended(e.change.Object, e.id, trusted); ok && rapid.IntRange(0, 3).Draw(rt, "collect") > 0 {
 				covered[e.id], ended[e.id] = true, true
 			}
 		}
@@ -142,7 +141,7 @@ func TestEndedIsNobodysButALoops(t *testing.T) {
 	} {
 		s := newState(t, rules())
 		applyAll(s, c.entries...)
-		if latest, got := s.Ended(w.ref, c.of.id, 2); got != c.want || got && latest != 2 {
+		if latest, got := s.Ended(w.ref, c.of.id, trusted); got != c.want || got && latest != 2 {
 			t.Errorf("what %s has ended: %v, at %d", what, got, latest)
 		}
 	}
@@ -180,3 +179,6 @@ func TestCollectedNamesAreForgotten(t *testing.T) {
 		}
 	}
 }
+
+// trusted takes a stamp for the time of its change.
+func trusted(stamp uint64) uint64 { return stamp }

@@ -2,10 +2,6 @@ package crdt
 
 import "slices"
 
-// Held reports whether changes of a higher level wait. The object is then stored and forwarded, but
-// must not be executed.
-func (o *Object) Held() bool { return o.held }
-
 // Refused returns the refused changes to a name that are not revisions, latest first: at most 32, and
 // each refused result that won its step. [Object.Revs] includes refused revisions.
 func (s *State) Refused(ref Ref) []Refusal {

@@ -133,8 +133,8 @@ func dump(s *State) string {
 }
 
 func dumpObject(b *strings.Builder, o *Object) {
-	fmt.Fprintf(b, "  by %s deleted=%v holds=%v held=%v losers=%v at %q\n",
-		o.Creator(), o.Deleted(), o.HoldsName(), o.Held(), o.Losers(), o.Current())
+	fmt.Fprintf(b, "  by %s deleted=%v holds=%v losers=%v at %q\n",
+		o.Creator(), o.Deleted(), o.HoldsName(), o.Losers(), o.Current())
 	fields := o.Fields()
 	for _, path := range slices.Sorted(maps.Keys(fields)) {
 		fmt.Fprintf(b, "  %s = %+v\n", path, fields[path])

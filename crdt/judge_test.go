@@ -218,7 +218,7 @@ func TestAuthorisationThatArrivesLater(t *testing.T) {
 	}
 }
 
-func TestHigherLevelHoldsTheObject(t *testing.T) {
+func TestHigherLevelWaits(t *testing.T) {
 	s := newScene(t)
 	c := s.create("c", 10, "user:alice", set("spec.a", "1"))
 	later := s.make(20, "user:alice", c, []ID{c}, set("spec.a", "2")).change
@@ -226,15 +226,15 @@ func TestHigherLevelHoldsTheObject(t *testing.T) {
 	s.named["x"] = sealed(t, later)
 	state := s.fold(rules())
 	o, _ := state.Object(web)
-	if got := s.summary(o); !o.Held() || got != "spec.a=1 heads=c rev=1" {
-		t.Errorf("held=%v %s", o.Held(), got)
+	if got := s.summary(o); got != "spec.a=1 heads=c rev=1" {
+		t.Error(got)
 	}
 	if refs := state.SetLevel(2); !slices.Equal(refs, []Ref{web}) {
 		t.Errorf("SetLevel concerns %v, want web", refs)
 	}
 	o, _ = state.Object(web)
-	if got := s.summary(o); o.Held() || got != "spec.a=2 heads=x rev=2" {
-		t.Errorf("held=%v %s", o.Held(), got)
+	if got := s.summary(o); got != "spec.a=2 heads=x rev=2" {
+		t.Error(got)
 	}
 }
 

@@ -19,7 +19,6 @@ type Object struct {
 	deleted bool
 	empty   bool // no edit survived the deletion that this generation would outlive
 	holds   bool
-	held    bool
 	losers  []Loser
 	past    extent // of a mark, which has no nodes
 	// The fields below are not part of the object. version is another pointer for each change of cells or

@@ -186,7 +186,7 @@ func (s *State) unpack(sl *slot) *contents {
 	if err := r.end("packed object"); err != nil {
 		panic(fmt.Sprintf("%s: what was packed can't be read: %v", sl.ref, err)) // packed here, or verified when it was read
 	}
-	c.settle(sl.held > 0)
+	c.settle()
 	return c
 }
 

@@ -38,10 +38,9 @@ type slot struct {
 	// slot that changed has neither.
 	packed *string
 	stored place
-	hash   *ID   // the slot's hash in State.sum; nil before the first call of Hash
-	held   int32 // changes that wait for a higher level
-	dirty  bool  // in State.dirty, since hash is out of date
-	listed bool  // in State.kinds
+	hash   *ID  // the slot's hash in State.sum; nil before the first call of Hash
+	dirty  bool // in State.dirty, since hash is out of date
+	listed bool // in State.kinds
 	// discarded reports that the slot is empty and no longer in State.slots.
 	discarded bool
 }
@@ -96,11 +95,11 @@ func (sl *contents) refused() refusals {
 }
 
 // settle decides which incarnation holds the name, and updates all of them.
-func (sl *contents) settle(held bool) {
+func (sl *contents) settle() {
 	winner, losers := sl.contest()
 	for _, l := range sl.lines {
 		for g, o := range l.gens {
-			l.gens[g] = o.standing(o == winner, held, losers)
+			l.gens[g] = o.standing(o == winner, losers)
 		}
 	}
 	sl.view = sl.holder()
@@ -127,15 +126,15 @@ func (sl *contents) contest() (winner *Object, losers []Loser) {
 }
 
 // standing returns the object with its relation to the name updated.
-func (o *Object) standing(holds, held bool, losers []Loser) *Object {
+func (o *Object) standing(holds bool, losers []Loser) *Object {
 	if !holds {
 		losers = nil
 	}
-	if o.holds == holds && o.held == held && slices.Equal(o.losers, losers) {
+	if o.holds == holds && slices.Equal(o.losers, losers) {
 		return o
 	}
 	next := *o
-	next.holds, next.held, next.losers = holds, held, losers
+	next.holds, next.losers = holds, losers
 	return &next
 }
 

@@ -94,7 +94,7 @@ func (s *State) Apply(c Change, id ID) Applied {
 	a := Applied{Object: sl.ref, Outcome: v.outcome, Reason: v.reason}
 	a.Unjudged = v.outcome == Waits && v.cause == forAuthorisation
 	if v.outcome == Waits {
-		s.wait(sl, &waiter{c, id, v})
+		s.room.enter(&waiter{c, id, v})
 	}
 	a.Released = s.release(sl, v.arrived)
 	s.refresh(sl)
@@ -117,7 +117,7 @@ func (s *State) release(sl *slot, arrived []ID) (released int) {
 			v := s.offer(sl, &w.change, w.id)
 			if v.outcome == Waits {
 				w.verdict = v
-				s.wait(sl, w)
+				s.room.enter(w)
 				continue
 			}
 			released++
@@ -320,7 +320,7 @@ const maxNames = 4096
 
 // refresh updates everything that depends on the slot as a whole.
 func (s *State) refresh(sl *slot) {
-	sl.settle(sl.held > 0)
+	sl.settle()
 	s.opened.count(sl.contents)
 	s.forget(sl)
 	if sl.view != nil {
@@ -367,13 +367,10 @@ func (s *State) again(why cause) []Ref {
 	refs := map[Ref]struct{}{}
 	for _, w := range s.room.leave(why) {
 		sl := s.slot(w.change.Object)
-		if why == forLevel {
-			sl.held--
-		}
 		v := s.offer(sl, &w.change, w.id)
 		if v.outcome == Waits {
 			w.verdict = v
-			s.wait(sl, w)
+			s.room.enter(w)
 		}
 		s.release(sl, v.arrived)
 		s.refresh(sl)

@@ -78,14 +78,6 @@ func (r *room) leave(why cause) []*waiter {
 	return out
 }
 
-// wait adds a change to the room.
-func (s *State) wait(sl *slot, w *waiter) {
-	s.room.enter(w)
-	if w.verdict.cause == forLevel {
-		sl.held++
-	}
-}
-
 // HasRoom reports whether there is room for a number of changes even if all of them have to wait.
 func (s *State) HasRoom(changes int) bool { return len(s.room.byID)+changes <= s.room.limit }
 

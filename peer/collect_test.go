@@ -90,24 +90,29 @@ func TestChildrenAreCollected(t *testing.T) {
 	}
 }
 
-// A deleted object stays known during its hold, whatever else is compacted.
+// A deleted object stays known during its hold, whatever else is compacted, and also if its machine
+// boots with a clock that is behind.
 func TestHoldLasts(t *testing.T) {
-	c := newCluster(t, 1)
-	c.retention = replica.Retention{Budget: 1, Keep: time.Second, Every: time.Second, Hold: time.Minute}
-	c.restart(1)
-	c.run(3 * time.Second)
-	if a := c.write(1, deploy(t, "web", threePods)); a.Err != nil {
-		t.Fatal(a.Err)
-	}
-	c.run(5 * time.Second)
-	rolled(t, c, 1)
-	c.run(40 * time.Second)
-	if _, names := c.cores[0].counts(); names != 3 {
-		t.Errorf("%d names of pods are known within the hold, want 3", names)
-	}
-	c.run(40 * time.Second)
-	if _, names := c.cores[0].counts(); names != 1 {
-		t.Errorf("%d names of pods are known after the hold, want 1", names)
+	for _, behind := range []time.Duration{0, 1000 * time.Hour} {
+		c := newCluster(t, 1)
+		c.retention = replica.Retention{Budget: 1, Keep: time.Second, Every: time.Second, Hold: time.Minute}
+		c.restart(1)
+		c.run(3 * time.Second)
+		if a := c.write(1, deploy(t, "web", threePods)); a.Err != nil {
+			t.Fatal(a.Err)
+		}
+		c.run(5 * time.Second)
+		rolled(t, c, 1)
+		c.now = c.now.Add(-behind)
+		c.restart(1)
+		c.run(40 * time.Second)
+		if _, names := c.cores[0].counts(); names != 3 {
+			t.Errorf("%d names of pods are known within the hold, want 3", names)
+		}
+		c.run(40 * time.Second)
+		if _, names := c.cores[0].counts(); names != 1 {
+			t.Errorf("%d names of pods are known after the hold, want 1", names)
+		}
 	}
 }
 

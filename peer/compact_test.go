@@ -364,3 +364,27 @@ func BenchmarkCompaction(b *testing.B) {
 		b.ReportMetric(float64(len(c.cores[0].batch)), "batches-after")
 	}
 }
+
+// An older program ignores a covered change that it can't fold, without folding its log again.
+func TestCoveredChangeOfANewerProgram(t *testing.T) {
+	later := crdt.Change{Object: crdt.Ref{Kind: "Machine", Name: "m1"}, Author: "loop:new", Level: replica.Level() + 1, Ops: []crdt.Op{{Kind: crdt.OpCreate}}}
+	for what, raw := range map[string][]byte{"of the next level": later.Encode(), "in another format": {99, 1, 2}} {
+		c := newCluster(t, 2)
+		c.run(5 * time.Second)
+		newer, older := c.cores[0], c.cores[1].core
+		birth, sign := crdt.Birth{PublicKey: newer.core.cfg.PublicKey, Nonce: 1}, newer.core.cfg.Sign
+		b := crdt.SignBatch(crdt.Batch{Actor: birth.ActorID(), First: 1, Birth: &birth, Changes: [][]byte{raw}}, sign)
+		st := crdt.SignCompacted(crdt.Compacted{PublicKey: birth.PublicKey, Nonce: 1, Seqs: crdt.Seqs{{From: 1, To: 1}}}, sign)
+		for _, m := range []wire.Message{wire.Push{Batches: [][]byte{b.Encode()}}, wire.CompactedLogs{Statements: [][]byte{st.Encode()}}} {
+			older.Step(c.now, Received{From: newer.core.Self().ID, Message: m})
+			newer.core.Step(c.now, Received{From: older.Self().ID, Message: m})
+			c.run(5 * time.Second)
+		}
+		c.restart(1) // it ignores the change from now on
+		c.run(time.Minute)
+		if c.cores[1].core != older {
+			t.Errorf("the log was folded again for a change %s", what)
+		}
+		same(t, c.cores...)
+	}
+}

@@ -42,12 +42,12 @@ func isLoop(author string) bool { return strings.HasPrefix(author, api.LoopAutho
 // created an incarnation, settles collects that.
 func (k *compaction) settles(ch wire.Change) bool {
 	switch {
-	case !ch.Readable:
-		return false
+	case !ch.Readable || k.c.journal.state.Void(ch.Change, ch.ID):
+		return true
 	case ch.Incarnation.IsZero():
 		return k.collect(ch)
 	}
-	return k.superseded(ch) || k.c.journal.state.Void(ch.Change, ch.ID)
+	return k.superseded(ch)
 }
 
 // collect drops an incarnation whose creation is covered. It waits while the incarnation is being
@@ -158,7 +158,7 @@ func (k *compaction) ends(ch wire.Change, hold time.Duration) bool {
 
 // over reports whether an incarnation ended at least hold ago and can be collected.
 func (k *compaction) over(ref crdt.Ref, created crdt.ID, hold time.Duration) bool {
-	latest, ended := k.c.journal.state.Ended(ref, created, k.latest())
+	latest, ended := k.c.journal.state.Ended(ref, created, k.written)
 	if !ended || crdt.Millis(latest) > k.c.turn.Now.Add(-hold).UnixMilli() {
 		return false
 	}

@@ -137,7 +137,7 @@ func (k *compaction) readOwn(p *pass, limits Retention) {
 // incarnations, and what loops wrote about collected ones.
 func (k *compaction) note(p *pass, b crdt.Batch, limits Retention) {
 	head := k.c.journal.log.Head(b.Actor).Seq
-	keep, latest := k.c.turn.Now.Add(-limits.Keep).UnixMilli(), k.latest()
+	keep := k.c.turn.Now.Add(-limits.Keep).UnixMilli()
 	for i, raw := range b.Changes {
 		seq := b.First + uint64(i)
 		s := crdt.SegmentOf(b.Actor, seq)
@@ -154,7 +154,7 @@ func (k *compaction) note(p *pass, b crdt.Batch, limits Retention) {
 			if collected && creation != s {
 				p.rests(s, creation)
 			}
-		case err == nil && crdt.Millis(ch.HLC) > keep && ch.HLC <= latest:
+		case err == nil && crdt.Millis(k.written(ch.HLC)) > keep:
 			p.open = true
 			continue
 		case k.superseded(one):
@@ -166,9 +166,14 @@ func (k *compaction) note(p *pass, b crdt.Batch, limits Retention) {
 	}
 }
 
-// latest returns the greatest clock reading that shows the age of an entry. Greater ones were
-// written while a clock was ahead.
-func (k *compaction) latest() uint64 { return identity.ClockAt(k.c.turn.Now.Add(crdt.MaxDrift)) }
+// written returns the clock reading from which an entry's age counts. An entry from the future is as
+// old as this core: either its writer's clock was ahead, or this one is behind.
+func (k *compaction) written(stamp uint64) uint64 {
+	if stamp > identity.ClockAt(k.c.turn.Now.Add(crdt.MaxDrift)) {
+		return identity.ClockAt(k.begun)
+	}
+	return stamp
+}
 
 // rests records that the covered entries of s presume a creation in another segment.
 func (p *pass) rests(s, creation crdt.Segment) {
