@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"maps"
-	"slices"
 	"time"
 )
 
@@ -16,23 +14,6 @@ type Figures struct {
 }
 
 func newFigures() Figures { return Figures{Sometimes: map[string]int{}} }
-
-// Add adds the figures of another seed.
-func (f *Figures) Add(o Figures) {
-	f.Events += o.Events
-	f.Turns += o.Turns
-	f.Commits += o.Commits
-	f.Messages += o.Messages
-	f.Lost += o.Lost
-	f.Bytes += o.Bytes
-	f.Entries += o.Entries
-	f.Objects += o.Objects
-	f.Actions += o.Actions
-	f.Writes += o.Writes
-	for _, name := range slices.Sorted(maps.Keys(o.Sometimes)) {
-		f.Sometimes[name] += o.Sometimes[name]
-	}
-}
 
 // Report is the result of a simulation.
 type Report struct {

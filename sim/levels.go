@@ -11,7 +11,7 @@ import (
 
 // The simulation has two versions of the program. One folds changes up to replica.Level, and the other
 // also those of the next level. The older one keeps and forwards changes that it does not
-// understand, and does not touch their objects.
+// understand.
 
 var nextLevel = replica.Level() + 1
 

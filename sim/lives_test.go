@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/wire"
@@ -158,10 +160,14 @@ func TestManyStarts(t *testing.T) {
 	})
 }
 
-// TestManyMachines lets machines join and leave, one after the other.
+// TestManyMachines lets machines join and leave. Each newcomer reads all logs, so at most NEWCOMERS of
+// them run a peer, one after the other. The others are guests.
 func TestManyMachines(t *testing.T) {
 	l := newLife(t)
 	const place = 3
+	machines := int(number(t, "MACHINES", 20))
+	rounds := min(machines, int(number(t, "NEWCOMERS", 10)))
+	group := machines / rounds
 	join := func(number int, install func(records [][]byte) *machine) {
 		by := l.machines[0]
 		l.manage(by, func(log *identity.Log, now time.Time) error { return l.admit(log, number, now) }, func() {
@@ -170,7 +176,8 @@ func TestManyMachines(t *testing.T) {
 		l.runFor(5 * time.Second)
 	}
 	join(place, func(records [][]byte) *machine { return l.addMachine(place, records) })
-	l.live(int(number(t, "MACHINES", 10)), sizes{disk: 6000, logs: 1, memory: 12000}, func(i int) {
+	l.live(rounds, sizes{disk: 5000 + 1000*group, logs: group, memory: 6000 + 6000*group}, func(i int) {
+		l.guests(machines+place+i*group, group-1)
 		m := l.machines[place]
 		l.removeAt(l.machines[0], m, func() { m.gone, m.removed = true, true })
 		l.runFor(5 * time.Second)
@@ -178,5 +185,42 @@ func TestManyMachines(t *testing.T) {
 		m.ready, m.verifier, m.disk = peer.Ready{}, nil, disk.New()
 		l.net.clear(place)
 		join(place+i, func(records [][]byte) *machine { return l.installMachine(place, place+i, records) })
+	})
+}
+
+// guests admits n machines, which each begin a log with their own object, and removes them again.
+func (l *life) guests(first, n int) {
+	by := l.machines[0]
+	all := func(do func(log *identity.Log, i int, now time.Time) error) {
+		l.manage(by, func(log *identity.Log, now time.Time) error {
+			for i := first; i < first+n; i++ {
+				if err := do(log, i, now); err != nil {
+					l.t.Fatal(err)
+				}
+			}
+			return nil
+		}, func() {})
+		l.runFor(time.Second)
+	}
+	all(l.admit)
+	removals := map[int]identity.Remove{}
+	for i := first; i < first+n; i++ {
+		birth := crdt.Birth{PublicKey: publicOf(newKey(l.cfg.Seed, machineName(i)))}
+		id := identity.IDOf(birth.PublicKey)
+		ch := crdt.Change{
+			Object: crdt.Ref(machineKey(machineName(i))), Author: api.LoopAuthor + machinekind.LoopInventory, Auth: by.core.AuthLog().Seen(id),
+			HLC: identity.ClockAt(by.clock()), Level: replica.Level(), Ops: []crdt.Op{{Kind: crdt.OpCreate}},
+		}
+		b := crdt.SignBatch(crdt.Batch{Actor: birth.ActorID(), First: 1, Birth: &birth, Changes: [][]byte{ch.Encode()}}, cheapSigner(birth.PublicKey))
+		by.receive(id, wire.Push{Batches: [][]byte{b.Encode()}, Fresh: true})
+		removals[i] = identity.Remove{Machine: id, Cut: crdt.Heads{b.Actor: b.Head()}}
+	}
+	l.runFor(time.Second)
+	all(func(log *identity.Log, i int, now time.Time) error {
+		rec, err := log.Sign(by.key, identity.ClockAt(now), removals[i])
+		if err == nil {
+			_, err = log.AddVerified(rec)
+		}
+		return err
 	})
 }

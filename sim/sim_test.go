@@ -249,3 +249,20 @@ func TestConfigIsChecked(t *testing.T) {
 		}
 	}
 }
+
+// Add adds the figures of another seed.
+func (f *Figures) Add(o Figures) {
+	f.Events += o.Events
+	f.Turns += o.Turns
+	f.Commits += o.Commits
+	f.Messages += o.Messages
+	f.Lost += o.Lost
+	f.Bytes += o.Bytes
+	f.Entries += o.Entries
+	f.Objects += o.Objects
+	f.Actions += o.Actions
+	f.Writes += o.Writes
+	for name := range o.Sometimes {
+		f.Sometimes[name] += o.Sometimes[name]
+	}
+}
