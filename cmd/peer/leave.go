@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/daemon"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/systemd"
 )
 
 // leaveCommand removes this machine from its cluster.
@@ -37,7 +38,7 @@ log, containers, networks and volumes.`,
 			if err := leave(c, cfg.Socket, now); err != nil {
 				return err
 			}
-			if err := uninstall(c, cfg.Data); err != nil {
+			if err := systemd.Uninstall(c.Context(), cfg.Data); err != nil {
 				return err
 			}
 			if !purge {

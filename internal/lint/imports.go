@@ -77,6 +77,7 @@ func Rules() []Rule {
 		{Of: "daemon/follower", Own: []string{"api", "crdt", "host", "kinds/...", "lifecycle", "netstack/...", "peer", "peer/registry", "peer/turn", "internal/wake"}, Libraries: system},
 		{Of: "client/...", Own: []string{"api", "api/v1/...", "client", "kinds"}, Libraries: append([]string{"github.com/goccy/go-yaml"}, wire...)},
 		{Of: "loop", Own: []string{"api", "api/v1/...", "client", "kinds/custom"}, Libraries: wire},
+		{Of: "systemd", Own: []string{"api", "daemon", "netstack/linux"}},
 		{Of: "compose", Own: []string{"api", "kinds/..."}, Libraries: []string{"github.com/compose-spec/compose-go/v2"}},
 		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci"}, Libraries: system},
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/wake", "release"}, Libraries: append([]string{"aead.dev/minisign"}, wire...)},

@@ -75,7 +75,7 @@ func MakeNamespace(path string) (fd int, made bool, err error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return fd, false, err
 	}
-	if err := makeNamespaceDir(filepath.Dir(path)); err != nil {
+	if err := inMachineMounts(func() error { return makeNamespaceDir(filepath.Dir(path)) }); err != nil {
 		return -1, false, fmt.Errorf("make the directory of network namespaces: %w", err)
 	}
 	f, err := os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o444)
@@ -83,7 +83,7 @@ func MakeNamespace(path string) (fd int, made bool, err error) {
 		return -1, false, fmt.Errorf("make network namespace: %w", err)
 	}
 	f.Close()
-	err = onThread(func() error {
+	err = inMachineMounts(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return err
 		}
@@ -115,11 +115,37 @@ func makeNamespaceDir(dir string) error {
 	return errors.Join(unix.Mount(dir, dir, "none", unix.MS_BIND|unix.MS_REC, ""), share())
 }
 
+// inMachineMounts is onThread in the mount namespace that a sandboxed service names in its environment.
+// Mounts in the service's own would be hidden from containerd, and end with the peer.
+func inMachineMounts(f func() error) error {
+	path := os.Getenv("STARLING_MOUNT_NAMESPACE")
+	if path == "" {
+		return onThread(f)
+	}
+	machine, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer machine.Close()
+	home, err := os.Open("/proc/thread-self/ns/mnt")
+	if err != nil {
+		return err
+	}
+	defer home.Close()
+	return onThread(func() error {
+		runtime.LockOSThread() // permanently: the thread no longer shares the working directory
+		if err := errors.Join(unix.Unshare(unix.CLONE_FS), unix.Setns(int(machine.Fd()), unix.CLONE_NEWNS)); err != nil {
+			return fmt.Errorf("enter the machine's mount namespace: %w", err)
+		}
+		return errors.Join(f(), unix.Setns(int(home.Fd()), unix.CLONE_NEWNS))
+	})
+}
+
 // RemoveNamespace unbinds and removes a named network namespace. Running processes keep it alive,
 // without a name. It is no error if the namespace does not exist.
 func RemoveNamespace(path string) error {
 	for {
-		err := unix.Unmount(path, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW)
+		err := inMachineMounts(func() error { return unix.Unmount(path, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW) })
 		if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOENT) {
 			break // nothing is mounted there any more
 		}

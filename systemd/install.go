@@ -1,0 +1,166 @@
+// Package systemd installs the peer as a service.
+//
+// The unit, starling.service, is the same for the Debian package and for [Install]. A drop-in file adds the
+// machine's own command line.
+package systemd
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/daemon"
+	"starling.dev/starling/netstack/linux"
+)
+
+//go:embed starling.service
+var unit string
+
+const (
+	service         = "starling.service"
+	packagedUnit    = "/lib/systemd/system/" + service
+	packagedProgram = "/usr/bin/peer"
+	localUnit       = "/etc/systemd/system/" + service
+	localProgram    = "/usr/local/bin/peer"
+	dropIn          = localUnit + ".d/install.conf"
+	sandboxMark     = "\n# Sandbox." // begins the last part of the unit
+)
+
+// Install makes `peer up` with a data directory and flags a service, and waits until the peer answers.
+func Install(ctx context.Context, out io.Writer, data string, flags []string) error {
+	if os.Geteuid() != 0 {
+		return api.Errorf(api.NoRoot, "installing a service needs root; run `sudo peer install`")
+	}
+	if _, err := exec.LookPath("systemctl"); err != nil {
+		return fmt.Errorf("this machine has no systemd; add `peer up` to its own service manager: %w", err)
+	}
+	if data != daemon.DefaultData {
+		flags = append(flags, "--data="+data)
+	}
+	program, err := installProgram()
+	if err != nil {
+		return fmt.Errorf("install the program: %w", err)
+	}
+	if err := errors.Join(installUnit(ctx, out, program, data), write(dropIn, command(program, flags), 0o644)); err != nil {
+		return fmt.Errorf("write the unit: %w", err)
+	}
+	restart, err := linux.SetUpNetworkd("/")
+	if restart {
+		err = systemctl(ctx, "try-restart", "systemd-networkd.service")
+	}
+	if err != nil {
+		return err
+	}
+	if err := systemctl(ctx, "reenable", service); err != nil { // also reloads the units
+		return err
+	}
+	if systemctl(ctx, "restart", service) != nil {
+		log, _ := exec.Command("journalctl", "--unit=starling", "--lines=5", "--output=cat").Output()
+		return fmt.Errorf("the service starling does not start. Its log (`journalctl -u starling`) ends with:\n%s", log)
+	}
+	fmt.Fprintln(out, "The service starling is running, and will start at boot. See `systemctl status starling`.")
+	return nil
+}
+
+// installProgram copies the running program, unless it is installed already. It returns the installed path.
+func installProgram() (string, error) {
+	self, err := os.Executable()
+	if err != nil || self == packagedProgram || self == localProgram {
+		return self, err
+	}
+	raw, err := os.ReadFile(self)
+	if err != nil {
+		return "", err
+	}
+	return localProgram, write(localProgram, raw, 0o755)
+}
+
+// installUnit writes the unit, unless that of the package fits. A containerd that the peer starts would inherit
+// the sandbox and could run no container, so such a peer gets none.
+func installUnit(ctx context.Context, out io.Writer, program, data string) error {
+	text := unit
+	if exists(filepath.Join(data, "containerd")) || systemctl(ctx, "start", "containerd.service") != nil {
+		fmt.Fprintln(out, "The service has no sandbox, because the peer does not use containerd.service.")
+		text, _, _ = strings.Cut(unit, sandboxMark)
+	} else if program == packagedProgram && exists(packagedUnit) {
+		return os.RemoveAll(localUnit)
+	}
+	return write(localUnit, []byte(text), 0o644)
+}
+
+// command returns the content of the drop-in file.
+func command(program string, flags []string) []byte {
+	text := "# Written by `peer install`.\n[Service]\nExecStart=\nExecStart=" + program + " up"
+	for _, f := range flags {
+		text += " " + quote(f)
+	}
+	return []byte(text + "\n")
+}
+
+// Uninstall stops and removes the service, if it runs the peer whose data directory is data. The program stays.
+func Uninstall(ctx context.Context, data string) error {
+	text, err := os.ReadFile(dropIn)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !runsOn(string(text), data) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read the service: %w", err)
+	}
+	if err := systemctl(ctx, "disable", "--now", service); err != nil {
+		return err
+	}
+	if err := errors.Join(os.Remove(dropIn), os.RemoveAll(localUnit)); err != nil {
+		return fmt.Errorf("remove the service: %w", err)
+	}
+	_ = os.Remove(filepath.Dir(dropIn)) // stays if it has other files
+	return linux.ResetNetworkd("/")
+}
+
+// runsOn reports whether a drop-in file runs a peer with a data directory.
+func runsOn(text, data string) bool {
+	if !strings.Contains(text, `"--data=`) {
+		return data == daemon.DefaultData
+	}
+	return strings.Contains(text, quote("--data="+data))
+}
+
+// quote quotes a word for ExecStart (systemd.service(5), "Command lines").
+func quote(s string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$").Replace(s) + `"`
+}
+
+func systemctl(ctx context.Context, args ...string) error {
+	if out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// write replaces a file, even a running program. A power cut leaves the old or the new content.
+func write(name string, content []byte, mode fs.FileMode) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_SYNC, mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), name)
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
