@@ -52,6 +52,7 @@ type Config struct {
 	// CPU (thousandths of a core) and Memory (bytes) override the machine's capacity.
 	CPU, Memory int64
 	// WireGuard says whether this machine has a WireGuard device. The setting is stored; nil keeps it.
+	// Default: on where the kernel's device works.
 	WireGuard *bool
 	// Registries lists registries that are used without TLS.
 	Registries []string

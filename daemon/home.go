@@ -41,7 +41,7 @@ type homeFacts struct {
 	Name      string // as admitted; the log may have a newer one
 	Known     []gossip.Known
 	Advertise string // this machine's address towards its sponsor
-	WireGuard bool   // the machine has a WireGuard device, unless its spec says otherwise
+	WireGuard *bool  // the last Config.WireGuard that was set
 }
 
 func (c Config) storeConfig() store.Config {
@@ -129,7 +129,7 @@ func (h *home) found() error {
 // adopt stores that this machine was admitted to a cluster.
 func (h *home) adopt(r join.Result) error {
 	h.log = r.Log
-	h.facts = homeFacts{Name: h.cfg.Name, Known: r.Known, Advertise: r.LocalAddr.String()}
+	h.facts = homeFacts{Name: h.cfg.Name, Known: r.Known, Advertise: r.LocalAddr.String(), WireGuard: h.cfg.WireGuard}
 	return h.save()
 }
 

@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"strings"
 	"time"
 
@@ -16,8 +18,8 @@ import (
 
 // buildTunnels creates the machine's WireGuard device. It is off until the machine's lifecycle turns it on.
 func (d *Daemon) buildTunnels(context.Context) error {
-	if w := d.cfg.WireGuard; w != nil && *w != d.home.facts.WireGuard {
-		d.home.facts.WireGuard = *w
+	if w := d.cfg.WireGuard; w != nil && !reflect.DeepEqual(w, d.home.facts.WireGuard) {
+		d.home.facts.WireGuard = w
 		if err := d.home.save(); err != nil {
 			return err
 		}
@@ -48,21 +50,24 @@ func (h *home) tunnelKey() (key wireguard.Key, err error) {
 // tunnels adapts the device to the machine's lifecycle.
 type tunnels struct {
 	device *wireguard.Device
-	told   bool // the stored setting, for a machine whose spec has none
-	lan    bool // pods have addresses of the LAN, which tunnels don't carry
+	told   *bool // the stored setting, for a machine whose spec has none
+	lan    bool  // pods have addresses of the LAN, which tunnels don't carry
 }
 
 // Ensure implements host.Tunnels.
 func (t tunnels) Ensure(_ context.Context, on *bool) (end host.TunnelEnd, err error) {
-	wanted := t.told
-	if on != nil {
-		wanted = *on
+	mode := wireguard.Off
+	switch on = cmp.Or(on, t.told); {
+	case on == nil && !t.lan:
+		mode = wireguard.Auto
+	case on != nil && *on:
+		mode = wireguard.On
 	}
-	if wanted && t.lan {
+	if mode == wireguard.On && t.lan {
 		return end, errors.New("the cluster's pods have LAN addresses, which WireGuard tunnels don't carry; disable it with `peer machine wireguard NAME off`")
 	}
-	facts, err := t.device.Ensure(wanted)
-	if err != nil || !wanted {
+	facts, err := t.device.Ensure(mode)
+	if err != nil || facts == (wireguard.Facts{}) {
 		return end, err
 	}
 	return host.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU}, nil

@@ -62,10 +62,7 @@ func (l *Lab) flags(n int) []string {
 	if v := nth(l.state.Memory, n); v != "" {
 		flags = append(flags, "--memory="+v)
 	}
-	if l.state.WireGuard {
-		flags = append(flags, "--wireguard")
-	}
-	return flags
+	return append(flags, "--wireguard="+strconv.FormatBool(l.state.WireGuard)) // the same on every kernel
 }
 
 // nth returns the value for machine n. The last value also applies to all further machines.

@@ -41,7 +41,7 @@ func (f *daemonFlags) add(c *cobra.Command) {
 	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine (default starling)")
 	fl.StringSliceVar(&f.cfg.Registries, "plain-registry", nil, "registry hosts that are accessed without TLS")
 	fl.StringVar(&f.cfg.RegistryAuth, "registry-auth", "", "`FILE` with credentials for registries, as written by podman login --authfile (default auth.json in --data)")
-	fl.BoolFunc("wireguard", "use WireGuard tunnels to all machines that also use WireGuard (remembered; --wireguard=false ends it)", func(s string) error {
+	fl.BoolFunc("wireguard", "use WireGuard tunnels to all machines that also use WireGuard (remembered, also --wireguard=false; default: on if the kernel has it)", func(s string) error {
 		on, err := strconv.ParseBool(s)
 		f.cfg.WireGuard = &on
 		return err

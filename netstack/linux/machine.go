@@ -159,6 +159,11 @@ func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unr
 			m.Uplinks = append(m.Uplinks, p.Link)
 		}
 	}
+	for _, r := range state.routes { // of an earlier run: their links keep their addresses, and pods their MTU
+		if n.plan == nil && r.Link != "" && !r.Local && !slices.Contains(m.Uplinks, r.Link) {
+			m.Uplinks = append(m.Uplinks, r.Link)
+		}
+	}
 	m.AcceptRA = n.acceptRA(state.links, m.Uplinks)
 	return m, unreached, nil
 }

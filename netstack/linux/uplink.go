@@ -41,7 +41,7 @@ func (n *Network) readUplinks() (up []string, links map[int]*netlink.LinkAttrs, 
 // smallest MTU.
 func (n *Network) Underlay() (int, error) {
 	up, links, err := n.readUplinks()
-	if err != nil {
+	if err != nil && !errors.Is(err, errNoUplink) {
 		return 0, err
 	}
 	return smallestMTU(netstack.Machine{Uplinks: up}, machineState{links: links, byName: indexes(links)}), nil

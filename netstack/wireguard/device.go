@@ -21,6 +21,7 @@ type Device struct {
 
 	mu      sync.Mutex // guards the fields below
 	backend backend    // nil while the device is off
+	mode    Mode
 	mtu     int
 	wanted  map[Key]Peer
 	heard   map[Key]hearing
@@ -78,21 +79,41 @@ func (d *Device) close() error {
 	return b.close()
 }
 
-// Ensure creates or deletes the device, and returns the facts that other machines need. It is
-// idempotent.
-func (d *Device) Ensure(on bool) (Facts, error) {
+// Mode says whether a machine has a device.
+type Mode int
+
+// The modes. Auto is On if the kernel has WireGuard, the MTU is large enough and the port is free,
+// and otherwise Off.
+const (
+	Auto Mode = iota
+	On
+	Off
+)
+
+var errSmallMTU = fmt.Errorf("tunnels need %d: increase it", underlayGood)
+
+// Ensure creates or deletes the device, and returns the facts that other machines need. They are
+// zero if the device is off. Ensure is idempotent.
+func (d *Device) Ensure(mode Mode) (facts Facts, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	var facts Facts
-	err := d.within(func() (err error) {
-		if !on {
+	d.mode = mode
+	err = d.within(func() error {
+		if mode == Off {
 			return d.off()
 		}
-		if err := d.on(); err != nil {
-			return err
+		err := d.on()
+		if errors.Is(err, unix.EADDRINUSE) {
+			err = fmt.Errorf("UDP port %d is in use; find the program with `ss -lnup 'sport = :%[1]d'`: %w", d.cfg.Port, err)
 		}
-		facts = d.facts()
-		return nil
+		if mode == Auto && (errors.Is(err, errNoKernel) || errors.Is(err, errSmallMTU) || errors.Is(err, unix.EADDRINUSE)) {
+			d.cfg.Log.Warn("WireGuard is off, so the pods' traffic is not encrypted", "reason", err)
+			return d.off()
+		}
+		if err == nil {
+			facts = d.facts()
+		}
+		return err
 	})
 	if err != nil {
 		return facts, fmt.Errorf("set up WireGuard: %w", err)
@@ -124,42 +145,39 @@ func (d *Device) on() error {
 		return fmt.Errorf("find the MTU of the links that tunnels go over: %w", err)
 	}
 	if underlay < underlayGood {
-		return fmt.Errorf("the machine's links have an MTU of %d, but tunnels need %d: increase it", underlay, underlayGood)
+		return fmt.Errorf("the machine's links have an MTU of %d, but %w", underlay, errSmallMTU)
 	}
 	d.mtu = underlay - overhead
 	if d.backend == nil {
 		if err := d.open(); err != nil {
 			return err
 		}
+	} else if _, own := d.backend.(*process); own && d.mode == Auto {
+		return errNoKernel
 	}
 	return setUpLink(d.cfg.Link, d.mtu)
 }
 
-// open creates the device with the wanted peers. The caller holds mu.
-func (d *Device) open() (err error) {
+// open creates the device with the wanted peers. An adopted device keeps its peers until SetPeers,
+// because they carry traffic. The caller holds mu.
+func (d *Device) open() error {
+	var b backend
+	err := errNoKernel
 	if !d.cfg.InProcess {
-		d.backend, err = openKernel(d.cfg.Link)
+		b, err = openKernel(d.cfg.Link)
 	}
-	if d.cfg.InProcess || errors.Is(err, errNoKernel) {
-		d.backend, err = openProcess(d.cfg, d.mtu)
+	if errors.Is(err, errNoKernel) && d.mode == On {
+		b, err = openProcess(d.cfg, d.mtu)
 	}
 	if err != nil {
 		return err
 	}
-	d.cfg.Log.Info("WireGuard is set up", "device", d.backend.kind(), "link", d.cfg.Link, "port", d.cfg.Port, "mtu", d.mtu)
-	have, err := d.backend.peers()
-	if err != nil {
-		return err
+	if err := b.configure(d.cfg.Private, d.cfg.Port, plan(nil, nil, d.wanted, d.now())); err != nil {
+		return errors.Join(err, b.close())
 	}
-	return d.configure(plan(have, nil, d.wanted, d.now()))
-}
-
-func (d *Device) configure(changes []change) error {
-	err := d.backend.configure(d.cfg.Private, d.cfg.Port, changes)
-	if errors.Is(err, unix.EADDRINUSE) {
-		return fmt.Errorf("UDP port %d is in use; find the program with `ss -lnup 'sport = :%d'`: %w", d.cfg.Port, d.cfg.Port, err)
-	}
-	return err
+	d.backend = b
+	d.cfg.Log.Info("WireGuard is set up", "device", b.kind(), "link", d.cfg.Link, "port", d.cfg.Port, "mtu", d.mtu)
+	return nil
 }
 
 // Facts returns the facts that other machines need. on is false while the device is off.
@@ -209,7 +227,7 @@ func (d *Device) SetPeers(peers []Peer) error {
 		if err != nil {
 			return err
 		}
-		return d.configure(plan(have, d.wanted, wanted, d.now()))
+		return d.backend.configure(d.cfg.Private, d.cfg.Port, plan(have, d.wanted, wanted, d.now()))
 	})
 	if err != nil {
 		return fmt.Errorf("set WireGuard's peers: %w", err)

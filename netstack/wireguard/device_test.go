@@ -122,7 +122,7 @@ func TestDeviceIsRepaired(t *testing.T) {
 func TestOff(t *testing.T) {
 	a, _ := pair(t)
 	for range 2 {
-		_, err := a.device.Ensure(false)
+		_, err := a.device.Ensure(Off)
 		check(t, err)
 	}
 	if _, err := try(a.path, "ip link show slwg"); err == nil {
@@ -132,7 +132,7 @@ func TestOff(t *testing.T) {
 	if err := a.device.SetPeers([]Peer{{}}); err == nil {
 		t.Error("a device that is off takes peers")
 	}
-	facts, err := a.device.Ensure(true)
+	facts, err := a.device.Ensure(On)
 	check(t, err)
 	if facts.MTU != 1420 || facts.Port != DefaultPort || facts.Public != a.private.PublicKey() {
 		t.Errorf("%+v", facts)
@@ -144,11 +144,11 @@ func TestPortInUse(t *testing.T) {
 	a, _ := pair(t)
 	other, err := New(Config{Machine: a.path, Link: "other", Private: a.private, Underlay: a.device.cfg.Underlay, Log: a.device.cfg.Log})
 	check(t, err)
-	_, err = other.Ensure(true)
+	_, err = other.Ensure(On)
 	if err == nil || !strings.Contains(err.Error(), "UDP port 51820 is in use") {
 		t.Errorf("%v", err)
 	}
-	_, err = other.Ensure(false)
+	_, err = other.Ensure(Off)
 	check(t, err)
 }
 
@@ -156,7 +156,7 @@ func TestSmallUnderlay(t *testing.T) {
 	a, _ := pair(t)
 	d, err := New(Config{Private: a.private, Underlay: func() (int, error) { return 1300, nil }, Log: a.device.cfg.Log})
 	check(t, err)
-	if _, err := d.Ensure(true); err == nil || !strings.Contains(err.Error(), "MTU of 1300, but tunnels need 1360") {
+	if _, err := d.Ensure(On); err == nil || !strings.Contains(err.Error(), "MTU of 1300, but tunnels need 1360") {
 		t.Errorf("%v", err)
 	}
 }
@@ -212,5 +212,51 @@ func TestParsePeers(t *testing.T) {
 	}
 	if _, err := parsePeers("public_key=zz\n"); err == nil {
 		t.Error("nonsense was read")
+	}
+}
+
+func TestAutoIsOffWhereTunnelsCannotWork(t *testing.T) {
+	a, _ := pair(t)
+	for name, c := range map[string]struct {
+		port      uint16
+		mtu       int
+		inProcess bool
+	}{"port in use": {DefaultPort, 1500, false}, "small MTU": {1, 1300, false}, "not in the kernel": {1, 1500, true}} {
+		cfg := a.device.cfg
+		cfg.Link, cfg.Port, cfg.InProcess, cfg.Underlay = "other", c.port, c.inProcess, func() (int, error) { return c.mtu, nil }
+		d, err := New(cfg)
+		check(t, err)
+		if facts, err := d.Ensure(Auto); err != nil || facts != (Facts{}) {
+			t.Errorf("%s: %+v, %v", name, facts, err)
+		}
+		run(t, a.path, "! ip link show other")
+	}
+}
+
+// The kernel's device works across a restart, before its peers are set again. Auto keeps no other device.
+func TestAutoKeepsOnlyTheKernelsDevice(t *testing.T) {
+	a, b := pair(t)
+	a.meet(b)
+	b.meet(a)
+	until(t, "a reaches b", func() bool { return a.reaches(b) })
+	a.stop()
+	a.start()
+	_, want := a.device.backend.(*kernel)
+	facts, err := a.device.Ensure(Auto)
+	check(t, err)
+	if on, works := facts != (Facts{}), a.reaches(b); on != want || works != want {
+		t.Errorf("in the kernel: %v, on: %v, works: %v", want, on, works)
+	}
+}
+
+func TestPrefixesAreAddedAndRemoved(t *testing.T) {
+	a, b := pair(t)
+	all := []netip.Prefix{netip.MustParsePrefix("fd00:2::/96"), netip.MustParsePrefix("fd00:3::7/128")}
+	for _, want := range [][]netip.Prefix{all[:1], all, all[1:], nil} {
+		check(t, a.device.SetPeers([]Peer{{Public: b.private.PublicKey(), Prefixes: want}}))
+		have, err := a.device.backend.peers()
+		if err != nil || len(have) != 1 || fmt.Sprint(have[0].Prefixes) != fmt.Sprint(want) {
+			t.Errorf("got %+v, %v; want %v", have, err, want)
+		}
 	}
 }

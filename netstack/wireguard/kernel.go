@@ -73,7 +73,7 @@ func kernelPeers(changes []change) (list []wgtypes.PeerConfig) {
 			list = append(list, wgtypes.PeerConfig{PublicKey: c.Public, Remove: true})
 			continue
 		}
-		p := wgtypes.PeerConfig{PublicKey: c.Public, PersistentKeepaliveInterval: &every, ReplaceAllowedIPs: true}
+		p := wgtypes.PeerConfig{PublicKey: c.Public, PersistentKeepaliveInterval: &every}
 		if c.Endpoint.IsValid() {
 			p.Endpoint = net.UDPAddrFromAddrPort(c.Endpoint)
 		}
@@ -97,6 +97,11 @@ func (k *kernel) peers() (list []state, err error) {
 		if p.Endpoint != nil {
 			at := p.Endpoint.AddrPort()
 			s.Endpoint = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+		}
+		for _, allowed := range p.AllowedIPs {
+			if prefix, err := netip.ParsePrefix(allowed.String()); err == nil {
+				s.Prefixes = append(s.Prefixes, prefix)
+			}
 		}
 		if !p.LastHandshakeTime.IsZero() && p.LastHandshakeTime.After(time.Unix(0, 0)) {
 			s.Handshake = p.LastHandshakeTime

@@ -13,13 +13,14 @@ type change struct {
 	Public   Key
 	Remove   bool
 	Endpoint netip.AddrPort // zero keeps the endpoint
-	Prefixes []netip.Prefix // all prefixes behind the peer
+	Prefixes []netip.Prefix // added to the peer, and taken from any other
 }
 
 // state is the state of a peer in a device.
 type state struct {
 	Public         Key
 	Endpoint       netip.AddrPort
+	Prefixes       []netip.Prefix
 	Handshake      time.Time
 	Sent, Received uint64
 }
@@ -47,7 +48,31 @@ func plan(have []state, before, wanted map[Key]Peer, now time.Time) (changes []c
 		changes = append(changes, c)
 	}
 	slices.SortFunc(changes, func(a, b change) int { return bytes.Compare(a.Public[:], b.Public[:]) })
-	return changes
+	return append(discard(have, wanted), changes...)
+}
+
+// discard returns the changes that remove the prefixes which no wanted peer has. WireGuard can only
+// clear all prefixes of a peer, and refuses its packets until they are set again. So the unwanted
+// ones move to a temporary peer, which is then removed.
+func discard(have []state, wanted map[Key]Peer) []change {
+	keep := map[netip.Prefix]bool{}
+	for _, p := range wanted {
+		for _, prefix := range p.Prefixes {
+			keep[prefix] = true
+		}
+	}
+	temporary := change{Public: Key{9}} // the curve's base point: valid, but no machine's key
+	for _, s := range have {
+		for _, prefix := range s.Prefixes {
+			if !keep[prefix] {
+				temporary.Prefixes = append(temporary.Prefixes, prefix)
+			}
+		}
+	}
+	if temporary.Prefixes == nil {
+		return nil
+	}
+	return []change{temporary, {Public: temporary.Public, Remove: true}}
 }
 
 // expiry is the time after which a session's keys are invalid (WireGuard's REJECT_AFTER_TIME).

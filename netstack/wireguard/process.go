@@ -104,7 +104,7 @@ func settings(private Key, port uint16, changes []change) string {
 		if c.Endpoint.IsValid() {
 			fmt.Fprintf(&b, "endpoint=%s\n", c.Endpoint)
 		}
-		fmt.Fprintf(&b, "persistent_keepalive_interval=%d\nreplace_allowed_ips=true\n", int(keepalive.Seconds()))
+		fmt.Fprintf(&b, "persistent_keepalive_interval=%d\n", int(keepalive.Seconds()))
 		for _, prefix := range c.Prefixes {
 			fmt.Fprintf(&b, "allowed_ip=%s\n", prefix)
 		}
@@ -148,6 +148,10 @@ func (s *state) set(key, value string) (err error) {
 		}
 	case "endpoint":
 		s.Endpoint, err = netip.ParseAddrPort(value)
+	case "allowed_ip":
+		var prefix netip.Prefix
+		prefix, err = netip.ParsePrefix(value)
+		s.Prefixes = append(s.Prefixes, prefix)
 	case "last_handshake_time_sec":
 		var sec int64
 		if sec, err = strconv.ParseInt(value, 10, 64); err == nil && sec > 0 {

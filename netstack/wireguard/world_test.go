@@ -103,7 +103,7 @@ func (m *machine) start() {
 		Machine: m.path, Private: m.private, Underlay: func() (int, error) { return 1500, nil }, Log: slog.New(slog.DiscardHandler),
 	})
 	check(m.t, err)
-	_, err = m.device.Ensure(true)
+	_, err = m.device.Ensure(On)
 	check(m.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1) // Run's only result
