@@ -8,20 +8,29 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(GOFLAGS) -buildvcs=false
 
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS := -s -w -X main.version=$(VERSION)
+# KEY is the private key that signs releases. The program trusts its public key, KEY.pub.
+KEY     := $(HOME)/.config/starling/release.key
+LDFLAGS := -s -w -X main.version=$(VERSION) -X main.releaseKey=$(shell tail -n 1 '$(KEY).pub' 2>/dev/null)
+PROGRAM := bin/peer
 PREFIX  := /usr/local
 
-.PHONY: help build install demo test lint bench sim lives fuzz soak generate clean
+.PHONY: help build install release demo test lint bench sim lives fuzz soak generate clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
 
 build: ## Build bin/peer
-	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/peer ./cmd/peer
+	go build -trimpath -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/peer
 
 install: build ## Copy bin/peer to PREFIX=/usr/local; `peer install` then makes it a service
 	install -D -m 755 bin/peer $(DESTDIR)$(PREFIX)/bin/peer.new
 	mv $(DESTDIR)$(PREFIX)/bin/peer.new $(DESTDIR)$(PREFIX)/bin/peer
+
+ARCHS := amd64 arm64
+DIST  := dist
+release: VERSION := 0.1.0
+release: ## Build archives and Debian packages in dist, signed with the file KEY (VERSION=0.1.0, ARCHS="amd64 arm64")
+	@scripts/release '$(DIST)' '$(KEY)' $(VERSION) $(ARCHS)
 
 demo: ## Bring up three machines on this one and run the example (root)
 	@scripts/packages run
@@ -71,4 +80,4 @@ generate: ## Generate code from api/v1/starling.proto
 	go run ./internal/gen
 
 clean: ## Remove what was built
-	rm -rf bin
+	rm -rf bin dist

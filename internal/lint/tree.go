@@ -44,7 +44,7 @@ func (f *File) Package() string { return path.Dir(f.Path) }
 // Test reports whether the file is a test.
 func (f *File) Test() bool { return strings.HasSuffix(f.Path, "_test.go") }
 
-// Load reads the module with root fsys. It skips build output (bin) and tools' directories (.git, .vagrant). Go
+// Load reads the module with root fsys. It skips build output (bin, dist) and tools' directories (.git, .vagrant). Go
 // files in testdata are only text.
 func Load(fsys fs.FS) (*Tree, error) {
 	t := &Tree{fset: token.NewFileSet(), names: map[string]bool{}}
@@ -54,7 +54,7 @@ func Load(fsys fs.FS) (*Tree, error) {
 			return err
 		case name == ".git" && !d.IsDir():
 			return nil // a worktree's pointer to the repository
-		case d.IsDir() && slices.Contains([]string{".git", ".vagrant", "bin"}, name):
+		case d.IsDir() && slices.Contains([]string{".git", ".vagrant", "bin", "dist"}, name):
 			return fs.SkipDir
 		}
 		t.names[name] = true
