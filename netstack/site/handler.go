@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"path"
+	"regexp"
 	"strings"
 	"sync/atomic"
 )
@@ -23,7 +25,8 @@ type handler struct {
 	proxy     *httputil.ReverseProxy
 	// leaving makes each answer the last one of its connection.
 	leaving atomic.Bool
-	// requests counts the requests for pods, and failed those that got a status of 500 or more.
+	// requests counts the requests for pods, and failed those that got a status of 500 or more. Failures
+	// stop an upgrade, so failed leaves out those that an invalid request can cause.
 	requests, failed atomic.Int64
 }
 
@@ -39,13 +42,14 @@ func newHandler(endpoints Endpoints, log *slog.Logger) *handler {
 			r.SetXForwarded()
 		},
 		ModifyResponse: func(r *http.Response) error {
-			if r.StatusCode >= http.StatusInternalServerError {
+			if r.StatusCode >= http.StatusInternalServerError && r.StatusCode != http.StatusNotImplemented {
 				h.failed.Add(1)
 			}
 			return nil
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
-			if r.Context().Err() == nil { // else the client has left
+			simple := r.ContentLength == 0 && r.Header.Get("Upgrade") == ""
+			if left := r.Context().Err() != nil; !left && (simple || unreached(err) || errors.Is(err, errNoPod)) {
 				h.failed.Add(1)
 			}
 			log.Debug("could not answer a request", "host", r.Host, "path", r.URL.Path, "error", err)
@@ -98,10 +102,18 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("starling: site %s has no route for %q", s.Name, r.URL.Path), http.StatusNotFound)
 		return
 	}
+	// The pod gets the path unchanged, and may resolve it to one that its route doesn't cover.
+	if clean, _ := s.route(path.Clean("/" + r.URL.Path)); clean.Path != route.Path || dotDot.MatchString(r.URL.Path) {
+		http.Error(w, fmt.Sprintf("starling: the path %q is ambiguous", r.URL.Path), http.StatusBadRequest)
+		return
+	}
 	h.requests.Add(1)
 	c := choice{route, s.Namespace, h.endpoints}
 	h.proxy.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), choiceKey{}, c)))
 }
+
+// dotDot matches a segment that some servers take for the parent directory.
+var dotDot = regexp.MustCompile(`[/\\]\.\.([/\\;]|$)`)
 
 // hostOf returns the host that the client named, in lower case and without port.
 func hostOf(r *http.Request) string {

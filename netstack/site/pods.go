@@ -135,8 +135,7 @@ func ask(transport http.RoundTripper, r *http.Request, at netip.AddrPort, timeou
 // mayRepeat reports whether a failed request can be sent to another pod. It can if it never reached
 // a pod, or if its method is safe to repeat and it has no body.
 func mayRepeat(r *http.Request, err error) bool {
-	var op *net.OpError
-	if errors.As(err, &op) && op.Op == "dial" {
+	if unreached(err) {
 		return true
 	}
 	if errors.Is(err, errTooLate) || (r.Body != nil && r.Body != http.NoBody) {
@@ -147,4 +146,10 @@ func mayRepeat(r *http.Request, err error) bool {
 		return true
 	}
 	return false
+}
+
+// unreached reports whether a request failed before it reached its pod.
+func unreached(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
 }
