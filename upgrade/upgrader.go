@@ -156,8 +156,13 @@ func (u *Upgrader) prepare(ctx context.Context, r Request) error {
 		return err
 	}
 	first, err := u.cfg.Health(ctx)
-	if err != nil || !wake.After(ctx, r.Check/2) {
+	if err != nil {
 		return err
+	}
+	for left := r.Check / 2; left > 0; left -= interval {
+		if now, due := u.due(ctx); due && now != r || !wake.After(ctx, min(left, interval)) {
+			return nil
+		}
 	}
 	second, err := u.cfg.Health(ctx)
 	if now, due := u.due(ctx); err != nil || !due || now != r {
@@ -195,7 +200,10 @@ func (u *Upgrader) unpack(id *apiv1.Release) error {
 	defer archive.Close()
 	path := u.cfg.Process.candidate()
 	err = fsync.ReplaceWith(path, func(w io.Writer) error {
-		_, err := u.cfg.extract(w, archive)
+		signed, err := u.cfg.extract(w, archive)
+		if want := (release.ID{Version: id.GetVersion(), Arch: id.GetArch()}); err == nil && signed != want {
+			return fmt.Errorf("the archive is signed as %s; pass %s to `peer upgrade`", signed, want.File())
+		}
 		return err
 	})
 	if err != nil {
