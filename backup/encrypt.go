@@ -77,15 +77,14 @@ func Save(file string, plain io.Reader, to []age.Recipient) error {
 	return fsync.ReplaceWith(file, func(w io.Writer) error { return Encrypt(w, plain, to) })
 }
 
-// Decrypt opens a backup with the private key in keyFile, or with a passphrase. It returns a backup that is not
-// encrypted as it is.
+// Decrypt opens a backup with the private key in keyFile, or with a passphrase.
 func Decrypt(from io.Reader, keyFile string, ask Ask) (plain io.Reader, err error) {
 	const magic, byPassphrase = "age-encryption.org/v1\n", "-> scrypt"
 	in := bufio.NewReader(from)
 	var keys []age.Identity
 	switch head, _ := in.Peek(len(magic + byPassphrase)); {
 	case !bytes.HasPrefix(head, []byte(magic)):
-		return in, nil
+		err = errors.New("this is not a file that `peer backup` wrote; if you have decrypted it yourself, use --decrypted")
 	case bytes.HasSuffix(head, []byte(byPassphrase)):
 		passphrase, asked := ask("Passphrase of the backup")
 		key, failed := age.NewScryptIdentity(passphrase)

@@ -95,7 +95,7 @@ func (in Installer) begin(ctx context.Context, h Host) error {
 	}
 	said, err := "creating a cluster", in.prepare(ctx, h, 0)
 	if err == nil && in.Backup != nil {
-		said, err = h.run(ctx, in.Backup, fmt.Sprintf("peer restore - --empty-volumes=%t%s", in.EmptyVolumes, in.homeFlags()))
+		said, err = h.run(ctx, in.Backup, fmt.Sprintf("peer restore - --decrypted --empty-volumes=%t%s", in.EmptyVolumes, in.homeFlags()))
 	}
 	if err != nil {
 		return err

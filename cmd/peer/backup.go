@@ -56,6 +56,7 @@ func backupCommand(c *cli) *cobra.Command {
 func restoreCommand(c *cli) *cobra.Command {
 	f, in := &daemonFlags{}, remote.Installer{Say: c.say}
 	var identity, name string
+	var decrypted bool
 	cmd := &cobra.Command{
 		Use: "restore FILE [USER@HOST... [-- FLAGS OF up]]", Short: "Restore a cluster from a backup, on new machines",
 		Long: "Restore a cluster on the hosts, which are set up as by `peer machine add`, or else on this machine.\n" +
@@ -68,7 +69,9 @@ func restoreCommand(c *cli) *cobra.Command {
 				return err
 			}
 			defer file.Close()
-			if in.Backup, err = backup.Decrypt(file, identity, c.passphrase); err != nil {
+			if decrypted {
+				in.Backup = file
+			} else if in.Backup, err = backup.Decrypt(file, identity, c.passphrase); err != nil {
 				return err
 			}
 			if in.Name = f.cfg.Name; len(args) > 1 {
@@ -93,6 +96,7 @@ func restoreCommand(c *cli) *cobra.Command {
 	f.add(cmd)
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Name != "name" && f.Name != "data" })
 	cmd.Flags().StringVarP(&identity, "identity", "i", "", "`FILE` with the private SSH or age key that opens the backup")
+	cmd.Flags().BoolVar(&decrypted, "decrypted", false, "accept a backup that is not encrypted")
 	cmd.Flags().StringVar(&name, "new", "restored", "`NAME` of the context for the hosts")
 	cmd.Flags().BoolVar(&in.EmptyVolumes, "empty-volumes", false, "let pods start without the data of their volumes")
 	cmd.Flags().BoolVar(&in.SkipChecks, "skip-checks", false, "use a host although its checks find problems")
