@@ -20,7 +20,6 @@ func Replace(path string, data []byte) error {
 // ReplaceWith is like Replace, and lets write fill the file.
 func ReplaceWith(path string, write func(io.Writer) error) error {
 	next := path + ".new"
-	os.Remove(next) // it may have another owner or mode
 	if err := Create(next, write); err != nil {
 		os.Remove(next)
 		return err
@@ -31,9 +30,10 @@ func ReplaceWith(path string, write func(io.Writer) error) error {
 	return Dir(filepath.Dir(path))
 }
 
-// Create creates or truncates a file that only its owner may read, lets write fill it, and syncs it.
+// Create creates or replaces a file that only its owner may read, lets write fill it, and syncs it.
 func Create(path string, write func(io.Writer) error) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	os.Remove(path) // it may be a link, or have another owner or mode
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
