@@ -63,6 +63,8 @@ const (
 	TooLarge            = "TooLarge"
 	Unauthorized        = "Unauthorized"
 	UndoFailed          = "UndoFailed"
+	ValueMissing        = "ValueMissing"
+	ValueUnavailable    = "ValueUnavailable"
 	VolumesStay         = "VolumesStay"
 	WrongCluster        = "WrongCluster"
 	WrongOwner          = "WrongOwner"
@@ -144,6 +146,8 @@ var codes = []Code{
 	{TooLarge, "A spec, a note, or the result of a step is larger than the limit.", "Move large values into the image or a volume, and store only their location."},
 	{Unauthorized, "The credentials are missing or have too few rights.", "Use other credentials, or ask the administrator of the registry or cluster."},
 	{UndoFailed, "Undoing a step failed. It is retried with increasing delays.", "Fix the problem that the message names, or skip the step with `peer switch --skip`."},
+	{ValueMissing, "An object uses a value of a config or secret that does not exist.", "Correct the name, or add the value with `peer apply` or `peer secret set`. The step then runs automatically."},
+	{ValueUnavailable, "A value of a config or secret has not reached this machine, or was erased.", "Bring back the machine on which it was set, or set it again."},
 	{VolumesStay, "The pod's volumes are on a machine that can't run it, and they can't move.",
 		"Bring that machine back with `peer machine resume`, or undo the edit that makes the pod too large for it. To continue without the data, rename the volumes in spec.volumes."},
 	{WrongCluster, "The token or the peer belongs to another cluster.", "Use a token of the cluster at that address."},

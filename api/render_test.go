@@ -45,7 +45,7 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.Str("/" + rapid.StringMatching(`[a-z0-9 :#'"-]{0,9}`).Draw(t, "workdir"))
 	case "spec.containers.*.user":
 		return api.Str(rapid.StringMatching(`[0-9]{1,5}|true|null|app(:[0-9]{1,3})?`).Draw(t, "user"))
-	case "spec.stop.signal":
+	case "spec.stop.signal", "spec.containers.*.onChange":
 		return api.Str(rapid.SampledFrom([]string{"SIGINT", "SIGTERM"}).Draw(t, "signal"))
 	case "spec.address":
 		return api.Str(rapid.SampledFrom([]string{"192.0.2.7", "2001:db8::7", "fe80::1%eth0"}).Draw(t, "address"))
@@ -104,9 +104,22 @@ func drawFields(t *rapid.T, k api.Table) api.Fields {
 		}
 	}
 	fill(builtin.Root(k.Name), "")
+	return obeyRules(t, k, f)
+}
+
+// obeyRules changes the drawn fields so that they obey the rules of their kind.
+func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 	switch k.Name {
 	case "Pod":
 		fitTogether(t, f, "spec")
+	case "Config":
+		for _, name := range f.Keys("spec.values") {
+			delete(f, api.Child("spec.files", name))
+		}
+	case "Secret":
+		for _, name := range f.Keys("spec.generate") {
+			f[api.Child("spec.generate", name)] = "32"
+		}
 	case "Step":
 		f["spec.kind"], f["spec.loop"], f["spec.step"] = api.Str("Pod"), api.Str("audit"), api.Str("check")
 		f["spec.outputs"], f["spec.claims"] = api.List("status.loops.audit"), api.List("nftables:table/audit")
@@ -163,7 +176,7 @@ func fitSite(t *rapid.T, f api.Fields) {
 		f["spec.tls.acme.email"], f["spec.tls.acme.trust"] = api.Str("a@example.com"), api.Str("/etc/ca.pem")
 		f["spec.tls.acme.directory"] = api.Str("https://example.com/dir")
 	} else {
-		f["spec.tls.certificate"], f["spec.tls.key"] = api.Str("/etc/a.pem"), api.Str("/etc/b.pem")
+		f["spec.tls.secret"] = api.Str("shop")
 	}
 }
 

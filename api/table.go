@@ -95,6 +95,8 @@ type Table struct {
 	IsMachine bool
 	// HasContainers is true if each object runs containers on its machine.
 	HasContainers bool
+	// HoldsValues is true if other objects can use values of each object.
+	HoldsValues bool
 	// Defines says what each object adds to the cluster, if anything.
 	Defines Definition
 	// Custom is true if an object in the cluster defines the kind, not this program.

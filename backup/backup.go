@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/store"
+	"starling.dev/starling/vault"
 )
 
 // format is the version of the backups that this program writes.
@@ -34,6 +35,7 @@ type Header struct {
 	Cuts map[crdt.MachineID]crdt.Heads
 	// Volumes describes the pods that have volumes, by their IDs.
 	Volumes map[string]string
+	Secrets []vault.Item
 }
 
 // record is a batch of a log if Key is empty, or else a key of the store that is the same on all machines.

@@ -22,6 +22,7 @@ import (
 	"starling.dev/starling/internal/fsync"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/voters"
+	"starling.dev/starling/vault"
 )
 
 // backup writes the cluster's state, as this machine knows it.
@@ -49,6 +50,9 @@ func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 	}
 	if _, member := h.Cuts[d.home.id()]; !member {
 		return api.Errorf(api.Invalid, "this machine has left the cluster; make the backup on a member")
+	}
+	if h.Secrets, err = d.vault.All(ctx); err != nil {
+		return err
 	}
 	// The snapshot goes to a file first, because a slow reader would keep the store from being reopened.
 	f, err := os.CreateTemp(d.cfg.Data, "backup")
@@ -88,7 +92,7 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	aside := cfg
 	aside.Data = filepath.Join(cfg.Data, "restoring")
 	defer os.RemoveAll(aside.Data)
-	if err := errors.Join(os.RemoveAll(aside.Data), os.RemoveAll(cfg.storeConfig().Dir)); err != nil {
+	if err := errors.Join(os.RemoveAll(aside.Data), os.RemoveAll(cfg.storeConfig().Dir), os.RemoveAll(filepath.Join(cfg.Data, vault.Dir))); err != nil {
 		return err
 	}
 	if h, err = openEmptyHome(aside); err != nil {
@@ -97,7 +101,7 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	if err := errors.Join(h.restore(from), h.store.Close()); err != nil {
 		return err
 	}
-	for _, name := range []string{"root.key", "machine.key", "store"} { // the store makes the machine a member
+	for _, name := range []string{"root.key", "machine.key", vault.Dir, "store"} { // the store makes the machine a member
 		if err := os.Rename(filepath.Join(aside.Data, name), filepath.Join(cfg.Data, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -128,6 +132,13 @@ func (h *home) restore(from *backup.Reader) (err error) {
 		if err := identity.SaveKey(filepath.Join(h.cfg.Data, "root.key"), from.RootKey); err != nil {
 			return err
 		}
+	}
+	v, err := vault.Open(h.cfg.Data, h.key)
+	if err == nil {
+		err = v.Put(from.Secrets...)
+	}
+	if err != nil {
+		return err
 	}
 	s := identity.Successor{Key: h.key, Name: h.cfg.Name, Token: mathrand.Uint64() | 1, Cuts: from.Cuts}
 	if err := h.log.Restore(from.MachineKey, s, time.Now(), rand.Reader); err != nil {

@@ -56,9 +56,6 @@ type Config struct {
 	WireGuard *bool
 	// Registries lists registries that are used without TLS.
 	Registries []string
-	// RegistryAuth is a file with credentials for registries, in the format of containers-auth.json(5).
-	// Default: auth.json in Data.
-	RegistryAuth string
 	// LogBudget is how many bytes this machine's log may take on each machine's disk before old step results
 	// are compacted. Default: that of package peer.
 	LogBudget int64
@@ -79,7 +76,6 @@ func (c Config) withDefaults() Config {
 	c.Cluster = cmp.Or(c.Cluster, "starling")
 	c.Namespace = cmp.Or(c.Namespace, DefaultNamespace)
 	c.MachineID = cmp.Or(c.MachineID, machineID())
-	c.RegistryAuth = cmp.Or(c.RegistryAuth, filepath.Join(c.Data, "auth.json"))
 	c.GossipPort = cmp.Or(c.GossipPort, gossip.DefaultGossipPort)
 	c.StreamPort = cmp.Or(c.StreamPort, gossip.DefaultStreamPort)
 	if !c.Bind.IsValid() {

@@ -25,6 +25,7 @@ import (
 	"starling.dev/starling/server"
 	"starling.dev/starling/store"
 	"starling.dev/starling/upgrade"
+	"starling.dev/starling/vault"
 )
 
 // Task is one goroutine of a peer. Constructors start nothing; Run blocks until its context ends.
@@ -59,6 +60,7 @@ type Daemon struct {
 	// listening is closed once the socket for commands is open.
 	listening chan struct{}
 	volumes   *volumes
+	vault     *vault.Follower
 	upgrader  *upgrade.Upgrader
 }
 
@@ -96,7 +98,7 @@ func (d *Daemon) build(ctx context.Context) error {
 		return err
 	}
 	for _, part := range []func(context.Context) error{
-		d.buildTranslator, d.buildNetwork, d.buildTunnels, d.buildFollower, d.buildNames, d.buildRuntime, d.buildCore,
+		d.buildTranslator, d.buildNetwork, d.buildTunnels, d.buildFollower, d.buildNames, d.buildRuntime, d.buildCore, d.buildVault,
 		func(context.Context) error { return d.buildGossip(name) },
 		d.buildServer, d.buildUpgrader,
 	} {
@@ -139,7 +141,7 @@ func (d *Daemon) buildCore(context.Context) (err error) {
 		network: podNetwork{d.network, d.translator, &d.untranslated, d.tunnels, d.follower, claims{
 			d.facts.cluster, d.facts.delegated, func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		}, d.cfg.Logger},
-		volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
+		provider: provider{d}, volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
 	}
 	o := &opener{home: d.home, verifier: d.verifier, scanned: &d.scanned}
 	d.core, err = peer.NewDriver(peer.DriverConfig{
@@ -172,6 +174,7 @@ func (d *Daemon) tasks() []Task {
 		d.core,
 		named("sweep", d.sweep),
 		named("runtime", d.watchRuntime),
+		named("secrets", d.vault.Run),
 		named("images", d.collectImages),
 		named("volumes", d.volumes.Run),
 		// Running pods.
@@ -247,7 +250,7 @@ func (d *Daemon) serverConfig() server.Config {
 	return server.Config{
 		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.neededImages}, Network: serverNetwork{d}, Members: d.transport,
 		Key: d.home.key, Addresses: d.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
-		Releases: d.cfg.releases(), Backup: d.backup,
+		Releases: d.cfg.releases(), Backup: d.backup, Vault: d.vault,
 	}
 }
 

@@ -32,7 +32,11 @@ func (d *Daemon) followerConfig() follower.Config {
 	return follower.Config{
 		Log: d.cfg.Logger, Cluster: d.facts.cluster, Own: d.facts.own,
 		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort, Certificates: filepath.Join(d.cfg.Data, "certificates"),
-		Query:  func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
+		Query: func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
+		Secret: func(key api.Key, ref string) string {
+			item, _ := d.vault.Get(key, ref)
+			return item.Value()
+		},
 		Turned: func() <-chan struct{} { return d.core.Turned() },
 		Probe:  d.probe, PodIPv4: d.podIPv4, LeadIPv4: d.leadIPv4, Listening: d.setListening, SitesSocket: site.Socket(d.cfg.Socket),
 	}

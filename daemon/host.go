@@ -18,6 +18,7 @@ import (
 
 // machineHost gives steps access to this machine.
 type machineHost struct {
+	provider
 	images     host.Images
 	containers host.Containers
 	network    host.Network

@@ -14,7 +14,9 @@ import (
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/upgrade"
+	"starling.dev/starling/vault"
 )
 
 // JoinRequest holds the arguments for joining a cluster.
@@ -91,12 +93,12 @@ func Purge(ctx context.Context, cfg Config) error {
 		return err
 	}
 	newWitness(witnessDir, h.id()).forget()
-	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", "volumes", "containerd", "certificates", upgrade.Dir} {
+	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", "volumes", "containerd", "certificates", upgrade.Dir, vault.Dir} {
 		if err := os.RemoveAll(filepath.Join(cfg.Data, name)); err != nil {
 			return fmt.Errorf("remove the peer's data: %w", err)
 		}
 	}
-	// Directories with other files, such as auth.json, stay.
+	// Directories with other files, such as release.pub, stay.
 	for _, dir := range []string{cfg.Data, filepath.Dir(oci.LeaseDir(cfg.Namespace)), filepath.Dir(cfg.Socket)} {
 		_ = os.Remove(dir)
 	}
@@ -111,7 +113,7 @@ func (d *Daemon) purge(ctx context.Context) error {
 	if err := d.purgeContainers(ctx); err != nil {
 		return fmt.Errorf("remove the pods' containers: %w", err)
 	}
-	if err := errors.Join(d.network.Purge(ctx), clat.Purge(clat.Config{}), wireguard.Purge(), follower.Purge(d.followerConfig()), d.network.Close()); err != nil {
+	if err := errors.Join(datadir.Of(d.cfg.Namespace).Remove(), d.network.Purge(ctx), clat.Purge(clat.Config{}), wireguard.Purge(), follower.Purge(d.followerConfig()), d.network.Close()); err != nil {
 		return fmt.Errorf("remove the pods' networks: %w", err)
 	}
 	return nil

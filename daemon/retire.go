@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/oci/datadir"
 )
 
 // removedError returns the error of a peer whose machine was removed from the cluster.
@@ -44,7 +45,7 @@ func (d *Daemon) retire(ctx context.Context) error {
 	none := func(string) bool { return false }
 	err := d.runtime.Sweep(ctx, none)
 	_, failed := d.network.Sweep(ctx, none)
-	return errors.Join(err, failed)
+	return errors.Join(err, failed, datadir.Of(d.cfg.Namespace).Remove())
 }
 
 // retireUnopened calls retire for a peer that can't be opened any more.

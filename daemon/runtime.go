@@ -42,7 +42,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	}
 	d.runtime, err = oci.New(oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
-		LoggerPath: self, PlainHTTP: d.cfg.Registries, AuthFile: d.cfg.RegistryAuth,
+		LoggerPath: self, PlainHTTP: d.cfg.Registries, Login: d.login,
 		Fetcher: fetcher{d}, BeforeStop: d.follower.Drain, Memory: memory,
 	})
 	if err != nil {

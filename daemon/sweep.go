@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -42,7 +43,7 @@ func (d *Daemon) sweepOnce(ctx context.Context) (map[string]lifecycle.Reservatio
 			return kept
 		}
 	}
-	if err := d.runtime.Sweep(ctx, holds("container")); err != nil {
+	if err := errors.Join(d.runtime.Sweep(ctx, holds("container")), datadir.Of(d.cfg.Namespace).Sweep(holds("data"))); err != nil {
 		return nil, err
 	}
 	gone, err := d.network.Sweep(ctx, holds("network"))

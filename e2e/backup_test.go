@@ -34,6 +34,7 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	old.awaitRev(t, 2, "deployment/web", "2")
 	old.awaitReady(t, 2, "leased")
 	db := old.awaitReady(t, 2, "db").GetObject().GetId()
+	old.ask(t, 1, "open sesame\n", "secret", "set", "door", "word")
 	id, history := old.identity(t, 2)
 	says(t, old.must(t, 2, "backup", file), id)
 
@@ -56,6 +57,7 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	}
 	c.must(t, 1, "wait", "leased", "--timeout=75s")
 	c.awaitVoters(t)
+	says(t, c.must(t, 3, "secret", "reveal", "door", "word"), "open sesame")
 	c.must(t, 3, "rollback", "deployment/web")
 	until(t, "all pods run", func() bool { return len(c.processes(t)) == 7 })
 }

@@ -1,14 +1,12 @@
 package e2e
 
 import (
-	"encoding/base64"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -18,7 +16,6 @@ import (
 	"github.com/google/go-containerregistry/pkg/registry"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
-	"starling.dev/starling/lab"
 	"starling.dev/starling/oci/testimage"
 )
 
@@ -94,19 +91,8 @@ func push(t *testing.T, c *cluster, ref, architecture string) {
 // authorize gives every machine credentials for the guarded registry. It gives none for the private one.
 func (c *cluster) authorize(t *testing.T, user, secret string) {
 	t.Helper()
-	auth := base64.StdEncoding.EncodeToString([]byte(user + ":" + secret))
-	content := fmt.Sprintf(`{"auths": {"127.0.0.1:%d": {"auth": %q}}}`, portGuarded, auth)
-	for n := 1; n <= machines; n++ {
-		file := authFile(n)
-		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { os.Remove(file) })
-	}
-}
-
-func authFile(n int) string {
-	return filepath.Join(lab.DataDir, labName, fmt.Sprint(n), "data", "auth.json")
+	says(t, c.ask(t, 1, user+":"+secret, "secret", "set", "registries", fmt.Sprint("127.0.0.1:", portGuarded)).String(), "exit code 0")
+	c.remove(t, "secret/registries")
 }
 
 func registryCauses() []cause {
@@ -129,12 +115,12 @@ func registryCauses() []cause {
 		}, {
 			name: "no credentials",
 			pod:  podSpec{image: registryImage(portPrivate, "hello:1")},
-			says: `: image on m\d: registry 127\.0\.0\.1:5001 refuses image .*: it needs credentials, but \S+/data/auth.json has none for it; it will be retried`,
+			says: `: image on m\d: registry 127\.0\.0\.1:5001 refuses image .*: it needs credentials; pass USER:PASSWORD to .peer secret set registries 127\.0\.0\.1:5001.; it will be retried`,
 			todo: "Use other credentials", step: "image is retrying on m",
 		}, {
 			name: "wrong credentials",
 			pod:  podSpec{image: registryImage(portGuarded, "hello:1")},
-			says: `: image on m\d: registry 127\.0\.0\.1:5002 refuses image .*: it rejects the credentials of user bob in \S+/data/auth.json`,
+			says: `: image on m\d: registry 127\.0\.0\.1:5002 refuses image .*: it rejects the credentials in secret/registries`,
 			todo: "Use other credentials", step: "image is retrying on m",
 			mend: func(t *testing.T, c *cluster, _ string) { c.authorize(t, "alice", "open sesame") },
 		},

@@ -1,20 +1,20 @@
 # A shop: a database, three pods in front of it, and a site that leads to them. Try it with
 # `peer plan -f examples/shop.yaml`.
 #
-# Comments show what is planned: secrets, jobs, the size and backups of volumes, pods for each
+# Comments show what is planned: jobs, the size and backups of volumes, pods for each
 # machine, and mounts of a machine's own directories.
 
-# kind: Secret
-# name: db
-# spec: {generate: {password: 32}}
-# ---
+kind: Secret
+name: db
+spec: {generate: {password: 32}}
+---
 kind: Deployment
 name: db
 spec:
   containers:
     app:
       image: postgres:17
-      env: {POSTGRES_PASSWORD: change-me} # "${secret/db:password}"
+      env: {POSTGRES_PASSWORD: "${secret/db:password}"}
       mounts: {data: {path: /var/lib/postgresql/data}}
       ports: {postgres: 5432}
       probes: {readiness: {exec: [pg_isready]}}
@@ -29,7 +29,7 @@ spec:
   containers:
     app:
       image: registry.example.com/shop:1
-      env: {DATABASE_URL: "postgres://postgres:change-me@db/postgres"}
+      env: {DATABASE_URL: "postgres://postgres:${secret/db:password}@db/postgres"}
       ports: {http: 8080}
       probes: {readiness: {http: ":8080/health"}}
 ---

@@ -79,6 +79,7 @@ type ContainerSpec struct {
 	Command []string
 	Args    []string
 	Env     map[string]string
+	EnvFile string // holds further variables, which must not reach a disk; see Data
 	WorkDir string
 	User    string
 	CPU     int64 // thousandths of a core; 0: no limit

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
@@ -26,6 +27,7 @@ var All = func() []lifecycle.Kind {
 		machine.Kind(),
 		pod.Kind(),
 		pool.Kind(),
+		secret.Kind(),
 		service.Kind(),
 		site.Kind(),
 	})
@@ -47,7 +49,6 @@ func NewCatalog() *api.Catalog {
 var missing = map[string]string{
 	"namespace":               "a namespace is not an object, and need not be created: use it in the name of an object, as in pod/shop/web",
 	"ns":                      "a namespace is not an object, and need not be created: use it in the name of an object, as in pod/shop/web",
-	"secret":                  "secrets are not supported yet",
 	"job":                     "use a pod with restart: on-failure or never",
 	"cronjob":                 "write a custom loop that creates pods on a schedule (see docs/guide/custom-kind.md)",
 	"cj":                      "write a custom loop that creates pods on a schedule (see docs/guide/custom-kind.md)",

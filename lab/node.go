@@ -18,6 +18,7 @@ import (
 
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/oci/datadir"
 )
 
 // spawn starts the peer of machine n in its network namespace. The peer gets its own session, so that it
@@ -169,6 +170,7 @@ func (l *Lab) Kill(ctx context.Context, n int) error {
 		l.lan.LinkDown(n),
 		l.signal(n, unix.SIGKILL, 10*time.Second),
 		containerd{}.kill(ctx, l.state.Socket, l.Namespace(n)),
+		datadir.Of(l.Namespace(n)).Remove(),
 	)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/oci/datadir"
 )
 
 // startTimeout bounds how long a machine may take to become ready.
@@ -116,7 +117,7 @@ func (l *Lab) phase(ctx context.Context, n int) (string, error) {
 func (l *Lab) Down(ctx context.Context) error {
 	var errs []error
 	for n := 1; n <= max(l.state.Nodes, l.highest()); n++ {
-		errs = append(errs, l.stop(n))
+		errs = append(errs, l.stop(n), datadir.Of(l.Namespace(n)).Remove())
 		site.Stop(site.Socket(l.Socket(n)))
 		if l.state.Socket != "" {
 			errs = append(errs, containerd{}.purge(ctx, l.state.Socket, l.Namespace(n)))

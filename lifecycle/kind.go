@@ -17,6 +17,8 @@ type Kind struct {
 	Derive func(*Object, Cluster) api.Fields
 	// Reserve returns the resources that an object reserves on its machine. Optional.
 	Reserve func(api.Fields) Reservation
+	// Uses says what happens to an object with a spec when some values of another object change. Optional.
+	Uses func(spec api.Fields, source api.Key, changed func(name string) bool) []string
 	// Rollout lets an object run two revisions at once. Optional.
 	Rollout *Rollout
 }

@@ -44,7 +44,7 @@ func (n *node) concerns(o *Object) bool {
 	if _, edited := o.Left[n.name]; !edited && !n.step.Authors.Any() {
 		return false
 	}
-	return len(n.step.If) == 0 || slices.ContainsFunc(n.step.If, o.Fields.Has)
+	return len(n.step.If) == 0 || slices.ContainsFunc(n.step.If, func(path string) bool { return o.Fields.Has(path) || o.Derived.Has(path) })
 }
 
 // Concerns reports whether a step or target applies to the object.

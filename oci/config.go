@@ -29,9 +29,8 @@ type Config struct {
 	// PlainHTTP lists registry hosts (HOST or HOST:PORT) that are contacted without TLS.
 	// Loopback addresses always are.
 	PlainHTTP []string
-	// AuthFile holds credentials for registries, in the format of containers-auth.json(5).
-	// It need not exist. Optional.
-	AuthFile string
+	// Login returns "USER:PASSWORD" for the host of a registry, or "". Optional.
+	Login func(ctx context.Context, host string) (string, error)
 	// Fetcher is asked for an image before the registry; optional.
 	Fetcher Fetcher
 	// BeforeStop is called before a running container of a pod is asked to stop, and the

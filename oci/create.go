@@ -60,7 +60,7 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 	if err != nil {
 		return nil, err
 	}
-	task, err := container.NewTask(ctx, cio.BinaryIO(c.cfg.LoggerPath, c.loggerArgs(rec)))
+	task, err := container.NewTask(ctx, cio.BinaryIO(c.cfg.LoggerPath, c.loggerArgs(rec, spec.EnvFile)))
 	if err != nil {
 		return nil, errors.Join(startFailure(rec, err), c.discard(rec))
 	}

@@ -16,6 +16,8 @@ import (
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/pkg/cio"
 	specs "github.com/opencontainers/runtime-spec/specs-go"
+
+	"starling.dev/starling/oci/datadir"
 )
 
 // ExecSpec describes a command to run in a running container.
@@ -52,6 +54,9 @@ func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec)
 		return 0, err
 	}
 	spec, err := task.Spec(inside)
+	if err == nil {
+		spec.Process.Env, err = datadir.Expand(spec.Process.Env, spec.Annotations[envFileAnnotation])
+	}
 	if err != nil {
 		return 0, r.execFailure(container, e, err)
 	}
@@ -73,6 +78,18 @@ func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec)
 		return 0, r.execFailure(container, e, err)
 	}
 	return r.attend(inside, process, e, stdin, ended)
+}
+
+// Signal sends a signal to a container's program, if it runs.
+func (r *Runtime) Signal(ctx context.Context, podID, container, signal string) error {
+	task, err := r.runningTask(r.in(ctx), podID, container)
+	if err == nil {
+		return kill(r.in(ctx), task, stopSignal(signal), false)
+	}
+	if errors.Is(err, ErrNotRunning) {
+		return nil
+	}
+	return err
 }
 
 // runningTask returns the task of the running generation of a container.

@@ -22,6 +22,7 @@ type hashed struct {
 	Command  []string          `json:"command,omitempty"`
 	Args     []string          `json:"args,omitempty"`
 	Env      map[string]string `json:"env,omitempty"`
+	EnvFile  string            `json:"envfile,omitempty"`
 	WorkDir  string            `json:"workdir,omitempty"`
 	User     string            `json:"user,omitempty"`
 	CPU      int64             `json:"cpu,omitempty"`
@@ -41,7 +42,7 @@ type hashedMount struct {
 func specHash(pod host.PodSandbox, spec host.ContainerSpec) string {
 	h := hashed{
 		NetNS: pod.NetNS, Hostname: pod.Hostname, Rerun: pod.Rerun,
-		Image: spec.Digest, Command: spec.Command, Args: spec.Args, Env: spec.Env,
+		Image: spec.Digest, Command: spec.Command, Args: spec.Args, Env: spec.Env, EnvFile: spec.EnvFile,
 		WorkDir: spec.WorkDir, User: spec.User, CPU: spec.CPU, Memory: spec.Memory,
 		Procs: spec.Processes, Runtime: spec.Runtime,
 	}

@@ -3,14 +3,10 @@ package oci
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -142,11 +138,7 @@ func TestCredentialsAreUsed(t *testing.T) {
 	}
 	host := startRegistry(t, guarded)
 	f := newBareFixture(t, func(c *Config) {
-		c.AuthFile = filepath.Join(t.TempDir(), "auth.json")
-		content := fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, host, base64.StdEncoding.EncodeToString([]byte("alice:open sesame")))
-		if err := os.WriteFile(c.AuthFile, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		c.Login = func(context.Context, string) (string, error) { return "alice:open sesame", nil }
 	})
 	push(t, host+"/private:1", "")
 	pushed.Store(true)

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"starling.dev/starling/oci/datadir"
 )
 
 // File descriptors that containerd's shim passes to a logger process.
@@ -50,6 +52,11 @@ func RunLogger(args []string) error {
 	writer, err := newLogWriter(dir, run, limits, time.Now)
 	if err != nil {
 		return err
+	}
+	if arg, _ := url.Parse(args[0]); arg.Query().Get("env") != "" {
+		if err := datadir.CompleteBundle(arg.Query().Get("env")); err != nil {
+			return err
+		}
 	}
 	if err := reportReady(); err != nil {
 		return err

@@ -27,14 +27,15 @@ import (
 )
 
 // resolver returns a client for registries.
-func (i *Images) resolver() remotes.Resolver {
+func (i *Images) resolver(ctx context.Context) remotes.Resolver {
 	client := &http.Client{Transport: &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
 		DialContext:           (&net.Dialer{Timeout: 10 * time.Second}).DialContext,
 		TLSHandshakeTimeout:   10 * time.Second,
 		ResponseHeaderTimeout: 30 * time.Second,
 	}}
-	authorizer := docker.NewDockerAuthorizer(docker.WithAuthClient(client), docker.WithAuthCreds(authFile(i.cfg.AuthFile).credentials))
+	credentials := func(host string) (string, string, error) { return i.cfg.credentials(ctx, host) }
+	authorizer := docker.NewDockerAuthorizer(docker.WithAuthClient(client), docker.WithAuthCreds(credentials))
 	return docker.NewResolver(docker.ResolverOptions{
 		Hosts: docker.ConfigureDefaultRegistries(
 			docker.WithClient(client),
@@ -66,7 +67,7 @@ func quiet(ctx context.Context) context.Context {
 // exist from one that exists only for other platforms.
 func (i *Images) pull(ctx context.Context, ref imageRef) (containerd.Image, error) {
 	ctx = quiet(ctx)
-	remote := i.resolver()
+	remote := i.resolver(ctx)
 	name, target, err := remote.Resolve(ctx, ref.name)
 	if err != nil {
 		return nil, i.resolveError(ref, err)
@@ -130,7 +131,7 @@ func (i *Images) pullError(ref imageRef, err error) error {
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("pull image %s: %w", ref.given, err)
 	case errors.Is(err, docker.ErrInvalidAuthorization), errors.As(err, &status) && (status.StatusCode == http.StatusUnauthorized || status.StatusCode == http.StatusForbidden):
-		return failure(api.Unauthorized, err, "registry %s refuses image %s: %s", ref.domain, ref.given, authFile(i.cfg.AuthFile).advice(ref.domain))
+		return failure(api.Unauthorized, err, "registry %s refuses image %s: %s", ref.domain, ref.given, i.cfg.advice(ref.domain))
 	case errors.As(err, &status) && status.StatusCode < http.StatusInternalServerError:
 		return failure(api.ImageNotFound, err, "registry %s did not return image %s: %v", ref.domain, ref.given, err)
 	case unreachableRegistry(err):

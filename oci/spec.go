@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/oci/users"
 )
 
@@ -50,6 +51,9 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if len(spec.Command) > 0 {
 		options = append(options, oci.WithProcessArgs(slices.Concat(spec.Command, spec.Args)...))
 	}
+	if spec.EnvFile != "" {
+		options = append(options, withEnvFile(spec.EnvFile))
+	}
 	if spec.WorkDir != "" {
 		options = append(options, oci.WithProcessCwd(spec.WorkDir))
 	}
@@ -71,6 +75,16 @@ func environment(pod host.PodSandbox, spec host.ContainerSpec) []string {
 		env = append(env, name+"="+spec.Env[name])
 	}
 	return env
+}
+
+// envFileAnnotation names the file with a container's further variables.
+const envFileAnnotation = "starling.dev/env"
+
+func withEnvFile(file string) oci.SpecOpts {
+	return func(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+		s.Process.Env, s.Annotations = append(s.Process.Env, datadir.Placeholder(file)), map[string]string{envFileAnnotation: file}
+		return nil
+	}
 }
 
 func ownMounts(spec host.ContainerSpec) []specs.Mount {
@@ -111,8 +125,9 @@ func withNetwork(path string) oci.SpecOpts {
 // loggerArgs returns the argument of `peer logger`. containerd passes it to its shim in a
 // URI. There is only one argument, because the shim passes a URI's parameters in random
 // order.
-func (r *Runtime) loggerArgs(rec record) map[string]string {
+func (r *Runtime) loggerArgs(rec record, envFile string) map[string]string {
 	query := url.Values{
+		"env":      {envFile},
 		"run":      {strconv.FormatUint(rec.Generation, 10)},
 		"bytes":    {strconv.FormatInt(r.cfg.Log.SegmentBytes, 10)},
 		"segments": {strconv.Itoa(r.cfg.Log.Segments)},

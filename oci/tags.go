@@ -50,7 +50,7 @@ func (i *Images) renew(ctx context.Context, ref imageRef) error {
 	if err != nil {
 		return nil // Ensure gets it
 	}
-	_, target, err := i.resolver().Resolve(quiet(ctx), ref.name)
+	_, target, err := i.resolver(ctx).Resolve(quiet(ctx), ref.name)
 	if err != nil || target.Digest == held.Target.Digest {
 		return err
 	}

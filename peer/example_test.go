@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"os"
 	"strings"
 	"testing"
@@ -29,6 +30,8 @@ func TestExampleOfAShop(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The API's server generates the password.
+	text = bytes.Replace(text, []byte("{generate:"), []byte("{values: {password: a-reference}, generate:"), 1)
 	c := newCluster(t, 3)
 	c.run(3 * time.Second)
 	edits := c.edits(1, string(text))
@@ -37,7 +40,7 @@ func TestExampleOfAShop(t *testing.T) {
 		t.Fatal(fault)
 	}
 	for i, p := range plans {
-		if len(p.Steps) == 0 {
+		if len(p.Steps) == 0 && edits[i].Key.Kind != "Secret" {
 			t.Errorf("the plan for %s has no steps", edits[i].Key)
 		}
 		for _, s := range p.Steps { // what it needs is in the same file

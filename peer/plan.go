@@ -50,7 +50,7 @@ func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
 			}
 		}
 		if p.Outcome.Result != "unchanged" {
-			p.Concerns = c.impact(next, edit)
+			p.Concerns = append(c.impact(next, edit), c.effectsOnUsers(edit.Key, p.Diff)...)
 		}
 	}
 	return plans, nil

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -19,6 +20,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/vault"
 )
 
 // Runtime is the part of the container runtime that the server uses.
@@ -63,6 +65,7 @@ type Config struct {
 	Network  Network
 	Members  Members
 	Releases Releases
+	Vault    *vault.Follower
 	// Backup writes the cluster's state.
 	Backup func(context.Context, io.Writer) error
 	// Key signs this machine's changes to the cluster's membership.
@@ -79,6 +82,7 @@ type Server struct {
 	apiv1connect.UnimplementedStarlingHandler
 	cfg     Config
 	answers *answers
+	sealing sync.Mutex // held from reading a secret until its change is written
 	// member says that the callers are other members, not people on this machine.
 	member bool
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -42,10 +44,11 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 	if err != nil {
 		return nil, wire(err)
 	}
-	return s.write(ctx, req.GetAuthor(), req.GetMessage(), edits)
+	return s.write(ctx, req.GetAuthor(), req.GetMessage(), edits, false)
 }
 
-func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edit) (*apiv1.ApplyResponse, error) {
+// write writes edits. With exact, secrets get no values but those that the edits name.
+func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edit, exact bool) (*apiv1.ApplyResponse, error) {
 	if err := s.locals("changing the cluster"); err != nil {
 		return nil, err
 	}
@@ -53,17 +56,30 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	if fault != nil {
 		return nil, wire(fault)
 	}
+	if slices.ContainsFunc(edits, func(e peer.Edit) bool { return secret.Is(e.Key) }) {
+		s.sealing.Lock()
+		defer s.sealing.Unlock()
+	}
+	items, warnings, err := s.seal(ctx, edits, exact)
+	if err == nil && len(items) > 0 {
+		err = s.cfg.Vault.Put(items...)
+	}
+	if err != nil {
+		return nil, wire(err)
+	}
 	a, err := s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: edits})
 	if err != nil {
 		return nil, wire(err)
 	}
 	if a.Err != nil {
+		s.discard(ctx, items)
 		return nil, wire(a.Err)
 	}
-	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: viewTo(a.View)}
+	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: viewTo(a.View), Warnings: warnings}
 	for _, o := range a.Objects {
 		out.Outcomes = append(out.Outcomes, outcomeTo(o))
 	}
+	s.confirm(ctx, out)
 	return out, nil
 }
 
@@ -129,6 +145,9 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 		return nil, wire(fault)
 	}
 	out := &apiv1.PlanResponse{}
+	if _, out.Warnings, err = s.seal(ctx, edits, false); err != nil {
+		return nil, wire(err)
+	}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		plans, err := c.Plan(who, edits)
 		if err != nil {
@@ -208,7 +227,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	if err != nil {
 		return nil, err
 	}
-	return s.write(ctx, req.GetAuthor(), message, edits)
+	return s.write(ctx, req.GetAuthor(), message, edits, true)
 }
 
 // undoOne returns the edit that restores an earlier revision of the object, and the revision's name. If to is empty, it

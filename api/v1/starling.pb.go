@@ -537,6 +537,7 @@ type ApplyResponse struct {
 	HeldBy        string                 `protobuf:"bytes,3,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"` // another machine that has it on its disk; empty: this disk only
 	Alone         bool                   `protobuf:"varint,4,opt,name=alone,proto3" json:"alone,omitempty"`                // there is no other machine
 	View          *View                  `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
+	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -602,6 +603,13 @@ func (x *ApplyResponse) GetAlone() bool {
 func (x *ApplyResponse) GetView() *View {
 	if x != nil {
 		return x.View
+	}
+	return nil
+}
+
+func (x *ApplyResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -862,6 +870,7 @@ type PlanResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Objects       []*ObjectPlan          `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
 	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -906,6 +915,13 @@ func (x *PlanResponse) GetObjects() []*ObjectPlan {
 func (x *PlanResponse) GetView() *View {
 	if x != nil {
 		return x.View
+	}
+	return nil
+}
+
+func (x *PlanResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -5947,6 +5963,326 @@ func (*BackupRequest) Descriptor() ([]byte, []int) {
 	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
+type RevealRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevealRequest) Reset() {
+	*x = RevealRequest{}
+	mi := &file_starling_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevealRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevealRequest) ProtoMessage() {}
+
+func (x *RevealRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
+func (*RevealRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *RevealRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *RevealRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RevealRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+type RevealResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Value         string                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevealResponse) Reset() {
+	*x = RevealResponse{}
+	mi := &file_starling_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevealResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevealResponse) ProtoMessage() {}
+
+func (x *RevealResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
+func (*RevealResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *RevealResponse) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+type CheckSecretRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Current       []string               `protobuf:"bytes,2,rep,name=current,proto3" json:"current,omitempty"` // between members: the references that must be held
+	Erased        []string               `protobuf:"bytes,3,rep,name=erased,proto3" json:"erased,omitempty"`   // and those that must not
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckSecretRequest) Reset() {
+	*x = CheckSecretRequest{}
+	mi := &file_starling_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckSecretRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckSecretRequest) ProtoMessage() {}
+
+func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
+func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *CheckSecretRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *CheckSecretRequest) GetCurrent() []string {
+	if x != nil {
+		return x.Current
+	}
+	return nil
+}
+
+func (x *CheckSecretRequest) GetErased() []string {
+	if x != nil {
+		return x.Erased
+	}
+	return nil
+}
+
+type CheckSecretResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Behind        []string               `protobuf:"bytes,1,rep,name=behind,proto3" json:"behind,omitempty"` // machines that have not confirmed
+	Deleted       bool                   `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	View          *View                  `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckSecretResponse) Reset() {
+	*x = CheckSecretResponse{}
+	mi := &file_starling_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckSecretResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckSecretResponse) ProtoMessage() {}
+
+func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
+func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *CheckSecretResponse) GetBehind() []string {
+	if x != nil {
+		return x.Behind
+	}
+	return nil
+}
+
+func (x *CheckSecretResponse) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *CheckSecretResponse) GetView() *View {
+	if x != nil {
+		return x.View
+	}
+	return nil
+}
+
+type ExportSecretRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Refs          []string               `protobuf:"bytes,2,rep,name=refs,proto3" json:"refs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportSecretRequest) Reset() {
+	*x = ExportSecretRequest{}
+	mi := &file_starling_proto_msgTypes[88]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportSecretRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportSecretRequest) ProtoMessage() {}
+
+func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[88]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
+func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{88}
+}
+
+func (x *ExportSecretRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ExportSecretRequest) GetRefs() []string {
+	if x != nil {
+		return x.Refs
+	}
+	return nil
+}
+
+type ExportSecretResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Salted        [][]byte               `protobuf:"bytes,1,rep,name=salted,proto3" json:"salted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportSecretResponse) Reset() {
+	*x = ExportSecretResponse{}
+	mi := &file_starling_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportSecretResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportSecretResponse) ProtoMessage() {}
+
+func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
+func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *ExportSecretResponse) GetSalted() [][]byte {
+	if x != nil {
+		return x.Salted
+	}
+	return nil
+}
+
 var File_starling_proto protoreflect.FileDescriptor
 
 const file_starling_proto_rawDesc = "" +
@@ -5993,14 +6329,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
 	"\x03rev\x18\x03 \x01(\tR\x03rev\x12\x16\n" +
 	"\x06change\x18\x04 \x01(\tR\x06change\x12\x16\n" +
-	"\x06result\x18\x05 \x01(\tR\x06result\"\xb6\x01\n" +
+	"\x06result\x18\x05 \x01(\tR\x06result\"\xd2\x01\n" +
 	"\rApplyResponse\x12\x1d\n" +
 	"\n" +
 	"change_set\x18\x01 \x01(\tR\tchangeSet\x120\n" +
 	"\boutcomes\x18\x02 \x03(\v2\x14.starling.v1.OutcomeR\boutcomes\x12\x17\n" +
 	"\aheld_by\x18\x03 \x01(\tR\x06heldBy\x12\x14\n" +
 	"\x05alone\x18\x04 \x01(\bR\x05alone\x12%\n" +
-	"\x04view\x18\x05 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x98\x01\n" +
+	"\x04view\x18\x05 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x1a\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"\x98\x01\n" +
 	"\bPlanStep\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x16\n" +
@@ -6023,10 +6360,11 @@ const file_starling_proto_rawDesc = "" +
 	"to_machine\x18\x06 \x01(\tR\ttoMachine\x12\x18\n" +
 	"\aaddress\x18\a \x01(\tR\aaddress\x12\x10\n" +
 	"\x03gap\x18\b \x01(\tR\x03gap\x12\x1a\n" +
-	"\bconcerns\x18\t \x03(\tR\bconcerns\"h\n" +
+	"\bconcerns\x18\t \x03(\tR\bconcerns\"\x84\x01\n" +
 	"\fPlanResponse\x121\n" +
 	"\aobjects\x18\x01 \x03(\v2\x17.starling.v1.ObjectPlanR\aobjects\x12%\n" +
-	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"+\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"+\n" +
 	"\x0eAnalyzeRequest\x12\x19\n" +
 	"\bsince_ms\x18\x01 \x01(\x03R\asinceMs\"\xec\x02\n" +
 	"\n" +
@@ -6458,13 +6796,32 @@ const file_starling_proto_rawDesc = "" +
 	"\x05fault\x18\x01 \x01(\tR\x05fault\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\tR\x04spec\x12\x1c\n" +
 	"\tprocesses\x18\x03 \x03(\x03R\tprocesses\"\x0f\n" +
-	"\rBackupRequest*{\n" +
+	"\rBackupRequest\"_\n" +
+	"\rRevealRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\"&\n" +
+	"\x0eRevealResponse\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\tR\x05value\"j\n" +
+	"\x12CheckSecretRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\acurrent\x18\x02 \x03(\tR\acurrent\x12\x16\n" +
+	"\x06erased\x18\x03 \x03(\tR\x06erased\"n\n" +
+	"\x13CheckSecretResponse\x12\x16\n" +
+	"\x06behind\x18\x01 \x03(\tR\x06behind\x12\x18\n" +
+	"\adeleted\x18\x02 \x01(\bR\adeleted\x12%\n" +
+	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"M\n" +
+	"\x13ExportSecretRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
+	"\x04refs\x18\x02 \x03(\tR\x04refs\".\n" +
+	"\x14ExportSecretResponse\x12\x16\n" +
+	"\x06salted\x18\x01 \x03(\fR\x06salted*{\n" +
 	"\bEditKind\x12\x19\n" +
 	"\x15EDIT_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xd1\x11\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xbb\x13\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12D\n" +
@@ -6498,7 +6855,10 @@ const file_starling_proto_rawDesc = "" +
 	"\vLoadRelease\x12\x12.starling.v1.Chunk\x1a\x14.starling.v1.Release(\x01\x12;\n" +
 	"\rExportRelease\x12\x14.starling.v1.Release\x1a\x12.starling.v1.Chunk0\x01\x12A\n" +
 	"\x06Health\x12\x1a.starling.v1.HealthRequest\x1a\x1b.starling.v1.HealthResponse\x12:\n" +
-	"\x06Backup\x12\x1a.starling.v1.BackupRequest\x1a\x12.starling.v1.Chunk0\x01\x12>\n" +
+	"\x06Backup\x12\x1a.starling.v1.BackupRequest\x1a\x12.starling.v1.Chunk0\x01\x12A\n" +
+	"\x06Reveal\x12\x1a.starling.v1.RevealRequest\x1a\x1b.starling.v1.RevealResponse\x12P\n" +
+	"\vCheckSecret\x12\x1f.starling.v1.CheckSecretRequest\x1a .starling.v1.CheckSecretResponse\x12S\n" +
+	"\fExportSecret\x12 .starling.v1.ExportSecretRequest\x1a!.starling.v1.ExportSecretResponse\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
 
 var (
@@ -6514,7 +6874,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                 // 0: starling.v1.EditKind
 	(*Key)(nil),                   // 1: starling.v1.Key
@@ -6601,23 +6961,29 @@ var file_starling_proto_goTypes = []any{
 	(*HealthResponse)(nil),        // 82: starling.v1.HealthResponse
 	(*Check)(nil),                 // 83: starling.v1.Check
 	(*BackupRequest)(nil),         // 84: starling.v1.BackupRequest
-	nil,                           // 85: starling.v1.View.SilentSinceMsEntry
-	nil,                           // 86: starling.v1.Edit.FieldsEntry
-	nil,                           // 87: starling.v1.Object.FieldsEntry
-	nil,                           // 88: starling.v1.Object.StatusEntry
-	nil,                           // 89: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 90: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 91: starling.v1.StepCall.FieldsEntry
-	nil,                           // 92: starling.v1.StepCall.PreviousEntry
-	nil,                           // 93: starling.v1.StepResult.OutputsEntry
-	nil,                           // 94: starling.v1.ChildSpec.FieldsEntry
-	nil,                           // 95: starling.v1.HealthResponse.ChecksEntry
+	(*RevealRequest)(nil),         // 85: starling.v1.RevealRequest
+	(*RevealResponse)(nil),        // 86: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),    // 87: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),   // 88: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),   // 89: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),  // 90: starling.v1.ExportSecretResponse
+	nil,                           // 91: starling.v1.View.SilentSinceMsEntry
+	nil,                           // 92: starling.v1.Edit.FieldsEntry
+	nil,                           // 93: starling.v1.Object.FieldsEntry
+	nil,                           // 94: starling.v1.Object.StatusEntry
+	nil,                           // 95: starling.v1.MachineInfo.LabelsEntry
+	nil,                           // 96: starling.v1.DebugResponse.FiguresEntry
+	nil,                           // 97: starling.v1.StepCall.FieldsEntry
+	nil,                           // 98: starling.v1.StepCall.PreviousEntry
+	nil,                           // 99: starling.v1.StepResult.OutputsEntry
+	nil,                           // 100: starling.v1.ChildSpec.FieldsEntry
+	nil,                           // 101: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	85,  // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	91,  // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	86,  // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	92,  // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -6634,8 +7000,8 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 17: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
 	1,   // 18: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	1,   // 19: starling.v1.Object.key:type_name -> starling.v1.Key
-	87,  // 20: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	88,  // 21: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	93,  // 20: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	94,  // 21: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	19,  // 22: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	18,  // 23: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	2,   // 24: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -6665,7 +7031,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 48: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	42,  // 49: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	1,   // 50: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	89,  // 51: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	95,  // 51: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	48,  // 52: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	2,   // 53: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	2,   // 54: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -6677,92 +7043,102 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 60: starling.v1.TopResponse.view:type_name -> starling.v1.View
 	66,  // 61: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	2,   // 62: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	90,  // 63: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	96,  // 63: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	2,   // 64: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	71,  // 65: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	1,   // 66: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	91,  // 67: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	92,  // 68: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	93,  // 69: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	97,  // 67: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	98,  // 68: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	99,  // 69: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	74,  // 70: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	94,  // 71: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	100, // 71: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	2,   // 72: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	2,   // 73: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	95,  // 74: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	83,  // 75: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 76: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 77: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 78: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 79: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 80: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	25,  // 81: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	32,  // 82: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	35,  // 83: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	37,  // 84: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	38,  // 85: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	40,  // 86: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	43,  // 87: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	46,  // 88: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	47,  // 89: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	50,  // 90: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	52,  // 91: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	54,  // 92: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	56,  // 93: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	59,  // 94: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	57,  // 95: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	58,  // 96: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	62,  // 97: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	29,  // 98: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	65,  // 99: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	12,  // 100: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	78,  // 101: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	76,  // 102: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	70,  // 103: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	73,  // 104: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	56,  // 105: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	80,  // 106: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	81,  // 107: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	84,  // 108: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	68,  // 109: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 110: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 111: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 112: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 113: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 114: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	27,  // 115: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	34,  // 116: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	36,  // 117: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 118: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	39,  // 119: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	45,  // 120: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	43,  // 121: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	46,  // 122: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	49,  // 123: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	51,  // 124: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	53,  // 125: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	55,  // 126: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	61,  // 127: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	61,  // 128: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	56,  // 129: starling.v1.Starling.ExportImage:output_type -> starling.v1.Chunk
-	61,  // 130: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	64,  // 131: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	30,  // 132: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	67,  // 133: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	15,  // 134: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	79,  // 135: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	77,  // 136: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	72,  // 137: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	75,  // 138: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	80,  // 139: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	56,  // 140: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	82,  // 141: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	56,  // 142: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	69,  // 143: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	110, // [110:144] is the sub-list for method output_type
-	76,  // [76:110] is the sub-list for method input_type
-	76,  // [76:76] is the sub-list for extension type_name
-	76,  // [76:76] is the sub-list for extension extendee
-	0,   // [0:76] is the sub-list for field type_name
+	101, // 74: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 75: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 76: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 77: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 78: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	83,  // 79: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 80: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 81: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 82: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	17,  // 83: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	23,  // 84: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	25,  // 85: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	32,  // 86: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	35,  // 87: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	37,  // 88: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	38,  // 89: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	40,  // 90: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	43,  // 91: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	46,  // 92: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	47,  // 93: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	50,  // 94: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	52,  // 95: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	54,  // 96: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	56,  // 97: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	59,  // 98: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	57,  // 99: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	58,  // 100: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	62,  // 101: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	29,  // 102: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	65,  // 103: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	12,  // 104: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	78,  // 105: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	76,  // 106: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	70,  // 107: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	73,  // 108: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	56,  // 109: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	80,  // 110: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	81,  // 111: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	84,  // 112: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	85,  // 113: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	87,  // 114: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	89,  // 115: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	68,  // 116: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 117: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 118: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	7,   // 119: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	20,  // 120: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	24,  // 121: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	27,  // 122: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	34,  // 123: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	36,  // 124: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	22,  // 125: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	39,  // 126: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	45,  // 127: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	43,  // 128: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	46,  // 129: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	49,  // 130: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	51,  // 131: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	53,  // 132: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	55,  // 133: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	61,  // 134: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	61,  // 135: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	56,  // 136: starling.v1.Starling.ExportImage:output_type -> starling.v1.Chunk
+	61,  // 137: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	64,  // 138: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	30,  // 139: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	67,  // 140: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	15,  // 141: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	79,  // 142: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	77,  // 143: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	72,  // 144: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	75,  // 145: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	80,  // 146: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	56,  // 147: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	82,  // 148: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	56,  // 149: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	86,  // 150: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	88,  // 151: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	90,  // 152: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	69,  // 153: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	117, // [117:154] is the sub-list for method output_type
+	80,  // [80:117] is the sub-list for method input_type
+	80,  // [80:80] is the sub-list for extension type_name
+	80,  // [80:80] is the sub-list for extension extendee
+	0,   // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -6776,7 +7152,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   95,
+			NumMessages:   101,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

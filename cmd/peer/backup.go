@@ -115,6 +115,11 @@ func (c *cli) passphrase(prompt string) (string, error) {
 	if given := c.env(passphraseEnv); given != "" {
 		return given, nil
 	}
+	return askHidden(prompt)
+}
+
+// askHidden reads a line from the terminal without showing it.
+func askHidden(prompt string) (string, error) {
 	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
 	if err != nil {
 		return "", errors.New("there is no terminal to ask for a passphrase; set $" + passphraseEnv)

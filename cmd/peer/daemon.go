@@ -40,7 +40,6 @@ func (f *daemonFlags) add(c *cobra.Command) {
 	fl.StringVar(&f.cfg.ContainerdSocket, "containerd", "", "containerd's socket (default: the system's, or else that of a containerd that the peer starts)")
 	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine (default starling)")
 	fl.StringSliceVar(&f.cfg.Registries, "plain-registry", nil, "registry hosts that are accessed without TLS")
-	fl.StringVar(&f.cfg.RegistryAuth, "registry-auth", "", "`FILE` with credentials for registries, as written by podman login --authfile (default auth.json in --data)")
 	fl.BoolFunc("wireguard", "use WireGuard tunnels to all machines that also use WireGuard (remembered, also --wireguard=false; default: on if the kernel has it)", func(s string) error {
 		on, err := strconv.ParseBool(s)
 		f.cfg.WireGuard = &on

@@ -194,5 +194,12 @@ func (c *cli) change(ctx context.Context, message string, edits ...*apiv1.Edit) 
 func (c *cli) applied(a *apiv1.ApplyResponse) {
 	c.print(c.style().Applied(a))
 	c.note(c.style().Safety(a))
+	c.warn(a.GetWarnings())
 	c.view(a.GetView())
+}
+
+func (c *cli) warn(warnings []string) {
+	for _, w := range warnings {
+		c.say("warning: %s", w)
+	}
 }

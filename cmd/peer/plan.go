@@ -27,6 +27,7 @@ func planCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return located(err, specs)
 			}
+			c.warn(plan.GetWarnings())
 			if err := c.show(plan, output, c.style().Plan(plan)); err != nil {
 				return err
 			}

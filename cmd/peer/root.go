@@ -38,7 +38,7 @@ func rootCommand(c *cli) *cobra.Command {
 		getCommand(c), statusCommand(c), whyCommand(c), historyCommand(c), eventsCommand(c), analyzeCommand(c), metricsCommand(c), explainCommand(c), verifyCommand(c),
 		logsCommand(c), execCommand(c), forwardCommand(c), waitCommand(c),
 		machineCommand(c), inviteCommand(c), imageCommand(c), copyCommand(c), importCommand(c), topCommand(c), doctorCommand(c), debugCommand(c),
-		contextCommand(c), relayCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)),
+		secretCommand(c), contextCommand(c), relayCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)),
 		here(upCommand()), here(joinCommand()), here(installCommand()), here(leaveCommand()), labCommand(), simCommand(c),
 		helperCommand("logger ARG", oci.RunLogger), helperCommand("guard ARG", oci.RunGuard), serveSitesCommand(), demoImageCommand(),
 		exitCodesTopic(),

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	servicekind "starling.dev/starling/kinds/service"
+	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"
@@ -21,6 +22,7 @@ import (
 func (f *Follower) subscribe() {
 	f.machines, f.pools = map[api.Key]*lifecycle.Object{}, map[api.Key]api.Fields{}
 	f.allows, f.served = map[api.Key]policy.Allow{}, map[api.Key]site.Site{}
+	f.certificates = map[api.Key]string{}
 	f.pods = &subscription{kind: "Pod", update: f.updatePod, known: func() (keys []api.Key) {
 		for _, p := range f.directory.Pods() {
 			keys = append(keys, p.Key)
@@ -34,6 +36,7 @@ func (f *Follower) subscribe() {
 		keep("Machine", f.machines, func(o *lifecycle.Object) *lifecycle.Object { return o }),
 		keep("Pool", f.pools, func(o *lifecycle.Object) api.Fields { return o.Fields }),
 		keep("Allow", f.allows, allow.Entry),
+		keep("Secret", f.certificates, func(o *lifecycle.Object) string { return o.Fields.String(sitekind.CertificateField) }),
 		keep("Site", f.served, siteEntry),
 	}
 }

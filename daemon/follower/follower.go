@@ -43,6 +43,7 @@ type Follower struct {
 	machines      map[api.Key]*lifecycle.Object // includes removed machines
 	pools         map[api.Key]api.Fields
 	allows        map[api.Key]policy.Allow
+	certificates  map[api.Key]string // references, by secret
 	served        map[api.Key]site.Site
 	inStep        bool // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time
@@ -303,6 +304,8 @@ type Config struct {
 	GossipPort, StreamPort uint16
 	// Certificates is the directory in which the certificates of sites are kept.
 	Certificates string
+	// Secret returns the value behind a reference, or "" if this machine lacks it.
+	Secret func(secret api.Key, ref string) string
 	// SitesSocket is the socket of the process that serves sites.
 	SitesSocket string
 	// Holder answers for the addresses of load balancers. The follower runs it.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/secret"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -63,7 +64,10 @@ func (f *Follower) otherMachines() (list []netip.Addr) {
 func (f *Follower) serveSites() error {
 	now := site.State{Sites: sorted(f.served)}
 	known := map[string]bool{}
-	for _, s := range now.Sites {
+	for i, s := range now.Sites {
+		if key := secret.Key(s.Namespace, s.TLS.Secret); f.certificates[key] != "" {
+			now.Sites[i].TLS.PEM = f.cfg.Secret(key, f.certificates[key])
+		}
 		for _, r := range s.Routes {
 			for _, b := range r.Backends {
 				k := api.Key{Kind: "Service", Namespace: s.Namespace, Name: b.Service}
@@ -83,7 +87,7 @@ func (f *Follower) serveSites() error {
 // siteEntry converts a site to the form that the process serves.
 func siteEntry(o *lifecycle.Object) site.Site {
 	f := o.Fields
-	e := site.Site{Key: o.Key, Hosts: f.Strings("spec.hosts"), TLS: site.TLS{Certificate: f.String("spec.tls.certificate"), Key: f.String("spec.tls.key")}}
+	e := site.Site{Key: o.Key, Hosts: f.Strings("spec.hosts"), TLS: site.TLS{Secret: f.String("spec.tls.secret")}}
 	if email := f.String("spec.tls.acme.email"); email != "" {
 		e.TLS.ACME = site.ACME{Email: email, Directory: f.String("spec.tls.acme.directory"), Trust: f.String("spec.tls.acme.trust")}
 	}

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"crypto/sha256"
 	"fmt"
+	"maps"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -16,9 +18,24 @@ func Kind() lifecycle.Kind {
 	}
 }
 
+// Key returns the key of a config.
+func Key(namespace, name string) api.Key {
+	return api.Key{Kind: table.Name, Namespace: namespace, Name: name}
+}
+
+// Entries returns the values and files of a spec, by name.
+func Entries(f api.Fields) map[string]string {
+	all := f.Map("spec.values")
+	maps.Copy(all, f.Map("spec.files"))
+	return all
+}
+
+// Version identifies the content of a value or file.
+func Version(content string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(content))) }
+
 var table = api.Table{
-	Name: "Config", Plural: "configs", Namespaced: true, Aliases: []string{"configmap", "cm"},
-	Doc: "A Config holds values and files under one name, with their history. Containers can't use them yet.",
+	Name: "Config", Plural: "configs", Namespaced: true, HoldsValues: true, Aliases: []string{"configmap", "cm"},
+	Doc: "A Config holds values and files under one name, with their history. Containers of its namespace mount them, or name them in their environment, as in ${config/app:level}.",
 	Fields: []api.Field{
 		{Path: "spec.values.*", Type: api.TypeString, Doc: "One value."},
 		{Path: "spec.files.*", Type: api.TypeString, Doc: "The content of one file."},
@@ -31,13 +48,20 @@ var table = api.Table{
 		{Path: "spec.values", Doc: "Single values, by name."},
 		{Path: "spec.values.*", Key: api.KeyEnv},
 		{Path: "spec.files", Doc: "Files, by name."},
-		{Path: "spec.files.*", Key: fileKey},
+		{Path: "spec.files.*", Key: FileKey},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the config should reach."},
+	},
+	Rules: func(_ *api.Catalog, f api.Fields, add api.Report) {
+		for _, name := range f.Keys("spec.files") {
+			if f.Has(api.Child("spec.values", name)) {
+				add(api.Child("spec.files", name), "%q is also the name of a value; rename one of them", name)
+			}
+		}
 	},
 }
 
-// fileKey checks the names of files. They are in one directory.
-var fileKey = api.KeyRule{Name: "file name", Check: func(key string) error {
+// FileKey checks the names of files. They are in one directory.
+var FileKey = api.KeyRule{Name: "file name", Check: func(key string) error {
 	if key == "" || key == "." || key == ".." || len(key) > 255 || strings.ContainsAny(key, "/\x00") {
 		return fmt.Errorf("%q is not the name of a file: it must not be empty, longer than 255 bytes, or contain a slash", key)
 	}

@@ -26,6 +26,7 @@ func Kind() lifecycle.Kind {
 		},
 		Loops:   []lifecycle.Loop{pods(), service.Address("spec.containers.*.ports", hasPorts)},
 		Derive:  derive,
+		Uses:    pod.Effects,
 		Rollout: &lifecycle.Rollout{Covers: ofPods, Percent: FieldPercent, Paused: FieldPaused},
 	}
 }
@@ -58,6 +59,11 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 			fields[before+path] = v
 		}
 	}
+	for path, spec := range map[string]api.Fields{newestPins: o.Fields, before + pod.FieldPins: o.Revisions.Before} { // the order has no effect
+		if pins := pod.Pins(o.Key.Namespace, spec, v); pins != "" {
+			fields[path] = pins
+		}
+	}
 	for _, c := range v.Children(o, LoopDeployment) {
 		at := "children." + strconv.FormatInt(c.Object.Fields.Int("spec.parent.slot"), 10)
 		fields[at+".template"] = api.Str(templateHash(c.Object.Fields))
@@ -73,6 +79,10 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 
 // before is the prefix of the derived fields with the spec of the previous revision.
 const before = "revisions.before."
+
+// newestPins is the derived field with the versions of the configs and secrets that the newest revision uses. They are
+// part of the template, so a changed value rolls out like a changed spec.
+const newestPins = "revisions.pins"
 
 // replicasOf returns the desired number of pods, from the spec or from the loop that scales the
 // deployment.
@@ -92,7 +102,7 @@ func templateHash(spec api.Fields) string {
 	effective := podTable.Effective("Pod", spec)
 	h := sha256.New()
 	for _, path := range effective.Paths() {
-		if api.Below(path, "spec") && !api.Below(path, "spec.parent") {
+		if api.Below(path, "spec") && !api.Below(path, "spec.parent") || path == pod.FieldPins {
 			fmt.Fprintf(h, "%q=%s\n", path, effective[path])
 		}
 	}
@@ -133,6 +143,9 @@ func managePods(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 func newDeployment(in lifecycle.Inputs) *deployment {
 	d := &deployment{in: in, templates: map[string]api.Fields{}, revs: map[string]int64{}, running: map[int]bool{}}
 	spec := podSpec(in.Fields)
+	if pins, ok := in.Fields[newestPins]; ok {
+		spec[pod.FieldPins] = pins
+	}
 	if in.Fields.Has("revisions.previous") {
 		d.previous = d.template(in.Fields.Sub(strings.TrimSuffix(before, ".")), "revisions.previous")
 	}

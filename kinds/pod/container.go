@@ -29,7 +29,7 @@ func container() lifecycle.Loop {
 				"spec.containers.*.resources", "spec.containers.*.mounts",
 				"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
-				"status.images", "status.network.namespace", "status.volumes",
+				"status.images", "status.network.namespace", "status.volumes", "status.data.*.fixed",
 			},
 			Outputs: []string{"status.containers", "status.running", "status.fence"},
 			Timeout: 2 * time.Minute,
@@ -52,7 +52,11 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 			specs[i].Env[FenceVariable] = fence
 		}
 	}
+	used := addData(h, in, specs)
 	statuses, err := h.Containers().Ensure(ctx, sandbox(h, in), specs)
+	if err == nil {
+		err = pruneData(h, in.ID, used) // the old containers have ended
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -132,20 +136,29 @@ func containerSpec(f api.Fields, name string) host.ContainerSpec {
 		Env: map[string]string{}, Ports: map[string]uint16{},
 	}
 	for _, k := range f.Keys(at + "env") {
-		c.Env[k] = f.String(api.Child(at+"env", k))
+		if text := f.String(api.Child(at+"env", k)); len(references(text)) == 0 {
+			c.Env[k] = expand(text, nil)
+		}
 	}
 	for _, k := range f.Keys(at + "ports") {
 		c.Ports[k] = uint16(f.Int(at + "ports." + k))
 	}
 	for _, volume := range f.Keys(at + "mounts") {
+		if sourceOf(f, at+"mounts."+volume) != "" {
+			continue
+		}
 		c.Mounts = append(c.Mounts, host.Mount{
 			Source:   f.String("status.volumes." + volume),
 			Target:   f.String(at + "mounts." + volume + ".path"),
 			ReadOnly: f.Bool(at + "mounts." + volume + ".readonly"),
 		})
 	}
-	slices.SortFunc(c.Mounts, func(a, b host.Mount) int { return strings.Compare(a.Target, b.Target) })
+	sortMounts(c.Mounts)
 	return c
+}
+
+func sortMounts(list []host.Mount) {
+	slices.SortFunc(list, func(a, b host.Mount) int { return strings.Compare(a.Target, b.Target) })
 }
 
 // AfterExit decides whether a container that exited by itself makes its step fail, and returns the

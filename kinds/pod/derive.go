@@ -17,7 +17,7 @@ const (
 	StandingRemoved = "removed"
 )
 
-// derive adds the fields that a pod reads of its machine, below "machine.".
+// derive adds the fields that a pod reads of its machine, below "machine.", and of configs and secrets.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	name, placed := o.Field("status.machine")
 	if !placed {
@@ -27,6 +27,11 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	fields := make(api.Fields, 4)
 	fields["machine.standing"] = api.Str(machineStanding(o, machine, v))
 	deriveProbed(o, fields)
+	if pins, ok := o.Fields[FieldPins]; ok {
+		fields[derivedPins] = pins
+	} else if pins := Pins(o.Key.Namespace, o.Fields, v); pins != "" {
+		fields[derivedPins] = pins
+	}
 	m, ok := v.Object(api.Key{Kind: "Machine", Name: machine})
 	if !ok {
 		return fields

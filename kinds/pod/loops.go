@@ -16,8 +16,9 @@ func Kind() lifecycle.Kind {
 			{Name: api.TargetRunning, Goal: true, Requires: []string{"container"},
 				Doc: "All containers run that should."},
 		},
-		Loops:   []lifecycle.Loop{scheduler(), admission(), image(), address(), networking(), volume(), objects(), container(), readiness()},
+		Loops:   []lifecycle.Loop{scheduler(), admission(), image(), address(), networking(), volume(), objects(), data(), container(), readiness()},
 		Derive:  derive,
+		Uses:    Effects,
 		Reserve: Reservation,
 	}
 }

@@ -18,6 +18,7 @@ const (
 	LoopVolume    = "volume"
 	LoopContainer = "container"
 	LoopReadiness = "readiness"
+	LoopData      = "data"
 	LoopObjects   = "objects"
 )
 
@@ -90,8 +91,8 @@ var podGroups = []api.Group{
 	{Path: "spec.containers.*.hostPorts", Doc: "Ports of the machine that are forwarded to the container, by the name of the container's port."},
 	{Path: "spec.containers.*.hostPorts.*", Key: api.KeyName},
 	{Path: "spec.containers.*.resources", Doc: "The container's reservations and limits."},
-	{Path: "spec.containers.*.mounts", Doc: "Where the pod's volumes are mounted in the container, by the volume's name."},
-	{Path: "spec.containers.*.mounts.*", Key: api.KeyName, Doc: "One volume of spec.volumes."},
+	{Path: "spec.containers.*.mounts", Doc: "Where volumes, configs and secrets are mounted in the container, by name."},
+	{Path: "spec.containers.*.mounts.*", Key: api.KeyName, Doc: "The volume of this name in spec.volumes, unless it names a config or secret."},
 	{Path: "spec.containers.*.probes", Doc: "Health checks that the machine runs against the container. Only changes of the pod's readiness are recorded."},
 	{Path: "spec.containers.*.probes.*", Key: probeKey, Doc: "The startup probe runs first; the others begin when it has passed, and if it fails, the container is restarted. The readiness probe decides status.ready. If the liveness probe fails, the container is restarted. Each probe has exactly one of http, tcp, grpc and exec."},
 	{Path: "spec.require", Doc: "Labels that the machine must have, each with the same value."},
@@ -118,6 +119,8 @@ var podGroups = []api.Group{
 	{Path: "status.images.*", Key: api.KeyName},
 	{Path: "status.resolved", Doc: "The image references that were resolved to digests, by container."},
 	{Path: "status.resolved.*", Key: api.KeyName},
+	{Path: "status.data", Doc: "The configs and secrets on the pod's machine, by container."},
+	{Path: "status.data.*", Key: api.KeyName, Doc: "Those of one container."},
 	{Path: "status.objects", Doc: "The state of the objects that the pod requires."},
 	{Path: "status.network", Doc: "The pod's network resources on its machine."},
 	{Path: "status.network.hostPorts", Doc: "The ports of the machine that are forwarded to the pod, by name."},

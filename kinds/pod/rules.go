@@ -76,6 +76,7 @@ func containerRules(f api.Fields, at string, add api.Report) {
 		}
 	}
 	resourceRules(f, at+".resources", add)
+	useRules(f, at, add)
 	mountRules(f, at+".mounts", add)
 }
 
@@ -132,7 +133,7 @@ func mountRules(f api.Fields, at string, add api.Report) {
 	taken := map[string]string{}
 	for _, name := range f.Keys(at) {
 		mount := api.Child(at, name)
-		if !slices.Contains(volumes, name) {
+		if !slices.Contains(volumes, name) && sourceOf(f, mount) == "" {
 			add(mount, "the pod has no volume %q; add it to spec.volumes%s", name, api.DidYouMean(name, volumes))
 		}
 		where := f.String(mount + ".path")

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/secret"
 	servicekind "starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -25,6 +26,12 @@ func Kind() lifecycle.Kind {
 		},
 		Loops:  []lifecycle.Loop{routes()},
 		Derive: derive,
+		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
+			if source == secret.Key(source.Namespace, f.String("spec.tls.secret")) && changed("pem") {
+				return []string{"new connections get the new certificate"}
+			}
+			return nil
+		},
 	}
 }
 
@@ -35,7 +42,7 @@ func routes() lifecycle.Loop {
 		Steps: []lifecycle.Step{{
 			Name:     "routes",
 			Where:    lifecycle.OnExecutor,
-			Reads:    []string{"spec.to", "spec.split", "spec.routes", "spec.hosts", "routed", "taken"},
+			Reads:    []string{"spec.to", "spec.split", "spec.routes", "spec.hosts", "routed", "taken", "uncertified"},
 			Consults: []string{"Deployment", "Service", "Site"},
 			Timeout:  5 * time.Second,
 			Decide:   checkRoutes,
@@ -64,9 +71,14 @@ func ends(f api.Fields) (list []end) {
 // derive adds a field "routed.NAME.PORT" for each port that does not exist. The value is an empty
 // list if there is neither a service nor a deployment of this name. Otherwise it is the key of that
 // object and its TCP ports. It also adds a field "taken.HOST" for each host of which another site gets
-// the requests, with the key of that site.
+// the requests, with the key of that site, and a field "uncertified" if its secret lacks the certificate.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	fields := api.Fields{}
+	if key := secret.Key(o.Key.Namespace, o.Fields.String("spec.tls.secret")); key.Name != "" {
+		if s, ok := v.Object(key); !ok || s.Deleted || !s.Fields.Has(CertificateField) {
+			fields["uncertified"] = api.Str(key.String())
+		}
+	}
 	for _, other := range v.Objects("Site") {
 		if other.Deleted || other.Key.Compare(o.Key) >= 0 {
 			continue
@@ -110,6 +122,9 @@ func portsOf(v lifecycle.Cluster, namespace, name string) (key string, ports []s
 func checkRoutes(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	for _, h := range in.Fields.Keys("taken") {
 		return nil, &lifecycle.Error{Code: api.HostTaken, Wait: true, Message: fmt.Sprintf("requests for %s go to %s, which names this host, too", h, in.Fields.String(api.Child("taken", h)))}
+	}
+	if key := in.Fields.String("uncertified"); key != "" {
+		return nil, &lifecycle.Error{Code: api.ValueMissing, Wait: true, Message: "the site's certificate is the value pem of " + key + ", which does not exist"}
 	}
 	for _, end := range ends(in.Fields) {
 		there, wrong := in.Fields[end.field()]

@@ -7,10 +7,14 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/secret"
 )
 
 // LoopSites checks where the routes of sites lead.
 const LoopSites = "sites"
+
+// CertificateField is the field of a secret that holds a site's certificate and key.
+const CertificateField = secret.Values + ".pem"
 
 // Values of spec.routes.*.protocol.
 const (
@@ -30,10 +34,8 @@ var table = api.Table{
 		{Path: "spec.routes.*.path", Type: api.TypeString, Required: true,
 			Doc: "The route applies to requests whose path begins with these segments. The longest match wins."},
 	}, routeFields("spec.routes.*", true), []api.Field{
-		{Path: "spec.tls.certificate", Type: api.TypeString,
-			Doc: "The absolute path of a file with the certificate and its chain, in PEM, on every machine. It is read again when it changes."},
-		{Path: "spec.tls.key", Type: api.TypeString,
-			Doc: "The absolute path of a file with the certificate's key, in PEM, on every machine."},
+		{Path: "spec.tls.secret", Type: api.TypeString,
+			Doc: "A secret of the same namespace. Its value pem holds the certificate, its chain and its key."},
 		{Path: "spec.tls.acme.email", Type: api.TypeString,
 			Doc: "The email address of an account with a certificate authority, which then issues the site's certificates. Each machine gets its own certificate for all hosts. The hosts must reach the machines on port 80. Setting this accepts the authority's terms."},
 		{Path: "spec.tls.acme.directory", Type: api.TypeString, Default: `"https://acme-v02.api.letsencrypt.org/directory"`,
@@ -52,11 +54,12 @@ var table = api.Table{
 		{Path: "spec.routes.*", Key: api.KeyName, Doc: "One route."},
 		{Path: "spec.routes.*.split", Doc: "Other deployments or services that receive a part of the route's requests, by name."},
 		{Path: "spec.routes.*.split.*", Key: api.KeyName},
-		{Path: "spec.tls", Doc: "The source of the site's certificate: files, or a certificate authority (acme). With it, HTTP requests are redirected to HTTPS; without it, the site has only HTTP."},
+		{Path: "spec.tls", Doc: "The source of the site's certificate: a secret, or a certificate authority (acme). With it, HTTP requests are redirected to HTTPS; without it, the site has only HTTP."},
 		{Path: "spec.tls.acme", Doc: "An account with a certificate authority."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the site should reach."},
 	},
 	Moved: map[string]string{
+		"spec.tls.certificate":   "write tls: {secret: NAME}, and pass the certificate and its key to `peer secret set NAME pem`",
 		"spec.routes.*.services": "write to: web:http, and split: {web-next: 10} to send 10 percent elsewhere",
 		"spec.routes.*.port":     "write the port in to, as in to: web:8080",
 	},
@@ -75,21 +78,16 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	for _, name := range f.Keys("spec.routes") {
 		routeRules(f, api.Child("spec.routes", name), add)
 	}
-	files := f.Has("spec.tls.certificate") || f.Has("spec.tls.key")
 	switch {
-	case files && f.Has("spec.tls.acme.email"):
-		add("spec.tls", "tls has both files and acme; choose one")
-	case f.Has("spec.tls.certificate") != f.Has("spec.tls.key"):
-		add("spec.tls", "set both certificate and key, or neither")
+	case f.Has("spec.tls.secret") && f.Has("spec.tls.acme.email"):
+		add("spec.tls", "tls has both a secret and acme; choose one")
 	case f.Has("spec.tls.acme.trust") && !f.Has("spec.tls.acme.email"):
 		add("spec.tls.acme", "an account needs an email address")
 	case f.Has("spec.tls.acme.email") && len(f.Strings("spec.hosts")) == 0:
 		add("spec.hosts", "certificates need host names; set the site's hosts")
 	}
-	for _, at := range []string{"spec.tls.certificate", "spec.tls.key", "spec.tls.acme.trust"} {
-		if s := f.String(at); f.Has(at) && !path.IsAbs(s) {
-			add(at, "%q is not an absolute path", s)
-		}
+	if s := f.String("spec.tls.acme.trust"); f.Has("spec.tls.acme.trust") && !path.IsAbs(s) {
+		add("spec.tls.acme.trust", "%q is not an absolute path", s)
 	}
 	if s := f.String("spec.tls.acme.directory"); f.Has("spec.tls.acme.directory") {
 		if u, err := url.Parse(s); err != nil || u.Scheme != "https" || u.Host == "" {

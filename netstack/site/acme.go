@@ -80,7 +80,7 @@ func (a *authority) set(sites []Site) {
 		return
 	}
 	for _, s := range sites {
-		if s.TLS.Certificate != "" || s.TLS.ACME.Email == "" {
+		if s.TLS.Secret != "" || s.TLS.ACME.Email == "" {
 			continue
 		}
 		c, err := a.accountLocked(s.TLS.ACME)

@@ -14,16 +14,15 @@ import (
 	"time"
 )
 
-// writeCertificate writes a self-signed certificate for a host, and returns a client configuration
-// that trusts it.
-func writeCertificate(t *testing.T, files TLS, host string, changed time.Time) *tls.Config {
+// newCertificate returns a self-signed certificate with its key, and a configuration that trusts it.
+func newCertificate(t *testing.T, host string) (string, *tls.Config) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(changed.UnixNano()), Subject: pkix.Name{CommonName: host}, DNSNames: []string{host},
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: host}, DNSNames: []string{host},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
 	}
 	raw, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -34,13 +33,10 @@ func writeCertificate(t *testing.T, files TLS, host string, changed time.Time) *
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, files.Certificate, "CERTIFICATE", raw)
-	write(t, files.Key, "PRIVATE KEY", secret)
-	touch(t, files.Certificate, changed)
-	touch(t, files.Key, changed)
 	pool := x509.NewCertPool()
-	pool.AppendCertsFromPEM(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw}))
-	return &tls.Config{RootCAs: pool}
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw})
+	pool.AppendCertsFromPEM(certificate)
+	return string(certificate) + string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})), &tls.Config{RootCAs: pool}
 }
 
 func write(t *testing.T, name, kind string, raw []byte) {

@@ -4,44 +4,37 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
-	"sync"
-	"time"
+
+	"starling.dev/starling/api"
 )
 
-// files caches certificates from files on the machine. It reads a changed file again at the next
-// handshake.
-type files struct {
-	mu   sync.Mutex // guards read
-	read map[TLS]fileCertificate
+// given holds the certificates from secrets, by site.
+type given map[api.Key]givenCertificate
+
+type givenCertificate struct {
+	pem   string
+	valid *tls.Certificate // the last one that could be read
+	err   error            // of pem
 }
 
-type fileCertificate struct {
-	certificate *tls.Certificate
-	changed     [2]time.Time // modification times of the certificate and the key
-}
-
-func (f *files) get(t TLS) (*tls.Certificate, error) {
-	var changed [2]time.Time
-	for i, name := range []string{t.Certificate, t.Key} {
-		info, err := os.Stat(name)
-		if err != nil {
-			return nil, err
+// update returns the certificates of the sites. A site whose new certificate is missing or broken keeps the old one.
+func (g given) update(sites []Site) given {
+	next := given{}
+	for _, s := range sites {
+		c, known := g[s.Key]
+		if s.TLS.Secret == "" {
+			continue
 		}
-		changed[i] = info.ModTime()
+		if !known || c.pem != s.TLS.PEM {
+			pair, err := tls.X509KeyPair([]byte(s.TLS.PEM), []byte(s.TLS.PEM))
+			if c.pem, c.err = s.TLS.PEM, err; err == nil {
+				c.valid = &pair
+			}
+		}
+		next[s.Key] = c
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if have, ok := f.read[t]; ok && have.changed == changed {
-		return have.certificate, nil
-	}
-	c, err := tls.LoadX509KeyPair(t.Certificate, t.Key)
-	if err != nil {
-		return nil, fmt.Errorf("read the certificate %s: %w", t.Certificate, err)
-	}
-	f.read[t] = fileCertificate{&c, changed}
-	return &c, nil
+	return next
 }
 
 // certificate returns the certificate for the host that a client names.
@@ -51,8 +44,10 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	if !ok || !site.TLS.On() {
 		return nil, fmt.Errorf("no site with a certificate has the host %q", host)
 	}
-	if site.TLS.Certificate != "" {
-		return s.files.get(site.TLS)
+	if site.TLS.Secret != "" {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.given[site.Key].valid, nil // without one, the handshake fails
 	}
 	if s.acme == nil {
 		return nil, errors.New("this machine can't store certificates")

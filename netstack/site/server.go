@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -48,7 +49,6 @@ type Config struct {
 type Server struct {
 	cfg     Config
 	handler *handler
-	files   *files
 	acme    *authority    // nil without Storage
 	nudged  chan struct{} // holds one signal: the sites have changed
 	// conns and requests limit all clients together.
@@ -56,6 +56,7 @@ type Server struct {
 
 	mu     sync.Mutex // guards the fields below
 	sites  []Site
+	given  given
 	failed error // why the ports are not served
 }
 
@@ -68,7 +69,7 @@ func New(cfg Config) (*Server, error) {
 		cfg.Changed = func() {}
 	}
 	s := &Server{
-		cfg: cfg, handler: newHandler(cfg.Endpoints, cfg.Log), files: &files{read: map[TLS]fileCertificate{}},
+		cfg: cfg, handler: newHandler(cfg.Endpoints, cfg.Log),
 		nudged: make(chan struct{}, 1), conns: lobby.New(maxConns), requests: lobby.New(maxRequests),
 	}
 	if cfg.Storage != "" {
@@ -86,7 +87,7 @@ func (s *Server) Set(sites []Site) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sites = sites
+	s.sites, s.given = sites, s.given.update(sites)
 	wake.Signal(s.nudged)
 }
 
@@ -97,12 +98,20 @@ func (s *Server) Failed() error {
 	return s.failed
 }
 
-// Failures returns the hosts without a certificate, with the reasons.
+// Failures returns the hosts and sites without a certificate, with the reasons.
 func (s *Server) Failures() map[string]string {
-	if s.acme == nil {
-		return nil
+	all := map[string]string{}
+	if s.acme != nil {
+		maps.Copy(all, s.acme.failures())
 	}
-	return s.acme.failures()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for site, c := range s.given {
+		if c.err != nil {
+			all[site.String()] = c.err.Error()
+		}
+	}
+	return all
 }
 
 // Run serves the ports while there are sites, until the context ends or another server replaces it.

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -298,20 +297,18 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// TestCertificateFromFiles shows that a site with a certificate uses HTTP/2 over TLS, redirects
-// HTTP to HTTPS, and uses a new certificate when its file changes. Pods get the protocol of the
+// TestCertificateFromSecret shows that a site with a certificate uses HTTP/2 over TLS, redirects
+// HTTP to HTTPS, and uses a new certificate when it changes. Pods get the protocol of the
 // route.
-func TestCertificateFromFiles(t *testing.T) {
+func TestCertificateFromSecret(t *testing.T) {
 	w := newWorld(t, nil)
 	echo := func(rw http.ResponseWriter, r *http.Request) { fmt.Fprint(rw, r.Proto) }
 	w.pod("web", echo)
-	dir := t.TempDir()
-	files := TLS{Certificate: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
-	first := writeCertificate(t, files, "shop.example", time.Now())
+	pem, first := newCertificate(t, "shop.example")
 	two := to("/two", "web")
 	two.HTTP2 = true
 	s := named("a", []string{"shop.example"}, to("/", "web"), two)
-	s.TLS = files
+	s.TLS = TLS{Secret: "shop", PEM: pem}
 	w.serve(s)
 	if answer, _ := w.ask(http.MethodGet, "http://shop.example/a?b", nil); answer.StatusCode != http.StatusPermanentRedirect ||
 		answer.Header.Get("Location") != "https://shop.example/a?b" {
@@ -332,7 +329,13 @@ func TestCertificateFromFiles(t *testing.T) {
 	if got := get(first, "/two"); got != "HTTP/2.0 to HTTP/2.0" {
 		t.Errorf("got %s", got)
 	}
-	second := writeCertificate(t, files, "shop.example", time.Now().Add(time.Minute))
+	s.TLS.PEM = "broken"
+	if w.serve(s); get(first, "/") != "HTTP/2.0 to HTTP/1.1" || len(w.server.Failures()) != 1 {
+		t.Errorf("with a broken certificate: %s, %v", get(first, "/"), w.server.Failures())
+	}
+	var second *tls.Config
+	s.TLS.PEM, second = newCertificate(t, "shop.example")
+	w.serve(s)
 	if got := get(second, "/"); got != "HTTP/2.0 to HTTP/1.1" {
 		t.Errorf("with the new certificate: %s", got)
 	}
@@ -363,12 +366,5 @@ func TestPortInUse(t *testing.T) {
 	w.serve(named("a", nil, to("/", "web")))
 	if _, text := w.ask(http.MethodGet, "http://x/", nil); text != "web" {
 		t.Errorf("got %q", text)
-	}
-}
-
-func touch(t *testing.T, name string, at time.Time) {
-	t.Helper()
-	if err := os.Chtimes(name, at, at); err != nil {
-		t.Fatal(err)
 	}
 }

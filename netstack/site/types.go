@@ -35,8 +35,8 @@ type Backend struct {
 
 // TLS is the source of a site's certificate. A site with the zero value uses HTTP.
 type TLS struct {
-	// Certificate and Key are files on the machine, in PEM.
-	Certificate, Key string
+	// Secret names the secret with the certificate. PEM is the certificate and its key, or empty if they are missing.
+	Secret, PEM string
 	// ACME gets the certificate from a certificate authority.
 	ACME ACME
 }
@@ -49,7 +49,7 @@ type ACME struct {
 }
 
 // On reports whether the site uses HTTPS.
-func (t TLS) On() bool { return t.Certificate != "" || t.ACME.Email != "" }
+func (t TLS) On() bool { return t.Secret != "" || t.ACME.Email != "" }
 
 // Endpoints returns the current addresses of a service's pods for one of its ports.
 type Endpoints func(service api.Key, port string) []netip.AddrPort

@@ -43,6 +43,9 @@ func (v *view) Done(o *lifecycle.Object, step string) bool {
 func (v *view) Objects(kind string) []*lifecycle.Object { return v.e.list(kind) }
 
 func (v *view) Object(key api.Key) (*lifecycle.Object, bool) {
+	if key.Namespace != "" { // a machine wakes the objects on it anyway
+		v.topics = append(v.topics, objectTopic(crdt.Ref(key)))
+	}
 	t, ok := v.e.objects[crdt.Ref(key)]
 	if !ok || t.snap() == nil {
 		return nil, false

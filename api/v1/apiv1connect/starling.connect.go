@@ -103,6 +103,12 @@ const (
 	StarlingHealthProcedure = "/starling.v1.Starling/Health"
 	// StarlingBackupProcedure is the fully-qualified name of the Starling's Backup RPC.
 	StarlingBackupProcedure = "/starling.v1.Starling/Backup"
+	// StarlingRevealProcedure is the fully-qualified name of the Starling's Reveal RPC.
+	StarlingRevealProcedure = "/starling.v1.Starling/Reveal"
+	// StarlingCheckSecretProcedure is the fully-qualified name of the Starling's CheckSecret RPC.
+	StarlingCheckSecretProcedure = "/starling.v1.Starling/CheckSecret"
+	// StarlingExportSecretProcedure is the fully-qualified name of the Starling's ExportSecret RPC.
+	StarlingExportSecretProcedure = "/starling.v1.Starling/ExportSecret"
 	// StarlingDebugProcedure is the fully-qualified name of the Starling's Debug RPC.
 	StarlingDebugProcedure = "/starling.v1.Starling/Debug"
 )
@@ -171,6 +177,12 @@ type StarlingClient interface {
 	Health(context.Context, *v1.HealthRequest) (*v1.HealthResponse, error)
 	// Backup sends the cluster's state and the machine's keys, not encrypted.
 	Backup(context.Context, *v1.BackupRequest) (*connect.ServerStreamForClient[v1.Chunk], error)
+	// Reveal returns a value of a secret. No other answer to a person contains one, except a backup.
+	Reveal(context.Context, *v1.RevealRequest) (*v1.RevealResponse, error)
+	// CheckSecret lists the machines that lack values of a secret, or have not erased them.
+	CheckSecret(context.Context, *v1.CheckSecretRequest) (*v1.CheckSecretResponse, error)
+	// ExportSecret sends values of a secret to another member.
+	ExportSecret(context.Context, *v1.ExportSecretRequest) (*v1.ExportSecretResponse, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -384,6 +396,24 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Backup")),
 			connect.WithClientOptions(opts...),
 		),
+		reveal: connect.NewClient[v1.RevealRequest, v1.RevealResponse](
+			httpClient,
+			baseURL+StarlingRevealProcedure,
+			connect.WithSchema(starlingMethods.ByName("Reveal")),
+			connect.WithClientOptions(opts...),
+		),
+		checkSecret: connect.NewClient[v1.CheckSecretRequest, v1.CheckSecretResponse](
+			httpClient,
+			baseURL+StarlingCheckSecretProcedure,
+			connect.WithSchema(starlingMethods.ByName("CheckSecret")),
+			connect.WithClientOptions(opts...),
+		),
+		exportSecret: connect.NewClient[v1.ExportSecretRequest, v1.ExportSecretResponse](
+			httpClient,
+			baseURL+StarlingExportSecretProcedure,
+			connect.WithSchema(starlingMethods.ByName("ExportSecret")),
+			connect.WithClientOptions(opts...),
+		),
 		debug: connect.NewClient[v1.DebugRequest, v1.DebugResponse](
 			httpClient,
 			baseURL+StarlingDebugProcedure,
@@ -428,6 +458,9 @@ type starlingClient struct {
 	exportRelease *connect.Client[v1.Release, v1.Chunk]
 	health        *connect.Client[v1.HealthRequest, v1.HealthResponse]
 	backup        *connect.Client[v1.BackupRequest, v1.Chunk]
+	reveal        *connect.Client[v1.RevealRequest, v1.RevealResponse]
+	checkSecret   *connect.Client[v1.CheckSecretRequest, v1.CheckSecretResponse]
+	exportSecret  *connect.Client[v1.ExportSecretRequest, v1.ExportSecretResponse]
 	debug         *connect.Client[v1.DebugRequest, v1.DebugResponse]
 }
 
@@ -680,6 +713,33 @@ func (c *starlingClient) Backup(ctx context.Context, req *v1.BackupRequest) (*co
 	return c.backup.CallServerStream(ctx, connect.NewRequest(req))
 }
 
+// Reveal calls starling.v1.Starling.Reveal.
+func (c *starlingClient) Reveal(ctx context.Context, req *v1.RevealRequest) (*v1.RevealResponse, error) {
+	response, err := c.reveal.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// CheckSecret calls starling.v1.Starling.CheckSecret.
+func (c *starlingClient) CheckSecret(ctx context.Context, req *v1.CheckSecretRequest) (*v1.CheckSecretResponse, error) {
+	response, err := c.checkSecret.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ExportSecret calls starling.v1.Starling.ExportSecret.
+func (c *starlingClient) ExportSecret(ctx context.Context, req *v1.ExportSecretRequest) (*v1.ExportSecretResponse, error) {
+	response, err := c.exportSecret.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Debug calls starling.v1.Starling.Debug.
 func (c *starlingClient) Debug(ctx context.Context, req *v1.DebugRequest) (*v1.DebugResponse, error) {
 	response, err := c.debug.CallUnary(ctx, connect.NewRequest(req))
@@ -753,6 +813,12 @@ type StarlingHandler interface {
 	Health(context.Context, *v1.HealthRequest) (*v1.HealthResponse, error)
 	// Backup sends the cluster's state and the machine's keys, not encrypted.
 	Backup(context.Context, *v1.BackupRequest, *connect.ServerStream[v1.Chunk]) error
+	// Reveal returns a value of a secret. No other answer to a person contains one, except a backup.
+	Reveal(context.Context, *v1.RevealRequest) (*v1.RevealResponse, error)
+	// CheckSecret lists the machines that lack values of a secret, or have not erased them.
+	CheckSecret(context.Context, *v1.CheckSecretRequest) (*v1.CheckSecretResponse, error)
+	// ExportSecret sends values of a secret to another member.
+	ExportSecret(context.Context, *v1.ExportSecretRequest) (*v1.ExportSecretResponse, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -962,6 +1028,24 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Backup")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingRevealHandler := connect.NewUnaryHandlerSimple(
+		StarlingRevealProcedure,
+		svc.Reveal,
+		connect.WithSchema(starlingMethods.ByName("Reveal")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingCheckSecretHandler := connect.NewUnaryHandlerSimple(
+		StarlingCheckSecretProcedure,
+		svc.CheckSecret,
+		connect.WithSchema(starlingMethods.ByName("CheckSecret")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingExportSecretHandler := connect.NewUnaryHandlerSimple(
+		StarlingExportSecretProcedure,
+		svc.ExportSecret,
+		connect.WithSchema(starlingMethods.ByName("ExportSecret")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingDebugHandler := connect.NewUnaryHandlerSimple(
 		StarlingDebugProcedure,
 		svc.Debug,
@@ -1036,6 +1120,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingHealthHandler.ServeHTTP(w, r)
 		case StarlingBackupProcedure:
 			starlingBackupHandler.ServeHTTP(w, r)
+		case StarlingRevealProcedure:
+			starlingRevealHandler.ServeHTTP(w, r)
+		case StarlingCheckSecretProcedure:
+			starlingCheckSecretHandler.ServeHTTP(w, r)
+		case StarlingExportSecretProcedure:
+			starlingExportSecretHandler.ServeHTTP(w, r)
 		case StarlingDebugProcedure:
 			starlingDebugHandler.ServeHTTP(w, r)
 		default:
@@ -1177,6 +1267,18 @@ func (UnimplementedStarlingHandler) Health(context.Context, *v1.HealthRequest) (
 
 func (UnimplementedStarlingHandler) Backup(context.Context, *v1.BackupRequest, *connect.ServerStream[v1.Chunk]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Backup is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Reveal(context.Context, *v1.RevealRequest) (*v1.RevealResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Reveal is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) CheckSecret(context.Context, *v1.CheckSecretRequest) (*v1.CheckSecretResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.CheckSecret is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) ExportSecret(context.Context, *v1.ExportSecretRequest) (*v1.ExportSecretResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ExportSecret is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error) {

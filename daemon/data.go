@@ -1,0 +1,107 @@
+package daemon
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/server"
+	"starling.dev/starling/vault"
+)
+
+func (d *Daemon) buildVault(context.Context) error {
+	v, err := vault.Open(d.cfg.Data, d.home.key)
+	d.vault = &vault.Follower{Vault: v, Core: d.core, Ask: d.askForValues, Fetched: d.follower.Nudge, Log: d.cfg.Logger.With("part", "secrets")}
+	return err
+}
+
+// askTime bounds the wait for other machines' values.
+const askTime = 5 * time.Second
+
+// askForValues asks all connected members at once for values of a secret.
+func (d *Daemon) askForValues(ctx context.Context, key api.Key, refs []string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		ctx, cancel := context.WithTimeout(ctx, askTime)
+		defer cancel()
+		members := d.transport.Connected()
+		answers := make(chan [][]byte, len(members)) // so that no sender blocks
+		for _, id := range members {
+			go func() {
+				req := &apiv1.ExportSecretRequest{Key: &apiv1.Key{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}, Refs: refs}
+				got, _ := server.NewMemberClient(d.transport.HTTPClient(id), id.String()).ExportSecret(ctx, req) // another one may answer
+				answers <- got.GetSalted()
+			}()
+		}
+		for range members {
+			for _, salted := range <-answers {
+				if !yield(salted) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// login returns the credentials for a registry, or "".
+func (d *Daemon) login(ctx context.Context, registry string) (string, error) {
+	key := secret.Key(api.DefaultNamespace, oci.LoginSecret)
+	refs, err := d.vault.Refs(ctx, key)
+	if refs.Current[registry] == "" {
+		return "", err
+	}
+	item, err := d.vault.Read(ctx, key, refs.Current[registry])
+	return item.Value(), err
+}
+
+// provider implements host.DataProvider.
+type provider struct{ d *Daemon }
+
+func (p provider) Data() host.Data { return datadir.Of(p.d.cfg.Namespace) }
+
+func (p provider) Signal(ctx context.Context, podID, container, signal string) error {
+	return p.d.runtime.Signal(ctx, podID, container, signal)
+}
+
+// Values looks in the source's history, since a pod keeps its versions until a rollout reaches it.
+func (p provider) Values(ctx context.Context, source api.Key, versions map[string]string) (map[string]string, error) {
+	var history []crdt.Rev
+	err := p.d.core.Query(ctx, func(c *peer.Core) {
+		for _, o := range c.Incarnations(source) {
+			history = append(history, o.Revs()...)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	written, values := map[string]string{}, map[string]string{}
+	for _, rev := range history {
+		for _, op := range rev.Ops {
+			value := api.Fields{op.Path: op.Value}.String(op.Path)
+			written[config.Version(value)] = value
+		}
+	}
+	for name, version := range versions {
+		value, ok := written[version]
+		if !ok {
+			return nil, api.Errorf(api.ValueUnavailable, "the change of %s that sets %s has not arrived yet", source, name)
+		}
+		if secret.Is(source) {
+			item, err := p.d.vault.Read(ctx, source, value)
+			if err != nil {
+				return nil, err
+			}
+			value = item.Value()
+		}
+		values[name] = value
+	}
+	return values, nil
+}

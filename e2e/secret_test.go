@@ -1,0 +1,145 @@
+package e2e
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"starling.dev/starling/lab"
+	"starling.dev/starling/oci/datadir"
+)
+
+// sees returns the content of a file in /proc of a pod's container, or the error.
+func (s seen) sees(file string) string {
+	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", s.number("containers.app.pid"), file))
+	if err != nil {
+		return err.Error()
+	}
+	return string(content)
+}
+
+// nowhere checks that no file below the paths contains a text.
+func nowhere(t *testing.T, text string, paths ...string) {
+	t.Helper()
+	grep := exec.Command("grep", append([]string{"-rlsF", "-D", "skip", "-f", "-"}, paths...)...)
+	grep.Stdin = strings.NewReader(text)
+	if found := finish(t, grep).out; found != "" {
+		t.Errorf("the value is in\n%s", found)
+	}
+}
+
+const withSecret = `kind: Secret
+name: db
+spec: {generate: {password: 32}, values: {user: alice}}
+---
+kind: Pod
+name: app
+spec:
+  onLoss: wait
+  require: {side: minority}
+  containers:
+    app:
+      image: localhost/hello:1
+      user: "1000"
+      env: {URL: "db://${secret/db:user}:${secret/db:password}@db/$${secret/x:y}"}
+      mounts: {all: {secret: db, path: /run/db}, one: {secret: db, file: user, path: /etc/user}}
+`
+
+// A value reaches its container, also after a power cut. It is on no disk, in no answer and in no arguments. A deletion
+// erases it, also on a machine that was away.
+func TestSecretReachesItsContainerOnly(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/app", "secret/db")
+	c.labelSides(t)
+	c.whole(t)
+	says(t, c.apply(t, 1, "alice", withSecret).String(), "secret/db created", "held by")
+	reveal := func() string { return strings.TrimSpace(c.must(t, 2, "secret", "reveal", "db", "password")) }
+	gets := func(password string) seen {
+		t.Helper()
+		return c.await(t, 1, "app", "running with the password", func(s seen) bool {
+			return s.ready() && strings.Contains(s.sees("environ"), "URL=db://alice:"+password+"@db/${secret/x:y}\x00") &&
+				s.sees("root/run/db/password") == password && s.sees("root/etc/user") == "alice"
+		})
+	}
+	first := reveal()
+	gets(first)
+	says(t, c.apply(t, 2, "bob", withSecret).out, "secret/db unchanged")
+	says(t, c.must(t, 1, "exec", "app", "--", "/bin/hello", "--get", "http://[::1]:8080/"), "hello")
+	arguments, _ := filepath.Glob("/proc/*/cmdline")
+	nowhere(t, first, append(arguments, filepath.Join(lab.DataDir, labName), "/var/lib/containerd", "/run/containerd")...)
+	for _, line := range []string{"get all -o json", "history --diff", "events", "status app -o json"} {
+		if len(first) != 32 || strings.Contains(c.must(t, 3, strings.Fields(line)...), first) {
+			t.Errorf("peer %s shows the value %q", line, first)
+		}
+	}
+
+	c.laboratory(t, "kill", "3")
+	says(t, c.ask(t, 1, "", "secret", "rotate", "db", "password").String(), "not yet changed on m3")
+	c.laboratory(t, "start", "3")
+	if gets(reveal()); reveal() == first {
+		t.Error("the value was not rotated")
+	}
+	c.must(t, 1, "rollback", "secret/db")
+	gets(first)
+	c.laboratory(t, "kill", "3")
+	c.laboratory(t, "start", "3")
+	pid := gets(first).number("containers.app.pid")
+
+	c.must(t, 1, "secret", "unset", "db", "user")
+	c.await(t, 1, "app", "blocked", func(s seen) bool { return s.GetObject().GetVerdict() == "blocked" })
+	if says(t, c.must(t, 1, "why", "app"), `secret/db, which has no value "user"`); !alive(pid) {
+		t.Error("the container has ended")
+	}
+	refuses(t, c.ask(t, 1, "", "delete", "secret/db"), "used by pod/app")
+	c.laboratory(t, "kill", "2")
+	says(t, c.ask(t, 1, withSecret, "delete", "-f", "-").String(), "not yet deleted on m2;")
+	refuses(t, c.ask(t, 1, "", "secret", "check", "db"), "erased on m2")
+	c.laboratory(t, "start", "2")
+	until(t, "all have erased it", func() bool { return c.ask(t, 1, "", "secret", "check", "db").code == 0 })
+	c.awaitGone(t, 3, "app")
+	nowhere(t, first, string(datadir.Of(c.lab.Namespace(3))))
+	if left, _ := filepath.Glob(filepath.Join(lab.DataDir, labName, "*/data/secrets/default_db_*")); len(left) > 0 {
+		t.Errorf("%v are left", left)
+	}
+	says(t, c.ask(t, 1, "", "rollback", "secret/db").String(), "password was erased")
+}
+
+// A changed variable restarts a deployment's pods without a failed request. A changed file reaches them with a signal.
+func TestChangedConfigRollsOut(t *testing.T) {
+	c := need(t)
+	c.remove(t, "site/shop", "deployment/web", "config/web", "config/pages")
+	config := func(greeting, page string) string {
+		return join("kind: Config\nname: web\nspec: {values: {greeting: "+greeting+"}}\n", "kind: Config\nname: pages\nspec: {files: {index.html: "+page+"}}\n")
+	}
+	uses := "      env: {GREETING: \"${config/web:greeting}\", DB_PASSWORD: oops}\n      mounts: {pages: {config: pages, path: /www}}\n      onChange: SIGHUP\n"
+	spec := strings.NewReplacer("replicas: 5", "replicas: 2", "      ports:", uses+"      ports:").Replace(shop)
+	says(t, c.apply(t, 1, "alice", spec).err, "DB_PASSWORD looks like a password")
+	until(t, "the deployment says what it lacks", func() bool {
+		return strings.Contains(c.must(t, 1, "why", "deployment/web"), "config/web, which does not exist")
+	})
+	rollOut := func(greeting, page string) (pids map[string]int64) {
+		t.Helper()
+		c.apply(t, 1, "alice", config(greeting, page))
+		web := c.awaitReady(t, 1, "deployment/web")
+		for _, slot := range []string{"slots.0.pod", "slots.1.pod"} {
+			if pod := c.current(t, 1, web.status(slot)); !strings.Contains(pod.sees("environ"), "GREETING="+greeting) || pod.sees("root/www/index.html") != page {
+				t.Errorf("%s has %q and %q", web.status(slot), pod.sees("environ"), pod.sees("root/www/index.html"))
+			}
+		}
+		return c.processes(t)
+	}
+	rollOut("hello", "one")
+	site := clientAt(func(f func() error) error { return c.lab.Within(2, f) }, netip.AddrPortFrom(c.lab.Address(1), 80))
+	until(t, "the site answers", func() bool { _, err := get(site, "http://shop.example.com/"); return err == nil })
+	defer startTraffic("site", site, "http://shop.example.com/").end(t)
+	says(t, c.ask(t, 1, config("salut", "two"), "plan", "-f", "-").out, "deployment/web: container app restarts", "deployment/web: container app gets the new files and SIGHUP")
+	if before, after := rollOut("salut", "two"), rollOut("salut", "three"); !maps.Equal(before, after) {
+		t.Errorf("the containers were %v, and are %v", before, after)
+	}
+	until(t, "the program has got the signal", func() bool { return strings.Contains(c.must(t, 1, "logs", "deployment/web"), "asked to reload") })
+}

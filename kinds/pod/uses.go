@@ -1,0 +1,218 @@
+package pod
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/lifecycle"
+)
+
+// Values of spec.containers.*.onChange, beside the names of signals.
+const (
+	ChangeRestart = "restart"
+	ChangeNone    = "none"
+)
+
+// FieldPins is the field in which a parent fixes the versions of the values that a pod uses.
+const FieldPins = "spec.parent.pins"
+
+// use is one place where a container uses a config or a secret.
+type use struct {
+	source string // "config/NAME" or "secret/NAME"
+	name   string // of the value; empty for all values
+	mount  string // empty for a reference in the environment
+	live   bool   // the files are replaced while the container runs
+}
+
+func (u use) key(namespace string) api.Key {
+	if name, ok := strings.CutPrefix(u.source, "secret/"); ok {
+		return secret.Key(namespace, name)
+	}
+	return config.Key(namespace, strings.TrimPrefix(u.source, "config/"))
+}
+
+// reference matches ${config/NAME:VALUE} and ${secret/NAME:VALUE}. A second dollar sign makes it plain text. It
+// also matches incomplete references, so that they can be refused.
+var reference = regexp.MustCompile(`(\$?)\$\{((?:config|secret)/[^:}]*)(?::([^}]*)\})?`)
+
+// expand replaces the references in the value of an environment variable.
+func expand(text string, value func(use) string) string {
+	if !strings.Contains(text, "${") {
+		return text
+	}
+	return reference.ReplaceAllStringFunc(text, func(found string) string {
+		m := reference.FindStringSubmatch(found)
+		if m[1] != "" {
+			return found[1:]
+		}
+		return value(use{source: m[2], name: m[3]})
+	})
+}
+
+// references returns the uses in the value of an environment variable.
+func references(text string) (list []use) {
+	expand(text, func(u use) string {
+		list = append(list, u)
+		return ""
+	})
+	return list
+}
+
+// sourceOf returns the config or secret of the mount at a path, or "" for a volume.
+func sourceOf(f api.Fields, mount string) string {
+	for _, kind := range []string{"config", "secret"} {
+		if f.Has(mount + "." + kind) {
+			return kind + "/" + f.String(mount+"."+kind)
+		}
+	}
+	return ""
+}
+
+func onChange(f api.Fields, container string) string {
+	return cmp.Or(f.String(api.Child("spec.containers", container)+".onChange"), ChangeRestart)
+}
+
+func usesOf(f api.Fields, container string) (list []use) {
+	at := api.Child("spec.containers", container)
+	for _, variable := range f.Keys(at + ".env") {
+		list = append(list, references(f.String(api.Child(at+".env", variable)))...)
+	}
+	for _, name := range f.Keys(at + ".mounts") {
+		mount := api.Child(at+".mounts", name)
+		if u := (use{source: sourceOf(f, mount), name: f.String(mount + ".file"), mount: name}); u.source != "" {
+			u.live = u.name == "" && onChange(f, container) != ChangeRestart
+			list = append(list, u)
+		}
+	}
+	return list
+}
+
+// mayUse is a quick check that spares most pods the search for uses.
+func mayUse(f api.Fields) bool {
+	for path, v := range f {
+		if strings.Contains(v, "${") || strings.HasSuffix(path, ".config") || strings.HasSuffix(path, ".secret") {
+			return true
+		}
+	}
+	return false
+}
+
+// Pins returns the current versions of the values that a pod's spec uses, as the value of [FieldPins]. It lists each
+// existing source, and "SOURCE:NAME@VERSION" for each existing value. It returns "" if the spec uses none.
+func Pins(namespace string, f api.Fields, v lifecycle.Cluster) string {
+	if !mayUse(f) {
+		return ""
+	}
+	var pins []string
+	used := false
+	for _, container := range f.Keys("spec.containers") {
+		for _, u := range usesOf(f, container) {
+			used = true
+			o, ok := v.Object(u.key(namespace))
+			if !ok || o.Deleted {
+				continue
+			}
+			pins = append(pins, u.source)
+			for name, value := range config.Entries(o.Fields) {
+				if u.name == "" || u.name == name {
+					pins = append(pins, u.source+":"+name+"@"+config.Version(value))
+				}
+			}
+		}
+	}
+	if slices.Sort(pins); !used {
+		return ""
+	}
+	return api.List(slices.Compact(pins)...)
+}
+
+// versions returns the pinned versions of the values that u covers, by name.
+func (u use) versions(pins []string) map[string]string {
+	found := map[string]string{}
+	for _, pin := range pins {
+		rest, ok := strings.CutPrefix(pin, u.source+":")
+		if at := strings.LastIndex(rest, "@"); ok && at >= 0 && (u.name == "" || u.name == rest[:at]) {
+			found[rest[:at]] = rest[at+1:]
+		}
+	}
+	return found
+}
+
+// Effects says what happens to the containers of a spec when some values of a config or secret change.
+func Effects(f api.Fields, source api.Key, changed func(name string) bool) (list []string) {
+	if !mayUse(f) {
+		return nil
+	}
+	for _, container := range f.Keys("spec.containers") {
+		uses := slices.DeleteFunc(usesOf(f, container), func(u use) bool {
+			return u.key(source.Namespace) != source || u.name != "" && !changed(u.name)
+		})
+		switch how := onChange(f, container); {
+		case len(uses) == 0:
+		case slices.ContainsFunc(uses, func(u use) bool { return !u.live }):
+			list = append(list, "container "+container+" restarts")
+		case how == ChangeNone:
+			list = append(list, "container "+container+" gets the new files")
+		default:
+			list = append(list, "container "+container+" gets the new files and "+how)
+		}
+	}
+	return list
+}
+
+var (
+	secretName    = regexp.MustCompile(`(?i)(password|passwd|(^|_)pass|secret|token|(api|secret|private|access)_?key)$`)
+	passwordInURL = regexp.MustCompile(`://[^/:@\s]*:[^/@\s]+@`)
+	switchValue   = regexp.MustCompile(`(?i)^(|0|1|yes|no|true|false)$`)
+)
+
+// PlainPasswords returns the environment variables of a spec that seem to hold a password in clear text.
+func PlainPasswords(f api.Fields) (names []string) {
+	for _, container := range f.Keys("spec.containers") {
+		env := api.Child("spec.containers", container) + ".env"
+		for _, name := range f.Keys(env) {
+			value := f.String(api.Child(env, name))
+			if !strings.Contains(value, "${secret/") && (secretName.MatchString(name) && !switchValue.MatchString(value) || passwordInURL.MatchString(value)) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// useRules checks how the container at a path uses configs and secrets.
+func useRules(f api.Fields, at string, add api.Report) {
+	for _, variable := range f.Keys(at + ".env") {
+		path := api.Child(at+".env", variable)
+		for _, u := range references(f.String(path)) {
+			if u.name == "" || api.CheckName(u.key("").Name) != nil {
+				add(path, "the reference to %s is invalid; name an object of the same namespace and one of its values, as in ${secret/db:password}", u.source)
+			}
+		}
+	}
+	for _, path := range []string{at + ".command", at + ".args"} {
+		if len(references(f[path])) > 0 {
+			add(path, "references work only in env, since every user of the machine can read arguments; use a variable, or mount a file")
+		}
+	}
+	if how := f.String(at + ".onChange"); how != "" && how != ChangeRestart && how != ChangeNone && !signals[how] {
+		add(at+".onChange", "%q is unknown; write restart, none, or a signal such as SIGHUP", how)
+	}
+	for _, name := range f.Keys(at + ".mounts") {
+		mount := api.Child(at+".mounts", name)
+		u := use{source: sourceOf(f, mount)}
+		switch err := api.CheckName(u.key("").Name); {
+		case f.Has(mount+".config") && f.Has(mount+".secret"):
+			add(mount, "a mount has either a config or a secret")
+		case u.source != "" && err != nil:
+			add(mount, "%v", err)
+		case u.source == "" && f.Has(mount+".file"):
+			add(mount+".file", "only a mount of a config or secret can name a file")
+		}
+	}
+}

@@ -1,0 +1,65 @@
+// Package secret defines the kind Secret. Its objects hold only references. Package vault holds the values.
+package secret
+
+import (
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/lifecycle"
+)
+
+// The groups of a secret's spec.
+const (
+	Values   = "spec.values"
+	Generate = "spec.generate"
+)
+
+// Limits of the length of a generated value.
+const (
+	MinLength = 8
+	MaxLength = 1024
+)
+
+// Key returns the key of a secret.
+func Key(namespace, name string) api.Key {
+	return api.Key{Kind: table.Name, Namespace: namespace, Name: name}
+}
+
+// Is reports whether a key is that of a secret.
+func Is(key api.Key) bool { return key.Kind == table.Name }
+
+// Kind returns the kind Secret. It has no steps, since its objects only hold data.
+func Kind() lifecycle.Kind {
+	return lifecycle.Kind{
+		Table:   table,
+		Targets: []lifecycle.Target{{Name: api.TargetReady, Goal: true, Doc: "Containers can use the values."}},
+	}
+}
+
+var table = api.Table{
+	Name: "Secret", Plural: "secrets", Namespaced: true, HoldsValues: true,
+	Doc: "A Secret holds passwords, keys and certificates. Containers of its namespace mount them as files, or name them in their environment, as in ${secret/db:password}. " +
+		"Its spec and its history show only references to the values. Deleting it erases them.",
+	Fields: []api.Field{
+		{Path: Values + ".*", Type: api.TypeString,
+			Doc: "One value. The peer replaces it with a reference. An apply keeps the values that the file doesn't name; `peer secret unset` removes one."},
+		{Path: Generate + ".*", Type: api.TypeInt, Unit: "characters",
+			Doc: "The length of a random value of letters and digits. It is generated once; `peer secret rotate` replaces it."},
+
+		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
+			Doc: "The secret's target."},
+	},
+	Groups: []api.Group{
+		{Path: "spec", Doc: "The desired state, which people write."},
+		{Path: Values, Doc: "The values, by name."},
+		{Path: Values + ".*", Key: config.FileKey},
+		{Path: Generate, Doc: "The values that are generated if they are missing, by name."},
+		{Path: Generate + ".*", Key: config.FileKey},
+		{Path: "lifecycle", Doc: "The point of its lifecycle that the secret should reach."},
+	},
+	Moved: map[string]string{"spec.files": "write spec.values: a container can mount every value as a file"},
+	Rules: func(_ *api.Catalog, f api.Fields, add api.Report) {
+		for _, name := range f.Keys(Generate) {
+			add.IntRange(f, api.Child(Generate, name), MinLength, MaxLength)
+		}
+	},
+}

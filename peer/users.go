@@ -1,0 +1,64 @@
+package peer
+
+import (
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/engine"
+)
+
+// users calls visit for each object that uses values of another one, with what their change does to it. It leaves out
+// children, for which their parent stands.
+func (c *Core) users(source api.Key, changed func(name string) bool, visit func(user api.Key, effects []string)) {
+	if !kinds.Catalog().Table(source.Kind).HoldsValues {
+		return
+	}
+	for _, k := range kinds.All() {
+		if k.Uses == nil {
+			continue
+		}
+		for _, o := range c.Objects(k.Table.Name) {
+			if o.Deleted || o.Key.Namespace != source.Namespace || o.Fields.Has(engine.FieldParent) {
+				continue
+			}
+			if effects := k.Uses(o.Fields, source, changed); len(effects) > 0 {
+				visit(o.Key, effects)
+			}
+		}
+	}
+}
+
+// effectsOnUsers describes what a change of an object's values does to the objects that use them.
+func (c *Core) effectsOnUsers(source api.Key, diff []api.FieldDiff) (list []string) {
+	changed := func(name string) bool {
+		return slices.ContainsFunc(diff, func(d api.FieldDiff) bool { return strings.HasSuffix(d.Path, "."+api.Join(name)) })
+	}
+	if len(diff) > 0 {
+		c.users(source, changed, func(user api.Key, effects []string) {
+			list = append(list, user.String()+": "+strings.Join(effects, ", "))
+		})
+	}
+	return list
+}
+
+// rejectDeletionInUse refuses to delete an object whose values others use, unless the same edits change these.
+func (c *Core) rejectDeletionInUse(edits []Edit) *api.Error {
+	for _, e := range edits {
+		if e.Kind != EditDelete && e.Switch.Target != lifecycle.Deleted {
+			continue
+		}
+		var users []string
+		c.users(e.Key, func(string) bool { return true }, func(user api.Key, _ []string) {
+			if !slices.ContainsFunc(edits, func(other Edit) bool { return other.Key == user }) {
+				users = append(users, user.String())
+			}
+		})
+		if len(users) > 0 {
+			return api.Errorf(api.Invalid, "%s is used by %s; change or delete that first", e.Key, strings.Join(users, ", "))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/vault"
+)
+
+// seal replaces the values of secrets in edits with references, and returns the new items. Unless exact is set, an
+// apply keeps the values that it doesn't name, and missing values are generated.
+func (s *Server) seal(ctx context.Context, edits []peer.Edit, exact bool) (items []vault.Item, warnings []string, err error) {
+	for i := range edits {
+		e := &edits[i]
+		for _, name := range pod.PlainPasswords(e.Fields) {
+			warnings = append(warnings, fmt.Sprintf("%s: %s looks like a password, and the history keeps it in clear text; see `peer help secret`", e.Key, name))
+		}
+		if !secret.Is(e.Key) {
+			continue
+		}
+		refs, err := s.cfg.Vault.Refs(ctx, e.Key)
+		if err != nil {
+			return nil, nil, err
+		}
+		e.Fields = e.Fields.Clone()
+		warnings = append(warnings, refs.DropUnknown(e.Key, e.Fields)...)
+		if e.Kind == peer.EditApply && !exact {
+			refs.Keep(e.Fields)
+		}
+		if !exact {
+			vault.Generate(e.Fields)
+		}
+		more, err := s.cfg.Vault.Seal(e.Key, refs, e.Fields)
+		if err != nil {
+			return nil, nil, err
+		}
+		items = append(items, more...)
+	}
+	return items, warnings, nil
+}
+
+// discard erases the items of a change that failed, unless the log has it after all.
+func (s *Server) discard(ctx context.Context, items []vault.Item) {
+	for _, i := range items {
+		if refs, err := s.cfg.Vault.Refs(ctx, i.Secret); err == nil && !slices.Contains(refs.Kept, i.Ref()) {
+			_ = s.cfg.Vault.Erase(i.Secret, i.Ref()) // the caller reports the first error
+		}
+	}
+}
+
+// confirm waits until the other machines have followed a change of secrets, and says in the answer which have not.
+func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
+	ctx, cancel := context.WithTimeout(ctx, confirmTime+time.Second)
+	defer cancel()
+	for _, o := range out.GetOutcomes() {
+		key := keyOf(o.GetKey())
+		if !secret.Is(key) || o.GetResult() == "unchanged" {
+			continue
+		}
+		got, err := s.CheckSecret(ctx, &apiv1.CheckSecretRequest{Key: o.GetKey()})
+		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "deleted" {
+			out.HeldBy = ""
+		}
+		if err != nil || len(got.GetBehind()) > 0 {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s: not yet %s on %s; see `peer secret check %[1]s`",
+				key, o.GetResult(), cmp.Or(strings.Join(got.GetBehind(), ", "), "all machines")))
+		}
+	}
+}
+
+// confirmTime is how long a machine may take to fetch or erase values.
+const confirmTime = 3 * time.Second
+
+// CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones.
+func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest) (*apiv1.CheckSecretResponse, error) {
+	key, out := keyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
+	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+	defer cancel()
+	if s.member {
+		return out, wire(s.awaitSecret(ctx, req))
+	}
+	var members []peer.MemberInfo
+	err := s.read(ctx, func(c *peer.Core) *api.Error {
+		if !secret.Is(key) || len(c.Incarnations(key)) == 0 {
+			return noSuch(c, key)
+		}
+		refs := vault.RefsOf(c.Incarnations(key))
+		req.Current, req.Erased = slices.Collect(maps.Values(refs.Current)), refs.Erased
+		members, out.View, out.Deleted = c.Members(), view(c), refs.Current == nil
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	errs := make([]error, len(members))
+	var asked sync.WaitGroup
+	for i, m := range members {
+		asked.Go(func() {
+			if m.ID == s.self() {
+				errs[i] = s.awaitSecret(ctx, req)
+			} else if m.Alive {
+				_, errs[i] = s.memberClient(m.ID, m.Name).CheckSecret(ctx, req)
+			}
+		})
+	}
+	asked.Wait()
+	for i, m := range members {
+		if errs[i] != nil || !m.Alive {
+			out.Behind = append(out.Behind, m.Name)
+		}
+	}
+	return out, nil
+}
+
+// awaitSecret waits until this machine has the current values, and has erased the others.
+func (s *Server) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest) error {
+	for key := keyOf(req.GetKey()); ; {
+		refs, err := s.cfg.Vault.Refs(ctx, key)
+		held := s.cfg.Vault.List()[key]
+		lacks := func(ref string) bool { return !slices.Contains(held, ref) }
+		remains := func(ref string) bool { return !lacks(ref) || !slices.Contains(refs.Erased, ref) }
+		if err != nil || !slices.ContainsFunc(req.GetCurrent(), lacks) && !slices.ContainsFunc(req.GetErased(), remains) {
+			return err
+		}
+		if !wake.After(ctx, 25*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+}
+
+// ExportSecret sends the values of a secret that this machine has to another machine.
+func (s *Server) ExportSecret(_ context.Context, req *apiv1.ExportSecretRequest) (*apiv1.ExportSecretResponse, error) {
+	if !s.member || len(req.GetRefs()) > vault.MaxAsked {
+		return nil, wire(api.Errorf(api.Unauthorized, "only other machines can fetch values, at most %d at once", vault.MaxAsked))
+	}
+	out := &apiv1.ExportSecretResponse{}
+	for _, ref := range req.GetRefs() {
+		if item, ok := s.cfg.Vault.Get(keyOf(req.GetKey()), ref); ok {
+			out.Salted = append(out.Salted, item.Salted)
+		}
+	}
+	return out, nil
+}
+
+// Reveal returns the current value of a secret, and logs who asked.
+func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.RevealResponse, error) {
+	if err := s.locals("revealing a secret"); err != nil {
+		return nil, err
+	}
+	key := keyOf(req.GetKey())
+	refs, err := s.cfg.Vault.Refs(ctx, key)
+	ref, ok := refs.Current[req.GetName()]
+	if !ok {
+		return nil, wire(cmp.Or[error](err, api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())))
+	}
+	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", req.GetAuthor())
+	item, err := s.cfg.Vault.Read(ctx, key, ref)
+	return &apiv1.RevealResponse{Value: item.Value()}, wire(err)
+}

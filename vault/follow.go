@@ -1,0 +1,142 @@
+package vault
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+)
+
+// Follower keeps a vault in step with the log. All fields are required.
+type Follower struct {
+	*Vault
+	Core *peer.Driver
+	// Ask asks the other machines for some values of a secret, and returns the salted values as they arrive.
+	Ask func(ctx context.Context, key api.Key, refs []string) iter.Seq[[]byte]
+	// Fetched is called when a value has arrived.
+	Fetched func()
+	Log     *slog.Logger
+}
+
+const (
+	// pause is the time between two looks at the log. A burst of turns leads to one.
+	pause = 50 * time.Millisecond
+	// maxRetry limits the backoff for values that no reachable machine has.
+	maxRetry = 30 * time.Second
+	// MaxAsked limits the references in one call of Ask.
+	MaxAsked = 64
+)
+
+// Run fetches and erases values until the context ends.
+func (f *Follower) Run(ctx context.Context) error {
+	var version uint64
+	var retry <-chan time.Time
+	due, failed, backoff := map[api.Key]bool{}, map[api.Key]bool{}, pause
+	for wake.After(ctx, pause) {
+		turned, all := f.Core.Turned(), false
+		_ = f.Core.Query(ctx, func(c *peer.Core) { // after an error, the next turn repeats it
+			version, all = c.Changes(secret.Key("", "").Kind, version, func(key api.Key, _ *lifecycle.Object) { due[key], backoff = true, pause })
+		})
+		if all {
+			for key := range f.List() {
+				due[key] = true
+			}
+		}
+		for key := range due {
+			if err := f.sync(ctx, key); err != nil {
+				f.Log.Debug("a secret is not up to date", "object", key, "error", err)
+				failed[key], retry = true, time.After(backoff)
+			}
+		}
+		clear(due)
+		select {
+		case <-ctx.Done():
+		case <-turned:
+		case <-retry:
+			due, failed, backoff = failed, due, min(2*backoff, maxRetry)
+		}
+	}
+	return nil
+}
+
+// Refs returns the references that the log has for a secret.
+func (f *Follower) Refs(ctx context.Context, key api.Key) (Refs, error) {
+	var r Refs
+	if err := f.Core.Query(ctx, func(c *peer.Core) { r = RefsOf(c.Incarnations(key)) }); err != nil {
+		return Refs{}, err
+	}
+	return r, nil
+}
+
+// sync erases the deleted values of a secret, and fetches the missing ones.
+func (f *Follower) sync(ctx context.Context, key api.Key) error {
+	r, err := f.Refs(ctx, key)
+	err = errors.Join(err, f.Erase(key, r.Erased...))
+	for some := range slices.Chunk(r.Kept, MaxAsked) {
+		_, failed := f.fetch(ctx, key, some, func(i Item) error {
+			defer f.Fetched()
+			return f.Put(i)
+		})
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
+// Read returns an item. If it has not arrived yet, Read asks the other machines.
+func (f *Follower) Read(ctx context.Context, key api.Key, ref string) (Item, error) {
+	// Only Run stores it, which orders that with the deletion of the secret.
+	return f.fetch(ctx, key, []string{ref}, func(Item) error { return nil })
+}
+
+// All returns the items of all secrets. It fails if a current one is unavailable.
+func (f *Follower) All(ctx context.Context) (items []Item, err error) {
+	all := map[api.Key]Refs{}
+	err = f.Core.Query(ctx, func(c *peer.Core) {
+		for _, o := range c.Objects(secret.Key("", "").Kind) {
+			all[o.Key] = RefsOf(c.Incarnations(o.Key))
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	for key, r := range all {
+		for _, ref := range r.Kept {
+			if item, err := f.Read(ctx, key, ref); err == nil {
+				items = append(items, item)
+			} else if slices.Contains(slices.Collect(maps.Values(r.Current)), ref) {
+				return nil, err
+			}
+		}
+	}
+	return items, nil
+}
+
+// fetch passes the items that the vault lacks to arrived. It returns the last item that it found.
+func (f *Follower) fetch(ctx context.Context, key api.Key, refs []string, arrived func(Item) error) (item Item, err error) {
+	missing := slices.DeleteFunc(slices.Clone(refs), func(ref string) (held bool) {
+		item, held = f.Get(key, ref)
+		return held
+	})
+	if len(missing) == 0 {
+		return item, nil
+	}
+	for salted := range f.Ask(ctx, key, slices.Clone(missing)) {
+		item = Item{key, salted}
+		if i := slices.Index(missing, item.Ref()); i >= 0 && len(salted) <= saltSize+api.MaxSpec {
+			err, missing = arrived(item), slices.Delete(missing, i, i+1)
+		}
+		if err != nil || len(missing) == 0 {
+			return item, err
+		}
+	}
+	return Item{}, api.Errorf(api.ValueUnavailable, "no reachable machine has a value of %s", key)
+}

@@ -1,0 +1,107 @@
+package vault
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/secret"
+)
+
+// Refs holds the references that the log has for one secret.
+type Refs struct {
+	// Current holds those of the spec, by the names of the values. It is nil if the secret doesn't exist.
+	Current map[string]string
+	// Kept also lists those of earlier revisions, which a rollout or rollback may need. Erased lists those of deleted
+	// incarnations.
+	Kept, Erased []string
+}
+
+// RefsOf returns the references in the incarnations of a secret.
+func RefsOf(incarnations []*crdt.Object) (r Refs) {
+	for _, o := range incarnations {
+		list := &r.Kept
+		if o.Deleted() {
+			list = &r.Erased
+		} else if o.HoldsName() {
+			r.Current = api.Fields(o.Values()).Map(secret.Values)
+		}
+		for _, rev := range o.Revs() {
+			for _, op := range rev.Ops {
+				if ref := strings.Trim(op.Value, `"`); isRef(ref) && !slices.Contains(*list, ref) {
+					*list = append(*list, ref)
+				}
+			}
+		}
+	}
+	r.Erased = slices.DeleteFunc(r.Erased, func(ref string) bool { return slices.Contains(r.Kept, ref) })
+	return r
+}
+
+// random returns a random value of letters and digits.
+func random(length int64) string {
+	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+	var value []byte
+	for b := make([]byte, 1); int64(len(value)) < min(length, secret.MaxLength); {
+		if rand.Read(b); int(b[0]%64) < len(alphabet) {
+			value = append(value, alphabet[b[0]%64])
+		}
+	}
+	return string(value)
+}
+
+// DropUnknown removes the references from a spec whose values the cluster doesn't have. It returns a warning for each.
+func (r Refs) DropUnknown(key api.Key, f api.Fields) (warnings []string) {
+	for _, name := range f.Keys(secret.Values) {
+		if path := api.Child(secret.Values, name); isRef(f.String(path)) && !slices.Contains(r.Kept, f.String(path)) {
+			delete(f, path)
+			warnings = append(warnings, fmt.Sprintf("%s: the value %s was erased, or belongs to another secret or cluster; set it with `peer secret set`", key, name))
+		}
+	}
+	return warnings
+}
+
+// Keep adds the current values that a spec lacks.
+func (r Refs) Keep(f api.Fields) {
+	for name, ref := range r.Current {
+		if path := api.Child(secret.Values, name); !f.Has(path) {
+			f[path] = api.Str(ref)
+		}
+	}
+}
+
+// Generate adds a random value for each length in f that has none.
+func Generate(f api.Fields) {
+	for _, name := range f.Keys(secret.Generate) {
+		if path := api.Child(secret.Values, name); !f.Has(path) {
+			f[path] = api.Str(random(f.Int(api.Child(secret.Generate, name))))
+		}
+	}
+}
+
+// Seal replaces the values in a spec with references. A value that has not changed keeps its reference. Seal returns the
+// new items, which the caller has to store before it writes the spec.
+func (v *Vault) Seal(key api.Key, r Refs, f api.Fields) (items []Item, err error) {
+	for path, raw := range f {
+		names := api.Fields{path: raw}.Keys(secret.Values)
+		if len(names) == 0 || isRef(f.String(path)) {
+			continue
+		}
+		var value string
+		if json.Unmarshal([]byte(raw), &value) != nil || len(value) > api.MaxSpec || strings.Contains(value, "\x00") {
+			return nil, api.Errorf(api.SpecInvalid, "%s: %s must be text of at most %s", key, path, api.FormatBytes(api.MaxSpec))
+		}
+		item, held := v.Get(key, r.Current[names[0]])
+		if !held || item.Value() != value {
+			item = Item{key, append(make([]byte, saltSize), value...)}
+			rand.Read(item.Salted[:saltSize])
+			items = append(items, item)
+		}
+		f[path] = api.Str(item.Ref())
+	}
+	return items, nil
+}
