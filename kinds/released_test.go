@@ -27,6 +27,9 @@ func TestReleasedLevelsAndOwnersStay(t *testing.T) {
 		}
 		for _, f := range k.Fields {
 			lines = append(lines, fmt.Sprintf("%s field %s %v %q", k.Name, f.Path, f.Type, f.Owner))
+			if level == 1 && f.Default != "" && !slices.Contains(released, lines[len(lines)-1]) {
+				t.Errorf("%s of %s is new, so it can't have a default: that changes the inputs of steps that are done", f.Path, k.Name)
+			}
 		}
 		for step, loop := range k.Steps {
 			lines = append(lines, fmt.Sprintf("%s step %s %q", k.Name, step, loop))
