@@ -60,7 +60,7 @@ func restoreCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore FILE [USER@HOST... [-- FLAGS OF up]]", Short: "Restore a cluster from a backup, on new machines",
 		Long: "Restore a cluster on the hosts, which are set up as by `peer machine add`, or else on this machine.\n" +
-			"The old machines are removed from the restored cluster. If one of them still works, you need no backup: add new\nmachines to it.",
+			"Keep the old machines off, or their pods run twice. If one of them still works, you need no backup: add new\nmachines to it.",
 		Example: "  peer restore shop.backup root@m1 root@m2 root@m3 --identity ~/.ssh/id_ed25519",
 		Args:    fileArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -88,7 +88,7 @@ func restoreCommand(c *cli) *cobra.Command {
 			made, err := daemon.Restore(cfg, in.Backup, in.EmptyVolumes)
 			if err == nil {
 				c.print("restored the cluster as of " + made.UTC().Format(time.RFC3339) + "\n")
-				c.say("This machine is its only member. Start the peer with `peer install`, and add the other machines.")
+				c.say("This machine is its only member. Start the peer with `peer install`, and add new machines. Keep the old ones off, or their pods run twice.")
 			}
 			return err
 		},
