@@ -135,7 +135,7 @@ func requests(all []Machine, r Request, digests map[string]string, only []string
 			return nil, fmt.Errorf("this cluster has no machine %q; list them with `peer machine ls`", name)
 		}
 	}
-	r.Number = latest(all).Number%math.MaxInt64 + 1
+	r.Number = max(latest(all).Number%math.MaxInt64+1, time.Now().UnixMilli())
 	for _, m := range all {
 		own := r
 		own.From, own.Digest = m.Version, digests[m.Arch]

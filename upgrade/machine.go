@@ -17,7 +17,8 @@ const (
 
 // Request asks a machine to run another version.
 type Request struct {
-	// Number is greater than that of all earlier requests. A machine tries each request once.
+	// Number is greater than that of all earlier requests. A machine tries each request once. It follows the
+	// clock, so that requests on two sides of a partition differ.
 	Number int64
 	// From is the version that the machine ran when it was asked. The request doesn't apply to any other.
 	From, To string

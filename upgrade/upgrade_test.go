@@ -68,6 +68,24 @@ func TestRequestsThatAreRefused(t *testing.T) {
 	}
 }
 
+// A machine's failure on one side of a partition says nothing about a request from the other side.
+func TestConcurrentRequestsAreNotConfused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ask := func(to string) api.Fields {
+			<-time.After(time.Second)
+			edits, err := requests(cluster("1"), Request{To: to}, map[string]string{"amd64": "d"}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return edits[0].GetFields()
+		}
+		status := api.Fields{"status.version": `"1"`, reportField + "phase": api.Str(Failed), reportField + "request": ask("2")[requestField+"request"]}
+		if m := MachineOf("m1", true, ask("3"), status); m.Phase != Waiting {
+			t.Error(m.describe(nil))
+		}
+	})
+}
+
 func TestTrialEndsWhenTheMachineGetsWorse(t *testing.T) {
 	type health = *apiv1.HealthResponse
 	sample := func(n int64) health {
