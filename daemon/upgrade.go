@@ -39,7 +39,7 @@ func (d *Daemon) upgrades(ctx context.Context) []upgrade.Machine {
 			}
 			return m
 		}
-		if c.Synced() && of(c.Self().Name, true).Phase == upgrade.Waiting {
+		if peer.SyncedOrAlone(c) && of(c.Self().Name, true).Phase == upgrade.Waiting {
 			for _, m := range c.Members() {
 				all = append(all, of(m.Name, m.Alive))
 			}

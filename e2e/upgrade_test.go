@@ -146,3 +146,20 @@ func TestNamesWaitForARestartingPeer(t *testing.T) {
 	}
 	says(t, client.resolve(t, own, "client.default.pod.cluster. AAAA"), "timeout")
 }
+
+// A machine is upgraded although all others are silent, also at the second try.
+func TestUpgradeOfTheLastMachine(t *testing.T) {
+	c, dir := need(t).another(t, shared.peer, 2)
+	next := filepath.Join(t.TempDir(), "peer")
+	public, key := releasetest.Keys(t)
+	c.boot(t)
+	writeFile(t, filepath.Join(dir, "1/data/release.pub"), []byte(public.String()))
+	if err := cmp.Or(c.lab.Kill(t.Context(), 2), compile(t.Context(), next, "next")); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "m2 is silent", func() bool { return strings.Contains(c.must(t, 1, "machine", "ls"), "silent") })
+	c.apply(t, 1, "alice", podSpec{name: "web", args: serve}.String())
+	c.awaitReady(t, 1, "web")
+	refuses(t, c.ask(t, 1, "", "upgrade", broken(t, key, "exit 3")), "m1 failed to run bad")
+	says(t, c.must(t, 1, "upgrade", releaseOf(t, key, "next", readFile(t, next))), "m1", "next", "done")
+}

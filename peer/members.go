@@ -48,3 +48,13 @@ type port struct {
 	*turn.Turn
 	*turn.Members
 }
+
+// SyncedOrAlone reports whether another member has confirmed the core's state, or all others are silent.
+func SyncedOrAlone(c *Core) bool {
+	for _, m := range c.Members() {
+		if m.Alive && m.ID != c.turn.Self.ID {
+			return c.Synced()
+		}
+	}
+	return true
+}

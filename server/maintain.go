@@ -71,7 +71,7 @@ func (s *Server) Health(ctx context.Context, _ *apiv1.HealthRequest) (*apiv1.Hea
 		}
 		able, need := c.Quorum()
 		check("quorum", able >= need, "too few voters are reachable")
-		check("log", c.Synced(), "no other machine has the same entries")
+		check("log", peer.SyncedOrAlone(c), "no other machine has the same entries")
 		return nil
 	})
 }
