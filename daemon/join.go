@@ -93,7 +93,7 @@ func Purge(ctx context.Context, cfg Config) error {
 		return err
 	}
 	newWitness(witnessDir, h.id()).forget()
-	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", "volumes", "containerd", "certificates", upgrade.Dir, vault.Dir} {
+	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", "volumes", "volumes-in-use", "containerd", "certificates", upgrade.Dir, vault.Dir} {
 		if err := os.RemoveAll(filepath.Join(cfg.Data, name)); err != nil {
 			return fmt.Errorf("remove the peer's data: %w", err)
 		}

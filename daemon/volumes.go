@@ -20,7 +20,7 @@ import (
 )
 
 // volumes keeps each pod's directories in dir/kept, and those of deleted pods in dir/released for [pod.VolumesKept].
-// If a deployment made the pod, they stay at least as long as the deployment, which may only be stopped.
+// They stay at least as long as the pod's deployment, which may only be stopped, or as the pod, which may return.
 type volumes struct {
 	dir string
 	// exists reports whether there is an object. Run needs it.
@@ -34,6 +34,9 @@ func (v *volumes) kept(podID string) string { return filepath.Join(v.dir, "kept"
 
 func (v *volumes) released(podID string) string { return filepath.Join(v.dir, "released", podID) }
 
+// mark returns the file that exists while a pod has volumes here. It is outside of dir, which may be another disk.
+func (v *volumes) mark(podID string) string { return filepath.Join(v.dir+"-in-use", podID) }
+
 // Ensure creates a volume's directory. A pod without directories gets those that its owner released last.
 func (v *volumes) Ensure(_ context.Context, d host.VolumeDir) (string, error) {
 	if err := os.MkdirAll(filepath.Join(v.dir, "kept"), 0o711); err != nil {
@@ -41,6 +44,9 @@ func (v *volumes) Ensure(_ context.Context, d host.VolumeDir) (string, error) {
 	}
 	pod := v.kept(d.PodID)
 	if _, err := os.Stat(pod); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(v.mark(d.PodID)); err == nil {
+			return "", fmt.Errorf("%s is gone; mount its disk or restore it, or create the directory to start with empty volumes", pod)
+		}
 		if err := v.takeOver(d); err != nil {
 			return "", err
 		}
@@ -52,7 +58,8 @@ func (v *volumes) Ensure(_ context.Context, d host.VolumeDir) (string, error) {
 	if err := os.WriteFile(filepath.Join(pod, ownerFile), []byte(d.Owner), 0o600); err != nil {
 		return "", fmt.Errorf("note the owner of volume %s: %w", d.Name, err)
 	}
-	return path, os.Chmod(path, 0o777|os.ModeSticky)
+	mark := v.mark(d.PodID)
+	return path, cmp.Or(os.Chmod(path, 0o777|os.ModeSticky), os.MkdirAll(filepath.Dir(mark), 0o700), os.WriteFile(mark, nil, 0o600))
 }
 
 // takeOver gives a pod the volumes that its owner released last, if any. It fails while another pod of the
@@ -106,6 +113,9 @@ func ageOf(released fs.FileInfo) time.Duration {
 
 // Release moves the pod's volumes to the released ones.
 func (v *volumes) Release(_ context.Context, podID string) error {
+	if err := os.RemoveAll(v.mark(podID)); err != nil {
+		return fmt.Errorf("release the pod's volumes: %w", err)
+	}
 	if _, err := os.Stat(v.kept(podID)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -135,13 +145,16 @@ func (v *volumes) Run(ctx context.Context) error {
 	return nil
 }
 
-// keep makes the released volumes of existing deployments young again.
+// keep makes the released volumes of existing deployments and pods young again.
 func (v *volumes) keep(ctx context.Context) error {
+	exists := func(name string) bool {
+		key, err := kinds.Catalog().ParseKey(name)
+		return err == nil && v.exists(ctx, key)
+	}
 	owners, err := filepath.Glob(filepath.Join(v.dir, "released", "*", ownerFile))
 	for _, file := range owners {
 		owner, failed := os.ReadFile(file)
-		parent, other := kinds.Catalog().ParseKey(path.Dir(string(owner)))
-		if failed == nil && other == nil && v.exists(ctx, parent) {
+		if failed == nil && (exists(string(owner)) || exists(path.Dir(string(owner)))) {
 			err = errors.Join(err, os.Chtimes(filepath.Dir(file), time.Time{}, time.Unix(0, 0)))
 		}
 	}

@@ -56,6 +56,24 @@ func TestVolumesComeBackToTheirOwner(t *testing.T) {
 	}
 }
 
+// A pod gets no empty volume in place of one whose disk is not mounted.
+func TestMissingVolumeIsNotReplaced(t *testing.T) {
+	v := &volumes{dir: filepath.Join(t.TempDir(), "volumes")}
+	ensure := func() error {
+		_, err := v.Ensure(t.Context(), host.VolumeDir{PodID: "a1", Owner: "pod/db", Name: "data"})
+		return err
+	}
+	if err := errors.Join(ensure(), os.RemoveAll(v.dir)); err != nil {
+		t.Fatal(err)
+	}
+	if ensure() == nil {
+		t.Error("the pod got an empty volume")
+	}
+	if err := errors.Join(os.MkdirAll(v.kept("a1"), 0o700), ensure()); err != nil {
+		t.Errorf("after a person created the directory: %v", err)
+	}
+}
+
 // The last released volumes are the next ones of their owner, and a date of the machine never makes volumes old.
 func TestReleasedVolumesHaveAnAgeAndNoDate(t *testing.T) {
 	v := &volumes{dir: t.TempDir()}
@@ -94,9 +112,9 @@ func TestReleasedVolumesHaveAnAgeAndNoDate(t *testing.T) {
 func TestVolumesStayWithTheirDeployment(t *testing.T) {
 	exists := true
 	v := &volumes{dir: t.TempDir(), exists: func(_ context.Context, key api.Key) bool {
-		return exists && key.Kind == "Deployment" && key.Name == "store"
+		return exists && (key.String() == "deployment/store" || key.String() == "pod/moved")
 	}}
-	for id, owner := range map[string]string{"a1": "deployment/store/store-0", "b1": "pod/db"} {
+	for id, owner := range map[string]string{"a1": "deployment/store/store-0", "b1": "pod/db", "c1": "pod/moved"} {
 		if _, err := v.Ensure(t.Context(), host.VolumeDir{PodID: id, Owner: owner, Name: "data"}); err != nil {
 			t.Fatal(err)
 		}
@@ -110,15 +128,15 @@ func TestVolumesStayWithTheirDeployment(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for _, id := range []string{"a1", "b1"} {
+		for _, id := range []string{"a1", "b1", "c1"} {
 			if _, err := os.Stat(v.released(id)); err == nil {
 				list = append(list, id)
 			}
 		}
 		return list
 	}
-	if got := left(); !slices.Equal(got, []string{"a1"}) {
-		t.Errorf("after two days the volumes of %q are left, want those of the deployment", got)
+	if got := left(); !slices.Equal(got, []string{"a1", "c1"}) {
+		t.Errorf("after two days the volumes of %q are left, want those of the objects that exist", got)
 	}
 	if exists = false; len(left()) > 0 {
 		t.Error("the volumes of a deleted deployment stay for ever")
