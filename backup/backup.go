@@ -35,7 +35,9 @@ type Header struct {
 	Cuts map[crdt.MachineID]crdt.Heads
 	// Volumes describes the pods that have volumes, by their IDs.
 	Volumes map[string]string
-	Secrets []vault.Item
+	// Released does the same for the pods that stopped or scaled-down deployments had.
+	Released map[string]string `json:",omitempty"`
+	Secrets  []vault.Item
 }
 
 // record is a batch of a log if Key is empty, or else a key of the store that is the same on all machines.

@@ -29,7 +29,7 @@ import (
 func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 	h := backup.Header{
 		Version: d.cfg.Version, Time: time.Now(), Genesis: d.home.log.Genesis().Bytes(), MachineKey: d.home.key,
-		Cuts: map[crdt.MachineID]crdt.Heads{}, Volumes: map[string]string{},
+		Cuts: map[crdt.MachineID]crdt.Heads{}, Volumes: map[string]string{}, Released: map[string]string{},
 	}
 	if h.RootKey, err = identity.LoadKey(filepath.Join(d.cfg.Data, "root.key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -37,6 +37,9 @@ func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 	err = d.core.Query(ctx, func(c *peer.Core) {
 		for _, m := range c.Members() {
 			h.Cuts[m.ID] = c.CutOf(m.ID)
+		}
+		for _, v := range c.IdleVolumes() {
+			h.Released[v.PodID] = v.Parent + " on " + v.Machine
 		}
 		for _, o := range c.Objects("Pod") {
 			if status := o.Status(); len(status.Keys("status.volumes")) > 0 && !o.Deleted {
@@ -86,7 +89,7 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	if err := h.store.Close(); err != nil {
 		return err
 	}
-	if err := missingVolumes(cfg, from.Volumes); err != nil && !emptyVolumes {
+	if err := missingVolumes(cfg, from.Header); err != nil && !emptyVolumes {
 		return err
 	}
 	aside := cfg
@@ -98,7 +101,7 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	if h, err = openEmptyHome(aside); err != nil {
 		return err
 	}
-	if err := errors.Join(h.restore(from), h.store.Close()); err != nil {
+	if err := errors.Join(h.restore(from, !emptyVolumes), h.store.Close()); err != nil {
 		return err
 	}
 	for _, name := range []string{"root.key", "machine.key", vault.Dir, "store"} { // the store makes the machine a member
@@ -109,14 +112,18 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	return fsync.Dir(cfg.Data)
 }
 
-func missingVolumes(cfg Config, pods map[string]string) error {
+func missingVolumes(cfg Config, h backup.Header) error {
 	v := volumes{dir: filepath.Join(cfg.Data, "volumes")}
 	var missing []string
-	for id, pod := range pods {
-		if _, err := os.Stat(v.kept(id)); err != nil {
-			missing = append(missing, fmt.Sprintf("  %s: %s\n", pod, v.kept(id)))
+	check := func(pods map[string]string, dir func(string) string) {
+		for id, pod := range pods {
+			if _, err := os.Stat(dir(id)); err != nil {
+				missing = append(missing, fmt.Sprintf("  %s: %s\n", pod, dir(id)))
+			}
 		}
 	}
+	check(h.Volumes, v.kept)
+	check(h.Released, v.released)
 	if slices.Sort(missing); len(missing) == 0 {
 		return nil
 	}
@@ -124,7 +131,7 @@ func missingVolumes(cfg Config, pods map[string]string) error {
 		"Nothing was restored. Copy these directories here, or use --empty-volumes to start the pods without their data", strings.Join(missing, ""))
 }
 
-func (h *home) restore(from *backup.Reader) (err error) {
+func (h *home) restore(from *backup.Reader, withVolumes bool) (err error) {
 	if h.log, err = from.CopyTo(h.store); err != nil {
 		return err
 	}
@@ -140,7 +147,7 @@ func (h *home) restore(from *backup.Reader) (err error) {
 	if err != nil {
 		return err
 	}
-	s := identity.Successor{Key: h.key, Name: h.cfg.Name, Token: mathrand.Uint64() | 1, Cuts: from.Cuts}
+	s := identity.Successor{Key: h.key, Name: h.cfg.Name, Token: mathrand.Uint64() | 1, Cuts: from.Cuts, Volumes: withVolumes}
 	if err := h.log.Restore(from.MachineKey, s, time.Now(), rand.Reader); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -30,6 +31,13 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	old.boot(t)
 	old.apply(t, 3, "alice", join(shop, podSpec{name: "db", args: serve, more: "  volumes: {data: {type: directory}}\n"}.String(),
 		podSpec{name: "leased", args: serve, more: "  onLoss: failover\n"}.String()))
+	old.must(t, 3, "machine", "label", "m3", "disk=ssd")
+	old.apply(t, 3, "alice", `{kind: Deployment, name: idle, spec: {require: {disk: ssd},
+  containers: {app: {image: "localhost/hello:1"}}, volumes: {data: {type: directory}}}}`)
+	idle := old.awaitReady(t, 2, "deployment/idle").status("slots.0.pod")
+	released := "volumes/released/" + old.awaitReady(t, 2, idle).GetObject().GetId()
+	old.must(t, 2, "switch", "deployment/idle", "stopped")
+	old.must(t, 2, "wait", "deployment/idle", "--for=stopped")
 	old.must(t, 3, "--as", "bob", "scale", "web", "3")
 	old.awaitRev(t, 2, "deployment/web", "2")
 	old.awaitReady(t, 2, "leased")
@@ -43,7 +51,8 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	restore := func(file string) answer {
 		return c.program(t, "", "restore", file, "--data", data, "--name=m1", "--machine-id=lab-"+filepath.Base(dir)+"-1")
 	}
-	refuses(t, restore(file), "pod/db", "volumes/kept/"+db, "Nothing was restored", "--empty-volumes")
+	refuses(t, restore(file), "deployment/idle on m3", released, "pod/db", "volumes/kept/"+db, "Nothing was restored", "--empty-volumes")
+	writeFile(t, filepath.Join(data, released, "data/rows"), nil)
 	rows := writeFile(t, filepath.Join(data, "volumes/kept", db, "data/rows"), nil)
 	says(t, restore(file).String(), "exit code 0", "restored the cluster")
 	refuses(t, restore(file), "belongs to cluster "+id)
@@ -60,4 +69,8 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	says(t, c.must(t, 3, "secret", "reveal", "door", "word"), "open sesame")
 	c.must(t, 3, "rollback", "deployment/web")
 	until(t, "all pods run", func() bool { return len(c.processes(t)) == 7 })
+	c.must(t, 1, "switch", "deployment/idle", "ready")
+	until(t, "the pod that requires m3 waits for m1", func() bool {
+		return strings.Contains(c.ask(t, 1, "", "why", idle).String(), "its volumes are on m1")
+	})
 }

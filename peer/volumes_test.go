@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/replica"
 )
 
 const withVolume = hello + "  volumes: {data: {type: directory}}\n"
@@ -112,6 +113,70 @@ func TestDeletedPodComesBackToItsVolumes(t *testing.T) {
 			c.resume(home)
 			if now := c.machines(); now != home {
 				t.Errorf("the pod is on %q, and its data is on %s", now, home)
+			}
+		})
+	}
+}
+
+// A deployment's pod returns to its volumes however long it was gone, and within a day of the deployment's deletion.
+func TestStoppedDeploymentComesBackToItsVolumes(t *testing.T) {
+	c := newCluster(t, 2)
+	c.retention = replica.Retention{Every: time.Second, Hold: time.Second}
+	c.restart(1)
+	c.restart(2)
+	c.run(3 * time.Second)
+	made := deploy(t, "web", "  containers: {app: {image: localhost/hello:1}}\n  volumes: {data: {type: directory}}\n")
+	c.write(1, made)
+	home := c.machines()
+	pass := func(d time.Duration) {
+		c.now = c.now.Add(d)
+		c.run(10 * time.Second)
+	}
+	for _, deleted := range []bool{false, true} {
+		c.patch(1, api.Fields{"spec.replicas": api.Int(0)})
+		pass(48 * time.Hour)
+		if deleted {
+			c.write(1, Edit{Kind: EditDelete, Key: made.Key})
+			pass(time.Hour)
+		}
+		c.drain(home)
+		c.write(1, made)
+		if now := c.machines(); now != "" {
+			t.Fatalf("the pod began on %s, and its data is on %s", now, home)
+		}
+		if c.resume(home); c.machines() != home {
+			t.Fatalf("the pod is on %q, and its data is on %s", c.machines(), home)
+		}
+	}
+	c.write(1, Edit{Kind: EditDelete, Key: made.Key})
+	pass(48 * time.Hour)
+	if _, names := c.cores[0].counts(); names != 0 {
+		t.Errorf("%d pods of the deleted deployment are still known", names)
+	}
+}
+
+// A pod that moved while its spec lacked a volume returns to that volume when the edit is undone.
+func TestPodComesBackToADroppedVolume(t *testing.T) {
+	for name, edits := range map[string][]string{
+		"dropped": {hello},
+		"renamed": {strings.Replace(withVolume, "data:", "fresh:", 1), strings.Replace(withVolume, "data:", "fresh: {type: directory}, data:", 1)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 2)
+			c.run(3 * time.Second)
+			c.write(1, pod(t, "web", withVolume))
+			home, before := c.machines(), c.volumePath("web")
+			c.drain(home)
+			for _, spec := range edits {
+				c.write(1, pod(t, "web", spec))
+				c.resume(home)
+				if c.machines() == home || c.status(1, "web").Has("status.volumes.data") {
+					t.Fatalf("the volume was %s, and is %s with\n%s", before, c.volumePath("web"), spec)
+				}
+			}
+			c.write(1, pod(t, "web", withVolume))
+			if after := c.volumePath("web"); after != before {
+				t.Errorf("the volume was %s, and is %s", before, after)
 			}
 		})
 	}

@@ -3629,6 +3629,7 @@ type MachineInfo struct {
 	Version       string                 `protobuf:"bytes,15,opt,name=version,proto3" json:"version,omitempty"`
 	Prefix        string                 `protobuf:"bytes,16,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	Labels        map[string]string      `protobuf:"bytes,17,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	IdleVolumes   []string               `protobuf:"bytes,18,rep,name=idle_volumes,json=idleVolumes,proto3" json:"idle_volumes,omitempty"` // stopped or scaled-down deployments that have volumes there
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3778,6 +3779,13 @@ func (x *MachineInfo) GetPrefix() string {
 func (x *MachineInfo) GetLabels() map[string]string {
 	if x != nil {
 		return x.Labels
+	}
+	return nil
+}
+
+func (x *MachineInfo) GetIdleVolumes() []string {
+	if x != nil {
+		return x.IdleVolumes
 	}
 	return nil
 }
@@ -6598,7 +6606,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x14\n" +
 	"\x05close\x18\x04 \x01(\bR\x05close\"\x11\n" +
-	"\x0fMachinesRequest\"\x95\x04\n" +
+	"\x0fMachinesRequest\"\xb8\x04\n" +
 	"\vMachineInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -6618,7 +6626,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x04pods\x18\x0e \x01(\rR\x04pods\x12\x18\n" +
 	"\aversion\x18\x0f \x01(\tR\aversion\x12\x16\n" +
 	"\x06prefix\x18\x10 \x01(\tR\x06prefix\x12<\n" +
-	"\x06labels\x18\x11 \x03(\v2$.starling.v1.MachineInfo.LabelsEntryR\x06labels\x1a9\n" +
+	"\x06labels\x18\x11 \x03(\v2$.starling.v1.MachineInfo.LabelsEntryR\x06labels\x12!\n" +
+	"\fidle_volumes\x18\x12 \x03(\tR\vidleVolumes\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x89\x01\n" +

@@ -83,7 +83,7 @@ const drainPatience = 5 * time.Minute
 
 func drainSelf(ctx context.Context, peer *client.Client, got *apiv1.MachinesResponse) error {
 	name := got.Self().GetName()
-	if err := rejectVolumeLoss(ctx, peer, name); err != nil {
+	if err := rejectVolumeLoss(ctx, peer, got.Self()); err != nil {
 		return err
 	}
 	_, err := peer.Apply(ctx, &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{{
@@ -110,13 +110,13 @@ func drainSelf(ctx context.Context, peer *client.Client, got *apiv1.MachinesResp
 	}
 }
 
-// rejectVolumeLoss refuses to leave while pods have volumes on this machine.
-func rejectVolumeLoss(ctx context.Context, peer *client.Client, machine string) error {
+// rejectVolumeLoss refuses to leave while pods or stopped deployments have volumes on this machine.
+func rejectVolumeLoss(ctx context.Context, peer *client.Client, self *apiv1.MachineInfo) error {
 	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod"})
 	if err != nil {
 		return err
 	}
-	var pods []string
+	machine, pods := self.GetName(), self.GetIdleVolumes()
 	for _, o := range got.GetObjects() {
 		status := api.Fields(o.GetStatus())
 		if status.String("status.machine") == machine && len(status.Keys("status.volumes")) > 0 {
@@ -127,5 +127,5 @@ func rejectVolumeLoss(ctx context.Context, peer *client.Client, machine string) 
 		return nil
 	}
 	return api.Errorf(api.VolumesStay, "%s: the volumes of %s are on this machine and can't move, so nothing was changed; "+
-		"delete the pods, or use --now to start them elsewhere with empty volumes", machine, strings.Join(pods, ", "))
+		"delete them, or use --now to start them elsewhere with empty volumes", machine, strings.Join(pods, ", "))
 }

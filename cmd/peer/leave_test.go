@@ -14,7 +14,7 @@ func TestLeaveSparesVolumes(t *testing.T) {
 	removed := false
 	f := &fake{
 		machines: func() (*apiv1.MachinesResponse, error) {
-			return &apiv1.MachinesResponse{Machines: []*apiv1.MachineInfo{{Name: "m1", Self: true}, {Name: "m2"}}}, nil
+			return &apiv1.MachinesResponse{Machines: []*apiv1.MachineInfo{{Name: "m1", Self: true, IdleVolumes: []string{"deployment/old"}}, {Name: "m2"}}}, nil
 		},
 		get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) {
 			return &apiv1.GetResponse{Objects: []*apiv1.Object{{
@@ -31,7 +31,7 @@ func TestLeaveSparesVolumes(t *testing.T) {
 	cmd := leaveCommand()
 	cmd.SetContext(t.Context())
 	cmd.SetOut(io.Discard)
-	if err := leave(cmd, socket, false); err == nil || !strings.Contains(err.Error(), "pod/db") || !strings.Contains(err.Error(), "--now") {
+	if err := leave(cmd, socket, false); err == nil || !strings.Contains(err.Error(), "deployment/old, pod/db") || !strings.Contains(err.Error(), "--now") {
 		t.Errorf("it says %v", err)
 	}
 	if removed {

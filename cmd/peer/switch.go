@@ -22,7 +22,7 @@ func switchCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "switch OBJ [TARGET]", Short: "Switch an object to another target",
 		Long: `Switch an object to another target of its lifecycle. A stopped pod keeps its machine, its address and its
-volumes. A stopped deployment has no pods; after 24 hours they may start on other machines, with empty volumes.
+volumes. A stopped deployment has no pods; its volumes wait for them.
 "deleted" is a target of every object.
 
 If another switch is in progress, --mode decides what happens:

@@ -118,6 +118,8 @@ var podFields = []api.Field{
 
 	{Path: "status.machine", Type: api.TypeString, Owner: LoopScheduler,
 		Doc: "The machine on which the pod is placed."},
+	{Path: "status.dropped.*", Type: api.TypeString, Owner: LoopScheduler,
+		Doc: "The machine that has the volume. The pod returns there if its spec names the volume again."},
 	{Path: "status.refused.*", Type: api.TypeString, Owner: LoopScheduler,
 		Doc: "Why this machine could not take the pod, with the required and available amounts."},
 	{Path: "status.refusals.*", Type: api.TypeString, Owner: LoopAdmission,

@@ -110,6 +110,8 @@ var podGroups = []api.Group{
 	{Path: "spec.parent", Doc: "The parent of the pod, written by the loop that created the pod."},
 	{Path: "lifecycle", Doc: "The point of its lifecycle that the pod should reach."},
 	{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
+	{Path: "status.dropped", Doc: "Volumes that an edit removed from the spec, by name."},
+	{Path: "status.dropped.*", Key: api.KeyName},
 	{Path: "status.refused", Doc: "Why machines could not take the pod at its last placement, by machine."},
 	{Path: "status.refused.*", Key: api.KeyName},
 	{Path: "status.refusals", Doc: "Machines that refused the pod because of their own reservations, by machine."},

@@ -25,7 +25,7 @@ func scheduler() lifecycle.Loop {
 			},
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members"},
-			Outputs:  []string{"status.machine", "status.refused"},
+			Outputs:  []string{"status.machine", "status.refused", "status.dropped"},
 			Timeout:  5 * time.Second,
 			Decide:   schedule,
 		}},
@@ -35,9 +35,9 @@ func scheduler() lifecycle.Loop {
 // schedule places a pod. A pod stays on its machine as long as it fits there.
 func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	need := needOf(v, in)
+	out := followVolumes(v, in, &need)
 	machines := candidates(v, in, need.Ports)
 	p := sched.Place(need, machines)
-	out := lifecycle.Outputs{}
 	if p.Machine != "" {
 		out["status.machine"] = api.Str(p.Machine)
 		return out, nil
@@ -68,7 +68,6 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 		Require: in.Fields.Map("spec.require"), Refused: map[string]string{},
 		Previous: in.Previous.String("status.machine"),
 	}
-	need.Data = dataOf(v, in)
 	if need.Parent = in.Fields.String("spec.parent.id"); need.Parent != "" {
 		need.Slot = int(in.Fields.Int("spec.parent.slot"))
 	}
@@ -84,20 +83,44 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 	return need
 }
 
-// dataOf returns the machine that the pod can't leave because it has the data of a volume in the
-// spec, or "". A person can let the pod continue without that data by removing the machine, by
-// choosing spec.onLoss if the machine is silent, or by renaming the volumes.
-func dataOf(v lifecycle.View, in lifecycle.Inputs) string {
+// followVolumes binds a pod to the machine that has the data of a volume in its spec. A person can let
+// the pod continue without that data by removing the machine, by choosing spec.onLoss if the machine
+// is silent, or by renaming the volumes. It returns status.dropped, by which a rollback finds the data.
+func followVolumes(v lifecycle.View, in lifecycle.Inputs, need *sched.Need) lifecycle.Outputs {
+	out := lifecycle.Outputs{}
 	keeper, ok := v.(Keeper)
-	named := in.Fields.Keys("spec.volumes")
-	if !ok || len(named) == 0 || in.Fields.String("machine.standing") == StandingSilent {
-		return ""
+	if !ok {
+		return out
 	}
 	machine, volumes := keeper.VolumesOf(in.Key)
-	if !slices.ContainsFunc(volumes, func(name string) bool { return slices.Contains(named, name) }) {
-		return ""
+	homes := map[string]string{}
+	for _, name := range volumes {
+		homes[name] = machine
 	}
-	return machine
+	maps.Copy(homes, in.Previous.Map("status.dropped"))
+	named := in.Fields.Keys("spec.volumes")
+	for _, name := range slices.Sorted(maps.Keys(homes)) {
+		home, wanted := homes[name], slices.Contains(named, name)
+		if v.Member(home).Removed || wanted && in.Fields.String("machine.standing") == StandingSilent {
+			continue
+		}
+		if !wanted || home != machine {
+			out[api.Child("status.dropped", name)] = api.Str(home)
+		}
+		switch {
+		case !wanted:
+		case need.Data == "":
+			need.Data = home
+		case need.Data != home:
+			need.Refused[need.Data] = fmt.Sprintf("lacks the volume %s, which is on %s", name, home)
+		}
+	}
+	for _, name := range named {
+		if homes[name] == "" && need.Data != "" && need.Data != machine {
+			out[api.Child("status.dropped", name)] = api.Str(need.Data) // or it would seem to be on the machine that the pod leaves
+		}
+	}
+	return out
 }
 
 // candidates describes every machine of the cluster, as seen from here. It skips machines that were
