@@ -64,6 +64,9 @@ func TestLoadBalancer(t *testing.T) {
 			t.Errorf("a port that the service does not have answers at %s", address)
 		}
 		holders[address] = c.holderOf(t, address)
+		if _, err := get(clientWithin(func(f func() error) error { return l.Within(holders[address], f) }, busy), url); err != nil {
+			t.Errorf("from the machine that answers for %s: %v", address, err)
+		}
 	}
 
 	c.whole(t)

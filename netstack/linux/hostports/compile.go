@@ -48,8 +48,8 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 	}
 	rules := append(slices.Concat(lead(cfg, prerouting, hash), lead(cfg, output, hash)),
 		nft.Rule{Chain: postrouting, Comment: "a pod that connects to itself is answered by " + cfg.Source.String(), Exprs: answerForItself(cfg.Source)},
-		nft.Rule{Chain: input, Comment: "TCP to other ports of a load balancer", Exprs: closed(unix.IPPROTO_TCP, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})},
-		nft.Rule{Chain: input, Comment: "UDP to other ports of a load balancer", Exprs: closed(unix.IPPROTO_UDP, &expr.Reject{Type: unix.NFT_REJECT_ICMPX_UNREACH, Code: unix.NFT_REJECT_ICMPX_PORT_UNREACH})})
+		nft.Rule{Chain: input, Comment: "TCP to unused ports of a load balancer", Exprs: closed(unix.IPPROTO_TCP, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})},
+		nft.Rule{Chain: input, Comment: "UDP to unused ports of a load balancer", Exprs: closed(unix.IPPROTO_UDP, &expr.Reject{Type: unix.NFT_REJECT_ICMPX_UNREACH, Code: unix.NFT_REJECT_ICMPX_PORT_UNREACH})})
 	return nft.Content{
 		Chains: []*nftables.Chain{
 			{Name: input, Table: ourTable(), Type: nftables.ChainTypeFilter, Hooknum: nftables.ChainHookInput, Priority: nftables.ChainPriorityFilter},
@@ -115,9 +115,9 @@ func balancers(fronts []netstack.Front) nft.Set {
 }
 
 // closed returns a rule that refuses packets to a load balancer's address that would reach the
-// machine's own programs.
+// machine's own programs, unless they answer a connection of those programs to the service.
 func closed(protocol byte, refuse expr.Any) []expr.Any {
-	return slices.Concat(nft.To4(balancersSet), nft.Protocol(protocol), []expr.Any{refuse})
+	return slices.Concat(nft.To4(balancersSet), nft.Protocol(protocol), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq), []expr.Any{refuse})
 }
 
 // toElement returns a map element from a protocol and a port to an address and a port. Each part of

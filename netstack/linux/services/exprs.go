@@ -65,9 +65,11 @@ func answerForItself(source netip.Addr) []expr.Any {
 func isExternal() []expr.Any { return nft.In6(nft.Destination6, externalSet().Name) }
 
 // closed refuses packets to a load balancer's address that are for no port of a service. They are
-// not meant for the machine's own programs. Neighbour discovery must get through.
+// not meant for the machine's own programs. Neighbour discovery must get through, and so must the
+// answers to those programs, which connect to the address from the same address.
 func closed(protocol byte) []expr.Any {
 	e := append(isExternal(), nft.Protocol(protocol)...)
+	e = append(e, nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq)...)
 	if protocol == unix.IPPROTO_TCP {
 		return append(e, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})
 	}
@@ -245,8 +247,8 @@ func fixed(cfg Config) []fixedRule {
 		{output, "services of load balancers", external},
 		{input, "TCP to other ports of " + cfg.Prefix.String(), reset},
 		{input, "other packets to " + cfg.Prefix.String(), refused},
-		{input, "TCP to other ports of a load balancer", closed(unix.IPPROTO_TCP)},
-		{input, "UDP to other ports of a load balancer", closed(unix.IPPROTO_UDP)},
+		{input, "TCP to unused ports of a load balancer", closed(unix.IPPROTO_TCP)},
+		{input, "UDP to unused ports of a load balancer", closed(unix.IPPROTO_UDP)},
 		{postrouting, "a pod that connects to itself is answered by " + cfg.Source.String(), answerForItself(cfg.Source)},
 		{postrouting, "load balancers whose pods are elsewhere, through " + cfg.Source.String(), toElsewhere()},
 	}
