@@ -23,9 +23,6 @@ type Config struct {
 	// Open refuses a directory that was written under another MachineID. If it is empty,
 	// Open doesn't check it.
 	MachineID string
-	// Rebind binds a directory of another machine to this one. Use it if the disk was moved
-	// here and the other machine will not come back.
-	Rebind bool
 	// ReserveBytes is the size of the reserve file. The default is 16 MiB.
 	ReserveBytes int64
 }

@@ -94,12 +94,12 @@ func checkMachine(cfg Config, path string, found, mine format) error {
 	switch {
 	case mine.machine == "" || found.machine == mine.machine:
 		return nil
-	case found.machine == "" || cfg.Rebind:
+	case found.machine == "":
 		return fsync.Replace(path, mine.marshal())
 	}
 	return fmt.Errorf("%w: %s was written on a machine with another ID, so it is a copy, or its disk was moved; "+
 		"two machines must not use the same key. Remove the directory and join as a new machine, "+
-		"or, if the other machine will never start again, bind the directory to this one", ErrCopied, cfg.Dir)
+		"or, if the other machine will never start again, pass its /etc/machine-id with --machine-id", ErrCopied, cfg.Dir)
 }
 
 // initFormat writes the FORMAT file of a new directory. The database is created later, so

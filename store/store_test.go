@@ -128,27 +128,6 @@ func TestRefusedDirectoriesAreNotChanged(t *testing.T) {
 	}
 }
 
-func TestRebindAcceptsAMovedDisk(t *testing.T) {
-	cfg := testConfig(t.TempDir())
-	s := mustOpen(t, cfg)
-	mustCommit(t, s, crdt.Commit{Batches: []crdt.Batch{storetest.Batch(storetest.Actor(1), 1, 1, 10)}})
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	cfg.MachineID = "m2"
-	if _, err := Open(cfg); !errors.Is(err, ErrCopied) {
-		t.Fatalf("open on another machine: %v", err)
-	}
-	cfg.Rebind = true
-	s = mustOpen(t, cfg)
-	if _, all := mustRecover(t, s); len(all) != 1 {
-		t.Fatalf("%d batches", len(all))
-	}
-	_ = s.Close()
-	cfg.Rebind = false
-	mustOpen(t, cfg)
-}
-
 func TestBatchesServesRanges(t *testing.T) {
 	s := mustOpen(t, testConfig(t.TempDir()))
 	a := storetest.Actor(2)
