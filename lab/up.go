@@ -35,7 +35,7 @@ func (l *Lab) Up(ctx context.Context) error {
 		return err
 	}
 	for n := 1; n <= l.state.Nodes; n++ {
-		if err := l.bring(ctx, n); err != nil {
+		if err := l.Start(ctx, n); err != nil {
 			return err
 		}
 	}
