@@ -113,6 +113,9 @@ func (u *Upgrader) Report() host.Upgrade {
 // Run waits until the context ends, or until it returns ErrTrial.
 func (u *Upgrader) Run(ctx context.Context) error {
 	u.cfg.remove("*.part") // left by a crash
+	if !u.cfg.Process.Restarted() && u.state.Load().Phase == Failed {
+		_ = os.Remove(u.cfg.Process.candidate()) // left by a power cut
+	}
 	for wake.After(ctx, interval) {
 		turned := u.cfg.Turned()
 		r, due := u.due(ctx)
