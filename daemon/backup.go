@@ -3,6 +3,8 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -63,10 +65,25 @@ func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 		return err
 	}
 	defer f.Close()
-	if err := cmp.Or(os.Remove(f.Name()), backup.Write(f, h, s)); err != nil {
+	if err := os.Remove(f.Name()); err != nil {
 		return err
 	}
-	_, err = io.Copy(w, io.NewSectionReader(f, 0, 1<<62))
+	return spool(w, f, func(w io.Writer) error { return backup.Write(w, h, s) })
+}
+
+// spool lets write fill an empty file, and then copies the content to w. The file's blocks outlast it, so they are
+// encrypted with a key that is used once and never stored.
+func spool(w io.Writer, f *os.File, write func(io.Writer) error) error {
+	key, iv := make([]byte, 32), make([]byte, aes.BlockSize)
+	rand.Read(key)
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return err
+	}
+	if err := write(cipher.StreamWriter{S: cipher.NewCTR(block, iv), W: f}); err != nil {
+		return err
+	}
+	_, err = io.Copy(w, cipher.StreamReader{S: cipher.NewCTR(block, iv), R: io.NewSectionReader(f, 0, 1<<62)})
 	return err
 }
 
