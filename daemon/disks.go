@@ -114,8 +114,8 @@ func (d *Daemon) relieve(ctx context.Context) {
 	if r.part(most.Files) < hog {
 		return
 	}
-	key, restart, ok := d.podByID(ctx, most.PodID)
-	if !ok || restart == host.RestartNever {
+	key, spec, ok := d.podByID(ctx, most.PodID)
+	if !ok || spec.String("spec.restart") == host.RestartNever {
 		return
 	}
 	if err := d.runtime.Condemn(ctx, most.PodID, most.Container); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -29,8 +30,14 @@ func (p *prober) ask(ctx context.Context, w watch, probe pod.Probe) error {
 	if err != nil && !errors.Is(err, pod.ErrNotAsked) && errors.Is(asking.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("there was no answer within %s", api.FormatDuration(probe.Timeout))
 	}
+	if err != nil && w.secret && len(probe.Exec) == 0 && quotation.MatchString(err.Error()) {
+		return errors.New(quotation.ReplaceAllString(err.Error(), ""))
+	}
 	return err
 }
+
+// quotation matches the end of an HTTP or gRPC client's error, from where it may repeat the server's words.
+var quotation = regexp.MustCompile(`(?s)(:? ?"| desc = | line: ).*`)
 
 func (p *prober) askBy(ctx context.Context, w watch, probe pod.Probe) error {
 	switch {
@@ -64,7 +71,7 @@ func (p *prober) askHTTP(ctx context.Context, w watch, where string) error {
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode < 200 || answer.StatusCode >= 400 {
-		return fmt.Errorf("the answer is %s", answer.Status)
+		return fmt.Errorf("the answer is %d %s", answer.StatusCode, http.StatusText(answer.StatusCode))
 	}
 	return nil
 }
@@ -106,7 +113,7 @@ func (p *prober) askExec(ctx context.Context, w watch, args []string) error {
 	if code == 0 {
 		return nil
 	}
-	if output != "" {
+	if output != "" && !w.secret {
 		return fmt.Errorf("it exited with code %d: %s", code, output)
 	}
 	return fmt.Errorf("it exited with code %d", code)

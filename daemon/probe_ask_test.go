@@ -132,3 +132,21 @@ func TestTailKeepsTheEnd(t *testing.T) {
 		t.Errorf("kept %q", s)
 	}
 }
+
+func TestProbeOfPodWithSecretQuotesNothing(t *testing.T) {
+	for _, answer := range []string{"luck", "HTTP/1.1 500 luck", "HTTP/1.1 500 x\r\nluck", "HTTP/1.1 500 x\r\n luck"} {
+		web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			conn, _, _ := w.(http.Hijacker).Hijack()
+			defer conn.Close()
+			_, _ = conn.Write([]byte(answer + "\r\n\r\n"))
+		}))
+		t.Cleanup(web.Close)
+		p := asking(t, map[uint16]string{80: web.Listener.Addr().String()})
+		for _, probe := range []pod.Probe{{HTTP: ":80/"}, {Exec: []string{"false"}}} {
+			probe.Timeout = 10 * time.Second
+			if err := p.ask(t.Context(), watch{key: api.Key{Name: "web"}, secret: true}, probe); err == nil || strings.Contains(err.Error(), "luck") {
+				t.Errorf("%+v, answered with %q: %v", probe, answer, err)
+			}
+		}
+	}
+}

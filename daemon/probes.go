@@ -39,6 +39,7 @@ type watch struct {
 	container  string
 	probes     []pod.Probe
 	generation string
+	secret     bool // see [pod.UsesSecret]
 }
 
 // name identifies a watch. Another run or other probes start a new watch.
@@ -113,7 +114,7 @@ func watchesOf(o *lifecycle.Object) (list []watch) {
 			status = o.Status()
 		}
 		if status.Int(api.Child("status.containers", c)+".pid") != 0 {
-			list = append(list, watch{o.Key, o.ID, c, probes, pod.Generation(status, c)})
+			list = append(list, watch{o.Key, o.ID, c, probes, pod.Generation(status, c), pod.UsesSecret(o.Fields)})
 		}
 	}
 	return list

@@ -56,12 +56,15 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 // watchExits reports containers that ended by themselves to the core.
 func (d *Daemon) watchExits(ctx context.Context) error {
 	return d.runtime.Watch(ctx, func(e host.Exit) {
-		key, restart, ok := d.podByID(ctx, e.PodID)
+		key, spec, ok := d.podByID(ctx, e.PodID)
 		if !ok {
 			return
 		}
 		e.Unleased = d.leases.Ended(e.PodID, e.At)
-		failed, code, message := pod.AfterExit(restart, e)
+		if pod.UsesSecret(spec) {
+			e.LastLines = nil
+		}
+		failed, code, message := pod.AfterExit(spec.String("spec.restart"), e)
 		if !failed {
 			d.core.Post(ctx, engine.Again{Key: key, ID: e.PodID, Step: "container"})
 			return
@@ -208,12 +211,12 @@ func latest(images []*apiv1.Image, name string, now time.Time) (digest string, s
 	return digest, since
 }
 
-// podByID returns the key and the restart policy of a pod, if the core knows the pod.
-func (d *Daemon) podByID(ctx context.Context, id string) (key api.Key, restart string, ok bool) {
+// podByID returns the key and the spec of a pod, if the core knows the pod.
+func (d *Daemon) podByID(ctx context.Context, id string) (key api.Key, spec api.Fields, ok bool) {
 	err := d.core.Query(ctx, func(c *peer.Core) {
 		if seen, ok := c.ByID(id); ok {
-			key, restart = seen.Key, seen.Fields.String("spec.restart")
+			key, spec = seen.Key, seen.Fields.Clone()
 		}
 	})
-	return key, restart, err == nil && key.Name != ""
+	return key, spec, err == nil && key.Name != ""
 }

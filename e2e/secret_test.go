@@ -143,3 +143,17 @@ func TestChangedConfigRollsOut(t *testing.T) {
 	}
 	until(t, "the program has got the signal", func() bool { return strings.Contains(c.must(t, 1, "logs", "deployment/web"), "asked to reload") })
 }
+
+func TestOutputOfPodWithSecretStaysOutOfItsStatus(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/app", "secret/db")
+	c.apply(t, 1, "alice", strings.NewReplacer("  require: {side: minority}\n", "", `user: "1000"`, "args: [--nonsense]").Replace(withSecret))
+	var why string
+	until(t, "the container has failed", func() bool {
+		why = c.must(t, 1, "why", "app")
+		return strings.Contains(why, "exited with code")
+	})
+	if says(t, why, "peer logs --previous"); strings.Contains(why, "its last lines:") {
+		t.Error(why)
+	}
+}

@@ -102,6 +102,14 @@ func mayUse(f api.Fields) bool {
 	return false
 }
 
+// UsesSecret reports whether a container of a pod gets a secret. The output of such a pod must stay out of its status: it
+// may contain a value in any encoding, and nothing erases it there.
+func UsesSecret(f api.Fields) bool {
+	return mayUse(f) && slices.ContainsFunc(f.Keys("spec.containers"), func(container string) bool {
+		return slices.ContainsFunc(usesOf(f, container), func(u use) bool { return secret.Is(u.key("")) })
+	})
+}
+
 // Pins returns the current versions of the values that a pod's spec uses, as the value of [FieldPins]. It lists each
 // existing source, and "SOURCE:NAME@VERSION" for each existing value. It returns "" if the spec uses none.
 func Pins(namespace string, f api.Fields, v lifecycle.Cluster) string {
