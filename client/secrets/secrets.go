@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -87,11 +88,25 @@ func (s Secret) Import(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
+	if namesUnset(raw) {
+		return fmt.Errorf("a $ in %s names a variable that the file doesn't set; put values that contain a $ in single quotes", file)
+	}
 	values, err := dotenv.Parse(bytes.NewReader(raw))
 	if err != nil || len(values) == 0 { // the error may quote a value
 		return fmt.Errorf("%s is not a list of lines of the form NAME=VALUE", file)
 	}
 	return s.set(ctx, "import "+filepath.Base(file), values)
+}
+
+// namesUnset reports whether a .env file uses a variable that it doesn't set. The parser would cut pa$word to pa, and
+// print the rest in a warning.
+func namesUnset(file []byte) bool {
+	var used []string
+	values, _ := dotenv.ParseWithLookup(bytes.NewReader(file), func(name string) (string, bool) {
+		used = append(used, name)
+		return "", true
+	})
+	return slices.ContainsFunc(used, func(name string) bool { _, set := values[name]; return !set })
 }
 
 // Generate sets a random value, unless the secret has one of this name.
