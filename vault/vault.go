@@ -95,8 +95,12 @@ func (v *Vault) Get(key api.Key, ref string) (Item, bool) {
 func (v *Vault) Erase(key api.Key, refs ...string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	var files []string
 	for _, ref := range refs {
-		f, err := os.OpenFile(v.file(key, ref), os.O_WRONLY, 0)
+		files = append(files, v.file(key, ref)+".new", v.file(key, ref)) // a crash in Put leaves the first
+	}
+	for _, file := range files {
+		f, err := os.OpenFile(file, os.O_WRONLY, 0)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
