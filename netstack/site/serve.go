@@ -34,6 +34,9 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 	if err := os.WriteFile("/proc/self/oom_score_adj", []byte("0"), 0); err != nil {
 		log.Debug("the process keeps the peer's protection", "error", err)
 	}
+	if err := dropCapabilities(); err != nil {
+		log.Warn("the process keeps the peer's capabilities", "error", err)
+	}
 	debug.SetGCPercent(50)         // less garbage during a flood
 	signal.Ignore(syscall.SIGPIPE) // the readers of its output may end before it
 	states := json.NewDecoder(in)
