@@ -65,9 +65,9 @@ sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from F
 
 EDITS    := 100000
 STARTS   := 10000
-MACHINES := 1000
-lives: ## Measure what remains of EDITS=100000, STARTS=10000 of a peer, and MACHINES=1000 that joined and left
-	EDITS=$(EDITS) STARTS=$(STARTS) MACHINES=$(MACHINES) go test -count=1 -timeout 0 -v -run TestMany ./sim
+MACHINES := 10000
+lives: ## Measure what remains of EDITS=100000, STARTS=10000 of a peer, and MACHINES=10000 that joined and left
+	EDITS=$(EDITS) STARTS=$(STARTS) MACHINES=$(MACHINES) NEWCOMERS=40 go test -count=1 -timeout 0 -v -run TestMany ./sim
 
 ROUNDS := 1000
 soak: ## Kill and cut apart peers while people write, and rot a peer's disk, ROUNDS=1000 times each (root)

@@ -104,8 +104,8 @@ func (l *life) measure(m *machine) sizes {
 	s := l.sent
 	l.sent = sizes{}
 	s.disk, s.logs = m.disk.Size(), len(m.core.Heads())
-	m.save()
-	for at := range l.check.looked { // these snapshots can share the core's memory
+	defer runtime.KeepAlive(m.save()) // a file is not memory, even if only the core has it open
+	for at := range l.check.looked {  // these snapshots can share the core's memory
 		if at.m == m {
 			delete(l.check.looked, at)
 		}

@@ -196,8 +196,8 @@ func (m *machine) open() error {
 	return nil
 }
 
-// save writes a checkpoint to the disk, and sometimes damages it there.
-func (m *machine) save() {
+// save writes a checkpoint to the disk, and sometimes damages it there. It returns the file that the core reads.
+func (m *machine) save() crdt.File {
 	file := &m.w.file
 	file.Reset()
 	c := m.core.Checkpoint()
@@ -220,6 +220,7 @@ func (m *machine) save() {
 		damaged[r.IntN(len(damaged))] ^= 1
 		m.disk.SaveCheckpoint(damaged)
 	}
+	return saved
 }
 
 func (m *machine) readLog() (*identity.Log, error) {
