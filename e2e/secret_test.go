@@ -157,3 +157,15 @@ func TestOutputOfPodWithSecretStaysOutOfItsStatus(t *testing.T) {
 		t.Error(why)
 	}
 }
+
+func TestCheckFindsDamagedValue(t *testing.T) {
+	c := need(t)
+	c.remove(t, "secret/frail")
+	c.must(t, 1, "secret", "generate", "frail", "password")
+	until(t, "all have it", func() bool { return c.ask(t, 1, "", "secret", "check", "frail").code == 0 })
+	files, _ := filepath.Glob(filepath.Join(lab.DataDir, labName, "3/data/secrets/default_frail_*"))
+	if len(files) != 1 || os.Truncate(files[0], 1) != nil {
+		t.Fatalf("can't damage %v", files)
+	}
+	refuses(t, c.ask(t, 1, "", "secret", "check", "frail"), "up to date on m3")
+}

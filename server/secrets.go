@@ -129,8 +129,8 @@ func (s *Server) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 	for key := keyOf(req.GetKey()); ; {
 		refs, err := s.cfg.Vault.Refs(ctx, key)
 		held := s.cfg.Vault.List()[key]
-		lacks := func(ref string) bool { return !slices.Contains(held, ref) }
-		remains := func(ref string) bool { return !lacks(ref) || !slices.Contains(refs.Erased, ref) }
+		lacks := func(ref string) bool { _, intact := s.cfg.Vault.Get(key, ref); return !intact }
+		remains := func(ref string) bool { return slices.Contains(held, ref) || !slices.Contains(refs.Erased, ref) }
 		if err != nil || !slices.ContainsFunc(req.GetCurrent(), lacks) && !slices.ContainsFunc(req.GetErased(), remains) {
 			return err
 		}
