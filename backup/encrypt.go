@@ -17,6 +17,9 @@ import (
 	"starling.dev/starling/internal/fsync"
 )
 
+// magic begins every encrypted backup.
+const magic = "age-encryption.org/v1\n"
+
 // Ask asks a person for a passphrase.
 type Ask func(prompt string) (string, error)
 
@@ -69,17 +72,23 @@ func Encrypt(w io.Writer, plain io.Reader, to []age.Recipient) error {
 	return out.Close()
 }
 
-// Save encrypts a backup to a file. It replaces an older file only when the new one is complete.
+// Save encrypts a backup to a file. It replaces only an older backup, and only when the new one is complete.
 func Save(file string, plain io.Reader, to []age.Recipient) error {
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file; name one, or - for the standard output", file)
+	}
+	if old, err := os.Open(file); err == nil {
+		defer old.Close()
+		if head, _ := bufio.NewReader(old).Peek(len(magic)); len(head) > 0 && string(head) != magic {
+			return fmt.Errorf("%s exists and is not a backup; name another file", file)
+		}
 	}
 	return fsync.ReplaceWith(file, func(w io.Writer) error { return Encrypt(w, plain, to) })
 }
 
 // Decrypt opens a backup with the private key in keyFile, or with a passphrase.
 func Decrypt(from io.Reader, keyFile string, ask Ask) (plain io.Reader, err error) {
-	const magic, byPassphrase = "age-encryption.org/v1\n", "-> scrypt"
+	const byPassphrase = "-> scrypt"
 	in := bufio.NewReader(from)
 	var keys []age.Identity
 	switch head, _ := in.Peek(len(magic + byPassphrase)); {
@@ -110,6 +119,9 @@ func identities(file string, ask Ask) ([]age.Identity, error) {
 	}
 	if list, err := age.ParseIdentities(bytes.NewReader(raw)); err == nil {
 		return list, nil
+	}
+	if bytes.HasPrefix(raw, []byte("ssh-")) || bytes.HasPrefix(raw, []byte("age1")) {
+		return nil, fmt.Errorf("%s is a public key; name the file of its private key", file)
 	}
 	key, err := agessh.ParseIdentity(raw)
 	if locked, ok := errors.AsType[*ssh.PassphraseMissingError](err); ok && locked.PublicKey != nil {

@@ -27,7 +27,13 @@ func TestOnlyItsOwnerOpensABackup(t *testing.T) {
 		if Save("backup", iotest.ErrReader(io.ErrUnexpectedEOF), to) == nil {
 			t.Error("an incomplete backup has replaced the last one")
 		}
+		if Save("alice", strings.NewReader("the state"), to) == nil {
+			t.Fatal("a backup has replaced a private key")
+		}
 		file, _ := os.ReadFile("backup")
+		if _, err := identities("alice.pub", nil); err == nil || !strings.Contains(err.Error(), "is a public key") {
+			t.Errorf("a public key as the identity: %v", err)
+		}
 		if _, err := Decrypt(bytes.NewReader(file), "mallory", typed("mallory")); err == nil || !strings.Contains(err.Error(), "does not open") {
 			t.Errorf("%v: mallory gets %v", keys, err)
 		}
