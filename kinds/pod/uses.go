@@ -37,8 +37,8 @@ func (u use) key(namespace string) api.Key {
 }
 
 // reference matches ${config/NAME:VALUE} and ${secret/NAME:VALUE}. A second dollar sign makes it plain text. It
-// also matches incomplete references, so that they can be refused.
-var reference = regexp.MustCompile(`(\$?)\$\{((?:config|secret)/[^:}]*)(?::([^}]*)\})?`)
+// also matches incomplete references and the plural of a kind, so that they can be refused.
+var reference = regexp.MustCompile(`(\$?)\$\{((?:config|secret)s?/[^:}]*)(?::([^}]*)\})?`)
 
 // expand replaces the references in the value of an environment variable.
 func expand(text string, value func(use) string) string {
