@@ -1,6 +1,7 @@
 package text
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -41,7 +42,9 @@ func (s Style) objectPlan(o *apiv1.ObjectPlan) string {
 func (s Style) Diff(diff []*apiv1.FieldDiff) string {
 	var b strings.Builder
 	for _, d := range diff {
-		switch {
+		switch before, after := linesOf(d.GetOld()), linesOf(d.GetNew()); {
+		case len(before) > 1 && len(after) > 1:
+			b.WriteString(s.lineDiff(d.GetPath(), before, after))
 		case d.GetOld() == "":
 			fmt.Fprintln(&b, s.paint(sgrGreen, "+ "+d.GetPath()+": "+d.GetNew()))
 		case d.GetNew() == "":
@@ -49,6 +52,35 @@ func (s Style) Diff(diff []*apiv1.FieldDiff) string {
 		default:
 			fmt.Fprintln(&b, s.paint(sgrYellow, "~ "+d.GetPath()+": "+d.GetOld()+" -> "+d.GetNew()))
 		}
+	}
+	return b.String()
+}
+
+// linesOf returns the lines of a field's value, if it is a string.
+func linesOf(value string) []string {
+	var text string
+	if json.Unmarshal([]byte(value), &text) != nil {
+		return nil
+	}
+	return strings.Split(text, "\n")
+}
+
+// lineDiff shows two texts from the first to the last line in which they differ.
+func (s Style) lineDiff(path string, before, after []string) string {
+	first := 1
+	for len(before) > 0 && len(after) > 0 && before[0] == after[0] {
+		before, after, first = before[1:], after[1:], first+1
+	}
+	for len(before) > 0 && len(after) > 0 && before[len(before)-1] == after[len(after)-1] {
+		before, after = before[:len(before)-1], after[:len(after)-1]
+	}
+	var b strings.Builder
+	fmt.Fprintln(&b, s.paint(sgrYellow, fmt.Sprintf("~ %s, from line %d:", path, first)))
+	for _, line := range before {
+		fmt.Fprintln(&b, s.paint(sgrRed, fmt.Sprintf("  - %q", line)))
+	}
+	for _, line := range after {
+		fmt.Fprintln(&b, s.paint(sgrGreen, fmt.Sprintf("  + %q", line)))
 	}
 	return b.String()
 }
