@@ -274,7 +274,7 @@ func (c *conversion) volumes() {
 	for i, v := range c.service.Volumes {
 		field := "volumes." + strconv.Itoa(i)
 		if v.Type != types.VolumeTypeVolume {
-			c.omit(field, "mounts of type %s (at %s) depend on one machine; put the files into the image, or use a volume", v.Type, v.Target)
+			c.omit(field, "mounts of type %s (at %s) depend on one machine; put the files into a Config or the image, or use a volume", v.Type, v.Target)
 			continue
 		}
 		name := strings.ToLower(strings.NewReplacer("_", "-", ".", "-").Replace(cmp.Or(v.Source, "data"+strconv.Itoa(i))))
@@ -345,6 +345,10 @@ func (c *conversion) known() {
 // rest lists the settings that were not converted.
 func (c *conversion) rest() {
 	for _, field := range slices.Sorted(maps.Keys(filled(c.service))) {
+		if field == "secrets" || field == "configs" {
+			c.omit(field, "create them yourself and mount them; see `peer explain %s`", strings.TrimSuffix(field, "s"))
+			continue
+		}
 		c.omit(field, "it has no counterpart")
 	}
 	slices.SortFunc(c.left, func(a, b Omission) int {
