@@ -67,7 +67,7 @@ func (c *Cluster) load(ctx context.Context, files []string) (version string, dig
 	for _, file := range files {
 		f, err := os.Open(file)
 		if err != nil {
-			return "", nil, err
+			return "", nil, fmt.Errorf("%w; name the archive of a newer or older release, starling_VERSION_linux_ARCH.tar.gz", err)
 		}
 		defer f.Close()
 		got, err := client.Upload(ctx, c.Peer.LoadRelease, f)

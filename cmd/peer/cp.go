@@ -23,7 +23,7 @@ func copyCommand(c *cli) *cobra.Command {
 		Use: "cp FROM TO", Short: "Copy files into or out of a container",
 		Long: "Copy a file or a directory into or out of a running container, on any machine of the cluster.\n" +
 			"Either FROM or TO is OBJ:PATH. If TO is an existing directory, the copy is created in it. The container needs no tar.\n" +
-			"- stands for a tar archive on the standard input or output.",
+			"- stands for a tar archive on the standard input or output. A deployment stands for one of its pods.",
 		Example: "  peer cp web:/etc/app.conf .\n  peer cp ./site web:/srv",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -36,7 +36,7 @@ func copyCommand(c *cli) *cobra.Command {
 			if in {
 				object, start.Path, start.Write = toObject, toPath, true
 			}
-			key, err := c.oneObject(cmd.Context(), []string{object})
+			key, err := c.onePod(cmd.Context(), []string{object})
 			if err != nil {
 				return err
 			}

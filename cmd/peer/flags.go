@@ -115,6 +115,9 @@ func group(cmd *cobra.Command) *cobra.Command {
 		if len(args) == 0 {
 			return cmd.Help()
 		}
+		if instead := subcommandHabits[cmd.Name()+" "+args[0]]; instead != "" {
+			return fmt.Errorf("unknown command `%s %s`; %s", cmd.CommandPath(), args[0], instead)
+		}
 		return fmt.Errorf("unknown command `%s %s`; the commands are %s", cmd.CommandPath(), args[0], strings.Join(subcommands(cmd), ", "))
 	}
 	cmd.Args = cobra.ArbitraryArgs

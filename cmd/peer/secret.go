@@ -20,7 +20,10 @@ func secretCommand(c *cli) *cobra.Command {
 	})
 	add := func(use, short, example string, do func(secrets.Secret, context.Context, string) error) *cobra.Command {
 		sub := &cobra.Command{Use: use, Short: short, Example: "  peer secret " + example, RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != strings.Count(use, " ") {
+			switch want := strings.Count(use, " "); {
+			case len(args) < want:
+				return fmt.Errorf("write %s, as in `peer secret %s`", cmd.UseLine(), example)
+			case len(args) > want, cmd.Name() == "set" && strings.Contains(args[1], "="):
 				return fmt.Errorf("write %s; a value is never an argument", cmd.UseLine())
 			}
 			key, err := c.oneObject(cmd.Context(), []string{"secret/" + strings.TrimPrefix(args[0], "secret/")})
@@ -41,7 +44,7 @@ func secretCommand(c *cli) *cobra.Command {
 			return err
 		}
 		return s.Set(ctx, name, strings.NewReader(typed))
-	})
+	}).Long = "Set a value from the terminal or the standard input, and create the secret if necessary.\nA value of one line loses the line break at its end."
 	var length int64
 	add("generate SECRET NAME", "Set a random value, unless the secret has one of this name", "generate db password",
 		func(s secrets.Secret, ctx context.Context, name string) error { return s.Generate(ctx, name, length) },

@@ -224,4 +224,7 @@ func TestLogsOfADeployment(t *testing.T) {
 	if want := "deployment/web has 2 pods; this is pod/web-1\n"; o.code != exitOK || o.errs != want || got.GetKey().GetName() != "web-1" {
 		t.Errorf("got %+v, and the logs of %v; want %q", o, got.GetKey(), want)
 	}
+	if o := f.run(t, "cp", "deployment/web:/data", "-"); !strings.Contains(o.errs, "this is pod/web-1") {
+		t.Errorf("cp chooses no pod: %+v", o)
+	}
 }

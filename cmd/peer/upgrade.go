@@ -30,7 +30,7 @@ func upgradeCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "upgrade FILE...", Short: "Upgrade all machines to a release, one after the other; containers keep running",
 		Long: "Upgrade all machines to the release in FILE, a signed archive; name one for each architecture. Each machine tries\n" +
-			"the new version. If it gets worse, it returns to the old version, and the upgrade stops. The upgrade continues\nif you interrupt this command.",
+			"the new version. If it gets worse, it returns to the old version, and the upgrade stops. The upgrade continues\nif you interrupt this command. To go back, name the archive of the old release.",
 		Example: "  peer upgrade starling_0.2.0_linux_amd64.tar.gz\n  peer upgrade starling_0.2.0_linux_amd64.tar.gz --only m3",
 		Args:    fileArg, RunE: run(u.Start),
 	}
