@@ -14,10 +14,10 @@ LDFLAGS := -s -w -X main.version=$(VERSION) -X main.releaseKey=$(shell tail -n 1
 PROGRAM := bin/peer
 PREFIX  := /usr/local
 
-.PHONY: help build install release demo test lint bench sim lives fuzz soak generate clean
+.PHONY: help build install release demo test vm-test lint bench sim lives fuzz soak generate clean
 
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
 
 build: ## Build bin/peer
 	go build -trimpath -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/peer
@@ -40,6 +40,9 @@ demo: ## Bring up three machines on this one and run the example (root)
 test: ## Run all tests (as root, or what needs it is skipped)
 	@scripts/packages test || [[ $$EUID -ne 0 ]]
 	@scripts/test
+
+vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; VM=DIRECTORY, see docs/testing.md)
+	@scripts/vm-test '$(VM)' $(STAGES)
 
 lint: ## Check format, vet, staticcheck and the project's own rules
 	@unformatted=$$(gofmt -l .); \
