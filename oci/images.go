@@ -114,6 +114,9 @@ func (i *Images) bring(ctx context.Context, ref imageRef) (containerd.Image, err
 			return image, nil
 		}
 		if !errors.Is(err, ErrNotHeld) {
+			if ref.local() {
+				return nil, failure(api.StepFailed, nil, "another machine has the image, but the transfer failed: %v", err)
+			}
 			i.cfg.Logger.Warn("could not fetch an image from another machine", "image", ref.given, "error", err)
 		}
 	}

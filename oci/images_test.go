@@ -236,7 +236,7 @@ func TestImagesFromMembersAreVerified(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if digest, err := f.Images().Ensure(f.ctx, other); stepCode(err) != api.ImageNotFound {
+			if digest, err := f.Images().Ensure(f.ctx, other); stepCode(err) != api.StepFailed {
 				t.Errorf("Ensure returned %q, %v", digest, err)
 			}
 			if after, err := f.Images().List(f.ctx); err != nil || !slices.Equal(before, after) {
