@@ -65,6 +65,8 @@ type Step struct {
 	Budget int
 	// Outputs are the field paths that the step owns and writes.
 	Outputs []string
+	// Lasting is the path of the outputs that remain when a deciding step is undone. Optional.
+	Lasting string
 	// Reserves is true if the step reserves resources on its machine for the object. The machine
 	// keeps the reservation, outside the replicated state, until everything that requires the step
 	// is undone.

@@ -42,7 +42,6 @@ func (c *cluster) volumePath(name string) string {
 // A pod stays on the machine with its volumes, even if that machine no longer suits it.
 func TestPodStaysWithItsVolumes(t *testing.T) {
 	for name, leave := range map[string]func(c *cluster, home string){
-		"drain": func(c *cluster, home string) { c.drain(home) },
 		"label": func(c *cluster, _ string) { c.write(1, pod(t, "web", withVolume+"  require: {disk: ssd}\n")) },
 		"capacity": func(c *cluster, _ string) {
 			c.write(1, pod(t, "web", strings.Replace(withVolume, "cpu: 100m", "cpu: 1900m", 1)))
@@ -179,5 +178,47 @@ func TestPodComesBackToADroppedVolume(t *testing.T) {
 				t.Errorf("the volume was %s, and is %s", before, after)
 			}
 		})
+	}
+}
+
+// Volumes block the drain and not their pod, which must be able to start after a reboot.
+func TestPodWithVolumesRunsOnADrainedMachine(t *testing.T) {
+	c := newCluster(t, 2)
+	c.run(3 * time.Second)
+	c.write(1, pod(t, "web", withVolume))
+	home := c.machines()
+	c.drain(home)
+	c.restart(1)
+	c.restart(2)
+	c.run(5 * time.Second)
+	if seen, _ := c.cores[0].core.See(webKey); seen.Eval.Verdict != lifecycle.Converged || c.machines() != home {
+		t.Errorf("the pod is %s on %s, and its data is on %s", seen.Eval.Verdict, c.machines(), home)
+	}
+	m, _ := c.cores[0].core.See(api.Key{Kind: "Machine", Name: home})
+	if s, _ := m.Eval.Step(api.TargetDrained); m.Eval.Verdict != lifecycle.Blocked || s.Code != api.VolumesStay {
+		t.Errorf("the machine is %s: %s %q", m.Eval.Verdict, s.Code, s.Message)
+	}
+}
+
+// Later pods of a deployment know where a dropped volume is.
+func TestDroppedVolumeOutlivesItsPod(t *testing.T) {
+	const spec = "  containers: {app: {image: localhost/hello:1}}\n"
+	with, without := deploy(t, "web", spec+"  volumes: {data: {type: directory}}\n"), deploy(t, "web", spec)
+	for _, end := range []Edit{{Kind: EditDelete, Key: with.Key}, deploy(t, "web", spec+"  replicas: 0\n")} {
+		c := newCluster(t, 2)
+		c.retention = replica.Retention{Every: time.Second, Hold: time.Second}
+		c.restart(1)
+		c.restart(2)
+		c.run(3 * time.Second)
+		c.write(1, with)
+		home := c.machines()
+		c.drain(home)
+		for _, e := range []Edit{without, end, without, end, with} {
+			c.write(1, e)
+			c.run(10 * time.Second)
+		}
+		if c.resume(home); c.machines() != home {
+			t.Errorf("the pod is on %q, and its data is on %s", c.machines(), home)
+		}
 	}
 }

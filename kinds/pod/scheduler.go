@@ -26,6 +26,7 @@ func scheduler() lifecycle.Loop {
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members"},
 			Outputs:  []string{"status.machine", "status.refused", "status.dropped"},
+			Lasting:  "status.dropped",
 			Timeout:  5 * time.Second,
 			Decide:   schedule,
 		}},
@@ -37,6 +38,9 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 	need := needOf(v, in)
 	out := followVolumes(v, in, &need)
 	machines := candidates(v, in, need.Ports)
+	if in.Fields.String("machine.standing") == StandingDrained && need.Data == stays(in) {
+		ignoreDrain(&need, machines)
+	}
 	p := sched.Place(need, machines)
 	if p.Machine != "" {
 		out["status.machine"] = api.Str(p.Machine)
@@ -50,6 +54,14 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 	}
 	code, message := verdict(need, machines, p.Refusals)
 	return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: out}
+}
+
+// ignoreDrain lets a pod keep the drained machine that has its volumes. A blocked pod would not start after a reboot.
+func ignoreDrain(need *sched.Need, machines []sched.Machine) {
+	if i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == need.Data }); i >= 0 && need.Refused[need.Data] == StandingDrained {
+		machines[i].Standing, need.Previous = "ready", need.Data
+		delete(need.Refused, need.Data)
+	}
 }
 
 // stays returns the machine on which a pod that fits nowhere stays: its own, unless that machine is
@@ -92,11 +104,12 @@ func followVolumes(v lifecycle.View, in lifecycle.Inputs, need *sched.Need) life
 	if !ok {
 		return out
 	}
-	machine, volumes := keeper.VolumesOf(in.Key)
+	machine, volumes, dropped := keeper.VolumesOf(in.Key)
 	homes := map[string]string{}
 	for _, name := range volumes {
 		homes[name] = machine
 	}
+	maps.Copy(homes, dropped)
 	maps.Copy(homes, in.Previous.Map("status.dropped"))
 	named := in.Fields.Keys("spec.volumes")
 	for _, name := range slices.Sorted(maps.Keys(homes)) {

@@ -19,8 +19,8 @@ const VolumesKept = 24 * time.Hour
 type Keeper interface {
 	// VolumesOf returns the machine that has the data of a pod's volumes, and the names of the
 	// volumes. They belong to the pod itself or to an earlier pod with the same [VolumeOwner]. The
-	// machine is "" if there are no volumes.
-	VolumesOf(pod api.Key) (machine string, volumes []string)
+	// machine is "" if there are no volumes. dropped is that pod's status.dropped.
+	VolumesOf(pod api.Key) (machine string, volumes []string, dropped map[string]string)
 }
 
 // VolumeOwner returns the owner of a pod's volumes. It outlives the pod: a pod that is deleted and

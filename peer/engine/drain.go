@@ -22,6 +22,9 @@ func (e *judge) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 		if pod.life == 0 || v == lifecycle.Converged && pod.kind.Down(e.goal(pod)) || podkind.Finished(pod.snap(), &view{e: e}) {
 			continue // it runs nothing and only keeps its place
 		}
+		if v == lifecycle.Converged && hasVolumes(pod) {
+			v = lifecycle.Blocked
+		}
 		if count++; order[v] > order[verdict] {
 			worst, verdict = pod, v
 		}
@@ -40,14 +43,20 @@ func (e *judge) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 			if count == 1 {
 				s.Message = "one pod still runs there"
 			}
+			if e.verdictOf(worst) == lifecycle.Converged && hasVolumes(worst) {
+				s.State, s.Code = lifecycle.StateBlocked, api.VolumesStay
+				s.Message += fmt.Sprintf("; the volumes of %s can't move to another machine", s.For)
+			}
 		}
 	}
 }
 
+func hasVolumes(pod *tracked) bool { return len(pod.snap().Results[storageStep].Outputs) > 0 }
+
 // lessPlaced marks a machine that is being drained, after a pod has left it or has a new verdict.
 func (e *world) lessPlaced(machine string) {
 	t := e.objects[crdt.Ref{Kind: "Machine", Name: machine}]
-	if t == nil || t.life == 0 || t.verdict == lifecycle.Converged || e.goal(t) != api.TargetDrained {
+	if t == nil || t.life == 0 || e.goal(t) != api.TargetDrained {
 		return
 	}
 	e.feed.changed(t)

@@ -58,12 +58,22 @@ func (e *Engine) run(t *tracked, snap *lifecycle.Object, run lifecycle.Run, v *v
 	case run.Step.Manage != nil:
 		e.manage(t, run, v)
 	case run.Undo && run.Step.Undo == nil: // it made nothing outside, so only its outputs are dropped
-		e.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads})
+		e.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads, Outputs: lasting(run.Step, snap)})
 	case run.Step.Decide != nil:
 		e.decide(t, snap, run, v)
 	default:
 		e.act(t, run.Step, run)
 	}
+}
+
+// lasting returns the outputs that remain when a step is undone.
+func lasting(step *lifecycle.Step, o *lifecycle.Object) (out map[string]string) {
+	for path, value := range o.Results[step.Name].Outputs { // the order has no effect
+		if step.Lasting != "" && api.Below(path, step.Lasting) {
+			put(&out, path, value)
+		}
+	}
+	return out
 }
 
 // decide makes a decision inside the core. It hashes the reads with the step's own outputs in

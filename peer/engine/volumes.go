@@ -16,9 +16,9 @@ import (
 const storageStep = "storage"
 
 // VolumesOf implements [podkind.Keeper].
-func (v *view) VolumesOf(pod api.Key) (machine string, volumes []string) {
+func (v *view) VolumesOf(pod api.Key) (machine string, volumes []string, dropped map[string]string) {
 	at := v.e.lastVolumes(crdt.Ref(pod))
-	return at.machine, at.volumes
+	return at.machine, at.volumes, at.dropped
 }
 
 // placedVolumes describes the volumes of one incarnation of a pod.
@@ -26,18 +26,21 @@ type placedVolumes struct {
 	pod     crdt.ID
 	machine string
 	volumes []string
-	since   time.Time // when the machine created or released them
+	dropped map[string]string // the machines of volumes that an edit removed
+	since   time.Time         // when the machine created or released them
 }
+
+func (p placedVolumes) exist() bool { return len(p.volumes)+len(p.dropped) > 0 }
 
 // lastVolumes returns the volumes of a pod, or else the latest ones of their owner.
 func (e *judge) lastVolumes(ref crdt.Ref) (last placedVolumes) {
 	if now, ok := e.Live(ref); ok {
-		if at := e.volumesOf(now); len(at.volumes) > 0 {
+		if at := e.volumesOf(now); at.exist() {
 			return at
 		}
 	}
 	for _, o := range e.sameOwner(ref) {
-		if at := e.volumesOf(o); len(at.volumes) > 0 && !at.since.Before(last.since) {
+		if at := e.volumesOf(o); at.exist() && !at.since.Before(last.since) {
 			last = at
 		}
 	}
@@ -57,7 +60,11 @@ func (e *judge) volumesOf(o *crdt.Object) (at placedVolumes) {
 		at.volumes = api.Fields(r.Outputs).Keys("status.volumes")
 	} else if e.turn.Now.Sub(at.since) < podkind.VolumesKept || e.hadParent(o, podkind.VolumesKept) {
 		at.volumes = volumeNames(o)
+	} else {
+		return at
 	}
+	placed, _ := o.Register("schedule")
+	at.dropped = api.Fields(placed.Outputs).Map("status.dropped")
 	return at
 }
 
@@ -82,11 +89,11 @@ func (e *judge) hadParent(o *crdt.Object, within time.Duration) bool {
 
 // locatesVolumes reports whether a deleted pod is the last record of where its parent's volumes are.
 func (e *judge) locatesVolumes(o *crdt.Object) bool {
-	return len(e.volumesOf(o).volumes) > 0 && e.hadParent(o, podkind.VolumesKept) && e.lastVolumes(o.Ref()).pod == o.ID()
+	return e.volumesOf(o).exist() && e.hadParent(o, podkind.VolumesKept) && e.lastVolumes(o.Ref()).pod == o.ID()
 }
 
 // IdleVolumes describes the volumes of a pod that a deployment removed when it was stopped or scaled down.
-type IdleVolumes struct{ PodID, Parent, Machine string }
+type IdleVolumes struct{ PodID, Parent, Owner, Machine string }
 
 // IdleVolumes returns the volumes that wait for the next pod of a deployment, in no order.
 func (q Queries) IdleVolumes() (list []IdleVolumes) {
@@ -95,8 +102,8 @@ func (q Queries) IdleVolumes() (list []IdleVolumes) {
 			continue
 		}
 		for _, o := range q.e.replica.State().Incarnations(ref) {
-			if q.e.hadParent(o, 0) && q.e.locatesVolumes(o) {
-				list = append(list, IdleVolumes{ShortID(o), t.parent, q.e.volumesOf(o).machine})
+			if at := q.e.volumesOf(o); len(at.volumes) > 0 && q.e.hadParent(o, 0) && q.e.locatesVolumes(o) {
+				list = append(list, IdleVolumes{ShortID(o), t.parent, podkind.VolumeOwner(api.Key(ref), o.Values()), at.machine})
 			}
 		}
 	}
