@@ -37,7 +37,9 @@ type Header struct {
 	Volumes map[string]string
 	// Released does the same for the pods that stopped or scaled-down deployments had.
 	Released map[string]string `json:",omitempty"`
-	Secrets  []vault.Item
+	// Owners holds the owners of the released volumes, by the IDs of their pods.
+	Owners  map[string]string `json:",omitempty"`
+	Secrets []vault.Item
 }
 
 // record is a batch of a log if Key is empty, or else a key of the store that is the same on all machines.

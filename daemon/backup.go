@@ -31,7 +31,7 @@ import (
 func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 	h := backup.Header{
 		Version: d.cfg.Version, Time: time.Now(), Genesis: d.home.log.Genesis().Bytes(), MachineKey: d.home.key,
-		Cuts: map[crdt.MachineID]crdt.Heads{}, Volumes: map[string]string{}, Released: map[string]string{},
+		Cuts: map[crdt.MachineID]crdt.Heads{}, Volumes: map[string]string{}, Released: map[string]string{}, Owners: map[string]string{},
 	}
 	if h.RootKey, err = identity.LoadKey(filepath.Join(d.cfg.Data, "root.key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -41,7 +41,7 @@ func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 			h.Cuts[m.ID] = c.CutOf(m.ID)
 		}
 		for _, v := range c.IdleVolumes() {
-			h.Released[v.PodID] = v.Parent + " on " + v.Machine
+			h.Released[v.PodID], h.Owners[v.PodID] = v.Parent+" on "+v.Machine, v.Owner
 		}
 		for _, o := range c.Objects("Pod") {
 			if status := o.Status(); len(status.Keys("status.volumes")) > 0 && !o.Deleted {
@@ -106,7 +106,7 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	if err := h.store.Close(); err != nil {
 		return err
 	}
-	if err := missingVolumes(cfg, from.Header); err != nil && !emptyVolumes {
+	if err := adoptVolumes(cfg, from.Header, emptyVolumes); err != nil {
 		return err
 	}
 	aside := cfg
@@ -129,23 +129,39 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	return fsync.Dir(cfg.Data)
 }
 
-func missingVolumes(cfg Config, h backup.Header) error {
+// isCopy reports whether a pod's directory has a volume with data, or is a full copy of empty volumes.
+func isCopy(dir string) bool {
+	data, _ := fs.Glob(os.DirFS(dir), "*/*")
+	entries, _ := os.ReadDir(dir)
+	return len(data) > 0 || len(entries) > 1 && entries[0].Name() == ownerFile
+}
+
+// adoptVolumes checks the volumes that a person copied here. It notes the owners of the released ones, since a copy
+// may lack that hidden file.
+func adoptVolumes(cfg Config, h backup.Header, mayLack bool) error {
 	v := volumes{dir: filepath.Join(cfg.Data, "volumes")}
+	for id, owner := range h.Owners {
+		if dir := v.released(id); filepath.IsLocal(id) && isCopy(dir) {
+			if err := os.WriteFile(filepath.Join(dir, ownerFile), []byte(owner), 0o600); err != nil {
+				return err
+			}
+		}
+	}
 	var missing []string
 	check := func(pods map[string]string, dir func(string) string) {
 		for id, pod := range pods {
-			if _, err := os.Stat(dir(id)); err != nil {
+			if !isCopy(dir(id)) {
 				missing = append(missing, fmt.Sprintf("  %s: %s\n", pod, dir(id)))
 			}
 		}
 	}
 	check(h.Volumes, v.kept)
 	check(h.Released, v.released)
-	if slices.Sort(missing); len(missing) == 0 {
+	if slices.Sort(missing); len(missing) == 0 || mayLack {
 		return nil
 	}
 	return fmt.Errorf("a backup holds no volumes, and this machine lacks those of\n%s"+
-		"Nothing was restored. Copy these directories here, or use --empty-volumes to start the pods without their data", strings.Join(missing, ""))
+		"Nothing was restored. Copy these directories here, with a subdirectory for each volume, or use --empty-volumes to start the pods without their data", strings.Join(missing, ""))
 }
 
 func (h *home) restore(from *backup.Reader, withVolumes bool) (err error) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/backup"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 )
@@ -140,5 +141,22 @@ func TestVolumesStayWithTheirDeployment(t *testing.T) {
 	}
 	if exists = false; len(left()) > 0 {
 		t.Error("the volumes of a deleted deployment stay for ever")
+	}
+}
+
+// A restore refuses empty directories, and hands data that was copied without the owner file to its next pod.
+func TestRestoreNeedsOnlyTheData(t *testing.T) {
+	cfg := Config{Data: t.TempDir()}
+	v := &volumes{dir: filepath.Join(cfg.Data, "volumes")}
+	h := backup.Header{Released: map[string]string{"a1": "db on m1"}, Owners: map[string]string{"a1": "deployment/db/db-0"}}
+	for _, dir := range []string{"", "data", "data/rows"} {
+		err := errors.Join(os.MkdirAll(filepath.Join(v.released("a1"), dir), 0o700), adoptVolumes(cfg, h, false))
+		if (err == nil) != (dir == "data/rows") {
+			t.Errorf("with the directory %q: %v", dir, err)
+		}
+	}
+	path, err := v.Ensure(t.Context(), host.VolumeDir{PodID: "a2", Owner: h.Owners["a1"], Name: "data"})
+	if _, lost := os.Stat(filepath.Join(path, "rows")); err != nil || lost != nil {
+		t.Errorf("the next pod lacks the data: %v, %v", err, lost)
 	}
 }
