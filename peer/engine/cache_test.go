@@ -27,3 +27,15 @@ func TestRemovedMachinesAreEvicted(t *testing.T) {
 		t.Errorf("%d of %d objects are cached, want %d at most", cached, len(e.objects), most)
 	}
 }
+
+// A machine gets an object although that of an earlier machine with its name was deleted.
+func TestMachineReplacesADeletedObject(t *testing.T) {
+	e := alone(t)
+	e.Settle()
+	old, _ := e.Live(e.selfRef())
+	e.Record(crdt.Change{Object: old.Ref(), Incarnation: old.ID(), Parents: old.Heads(), Author: "user:root", Ops: []crdt.Op{{Kind: crdt.OpDelete}}})
+	e.Settle()
+	if now, ok := e.Live(e.selfRef()); !ok || now.ID() == old.ID() {
+		t.Error("the machine has no new object")
+	}
+}

@@ -113,13 +113,13 @@ func (e *Engine) NextWake() time.Time {
 }
 
 // ensureSelf creates the object that describes this machine, once the log is complete enough to
-// show that it does not exist.
+// show that it does not exist. A deleted one belonged to an earlier machine of this name.
 func (e *Engine) ensureSelf() {
 	ref := e.selfRef()
-	if t := e.objects[ref]; t != nil && t.life != 0 {
+	if t := e.objects[ref]; t != nil && t.life != 0 && !t.snap().Deleted {
 		return
 	}
-	if _, member := e.turn.Trust.IDOf(e.turn.Self.Name); !member {
+	if id, member := e.turn.Trust.IDOf(e.turn.Self.Name); !member || id != e.turn.Self.ID {
 		return
 	}
 	if !e.replica.Synced() {
