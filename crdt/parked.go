@@ -26,6 +26,7 @@ func (e Entry) compare(o Entry) int {
 // Park replaces the changes that wait for other changes by their places in the log, once they take
 // half of the room. All applied changes must be in the log that Config.Recall reads.
 func (s *State) Park() {
+	s.room.shrink()
 	if s.cfg.Recall == nil || len(s.room.byID) <= s.room.limit/2 {
 		return
 	}
@@ -43,6 +44,14 @@ func (s *State) Park() {
 		delete(s.room.on, missing)
 	}
 	s.trim()
+}
+
+// shrink replaces maps that have become nearly empty, since a map never frees memory.
+func (r *room) shrink() {
+	n := len(r.byID) + len(r.parked)
+	if r.peak = max(r.peak, n); r.peak > 1024+4*n {
+		r.byID, r.on, r.parked, r.peak = maps.Collect(maps.All(r.byID)), maps.Collect(maps.All(r.on)), maps.Collect(maps.All(r.parked)), n
+	}
 }
 
 // take removes and returns the changes that wait for another one, parked ones included.

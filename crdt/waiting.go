@@ -30,6 +30,7 @@ type waiter struct {
 // the limit: a log that is read back from disk, actor by actor, may exceed it for a while.
 type room struct {
 	limit int
+	peak  int // the most keys that shrink has seen in these maps
 	byID  map[ID]*waiter
 	on    map[ID][]*waiter // by missing ID; zero for authorisation or level
 	// parked are the places of the parked changes, by missing ID.
