@@ -90,6 +90,7 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	c.laboratory(t, "start", "3")
 	pid := gets(first).number("containers.app.pid")
 
+	refuses(t, c.ask(t, 1, "half a certificate", "secret", "set", "db", "pem"), "a certificate and its key")
 	c.must(t, 1, "secret", "unset", "db", "user")
 	c.await(t, 1, "app", "blocked", func(s seen) bool { return s.GetObject().GetVerdict() == "blocked" })
 	if says(t, c.must(t, 1, "why", "app"), `secret/db, which has no value "user"`); !alive(pid) {
@@ -168,4 +169,24 @@ func TestCheckFindsDamagedValue(t *testing.T) {
 		t.Fatalf("can't damage %v", files)
 	}
 	refuses(t, c.ask(t, 1, "", "secret", "check", "frail"), "up to date on m3")
+}
+
+// Both sides of a partition generate a password under the same name. Neither one is lost.
+func TestSecretThatWasCreatedTwice(t *testing.T) {
+	c := need(t)
+	c.remove(t, "secret/twice")
+	c.whole(t)
+	const spec = "kind: Secret\nname: twice\nspec: {generate: {password: 32}}\n"
+	reveal := func(n int, name string) string { return c.must(t, n, "secret", "reveal", "twice", name) }
+	c.laboratory(t, "partition", "1/2,3")
+	c.apply(t, 1, "alice", spec)
+	c.apply(t, 2, "bob", spec)
+	want := map[string]bool{reveal(1, "password"): true, reveal(2, "password"): true}
+	c.laboratory(t, "heal")
+	c.await(t, 1, "secret/twice", "in conflict", func(s seen) bool { return len(s.GetObject().GetConflicts()) > 0 })
+	says(t, c.apply(t, 1, "alice", spec).err, "kept as password.other")
+	until(t, "all have both values", func() bool { return c.ask(t, 1, "", "secret", "check", "twice").code == 0 })
+	if got := map[string]bool{reveal(1, "password"): true, reveal(1, "password.other"): true}; len(got) != 2 || !maps.Equal(got, want) {
+		t.Errorf("the passwords were %v, and are %v", want, got)
+	}
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
 )
@@ -39,16 +41,31 @@ func (s *Server) seal(ctx context.Context, edits []peer.Edit, exact bool) (items
 		if e.Kind == peer.EditApply && !exact {
 			refs.Keep(e.Fields)
 		}
+		if e.Kind == peer.EditApply {
+			warnings = append(warnings, refs.Adopt(e.Key, e.Fields)...)
+		}
 		if !exact {
 			vault.Generate(e.Fields)
 		}
+		pem := e.Fields.String(site.CertificateField)
 		more, err := s.cfg.Vault.Seal(e.Key, refs, e.Fields)
+		if err == nil && pem != e.Fields.String(site.CertificateField) { // it was a value, not a reference
+			err = checkCertificate(e.Key, []byte(pem))
+		}
 		if err != nil {
 			return nil, nil, err
 		}
 		items = append(items, more...)
 	}
 	return items, warnings, nil
+}
+
+// checkCertificate refuses a value that sites can't serve. They would fail only after their next restart.
+func checkCertificate(key api.Key, pem []byte) error {
+	if _, err := tls.X509KeyPair(pem, pem); err != nil {
+		return api.Errorf(api.SpecInvalid, "%s: the value pem is for sites, and must hold a certificate and its key (%v); give other data another name", key, err)
+	}
+	return nil
 }
 
 // discard erases the items of a change that failed, unless the log has it after all.

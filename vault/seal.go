@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,6 +17,8 @@ import (
 type Refs struct {
 	// Current holds those of the spec, by the names of the values. It is nil if the secret doesn't exist.
 	Current map[string]string
+	// Rivals holds those of secrets that were created under the same name during a partition, and lost it.
+	Rivals []map[string]string
 	// Kept also lists those of earlier revisions, which a rollout or rollback may need. Erased lists those of deleted
 	// incarnations.
 	Kept, Erased []string
@@ -29,6 +32,8 @@ func RefsOf(incarnations []*crdt.Object) (r Refs) {
 			list = &r.Erased
 		} else if o.HoldsName() {
 			r.Current = api.Fields(o.Values()).Map(secret.Values)
+		} else {
+			r.Rivals = append(r.Rivals, api.Fields(o.Values()).Map(secret.Values))
 		}
 		for _, rev := range o.Revs() {
 			for _, op := range rev.Ops {
@@ -72,6 +77,22 @@ func (r Refs) Keep(f api.Fields) {
 			f[path] = api.Str(ref)
 		}
 	}
+}
+
+// Adopt adds the values of the rivals to a spec, since applying it deletes them. One of their passwords may already
+// protect data. Adopt returns a warning for each value.
+func (r Refs) Adopt(key api.Key, f api.Fields) (warnings []string) {
+	for _, rival := range r.Rivals {
+		for _, name := range slices.Sorted(maps.Keys(rival)) {
+			free := name
+			for f.Has(api.Child(secret.Values, free)) {
+				free += ".other"
+			}
+			f[api.Child(secret.Values, free)] = api.Str(rival[name])
+			warnings = append(warnings, fmt.Sprintf("%s was created twice during a partition; the other side's value %s is kept as %s", key, name, free))
+		}
+	}
+	return warnings
 }
 
 // Generate adds a random value for each length in f that has none.
