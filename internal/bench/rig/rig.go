@@ -71,6 +71,7 @@ func Open(cfg Config) (*Rig, error) {
 		cfg: cfg, name: MachineName(cfg.Machine), Store: s, log: log, verifier: peer.NewVerifier(crdt.VerifyEd25519),
 		Ready: make(chan struct{}),
 	}
+	r.verifier.Update(log.Snapshot()) // connections may come before the core is open
 	r.Driver, err = peer.NewDriver(peer.DriverConfig{
 		Open: r.open, Transport: r, Host: newHost(fmt.Sprintf("192.0.2.%d", cfg.Machine)), Verifier: r.verifier, Logger: cfg.Logger,
 	})
