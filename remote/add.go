@@ -230,6 +230,9 @@ func (in Installer) start(ctx context.Context, h Host) error {
 	}
 	why, err := peer.Why(ctx, &apiv1.WhyRequest{Key: &apiv1.Key{Kind: "Machine", Name: name}})
 	for _, f := range why.GetBeside() {
+		if in.Backup != nil && strings.HasPrefix(f.GetSentence(), "quorum ") {
+			continue // the restore has reset it, which takes a minute
+		}
 		in.Say("%s: %s. %s", h, f.GetSentence(), f.GetFix())
 	}
 	in.Say("%s: runs as machine %s", h, name)
