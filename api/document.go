@@ -18,6 +18,7 @@ type document struct {
 	values   map[string]Position // position of a path's value
 	problems []Problem
 	found    bool // the document is not empty
+	secret   bool // it looks like a Secret, so problems must not quote it
 }
 
 // maxDepth limits how deep maps and lists may be nested. No table comes near it.
@@ -25,11 +26,11 @@ const maxDepth = 32
 
 // position converts the position of a token in the document into one in the file.
 func (d *document) position(tk *token.Token) Position {
-	p := Position{File: d.file, Line: d.line + 1, Column: 1}
+	p := Position{File: d.file, Line: d.line + 1, Column: 1, secret: d.secret}
 	if tk != nil && tk.Position != nil {
 		p.Line, p.Column = d.line+tk.Position.Line, tk.Position.Column
 	}
-	if i := p.Line - d.line - 1; i >= 0 && i < len(d.lines) {
+	if i := p.Line - d.line - 1; i >= 0 && i < len(d.lines) && !d.secret {
 		p.Source = d.lines[i]
 	}
 	return p

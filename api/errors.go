@@ -11,6 +11,7 @@ import (
 const (
 	AlreadyExists       = "AlreadyExists"
 	AmbiguousRev        = "AmbiguousRev"
+	CertificateFailed   = "CertificateFailed"
 	ClockSkew           = "ClockSkew"
 	Conflict            = "Conflict"
 	ContainerExited     = "ContainerExited"
@@ -44,6 +45,7 @@ const (
 	ObjectMissing       = "ObjectMissing"
 	ObjectNotUp         = "ObjectNotUp"
 	OutOfMemory         = "OutOfMemory"
+	OverDiskLimit       = "OverDiskLimit"
 	ReadinessFailed     = "ReadinessFailed"
 	Refused             = "Refused"
 	PoolExhausted       = "PoolExhausted"
@@ -65,7 +67,14 @@ const (
 	UndoFailed          = "UndoFailed"
 	ValueMissing        = "ValueMissing"
 	ValueUnavailable    = "ValueUnavailable"
-	VolumesStay         = "VolumesStay"
+	VolumesElsewhere    = "VolumesElsewhere"
+	VolumeMissing       = "VolumeMissing"
+	VolumeUnplaced      = "VolumeUnplaced"
+	VolumeLost          = "VolumeLost"
+	JobFailed           = "JobFailed"
+	RolledBack          = "RolledBack"
+	VolumeFull          = "VolumeFull"
+	BackupFailed        = "BackupFailed"
 	WrongCluster        = "WrongCluster"
 	WrongOwner          = "WrongOwner"
 )
@@ -94,6 +103,8 @@ func CodeByName(name string) (Code, bool) {
 var codes = []Code{
 	{AlreadyExists, "An object of this name already exists.", "Choose another name, or change the object with `peer apply`."},
 	{AmbiguousRev, "Two people wrote a revision with this number at the same time.", "Name one of the revisions that the message lists."},
+	{BackupFailed, "A backup has failed or is late.", "Check the target and the secret, and then run `peer volume backup`."},
+	{CertificateFailed, "A site's certificate could not be ordered or renewed. An earlier one stays in use.", "Check that the machines reach the authority, and that every host of the site leads to them on port 80."},
 	{ClockSkew, "The machine's clock differs too much from the cluster's.", "Set the clock, or run a time service such as systemd-timesyncd."},
 	{Conflict, "Two people changed the same field at the same time.", "Compare the values with `peer status`, and set the field again."},
 	{ContainerExited, "A container exited.", "Read its last lines with `peer logs --previous`."},
@@ -109,6 +120,7 @@ var codes = []Code{
 	{ImagePlatform, "The image was not built for the machine's architecture.", "Build it for that architecture, or set spec.require to a label that only suitable machines have."},
 	{Internal, "An internal error occurred. This is a bug in Starling.", "Report it with the message and the peer's log."},
 	{Invalid, "A name, an address or a message is invalid.", "Correct the error that the message describes. Nothing was changed."},
+	{JobFailed, "The last run of a job has failed.", "Fix the cause. Then `peer job run` starts it again."},
 	{LabelMissing, "No machine has a label that the pod requires.", "Add the label to a machine, or change spec.require."},
 	{LinkMissing, "A network link of the machine, which an interface of the pod needs, is missing, is down, or has too small an MTU.", "Repair the link, or move the pod to another machine with spec.require. The pod then starts automatically."},
 	{LivenessFailed, "A container is restarted because its liveness probe failed.", "Read the container's output with `peer logs --previous`, and try the probe's port with `peer forward`."},
@@ -127,12 +139,14 @@ var codes = []Code{
 	{ObjectMissing, "An object requires another one that does not exist.", "Create it, or remove it from spec.dependsOn or spec.bindsTo."},
 	{ObjectNotUp, "An object requires another one that is not up.", "Fix the other object first. The step then runs automatically."},
 	{OutOfMemory, "A container was killed because it used more memory than its limit, or because its machine's pods used all memory.", "Set resources.memory to what the program needs, or reduce the program's memory use."},
+	{OverDiskLimit, "A container was killed because its files outside of mounts took more space than its limit.", "Raise resources.disk, or mount a volume where the program writes."},
 	{PoolExhausted, "A pool has no free address for a service.", "Add a prefix to the pool, or delete a service that uses one of its addresses."},
 	{PortInUse, "Another program on the machine already listens on a host port of the pod.", "Stop that program, or choose another port in spec.containers.*.hostPorts. The pod then starts automatically."},
 	{ReadinessFailed, "A container is running, but its readiness probe fails.", "Read the container's output with `peer logs`, and try the probe's port with `peer forward`."},
 	{Refused, "The machine does not have enough free capacity for the pod that was placed on it.", "Nothing: the pod is placed on another machine. If no machine fits, free some capacity."},
 	{RegistryUnreachable, "The registry of the image does not answer.", "Check the registry and the machine's network, or load the image with `peer image load`."},
 	{RequirementCycle, "Objects require each other in a cycle, so none of them can start.", "Remove one of the objects from dependsOn or bindsTo."},
+	{RolledBack, "The newest revision has failed, so the pods run an earlier one.", "Fix the spec, or undo the change with `peer rollback`. If the cause was elsewhere, use `peer roll NAME retry`."},
 	{RuntimeUnavailable, "The container runtime does not answer.", "Start containerd. If it is not installed, install it."},
 	{ServiceMissing, "A site sends requests to a deployment or service, or to a port of it, that does not exist. The other routes work.", "Create the deployment or service, or correct the site's to or split."},
 	{SpecInvalid, "The spec has fields that are unknown, missing or invalid.", "Correct the error that the message describes. Nothing was changed."},
@@ -148,8 +162,11 @@ var codes = []Code{
 	{UndoFailed, "Undoing a step failed. It is retried with increasing delays.", "Fix the problem that the message names, or skip the step with `peer switch --skip`."},
 	{ValueMissing, "An object uses a value of a config or secret that does not exist.", "Correct the name, or add the value with `peer apply` or `peer secret set`. The step then runs automatically."},
 	{ValueUnavailable, "A value of a config or secret has not reached this machine, or was erased.", "Bring back the machine on which it was set, or set it again."},
-	{VolumesStay, "The pod's volumes are on a machine that can't run it, and they can't move.",
-		"Bring that machine back with `peer machine resume`, or undo the edit that makes the pod too large for it. To continue without the data, rename the volumes in spec.volumes."},
+	{VolumeFull, "A volume has no free space.", "Increase its size in the spec, which needs no restart, or delete files."},
+	{VolumeLost, "The latest data of a volume is on no machine of the cluster.", "Mount its disk if that is missing. Otherwise continue from a backup with `peer volume restore`, or from other data with `peer volume recover`."},
+	{VolumeMissing, "A volume that the pod names does not exist.", "Create it with `peer apply`, or bring a deleted one back with `peer rollback`. For one in spec.volumes, apply the pod's or deployment's spec again."},
+	{VolumeUnplaced, "No machine fits the pods of a volume, so it can't move or get a copy.", "Add or resume a machine, or ask for less in the spec of the pods."},
+	{VolumesElsewhere, "The pod's volumes are on a machine that can't run it.", "They move by themselves if another machine fits; `peer volume ls` shows the progress."},
 	{WrongCluster, "The token or the peer belongs to another cluster.", "Use a token of the cluster at that address."},
 	{WrongOwner, "The field has another owner.", "Find the owner with `peer explain`, and edit a field that the owner reads."},
 }
@@ -203,3 +220,6 @@ func CodeOf(err error) string {
 	}
 	return Internal
 }
+
+// Final reports whether a code says that work has failed, and is not retried.
+func Final(code string) bool { return code == JobFailed || code == RolledBack }

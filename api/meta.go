@@ -18,7 +18,7 @@ var habits = map[string]string{
 	"apiVersion": "unknown field; Starling's specs have no API version, so leave it out",
 	"metadata":   "unknown field; write name, namespace and spec.labels instead",
 	"status":     "loops write the status; leave it out",
-	"services":   "unknown field; if this is a Compose file, convert it with `peer import FILE`",
+	"services":   "unknown field; if this is a Compose file, give its own name to -f",
 }
 
 // spec turns the flat document into a Spec. It adds the faults to d.problems.

@@ -24,6 +24,8 @@ type Position struct {
 	Line, Column int
 	// Source is the text of the line.
 	Source string
+	// secret is true in the document of a Secret. Source is empty then.
+	secret bool
 }
 
 // IsZero reports whether the position is unknown.
@@ -37,6 +39,9 @@ func (p Problem) String() string {
 	}
 	if p.At.IsZero() {
 		return text
+	}
+	if p.At.secret {
+		return fmt.Sprintf("%s:%d:%d: %s", p.At.File, p.At.Line, p.At.Column, text)
 	}
 	return fmt.Sprintf("%s:%d:%d: %s\n%s", p.At.File, p.At.Line, p.At.Column, text, p.At.caret())
 }

@@ -16,6 +16,20 @@ import (
 
 // drawValue draws a canonical value from all that a field's type allows.
 func drawValue(t *rapid.T, f api.Field) string {
+	switch strings.TrimPrefix(f.Path, "spec.containers.*.") {
+	case "security.add", "security.drop":
+		return api.List("NET_ADMIN")
+	case "devices":
+		return api.List("/dev/kvm", "/dev/sdb:/dev/disk:r")
+	case "spec.host":
+		return api.List("pid")
+	case "spec.network.nameservers":
+		return api.List("192.0.2.53")
+	case "spec.hostname":
+		return api.Str("mail.example.com")
+	case "spec.extraHosts.*":
+		return api.List("machine", "::1")
+	}
 	switch f.Type {
 	case api.TypeInt:
 		return api.Int(rapid.Int64Min(0).Draw(t, "int"))
@@ -88,6 +102,12 @@ func drawFields(t *rapid.T, k api.Table) api.Fields {
 				f[path] = drawValue(t, *n.Field)
 			}
 		case n.Name == "mounts": // a mount needs an existing volume and its own path
+		case n.Path == "spec.volumes.*", n.Path == "spec" && k.Name == "Volume": // most fields need others
+			f[path+".size"] = drawValue(t, api.Field{Type: api.TypeBytes})
+		case n.Name == "ulimits":
+			f[path+".nofile"] = api.Str("10:20")
+		case n.Name == "sysctls":
+			f[api.Child(path, "net.core.somaxconn")] = api.Str("1024")
 		case n.Name == "probes": // a probe has exactly one method
 		case n.Name == "hostPorts": // a host port needs an existing port
 		case strings.HasSuffix(n.Path, ".network.interfaces"), strings.HasSuffix(n.Path, ".network.routes"): // a route needs an interface
@@ -112,6 +132,13 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 	switch k.Name {
 	case "Pod":
 		fitTogether(t, f, "spec")
+	case "Job":
+		f["spec.restart"] = `"never"` // as its pods have it
+		defer delete(f, "spec.restart")
+		for _, name := range []string{"schedule", "timeZone", "completions", "parallel", "retries"} {
+			delete(f, "spec."+name)
+		}
+		fitTogether(t, f, "spec")
 	case "Config":
 		for _, name := range f.Keys("spec.values") {
 			delete(f, api.Child("spec.files", name))
@@ -126,6 +153,7 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 		f["spec.entries"], f["spec.by"], f["spec.notBy"] = api.Int(rapid.IntRange(2, 600).Draw(t, "entries")), api.List("user:*", "loop:deployment"), api.List("user:bob")
 		delete(f, "spec.where")
 	case "Deployment":
+		delete(f, "spec.perMachine")
 		fitTogether(t, f, "spec")
 		f["spec.scaling"] = api.Str("autoscaler")
 		for _, path := range []string{"spec.replicas", "lifecycle.percent", "spec.surge", "spec.unavailable"} {
@@ -174,7 +202,7 @@ func fitSite(t *rapid.T, f api.Fields) {
 	}
 	if rapid.Bool().Draw(t, "acme") {
 		f["spec.tls.acme.email"], f["spec.tls.acme.trust"] = api.Str("a@example.com"), api.Str("/etc/ca.pem")
-		f["spec.tls.acme.directory"] = api.Str("https://example.com/dir")
+		f["spec.tls.acme.directory"], f["spec.hosts"] = api.Str("https://example.com/dir"), api.List("shop.example.com")
 	} else {
 		f["spec.tls.secret"] = api.Str("shop")
 	}
@@ -183,11 +211,17 @@ func fitSite(t *rapid.T, f api.Fields) {
 // fitTogether makes the fields that were drawn for a pod's spec, or for a template, consistent.
 func fitTogether(t *rapid.T, f api.Fields, spec string) {
 	mountAll(f, spec)
+	if f.String(spec+".onLoss") == "replace" {
+		delete(f, spec+".onLoss")
+	}
 	connectAll(t, f, spec+".network")
 	spreadPorts(f, spec+".containers.*.ports.*")
 	host := int64(1000)
 	for _, c := range f.Keys(spec + ".containers") {
 		at := api.Child(spec+".containers", c)
+		if c == f.Keys(spec + ".containers")[0] || f.String(at+".role") == "init" { // it may get probes
+			delete(f, at+".role")
+		}
 		if processes := at + ".resources.processes"; f.Has(processes) {
 			f[processes] = api.Int(rapid.IntRange(1, 4<<20).Draw(t, processes))
 		}

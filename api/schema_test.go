@@ -138,7 +138,7 @@ func TestEffective(t *testing.T) {
 		"spec.containers.app.mounts.data.path":  api.Str("/data"),
 		"spec.containers.side.mounts.data.path": api.Str("/data"),
 		"spec.containers.side.image":            api.Str("b"),
-		"spec.volumes.data.type":                api.Str(pod.VolumeDirectory),
+		"spec.volumes.data.type":                api.Str("directory"),
 		"spec.stop.grace":                       api.Duration(3e9),
 	}
 	before := in.Clone()
@@ -148,7 +148,6 @@ func TestEffective(t *testing.T) {
 		"spec.containers.side.mounts.data.readonly": "false",
 		"spec.onLoss":       `"wait"`,
 		"spec.stop.grace":   `"3s"`,
-		"spec.stop.signal":  `"SIGTERM"`,
 		"lifecycle.target":  `"ready"`,
 		"lifecycle.restart": "0",
 	} {

@@ -12,7 +12,6 @@ import (
 	"pgregory.net/rapid"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/kinds/pod"
 )
 
 // TestNormalizeIsStable shows that normalizing fields twice changes nothing, and that an object is
@@ -35,7 +34,7 @@ func TestNormalizeIsStable(t *testing.T) {
 
 // TestValidateMerges shows that a merge of two valid specs can be invalid.
 func TestValidateMerges(t *testing.T) {
-	base := api.Fields{"spec.containers.app.image": api.Str("a"), "spec.volumes.data.type": api.Str(pod.VolumeDirectory)}
+	base := api.Fields{"spec.containers.app.image": api.Str("a"), "spec.volumes.data.type": api.Str("directory")}
 	with := func(f api.Fields, edits ...string) api.Fields {
 		f = f.Clone()
 		for i := 0; i < len(edits); i += 2 {
@@ -56,7 +55,7 @@ func TestValidateMerges(t *testing.T) {
 			with(base, "spec.volumes.data.type", "", "spec.containers.app.mounts.data.path", api.Str("/data"))},
 		{"the last container removed", "spec.containers: a pod needs at least one container",
 			with(base, "spec.containers.app.image", "")},
-		{"a field of a later version", "spec.futures: unknown field; the fields are containers, require, dependsOn, bindsTo, restart, stop, onLoss, grace, volumes, network, runtime, labels",
+		{"a field of a later version", "spec.futures: unknown field; the fields are containers, require, spread, dependsOn, bindsTo, restart, stop, onLoss, grace, network, runtime, labels, host, sysctls, hostname, extraHosts, volumes",
 			with(base, "spec.futures", "1")},
 		{"a path spelled in two ways", `spec.labels."a": write this path as spec.labels.a`,
 			with(base, `spec.labels."a"`, api.Str("x"))},

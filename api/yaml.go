@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,8 +79,18 @@ func (c *Catalog) ParseYAML(file string, data []byte) ([]Spec, error) {
 	return specs, nil
 }
 
+var (
+	secretKind = regexp.MustCompile(`(?i)\bkind["']?\s*:\s*["']?secrets?\b`)
+	quotation  = regexp.MustCompile(`".*"`)
+)
+
 // invalid returns an error with the problems in the order of the file.
 func invalid(file string, problems []Problem) error {
+	for i, p := range problems {
+		if p.At.secret && (p.Path == "" || Below(p.Path, "spec.values")) {
+			problems[i].Message = quotation.ReplaceAllString(p.Message, `"…"`)
+		}
+	}
 	slices.SortStableFunc(problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.At.Line, b.At.Line), cmp.Compare(a.At.Column, b.At.Column))
 	})
@@ -117,7 +128,7 @@ func splitDocuments(file, text string) []*document {
 			line = "   " + rest // keeps the columns
 		}
 		d := docs[len(docs)-1]
-		d.lines = append(d.lines, line)
+		d.lines, d.secret = append(d.lines, line), d.secret || secretKind.MatchString(line)
 	}
 	return docs
 }

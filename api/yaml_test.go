@@ -94,3 +94,12 @@ func TestLocate(t *testing.T) {
 		t.Error("Locate changed its argument")
 	}
 }
+
+func TestErrorsQuoteNoSecret(t *testing.T) {
+	for _, value := range []string{"987654", "[x987654]", "*987654", `"987654`, "|x987654", "{b: x987654}", "x987654: y"} {
+		_, err := builtin.ParseYAML("f", []byte("kind: Secret\nname: x\nspec:\n  values:\n    a: "+value+"\n"))
+		if err == nil || strings.Contains(err.Error(), "987654") || !strings.Contains(err.Error(), "f:5:") {
+			t.Errorf("%s: %v", value, err)
+		}
+	}
+}

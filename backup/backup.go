@@ -32,13 +32,7 @@ type Header struct {
 	// MachineKey admits the first new machine. RootKey is nil unless the machine had it.
 	MachineKey, RootKey ed25519.PrivateKey
 	// Cuts holds the heads of each member's logs, for its removal.
-	Cuts map[crdt.MachineID]crdt.Heads
-	// Volumes describes the pods that have volumes, by their IDs.
-	Volumes map[string]string
-	// Released does the same for the pods that stopped or scaled-down deployments had.
-	Released map[string]string `json:",omitempty"`
-	// Owners holds the owners of the released volumes, by the IDs of their pods.
-	Owners  map[string]string `json:",omitempty"`
+	Cuts    map[crdt.MachineID]crdt.Heads
 	Secrets []vault.Item
 }
 

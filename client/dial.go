@@ -62,6 +62,9 @@ func Upload[T any](ctx context.Context, call func(context.Context) (*connect.Cli
 	return stream.CloseAndReceive()
 }
 
+// RoundTrip sends a plain HTTP request to the peer, such as one for its registry at http://peer/v2/.
+func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) { return c.http.Do(r) }
+
 // Close closes idle connections.
 func (c *Client) Close() {
 	c.http.calls.CloseIdleConnections()

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -48,6 +49,12 @@ func PodOf(ctx context.Context, peer apiv1connect.StarlingClient, parent *apiv1.
 	if len(pods) == 0 {
 		return nil, 0, nil
 	}
+	if pods[0].GetFields()["spec.parent.ticket"] != "" { // of a job, the latest is of interest
+		slices.SortStableFunc(pods, func(a, b *apiv1.Object) int { return cmp.Compare(b.GetCreatedMs(), a.GetCreatedMs()) })
+	}
 	ready := slices.IndexFunc(pods, func(o *apiv1.Object) bool { return o.GetStatus()["status.ready"] == "true" })
 	return pods[max(ready, 0)].GetKey(), len(pods), nil
 }
+
+// ParentID returns the ID of the object that created a pod, or "".
+func ParentID(pod *apiv1.Object) string { return api.Fields(pod.GetFields()).String("spec.parent.id") }

@@ -1,77 +1,126 @@
 package compose
 
 import (
-	"bytes"
+	"context"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite the files in testdata")
+var rewrite = flag.Bool("rewrite", false, "rewrite testdata/shop.txt")
 
-// The converted objects and the omissions are compared with a file that people can review.
-func TestConversions(t *testing.T) {
-	for name, o := range map[string]Options{
-		"shop":       {Environment: []string{"GREETING=good day"}, Namespace: "default"},
-		"shop-night": {Profiles: []string{"night"}, Namespace: "shop"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			o.Files = []string{"testdata/shop.yaml"}
-			objects, left, err := Read(t.Context(), o)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var b bytes.Buffer
-			for _, object := range objects {
-				text := kinds.Catalog().Render(object.Key, object.Fields)
-				again, err := kinds.Catalog().ParseYAML("converted", text)
-				if err != nil || len(again) != 1 || again[0].Key != object.Key {
-					t.Errorf("can't be applied: %v in\n%s", err, text)
-				}
-				b.Write(text)
-				b.WriteString("---\n")
-			}
-			for _, l := range left {
-				b.WriteString("# " + l.String() + "\n")
-			}
-			path := filepath.Join("testdata", name+".txt")
-			if *rewrite {
-				if err := os.WriteFile(path, b.Bytes(), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			}
-			want, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if b.String() != string(want) {
-				t.Errorf("the conversion is\n%s\nwant\n%s", b.String(), want)
-			}
-		})
+func TestShop(t *testing.T) {
+	p, err := Read(t.Context(), Options{Files: []string{"testdata/shop/compose.yaml"}, Without: []string{"proxy"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := strings.Join(p.Omitted, "\n") + "\n\n" + strings.Join(p.Notes, "\n") + "\n"
+	for _, key := range p.Keys() {
+		got += "---\n" + string(kinds.Catalog().Render(key, p.Objects[key]))
+	}
+	if *rewrite {
+		os.WriteFile("testdata/shop.txt", []byte(got), 0o644)
+	}
+	if want, _ := os.ReadFile("testdata/shop.txt"); got != string(want) {
+		t.Errorf("this differs from testdata/shop.txt:\n%s", got)
 	}
 }
 
-func TestFilesThatCantBeConverted(t *testing.T) {
-	for name, test := range map[string]struct{ text, want string }{
-		"no YAML":         {"services: [", "read the Compose files"},
-		"no such field":   {"services: {a: {image: x, imag: y}}", "imag"},
-		"nothing to run":  {"services: {a: {build: .}}", "services.a: it has no image"},
-		"no name":         {"services: {a.b: {image: x}}", "services.a.b: \"a.b\" is not a name"},
-		"a strange grace": {"services: {a: {image: x, stop_signal: SIGNONE}}", "services.a: its specification is invalid here: spec.stop.signal"},
+func read(t *testing.T, services string, o Options) (*Project, error) {
+	dir := t.TempDir()
+	for name, content := range map[string]string{"compose.yaml": "services: {" + services + "}", "large": ""} {
+		os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644)
+	}
+	os.Truncate(filepath.Join(dir, "large"), 33<<20)
+	o.Files, o.Name = []string{filepath.Join(dir, "compose.yaml")}, "p"
+	return Read(t.Context(), o)
+}
+
+func TestRefusals(t *testing.T) {
+	for services, want := range map[string]string{
+		`a: {image: a, volumes: ["/run/docker.sock:/s"]}`:                `--without a`,
+		`a: {image: a, volumes: ["./large:/b"]}`:                         `more than 32Mi`,
+		`a: {image: a, volumes: ["./x/y:/a", "./x-y:/b"]}`:               `would both become volume/p/x-y`,
+		`a: {image: a, command: ["${PASSWORD}"]}`:                        `services.a.command: PASSWORD is not set`,
+		`a: {image: "${IMAGE:?choose one}"}`:                             `choose one`,
+		`a: {image: "a:${TAG}"}`:                                         `TAG is not set`,
+		`a: {image: a, prots: []}`:                                       `services.a.prots is not a setting`,
+		`a: {image: a, cap_add: [FLY]}`:                                  `services.a, as deployment/p/a`,
+		`a: {image: a, ports: ["80:1"]}, b: {image: a, ports: ["80:1"]}`: `80 leads to port 1 of a`,
 	} {
-		t.Run(name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "compose.yaml")
-			if err := os.WriteFile(path, []byte(test.text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			_, _, err := Read(t.Context(), Options{Files: []string{path}, Namespace: "default"})
-			if err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("Read returned %v, want %q", err, test.want)
-			}
-		})
+		if _, err := read(t, services, Options{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", services, err, want)
+		}
+	}
+}
+
+func TestMissingVariableIsAskedForOnce(t *testing.T) {
+	asked := ""
+	p, err := read(t, `a: {image: "${A}:${A}${B:-1}", profiles: [x]}`, Options{Profiles: []string{"x"}, Ask: func(name string) (string, error) {
+		asked += name
+		return "v", nil
+	}})
+	if err != nil || asked != "A" || p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].String(app+"image") != "v:v1" {
+		t.Errorf("asked for %q and got %v, %v", asked, p, err)
+	}
+}
+
+type cluster map[api.Key]api.Fields
+
+func (c cluster) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+	if f := c[api.Key{Kind: r.GetKind(), Namespace: r.GetNamespace(), Name: r.GetName()}]; f != nil {
+		return &apiv1.GetResponse{Objects: []*apiv1.Object{{Fields: f}}}, nil
+	}
+	return nil, nil
+}
+
+// plan returns a project as it would be applied, and the objects to prune.
+func (c cluster) plan(t *testing.T, services string, o Options) (p *Project, gone []api.Key) {
+	t.Helper()
+	p, err := read(t, services, o)
+	if err == nil {
+		gone, err = p.Track(t.Context(), c, true)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p, gone
+}
+
+func TestServicesThatAreLeftOutStay(t *testing.T) {
+	const services = `a: {image: a, container_name: alias}, b: {image: b, profiles: [x], depends_on: [a]}`
+	first, _ := cluster{}.plan(t, services+", c: {image: c}", Options{Profiles: []string{"x"}})
+	c := cluster(first.Objects)
+	p, gone := c.plan(t, services, Options{Without: []string{"a"}})
+	if fmt.Sprint(gone) != "[deployment/p/c service/p/c]" {
+		t.Errorf("pruned %v", gone)
+	}
+	if gone, err := p.Applied(t.Context(), c); fmt.Sprint(gone) != "[deployment/p/b deployment/p/c service/p/b service/p/c]" {
+		t.Errorf("deleted %v, %v", gone, err)
+	}
+}
+
+func TestApplyKeepsTheDeployedImage(t *testing.T) {
+	const services = `a: {image: a, build: .}, b: {image: a}`
+	first, _ := cluster{}.plan(t, services, Options{Build: func(context.Context, Build) (string, error) { return "a@sha256:1", nil }})
+	if p, _ := cluster(first.Objects).plan(t, services, Options{}); fmt.Sprint(p.Objects) != fmt.Sprint(first.Objects) {
+		t.Errorf("got %v, want %v", p.Objects, first.Objects)
+	}
+}
+
+func TestJobChangesWithItsFiles(t *testing.T) {
+	job := func(comment string) string {
+		p, _ := cluster{}.plan(t, `a: {image: a, restart: "no", volumes: ["./compose.yaml:/f:ro"]}} # `+comment, Options{})
+		return fmt.Sprint(p.Objects[api.Key{Kind: "Job", Namespace: "p", Name: "a"}])
+	}
+	if first := job("1"); first != job("1") || first == job("2") {
+		t.Errorf("the job does not follow its files: %s", first)
 	}
 }

@@ -1,7 +1,5 @@
-// Package compose converts Compose files (https://compose-spec.io) to Starling's objects. [Read] is its only
-// entry point.
+// Package compose reads Compose files (https://compose-spec.io) as Starling's objects. Start at [Read].
 //
-// A Compose service becomes a Deployment, or a Pod if it has exactly one replica. A Pod with ports gets a Service of
-// the same name, so that the others can find it as before. Settings without a counterpart are left out and listed,
-// never guessed.
+// A project becomes a namespace, and a service a Deployment or a Job. The conversion takes each setting that it
+// handles out of the service, and reports the rest as omitted. So a setting that it has never heard of is reported, too.
 package compose

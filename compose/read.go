@@ -1,85 +1,235 @@
 package compose
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/cli"
+	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
 )
 
 // Options configures [Read].
 type Options struct {
 	// Files lists the Compose files. Later files override earlier ones. Required.
 	Files []string
-	// Profiles selects Compose services beside those that have no profile.
-	Profiles []string
-	// Environment holds the values for ${NAME} in the files, as "NAME=value". A .env file beside the first file
-	// adds those that are missing.
-	Environment []string
-	// Namespace is the namespace of the objects. Required.
+	// Name replaces the project's name.
+	Name string
+	// Profiles selects services beside those that have no profile. Without lists services to leave out.
+	Profiles, Without []string
+	// Environment holds the values for ${NAME} in the files, as "NAME=value". EnvFiles add those that are missing; by
+	// default, the .env beside the first file.
+	Environment, EnvFiles []string
+	// Ask returns the value of a variable that has none. If it is nil, the variable is empty.
+	Ask func(name string) (string, error)
+	// Build builds an image and gives it to the cluster. It returns the reference for specs. If it is nil, images have to exist.
+	Build func(context.Context, Build) (string, error)
+}
+
+// Project is the meaning of Compose files.
+type Project struct {
 	Namespace string
+	Objects   map[api.Key]api.Fields
+	// Omitted lists the settings that have no effect, each with its place and the reason. Notes lists other things that
+	// a person should know. Both are sorted.
+	Omitted, Notes []string
+
+	unbuilt []string // images with a build that did not run
+	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
+	dormant, spared []api.Key
 }
 
-// Object is one converted object.
-type Object struct {
-	Key    api.Key
-	Fields api.Fields
-}
+var (
+	composeKey = regexp.MustCompile(`(?m)^["']?(services|include|volumes|networks)["']?\s*:`)
+	specKey    = regexp.MustCompile(`(?m)^["']?kind["']?\s*:`)
+)
 
-// Omission is a setting that the objects lack.
-type Omission struct {
-	// Service and Field locate the setting in the files.
-	Service, Field string
-	// Why says why the setting was left out, and what to do instead.
-	Why string
-}
+// Is reports whether a YAML file is a Compose file.
+func Is(content []byte) bool { return composeKey.Match(content) && !specKey.Match(content) }
 
-// String returns the omission on one line, for people.
-func (o Omission) String() string {
-	return fmt.Sprintf("services.%s.%s: %s", o.Service, o.Field, o.Why)
-}
-
-// Read reads the files and converts them. It returns the objects and the omissions in the order of the services' names.
-func Read(ctx context.Context, o Options) ([]Object, []Omission, error) {
+// Read reads the files, and those that they mount.
+func Read(ctx context.Context, o Options) (*Project, error) {
+	p := newConversion()
+	p.building = o.Build != nil
+	p.vars = variables{project: p.Project, ask: o.Ask, given: map[string]string{}, secrets: map[string]string{}, absolute: map[string]bool{}}
 	options, err := cli.NewProjectOptions(o.Files,
-		cli.WithEnv(o.Environment), cli.WithDotEnv, cli.WithProfiles(o.Profiles), cli.WithName("imported"))
-	if err != nil {
-		return nil, nil, fmt.Errorf("prepare to read the Compose files: %w", err)
+		cli.WithEnv(o.Environment), cli.WithEnvFiles(o.EnvFiles...), cli.WithDotEnv, cli.WithDefaultProfiles(o.Profiles...), cli.WithName(o.Name),
+		cli.WithLoadOptions(func(l *loader.Options) {
+			if l.Interpolate != nil {
+				l.Interpolate.Substitute = p.vars.substitute
+			}
+		}))
+	if err == nil {
+		p.source, err = options.LoadProject(ctx)
 	}
-	project, err := options.LoadProject(ctx)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read the Compose files: %w", err)
+	if err == nil {
+		err = p.convert(o.Without)
+	} else if field, ok := strings.CutSuffix(err.Error(), " false schema"); ok {
+		err = fmt.Errorf("%s is not a setting of Compose; check its spelling and indentation", field)
 	}
-	return convertAll(project, o.Namespace)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w%s", strings.Join(o.Files, ", "), err, p.vars.empty())
+	}
+	p.dormant, p.spared = p.objectsOf(p.source.DisabledServiceNames()), p.objectsOf(o.Without)
+	p.Omitted, p.Notes = unique(p.Omitted), unique(p.Notes)
+	return p.Project, p.buildAll(ctx, o.Build)
 }
 
-// detached copies the parts of a Compose service that a conversion modifies, because other conversions read the
-// project's copy.
-func detached(s types.ServiceConfig) types.ServiceConfig {
-	if s.Deploy == nil {
-		return s
-	}
-	deploy := *s.Deploy
-	if deploy.Resources.Limits != nil {
-		limits := *deploy.Resources.Limits
-		deploy.Resources.Limits = &limits
-	}
-	s.Deploy = &deploy
-	return s
+// Keys returns the keys of the objects, sorted.
+func (p *Project) Keys() []api.Key { return slices.SortedFunc(maps.Keys(p.Objects), api.Key.Compare) }
+
+func (p *Project) note(format string, args ...any) {
+	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 }
 
-func convertAll(project *types.Project, namespace string) (objects []Object, left []Omission, err error) {
-	for _, name := range project.ServiceNames() {
-		c := &conversion{project: project, name: name, service: detached(project.Services[name]), fields: api.Fields{}}
-		made, err := c.convert(namespace)
-		if err != nil {
-			return nil, nil, fmt.Errorf("services.%s: %w", name, err)
+// conversion converts a project.
+type conversion struct {
+	*Project
+	source    *types.Project // never modified by the conversion of a service
+	vars      variables
+	origins   map[api.Key]string // the place in the files that each object comes from
+	published map[int]string     // services by port
+	errs      []error
+	building  bool
+	builds    []Build
+}
+
+func newConversion() *conversion {
+	return &conversion{Project: &Project{Objects: map[api.Key]api.Fields{}}, origins: map[api.Key]string{}, published: map[int]string{}}
+}
+
+// objectsOf returns the objects that services which are not selected may have from an earlier apply.
+func (p *conversion) objectsOf(names []string) (keys []api.Key) {
+	for _, name := range names {
+		trial := newConversion()
+		trial.Namespace, trial.source, trial.vars = p.Namespace, p.source, p.vars
+		s := service{conversion: trial, in: p.source.WithServicesDisabled().DisabledServices[name], place: place{trial, "services." + name}}
+		s.convert()
+		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind depends on the selection
+	}
+	return keys
+}
+
+func (p *conversion) convert(without []string) error {
+	p.Namespace = nameOf(p.source.Name)
+	for _, name := range without {
+		if _, ok := p.source.AllServices()[name]; !ok {
+			return fmt.Errorf("there is no service %q%s", name, api.DidYouMean(name, p.source.ServiceNames()))
 		}
-		objects = append(objects, made...)
-		left = append(left, c.left...)
 	}
-	return objects, left, nil
+	p.source = p.source.WithServicesDisabled(without...)
+	copied := p.source.WithServicesDisabled()
+	for _, name := range copied.ServiceNames() {
+		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}
+		s.convert()
+	}
+	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
+		p.store(name, value)
+	}
+	for name := range p.source.Jobs {
+		place{p, "jobs"}.omit(name, "write it as a Job; see `peer explain job`")
+	}
+	for _, key := range p.Keys() {
+		if secret.Is(key) {
+			continue // the peer checks it, once the values have left the spec
+		}
+		fields, problems := kinds.Catalog().Normalize(key.Kind, p.Objects[key])
+		for _, problem := range problems {
+			p.errs = append(p.errs, fmt.Errorf("%s, as %s: %s: %s", p.origins[key], key, problem.Path, problem.Message))
+		}
+		p.Objects[key] = fields
+	}
+	return errors.Join(p.errs...)
+}
+
+func (p *conversion) key(kind, name string) api.Key {
+	return api.Key{Kind: kind, Namespace: p.Namespace, Name: nameOf(name)}
+}
+
+// object returns the fields of an object, which it creates if necessary.
+func (p *conversion) object(key api.Key, origin string) api.Fields {
+	if p.Objects[key] == nil {
+		p.Objects[key], p.origins[key] = api.Fields{}, origin
+	} else if p.origins[key] != origin {
+		p.errs = append(p.errs, fmt.Errorf("%s and %s would both become %s; rename one of them", p.origins[key], origin, key))
+	}
+	return p.Objects[key]
+}
+
+// place reports problems with the fields below a path in the files.
+type place struct {
+	of   *conversion
+	path string
+}
+
+func (p place) omit(field, format string, args ...any) {
+	p.of.Omitted = append(p.of.Omitted, p.path+"."+field+": "+fmt.Sprintf(format, args...))
+}
+
+func (p place) refuse(field, format string, args ...any) {
+	p.of.errs = append(p.of.errs, errors.New(p.path+"."+field+": "+fmt.Sprintf(format, args...)))
+}
+
+// reasons explains some of the settings that are omitted.
+var reasons = map[string]string{
+	"dns":          "the address would lead elsewhere, so the pod uses the name servers of its machine",
+	"platform":     "each machine runs the image for its own processor",
+	"network_mode": "only containers of one pod share a network; see `peer explain pod`",
+	"pull_policy":  "a pod keeps its image until `peer restart` looks for a newer one",
+}
+
+// rest omits all settings that remain in v.
+func (p place) rest(field string, v any) {
+	var plain any
+	raw, err := json.Marshal(v)
+	if err := cmp.Or(err, json.Unmarshal(raw, &plain)); err != nil {
+		p.refuse(field, "%v", err)
+	}
+	if inner, ok := plain.(map[string]any); ok {
+		for name, value := range inner {
+			p.rest(strings.TrimPrefix(field+"."+name, "."), value)
+		}
+	} else if plain != nil && string(raw) != "[]" {
+		p.omit(field, "%s", cmp.Or(reasons[field], "it has no counterpart"))
+	}
+}
+
+// take returns a setting and removes it.
+func take[T any](setting *T) (value T) {
+	value, *setting = *setting, value
+	return value
+}
+
+// accept removes a setting if it has one of the values, and reports whether it had.
+func accept[T comparable](setting *T, values ...T) bool {
+	ok := slices.Contains(values, *setting)
+	if ok {
+		take(setting)
+	}
+	return ok
+}
+
+func unique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
+
+var notInName = regexp.MustCompile(`[^a-z0-9]`)
+
+// nameOf returns a valid name that resembles the text. Volumes are found by it, so it must not change.
+func nameOf(text string) string {
+	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(text), "-"), "-")
+	if name == "" || len(name) > 63 {
+		name = name[:min(len(name), 55)] + config.Version(text)[:8]
+	}
+	return name
 }

@@ -7,14 +7,11 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	mathrand "math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -31,7 +28,7 @@ import (
 func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 	h := backup.Header{
 		Version: d.cfg.Version, Time: time.Now(), Genesis: d.home.log.Genesis().Bytes(), MachineKey: d.home.key,
-		Cuts: map[crdt.MachineID]crdt.Heads{}, Volumes: map[string]string{}, Released: map[string]string{}, Owners: map[string]string{},
+		Cuts: map[crdt.MachineID]crdt.Heads{},
 	}
 	if h.RootKey, err = identity.LoadKey(filepath.Join(d.cfg.Data, "root.key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -39,14 +36,6 @@ func (d *Daemon) backup(ctx context.Context, w io.Writer) (err error) {
 	err = d.core.Query(ctx, func(c *peer.Core) {
 		for _, m := range c.Members() {
 			h.Cuts[m.ID] = c.CutOf(m.ID)
-		}
-		for _, v := range c.IdleVolumes() {
-			h.Released[v.PodID], h.Owners[v.PodID] = v.Parent+" on "+v.Machine, v.Owner
-		}
-		for _, o := range c.Objects("Pod") {
-			if status := o.Status(); len(status.Keys("status.volumes")) > 0 && !o.Deleted {
-				h.Volumes[o.ID] = fmt.Sprintf("%s on %s", o.Key, status.String("status.machine"))
-			}
 		}
 	})
 	s, failed := d.store(ctx)
@@ -87,26 +76,23 @@ func spool(w io.Writer, f *os.File, write func(io.Writer) error) error {
 	return err
 }
 
-// Restore makes this machine the only member of the cluster in a backup. Unless emptyVolumes is set, it fails if
-// the data directory lacks the volumes of a pod. It restores everything or nothing, and returns the backup's time.
-func Restore(cfg Config, plain io.Reader, emptyVolumes bool) (time.Time, error) {
+// Restore makes this machine the only member of the cluster in a backup.
+// It restores everything or nothing, and returns the backup's time.
+func Restore(cfg Config, plain io.Reader) (time.Time, error) {
 	cfg = cfg.withDefaults()
 	from, err := backup.NewReader(plain)
 	if err = cmp.Or(cfg.validate(), err); err != nil {
 		return time.Time{}, err
 	}
-	return from.Time, restore(cfg, from, emptyVolumes)
+	return from.Time, restore(cfg, from)
 }
 
-func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
+func restore(cfg Config, from *backup.Reader) error {
 	h, err := openEmptyHome(cfg)
 	if err != nil {
 		return err
 	}
 	if err := h.store.Close(); err != nil {
-		return err
-	}
-	if err := adoptVolumes(cfg, from.Header, emptyVolumes); err != nil {
 		return err
 	}
 	aside := cfg
@@ -118,7 +104,7 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	if h, err = openEmptyHome(aside); err != nil {
 		return err
 	}
-	if err := errors.Join(h.restore(from, !emptyVolumes), h.store.Close()); err != nil {
+	if err := errors.Join(h.restore(from), h.store.Close()); err != nil {
 		return err
 	}
 	for _, name := range []string{"root.key", "machine.key", vault.Dir, "store"} { // the store makes the machine a member
@@ -129,42 +115,7 @@ func restore(cfg Config, from *backup.Reader, emptyVolumes bool) error {
 	return fsync.Dir(cfg.Data)
 }
 
-// isCopy reports whether a pod's directory has a volume with data, or is a full copy of empty volumes.
-func isCopy(dir string) bool {
-	data, _ := fs.Glob(os.DirFS(dir), "*/*")
-	entries, _ := os.ReadDir(dir)
-	return len(data) > 0 || len(entries) > 1 && entries[0].Name() == ownerFile
-}
-
-// adoptVolumes checks the volumes that a person copied here. It notes the owners of the released ones, since a copy
-// may lack that hidden file.
-func adoptVolumes(cfg Config, h backup.Header, mayLack bool) error {
-	v := volumes{dir: filepath.Join(cfg.Data, "volumes")}
-	for id, owner := range h.Owners {
-		if dir := v.released(id); filepath.IsLocal(id) && isCopy(dir) {
-			if err := os.WriteFile(filepath.Join(dir, ownerFile), []byte(owner), 0o600); err != nil {
-				return err
-			}
-		}
-	}
-	var missing []string
-	check := func(pods map[string]string, dir func(string) string) {
-		for id, pod := range pods {
-			if !isCopy(dir(id)) {
-				missing = append(missing, fmt.Sprintf("  %s: %s\n", pod, dir(id)))
-			}
-		}
-	}
-	check(h.Volumes, v.kept)
-	check(h.Released, v.released)
-	if slices.Sort(missing); len(missing) == 0 || mayLack {
-		return nil
-	}
-	return fmt.Errorf("a backup holds no volumes, and this machine lacks those of\n%s"+
-		"Nothing was restored. Copy these directories here, with a subdirectory for each volume, or use --empty-volumes to start the pods without their data", strings.Join(missing, ""))
-}
-
-func (h *home) restore(from *backup.Reader, withVolumes bool) (err error) {
+func (h *home) restore(from *backup.Reader) (err error) {
 	if h.log, err = from.CopyTo(h.store); err != nil {
 		return err
 	}
@@ -180,7 +131,7 @@ func (h *home) restore(from *backup.Reader, withVolumes bool) (err error) {
 	if err != nil {
 		return err
 	}
-	s := identity.Successor{Key: h.key, Name: h.cfg.Name, Token: mathrand.Uint64() | 1, Cuts: from.Cuts, Volumes: withVolumes}
+	s := identity.Successor{Key: h.key, Name: h.cfg.Name, Token: mathrand.Uint64() | 1, Cuts: from.Cuts}
 	if err := h.log.Restore(from.MachineKey, s, time.Now(), rand.Reader); err != nil {
 		return err
 	}

@@ -13,8 +13,10 @@ import (
 
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/relay"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/peer/engine"
 )
@@ -118,12 +120,12 @@ func (n podNetwork) Attach(ctx context.Context, pod host.PodNetwork) (string, er
 		if err != nil {
 			return "", err
 		}
-		return n.Network.Attach(ctx, pod)
+		return n.connect(ctx, pod)
 	}
 	if err := n.failed.Load(); err != nil {
 		return "", fmt.Errorf("pod %s asks for `ipv4: clat`: %w", pod.Name, *err)
 	}
-	path, err := n.Network.Attach(ctx, pod)
+	path, err := n.connect(ctx, pod)
 	if err != nil {
 		return "", err
 	}
@@ -132,6 +134,18 @@ func (n podNetwork) Attach(ctx context.Context, pod host.PodNetwork) (string, er
 	}
 	if len(pod.HostPorts) > 0 {
 		n.follower.Relead()
+	}
+	return path, nil
+}
+
+// connect creates the pod's network, and prepares it for the relay.
+func (n podNetwork) connect(ctx context.Context, pod host.PodNetwork) (string, error) {
+	path, err := n.Network.Attach(ctx, pod)
+	if err != nil {
+		return path, err
+	}
+	if err := relay.Steer(path, pod.IPv4Names, netstack.PodLink, "lo"); err != nil {
+		n.log.Warn("programs that listen on 0.0.0.0 only can't be reached", "pod", pod.Name, "error", err)
 	}
 	return path, nil
 }

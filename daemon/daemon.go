@@ -26,6 +26,7 @@ import (
 	"starling.dev/starling/store"
 	"starling.dev/starling/upgrade"
 	"starling.dev/starling/vault"
+	"starling.dev/starling/volumes"
 )
 
 // Task is one goroutine of a peer. Constructors start nothing; Run blocks until its context ends.
@@ -59,7 +60,7 @@ type Daemon struct {
 	api     *server.Server
 	// listening is closed once the socket for commands is open.
 	listening chan struct{}
-	volumes   *volumes
+	volumes   *volumes.Store
 	vault     *vault.Follower
 	upgrader  *upgrade.Upgrader
 }
@@ -98,7 +99,7 @@ func (d *Daemon) build(ctx context.Context) error {
 		return err
 	}
 	for _, part := range []func(context.Context) error{
-		d.buildTranslator, d.buildNetwork, d.buildTunnels, d.buildFollower, d.buildNames, d.buildRuntime, d.buildCore, d.buildVault,
+		d.buildTranslator, d.buildNetwork, d.buildTunnels, d.buildFollower, d.buildNames, d.buildRuntime, d.buildVolumes, d.buildCore, d.buildVault,
 		func(context.Context) error { return d.buildGossip(name) },
 		d.buildServer, d.buildUpgrader,
 	} {
@@ -135,13 +136,12 @@ func (d *Daemon) buildNetwork(context.Context) (err error) {
 func (d *Daemon) isLAN() bool { return linux.Mode(d.home.log.Genesis().Network) == linux.Lan }
 
 func (d *Daemon) buildCore(context.Context) (err error) {
-	d.volumes = &volumes{dir: d.cfg.Data + "/volumes", exists: d.exists}
 	h := &machineHost{
 		images: d.runtime.Images(), containers: d.runtime.Containers(), tunnels: tunnels{d.tunnels, d.home.facts.WireGuard, d.isLAN()},
 		network: podNetwork{d.network, d.translator, &d.untranslated, d.tunnels, d.follower, claims{
 			d.facts.cluster, d.facts.delegated, func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		}, d.cfg.Logger},
-		provider: provider{d}, volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
+		provider: provider{d}, Certifier: d.certifier(), volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
 	}
 	o := &opener{home: d.home, verifier: d.verifier, scanned: &d.scanned}
 	d.core, err = peer.NewDriver(peer.DriverConfig{
@@ -149,16 +149,6 @@ func (d *Daemon) buildCore(context.Context) (err error) {
 		Boot: oci.BootTime,
 	})
 	return err
-}
-
-// exists reports whether there is an object. Without an answer it assumes so.
-func (d *Daemon) exists(ctx context.Context, key api.Key) bool {
-	found := true
-	_ = d.core.Query(ctx, func(c *peer.Core) {
-		seen, ok := c.See(key)
-		found = ok && !seen.Object.Deleted
-	})
-	return found
 }
 
 // store returns the loop's current store. The loop may reopen the store at any time.
@@ -176,9 +166,11 @@ func (d *Daemon) tasks() []Task {
 		named("runtime", d.watchRuntime),
 		named("secrets", d.vault.Run),
 		named("images", d.collectImages),
+		named("copies of images", d.replicateImages),
 		named("volumes", d.volumes.Run),
 		// Running pods.
 		named("exits", d.watchExits),
+		named("disk limits", d.limitDisks),
 		d.prober(),
 		// Other machines.
 		d.transport,
@@ -250,7 +242,7 @@ func (d *Daemon) serverConfig() server.Config {
 	return server.Config{
 		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.neededImages}, Network: serverNetwork{d}, Members: d.transport,
 		Key: d.home.key, Addresses: d.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
-		Releases: d.cfg.releases(), Backup: d.backup, Vault: d.vault,
+		Releases: d.cfg.releases(), Backup: d.backup, Vault: d.vault, Volumes: d.volumes,
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
-	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
 	"starling.dev/starling/vault"
@@ -25,7 +25,7 @@ func (d *Daemon) buildVault(context.Context) error {
 }
 
 // askTime bounds the wait for other machines' values.
-const askTime = 5 * time.Second
+const askTime = 15 * time.Second
 
 // askForValues asks all connected members at once for values of a secret.
 func (d *Daemon) askForValues(ctx context.Context, key api.Key, refs []string) iter.Seq[[]byte] {
@@ -53,12 +53,16 @@ func (d *Daemon) askForValues(ctx context.Context, key api.Key, refs []string) i
 
 // login returns the credentials for a registry, or "".
 func (d *Daemon) login(ctx context.Context, registry string) (string, error) {
-	key := secret.Key(api.DefaultNamespace, oci.LoginSecret)
+	return d.secretValue(ctx, secret.Key(api.DefaultNamespace, imagestore.LoginSecret), registry)
+}
+
+// secretValue returns a current value of a secret, or "" if it doesn't exist.
+func (d *Daemon) secretValue(ctx context.Context, key api.Key, name string) (string, error) {
 	refs, err := d.vault.Refs(ctx, key)
-	if refs.Current[registry] == "" {
+	if refs.Current[name] == "" {
 		return "", err
 	}
-	item, err := d.vault.Read(ctx, key, refs.Current[registry])
+	item, err := d.vault.Read(ctx, key, refs.Current[name])
 	return item.Value(), err
 }
 

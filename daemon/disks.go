@@ -14,7 +14,6 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci"
-	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -152,7 +151,7 @@ const measureFor = 5 * time.Second
 
 // filler is something of a pod that uses disk space.
 type filler struct {
-	what string // such as "volumes of pod/db"
+	what string // such as "data of volume/db"
 	oci.Files
 }
 
@@ -187,19 +186,9 @@ func (d *Daemon) fillers(ctx context.Context, r room) string {
 }
 
 func (d *Daemon) volumeUse(ctx context.Context) (list []filler) {
-	pods := map[string]api.Key{}
-	err := d.core.Query(ctx, func(c *peer.Core) {
-		for _, o := range c.Here() {
-			pods[o.ID] = o.Key
-		}
-	})
-	if err != nil {
-		return nil // sizes are useless without names
-	}
-	kept := &volumes{dir: d.cfg.Data + "/volumes"}
-	for id, key := range pods {
-		if use, err := oci.DiskUse(ctx, kept.kept(id)); err == nil {
-			list = append(list, filler{"volumes of " + key.String(), use})
+	for key, dir := range d.volumes.Dirs() {
+		if use, err := oci.DiskUse(ctx, dir); err == nil {
+			list = append(list, filler{"data of " + key.String(), use})
 		}
 	}
 	return list

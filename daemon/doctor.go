@@ -16,8 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
+	"starling.dev/starling/netstack/relay"
 )
 
 // Examine reports problems on this machine that would keep a peer from working. It is used when no peer runs.
@@ -99,13 +101,15 @@ func (n serverNetwork) unheard() (found []*apiv1.Finding) {
 
 // deafPorts describes the ports at which a program listens, but not for IPv6 from outside.
 func deafPorts(ports map[string]uint16, listening []linux.Listener) (problems []string) {
+	relayed := slices.ContainsFunc(listening, func(l linux.Listener) bool { return l.At == relay.At })
 	for _, name := range slices.Sorted(maps.Keys(ports)) {
 		var at []string
 		heard := false
 		for _, l := range listening {
 			if l.At.Port() == ports[name] {
 				at = append(at, l.At.Addr().String())
-				heard = heard || l.At.Addr().Is6() && !l.At.Addr().IsLoopback()
+				heard = heard || l.At.Addr().Is6() && !l.At.Addr().IsLoopback() ||
+					relayed && (l.At.Addr().IsUnspecified() || l.At.Addr() == netstack.SelfIPv4)
 			}
 		}
 		if len(at) > 0 && !heard {

@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -31,7 +30,7 @@ func (d *Daemon) buildFollower(context.Context) error {
 func (d *Daemon) followerConfig() follower.Config {
 	return follower.Config{
 		Log: d.cfg.Logger, Cluster: d.facts.cluster, Own: d.facts.own,
-		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort, Certificates: filepath.Join(d.cfg.Data, "certificates"),
+		GossipPort: d.cfg.GossipPort, StreamPort: d.cfg.StreamPort,
 		Query: func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		Secret: func(key api.Key, ref string) string {
 			item, _ := d.vault.Get(key, ref)

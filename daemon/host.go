@@ -19,10 +19,11 @@ import (
 // machineHost gives steps access to this machine.
 type machineHost struct {
 	provider
+	host.Certifier
 	images     host.Images
 	containers host.Containers
 	network    host.Network
-	volumes    *volumes
+	volumes    host.Volumes
 	facts      *facts
 	programs   host.LoopCaller
 	leases     *oci.Leases

@@ -2,18 +2,20 @@ package daemon
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/wake"
-	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 )
 
 const (
-	// imageHold is how long an unneeded image is kept. A deleted pod can come back without a pull, just as it
-	// gets its volumes back.
-	imageHold = pod.VolumesKept
+	// imageHold is how long an unneeded image is kept. A deleted pod can come back without a pull.
+	imageHold = 24 * time.Hour
 	// imageRound is how often this machine looks for unneeded images.
 	imageRound = time.Hour
 	// scarce is the free fraction of the file system below which unneeded images are removed at once.
@@ -39,6 +41,25 @@ func (d *Daemon) collectImages(ctx context.Context) error {
 	return nil
 }
 
+// replicateImages makes the missing second copies of images whenever the members or the needed images have changed,
+// and once in each round of the collection.
+func (d *Daemon) replicateImages(ctx context.Context) error {
+	for last := ""; wake.After(ctx, time.Minute); {
+		needed, err := d.neededImages(ctx)
+		state := fmt.Sprint(time.Now().Truncate(imageRound), slices.Sorted(maps.Keys(needed.Refs)))
+		for _, m := range d.imageMembers(ctx) {
+			state += " " + m.Host
+		}
+		if err == nil && state != last {
+			last, err = state, d.runtime.Images().Replicate(ctx, needed)
+		}
+		if err != nil && ctx.Err() == nil {
+			d.cfg.Logger.Warn("an image may be on this machine only", "error", err)
+		}
+	}
+	return nil
+}
+
 // imageRoom returns the room on the disk that images are unpacked to.
 func (d *Daemon) imageRoom(ctx context.Context) (room, error) {
 	root, err := d.runtime.Images().Root(ctx)
@@ -48,11 +69,12 @@ func (d *Daemon) imageRoom(ctx context.Context) (room, error) {
 	return roomIn(root)
 }
 
-// neededImages returns the images that the pods placed here need.
-func (d *Daemon) neededImages(ctx context.Context) (oci.Needed, error) {
-	n := oci.Needed{Refs: map[string][]string{}}
+// neededImages returns the images that the pods placed here need, and the workloads anywhere.
+func (d *Daemon) neededImages(ctx context.Context) (imagestore.Needed, error) {
+	n := imagestore.Needed{Refs: map[string][]string{}}
 	err := d.core.Query(ctx, func(c *peer.Core) {
-		for _, key := range c.Placed() {
+		workloads := slices.DeleteFunc(slices.Clone(c.Keys()), func(key api.Key) bool { return c.Catalog().Table(key.Kind).Children == "" })
+		for _, key := range append(workloads, c.Placed()...) {
 			r := c.Roots(key)
 			n.Digests = append(n.Digests, r.Digests...)
 			for _, ref := range r.Images {
@@ -61,4 +83,20 @@ func (d *Daemon) neededImages(ctx context.Context) (oci.Needed, error) {
 		}
 	})
 	return n, err
+}
+
+// imageMembers returns the machines to ask for images.
+func (d *Daemon) imageMembers(ctx context.Context) []imagestore.Member {
+	var list []imagestore.Member
+	err := d.core.Query(ctx, func(c *peer.Core) {
+		for _, m := range c.Members() {
+			if m.ID != c.Self().ID && (m.Alive || m.Connected) {
+				list = append(list, imagestore.Member{Host: m.Name, Client: d.transport.HTTPClient(m.ID)})
+			}
+		}
+	})
+	if err != nil {
+		return nil
+	}
+	return list
 }

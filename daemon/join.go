@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/upgrade"
 	"starling.dev/starling/vault"
+	"starling.dev/starling/volumes"
 )
 
 // JoinRequest holds the arguments for joining a cluster.
@@ -89,11 +90,11 @@ func Purge(ctx context.Context, cfg Config) error {
 			return errors.Join(err, h.store.Close())
 		}
 	}
-	if err := h.store.Close(); err != nil {
+	if err := errors.Join(h.store.Close(), volumes.Unmount(filepath.Join(cfg.Data, volumes.Dir))); err != nil {
 		return err
 	}
 	newWitness(witnessDir, h.id()).forget()
-	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", "volumes", "volumes-in-use", "containerd", "certificates", upgrade.Dir, vault.Dir} {
+	for _, name := range []string{"store", "machine.key", "root.key", "peers.json", "pods", volumes.Dir, "containerd", upgrade.Dir, vault.Dir} {
 		if err := os.RemoveAll(filepath.Join(cfg.Data, name)); err != nil {
 			return fmt.Errorf("remove the peer's data: %w", err)
 		}

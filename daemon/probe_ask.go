@@ -47,6 +47,8 @@ func (p *prober) askBy(ctx context.Context, w watch, probe pod.Probe) error {
 		return p.askTCP(ctx, w, probe.TCP)
 	case probe.GRPC != 0:
 		return p.askGRPC(ctx, w, probe.GRPC)
+	case len(probe.Exec) == 0: // the image has no health check
+		return nil
 	}
 	return p.askExec(ctx, w, probe.Exec)
 }

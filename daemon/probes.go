@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +28,8 @@ type prober struct {
 	exec func(ctx context.Context, podID, container string, args []string) (uint32, string, error)
 	// runtime returns the state of the container runtime, which exec needs.
 	runtime func(context.Context) (host.RuntimeFacts, error)
+	// declared returns the declarations of a container's image.
+	declared func(ctx context.Context, id string) (host.Declared, error)
 	// condemn marks a container, so that its step replaces it.
 	condemn func(ctx context.Context, podID, container string) error
 	log     *slog.Logger
@@ -40,11 +43,13 @@ type watch struct {
 	probes     []pod.Probe
 	generation string
 	secret     bool // see [pod.UsesSecret]
+	sidecar    bool
+	runtimeID  string
 }
 
 // name identifies a watch. Another run or other probes start a new watch.
 func (w watch) name() string {
-	return fmt.Sprint(w.id, w.container, w.generation, w.probes)
+	return fmt.Sprint(w.id, w.container, w.generation, w.probes, w.sidecar)
 }
 
 // requery is how often the core is queried if it reports no turn.
@@ -113,8 +118,9 @@ func watchesOf(o *lifecycle.Object) (list []watch) {
 		if status == nil {
 			status = o.Status()
 		}
-		if status.Int(api.Child("status.containers", c)+".pid") != 0 {
-			list = append(list, watch{o.Key, o.ID, c, probes, pod.Generation(status, c), pod.UsesSecret(o.Fields)})
+		if at := api.Child("status.containers", c); status.Int(at+".pid") != 0 {
+			sidecar := o.Fields.String(api.Child("spec.containers", c)+".role") == host.RoleSidecar
+			list = append(list, watch{o.Key, o.ID, c, probes, pod.Generation(status, c), pod.UsesSecret(o.Fields), sidecar, status.String(at + ".id")})
 		}
 	}
 	return list
@@ -122,6 +128,19 @@ func watchesOf(o *lifecycle.Object) (list []watch) {
 
 // watch probes one run of a container until the context ends or the container is condemned.
 func (p *prober) watch(ctx context.Context, w watch) {
+	for slices.ContainsFunc(w.probes, func(probe pod.Probe) bool { return probe.Image != "" }) {
+		d, err := p.declared(ctx, w.runtimeID)
+		if err == nil {
+			for i, probe := range w.probes {
+				w.probes[i] = probe.With(d.Healthcheck)
+			}
+			break
+		}
+		if !wake.After(ctx, requery) {
+			return
+		}
+		p.log.Warn("can't read the health check of an image", "object", w.key, "error", err)
+	}
 	pulse := pod.NewPulse(w.container, w.probes, time.Now())
 	for {
 		probe, at, ok := pulse.Next()
@@ -138,6 +157,9 @@ func (p *prober) watch(ctx context.Context, w watch) {
 			continue
 		}
 		p.core.Post(ctx, engine.Probed{Key: w.key, ID: w.id, Container: w.container, Health: pod.Health{Generation: w.generation, Report: report}})
+		if report.Ready && w.sidecar { // other containers may wait for it
+			p.core.Post(ctx, engine.Again{Key: w.key, ID: w.id, Step: "container"})
+		}
 		if report.Dead {
 			p.end(ctx, w, report, now)
 		}
@@ -166,7 +188,18 @@ func (p *prober) end(ctx context.Context, w watch, r pod.Report, at time.Time) {
 func (d *Daemon) prober() *prober {
 	return &prober{
 		core: d.core, dial: serverNetwork{d}.Dial, exec: probeExec(d.runtime), condemn: d.runtime.Condemn,
-		runtime: d.facts.Runtime,
-		log:     d.cfg.Logger.With("part", "probes"),
+		runtime: d.facts.Runtime, declared: d.runtime.Declared,
+		log: d.cfg.Logger.With("part", "probes"),
 	}
+}
+
+// Passes implements host.Inspector.
+func (h *machineHost) Passes(ctx context.Context, podID, container, generation string) bool {
+	var last pod.Health
+	return h.d.core.Query(ctx, func(c *peer.Core) { last, _ = c.Cluster(nil).(pod.Prober).Health(podID, container) }) == nil && last.Generation == generation && last.Ready
+}
+
+// Declared implements host.Inspector.
+func (h *machineHost) Declared(ctx context.Context, id string) (host.Declared, error) {
+	return h.d.runtime.Declared(ctx, id)
 }

@@ -4,25 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
-	"starling.dev/starling/server"
 )
 
 // buildRuntime uses the system's containerd if there is one, or else one that this peer supervises.
@@ -42,8 +39,8 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	}
 	d.runtime, err = oci.New(oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
-		LoggerPath: self, PlainHTTP: d.cfg.Registries, Login: d.login,
-		Fetcher: fetcher{d}, BeforeStop: d.follower.Drain, Memory: memory,
+		LoggerPath: self, Sources: imagestore.Sources{PlainHTTP: d.cfg.Registries, Login: d.login, Members: d.imageMembers},
+		BeforeStop: d.follower.Drain, Memory: memory,
 	})
 	if err != nil {
 		return err
@@ -64,7 +61,7 @@ func (d *Daemon) watchExits(ctx context.Context) error {
 		if pod.UsesSecret(spec) {
 			e.LastLines = nil
 		}
-		failed, code, message := pod.AfterExit(spec.String("spec.restart"), e)
+		failed, code, message := pod.AfterExit(pod.Restart(spec, e.Container), e)
 		if !failed {
 			d.core.Post(ctx, engine.Again{Key: key, ID: e.PodID, Step: "container"})
 			return
@@ -76,8 +73,8 @@ func (d *Daemon) watchExits(ctx context.Context) error {
 // serverRuntime adapts the runtime to the API server.
 type serverRuntime struct {
 	*oci.Runtime
-	*oci.Images
-	need oci.Need
+	*imagestore.Store
+	need imagestore.Need
 }
 
 // serverNetwork adapts the machine's network to the API server.
@@ -128,87 +125,12 @@ func (n serverNetwork) Dial(ctx context.Context, podID string, port uint16) (net
 	return linux.Dial(ctx, n.d.network.NamespacePath(podID), port)
 }
 
-func (r serverRuntime) Discard(ctx context.Context, ref string) (oci.Image, error) {
-	return r.Images.Discard(ctx, ref, r.need)
+func (r serverRuntime) Discard(ctx context.Context, ref string) (imagestore.Image, error) {
+	return r.Store.Discard(ctx, ref, r.need)
 }
 
-func (r serverRuntime) Prune(ctx context.Context) ([]oci.Image, error) {
-	return r.Images.Collect(ctx, r.need, 0)
-}
-
-// fetcher fetches images from other machines of the cluster.
-type fetcher struct{ d *Daemon }
-
-// Fetch asks the connected members for an image, one after the other.
-func (f fetcher) Fetch(ctx context.Context, ref string, w io.Writer) error {
-	for _, id := range f.d.transport.Connected() {
-		c := server.NewMemberClient(f.d.transport.HTTPClient(id), id.String())
-		written, err := fetchFrom(ctx, c, ref, w)
-		if err == nil {
-			return nil
-		}
-		if written || ctx.Err() != nil {
-			return fmt.Errorf("fetch image %s from another machine: %w", ref, err)
-		}
-	}
-	return oci.ErrNotHeld
-}
-
-func fetchFrom(ctx context.Context, c apiv1connect.StarlingClient, ref string, w io.Writer) (written bool, err error) {
-	in, err := c.ExportImage(ctx, &apiv1.ExportImageRequest{Ref: ref})
-	if err != nil {
-		return false, err
-	}
-	defer in.Close()
-	for in.Receive() {
-		written = true
-		if _, err := w.Write(in.Msg().GetData()); err != nil {
-			return written, err
-		}
-	}
-	return written, in.Err()
-}
-
-// newestWithin bounds the wait for the other machines' images.
-const newestWithin = 2 * time.Second
-
-// Newest returns the newest image of a name. It asks all connected members at once.
-func (f fetcher) Newest(ctx context.Context, name string) (digest string, since time.Time) {
-	ctx, cancel := context.WithTimeout(ctx, newestWithin)
-	defer cancel()
-	var mu sync.Mutex // guards the results
-	var asked sync.WaitGroup
-	for _, id := range f.d.transport.Connected() {
-		asked.Go(func() {
-			c := server.NewMemberClient(f.d.transport.HTTPClient(id), id.String())
-			theirs, err := c.Images(ctx, &apiv1.ImagesRequest{})
-			if err != nil {
-				return // ignore machines that don't answer
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if d, at := latest(theirs.GetImages(), name, time.Now()); at.After(since) {
-				digest, since = d, at
-			}
-		})
-	}
-	asked.Wait()
-	return digest, since
-}
-
-// latest returns the image to which a name was given last. A time in the future counts as now. Otherwise no
-// later image could ever replace one from a machine with a wrong clock.
-func latest(images []*apiv1.Image, name string, now time.Time) (digest string, since time.Time) {
-	for _, image := range images {
-		at := time.UnixMilli(image.GetSinceMs())
-		if at.After(now) {
-			at = now
-		}
-		if image.GetName() == name && at.After(since) {
-			digest, since = image.GetDigest(), at
-		}
-	}
-	return digest, since
+func (r serverRuntime) Prune(ctx context.Context) ([]imagestore.Image, error) {
+	return r.Store.Collect(ctx, r.need, 0)
 }
 
 // podByID returns the key and the spec of a pod, if the core knows the pod.

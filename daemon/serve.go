@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 
@@ -26,11 +27,18 @@ func (d *Daemon) serveCommands(ctx context.Context) error {
 		return err
 	}
 	close(d.listening)
-	return server.Serve(ctx, l, d.api.Handler())
+	return server.Serve(ctx, l, withRegistry(d.api.Handler(), d.runtime.Images().Registry()))
 }
 
 func (d *Daemon) serveMembers(ctx context.Context) error {
-	return server.Serve(ctx, d.transport.APIListener(), d.api.ForMembers().Handler())
+	return server.Serve(ctx, d.transport.APIListener(), withRegistry(d.api.ForMembers().Handler(), d.runtime.Images().ForMembers()))
+}
+
+func withRegistry(calls, registry http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", calls)
+	mux.Handle("/v2/", registry)
+	return mux
 }
 
 // reportReady calls Config.Ready once the socket, the core and the membership answer.

@@ -46,6 +46,9 @@ func (d *Daemon) sweepOnce(ctx context.Context) (map[string]lifecycle.Reservatio
 	if err := errors.Join(d.runtime.Sweep(ctx, holds("container")), datadir.Of(d.cfg.Namespace).Sweep(holds("data"))); err != nil {
 		return nil, err
 	}
+	if err := d.volumes.Sweep(holds("container")); err != nil {
+		return nil, err
+	}
 	gone, err := d.network.Sweep(ctx, holds("network"))
 	if err != nil {
 		return nil, err

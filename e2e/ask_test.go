@@ -33,23 +33,25 @@ func (a answer) String() string {
 }
 
 // ask runs a command at machine n. The input may be empty.
-func (c *cluster) ask(t *testing.T, n int, input string, args ...string) answer {
+func (c *cluster) ask(t testing.TB, n int, input string, args ...string) answer {
 	t.Helper()
 	return c.program(t, input, append([]string{"--socket", c.lab.Socket(n)}, args...)...)
 }
 
 // program runs the program with exactly these arguments.
-func (c *cluster) program(t *testing.T, input string, args ...string) answer {
+func (c *cluster) program(t testing.TB, input string, args ...string) answer {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 2*patience) // cleanups use it too
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.peer, args...)
 	cmd.Stdin = strings.NewReader(input)
-	return finish(t, cmd)
+	a := finish(t, cmd)
+	noteSecrets(args, input, a)
+	return a
 }
 
 // finish runs a command until it ends.
-func finish(t *testing.T, cmd *exec.Cmd) answer {
+func finish(t testing.TB, cmd *exec.Cmd) answer {
 	t.Helper()
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
@@ -61,7 +63,7 @@ func finish(t *testing.T, cmd *exec.Cmd) answer {
 }
 
 // must runs a command that has to succeed, and returns its output.
-func (c *cluster) must(t *testing.T, n int, args ...string) string {
+func (c *cluster) must(t testing.TB, n int, args ...string) string {
 	t.Helper()
 	a := c.ask(t, n, "", args...)
 	if (args[0] == "why" || args[0] == "status") && a.code >= 3 && a.code <= 5 { // the verdict's exit code
@@ -74,7 +76,7 @@ func (c *cluster) must(t *testing.T, n int, args ...string) string {
 }
 
 // apply applies a spec at machine n as a person.
-func (c *cluster) apply(t *testing.T, n int, author, spec string) answer {
+func (c *cluster) apply(t testing.TB, n int, author, spec string) answer {
 	t.Helper()
 	a := c.ask(t, n, spec, "--as", author, "apply", "-f", "-")
 	if a.code != 0 {

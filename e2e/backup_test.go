@@ -29,48 +29,37 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	old, _ := need(t).another(t, shared.peer, 3)
 	old.boot(t)
-	old.apply(t, 3, "alice", join(shop, podSpec{name: "db", args: serve, more: "  volumes: {data: {type: directory}}\n"}.String(),
+	old.apply(t, 3, "alice", join(shop, keeper("db", "backup: {secret: b, to: "+t.TempDir()+"}"),
 		podSpec{name: "leased", args: serve, more: "  onLoss: failover\n"}.String()))
-	old.must(t, 3, "machine", "label", "m3", "disk=ssd")
-	old.apply(t, 3, "alice", `{kind: Deployment, name: idle, spec: {require: {disk: ssd},
-  containers: {app: {image: "localhost/hello:1"}}, volumes: {data: {type: directory}}}}`)
-	idle := old.awaitReady(t, 2, "deployment/idle").status("slots.0.pod")
-	released := "volumes/released/" + old.awaitReady(t, 2, idle).GetObject().GetId()
-	old.must(t, 2, "switch", "deployment/idle", "stopped")
-	old.must(t, 2, "wait", "deployment/idle", "--for=stopped")
 	old.must(t, 3, "--as", "bob", "scale", "web", "3")
 	old.awaitRev(t, 2, "deployment/web", "2")
 	old.awaitReady(t, 2, "leased")
-	db := old.awaitReady(t, 2, "db").GetObject().GetId()
+	old.awaitReady(t, 2, "db")
+	writeFile(t, old.data(t, 2, "db-data", "home").GetDir()+"/rows", []byte("kept"))
+	old.must(t, 2, "volume", "backup", "db-data")
 	old.ask(t, 1, "open sesame\n", "secret", "set", "door", "word")
 	id, history := old.identity(t, 2)
 	says(t, old.must(t, 2, "backup", file), id)
+	old.hides(t, allSecrets()...)
 
 	c, dir := shared.another(t, shared.peer, 3) // removes the old lab
 	data := filepath.Join(dir, "1/data")
 	restore := func(file string) answer {
 		return c.program(t, "", "restore", file, "--data", data, "--name=m1", "--machine-id=lab-"+filepath.Base(dir)+"-1")
 	}
-	refuses(t, restore(file), "deployment/idle on m3", released, "pod/db", "volumes/kept/"+db, "Nothing was restored", "--empty-volumes")
-	writeFile(t, filepath.Join(data, released, "data/rows"), nil)
-	rows := writeFile(t, filepath.Join(data, "volumes/kept", db, "data/rows"), nil)
 	says(t, restore(file).String(), "exit code 0", "restored the cluster")
 	refuses(t, restore(file), "belongs to cluster "+id)
 	c.boot(t)
 	if gotID, got := c.identity(t, 1); gotID != id || !proto.Equal(got, history) {
 		t.Errorf("cluster %s with history\n%v\nbecame %s with\n%v", id, history, gotID, got)
 	}
-	until(t, "the pods without a lease run", func() bool { return len(c.processes(t)) >= 4 })
-	if got := c.awaitReady(t, 3, "db").status("volumes.data"); got != filepath.Dir(rows) {
-		t.Errorf("the volume is %s, but its data is in %s", got, rows)
-	}
+	until(t, "the pods without a lease run", func() bool { return len(c.processes(t)) >= 3 })
+	until(t, "the pod waits for its data", func() bool { return strings.Contains(c.ask(t, 1, "", "why", "db").String(), "peer volume restore") })
+	c.must(t, 1, "volume", "restore", "db-data")
+	says(t, string(readFile(t, c.data(t, 1, "db-data", "home").GetDir()+"/rows")), "kept")
 	c.must(t, 1, "wait", "leased", "--timeout=75s")
 	c.awaitVoters(t)
 	says(t, c.must(t, 3, "secret", "reveal", "door", "word"), "open sesame")
 	c.must(t, 3, "rollback", "deployment/web")
 	until(t, "all pods run", func() bool { return len(c.processes(t)) == 7 })
-	c.must(t, 1, "switch", "deployment/idle", "ready")
-	until(t, "the pod that requires m3 waits for m1", func() bool {
-		return strings.Contains(c.ask(t, 1, "", "why", idle).String(), "its volumes are on m1")
-	})
 }

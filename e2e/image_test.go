@@ -7,11 +7,18 @@ import (
 	"strings"
 	"testing"
 
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
 	"starling.dev/starling/oci/testimage"
 )
 
 // bring loads the tests' program at one machine, as an image with another name.
 func (c *cluster) bring(t *testing.T, n int, ref string) {
+	t.Helper()
+	c.bringWith(t, n, ref, v1.Config{})
+}
+
+func (c *cluster) bringWith(t *testing.T, n int, ref string, config v1.Config) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "image.tar")
 	f, err := os.Create(path)
@@ -19,7 +26,7 @@ func (c *cluster) bring(t *testing.T, n int, ref string) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	o := testimage.Options{Ref: ref, Binary: filepath.Join(c.dir, "hello"), Env: []string{"NAME=" + ref}}
+	o := testimage.Options{Ref: ref, Binary: filepath.Join(c.dir, "hello"), Env: []string{"NAME=" + ref}, Config: config}
 	if err := testimage.Build(t.Context(), f, o); err != nil {
 		t.Fatal(err)
 	}

@@ -79,6 +79,9 @@ func runAll(m *testing.M) (code int) {
 	if code = m.Run(); code != 0 {
 		c.printLogs()
 	}
+	if err := c.find(allSecrets()...); err != nil {
+		return failed(err)
+	}
 	return code
 }
 
@@ -144,7 +147,7 @@ func compile(ctx context.Context, file, version string) error {
 }
 
 // another returns a further lab for one test, and its directory. Its machines run the given program once it is up.
-func (c *cluster) another(t *testing.T, program string, nodes int) (other *cluster, dir string) {
+func (c *cluster) another(t testing.TB, program string, nodes int) (other *cluster, dir string) {
 	t.Helper()
 	name := "x" + labName
 	if err := c.command(t.Context(), "lab", "down", "--name", name); err != nil {
@@ -156,6 +159,9 @@ func (c *cluster) another(t *testing.T, program string, nodes int) (other *clust
 	}
 	other = &cluster{dir: c.dir, peer: c.peer, lab: l}
 	t.Cleanup(func() {
+		if vaults, _ := filepath.Glob(filepath.Join(dir, "*/data/secrets")); len(vaults) > 0 {
+			other.hides(t, allSecrets()...)
+		}
 		if t.Failed() {
 			other.printLogs()
 		}
@@ -167,7 +173,7 @@ func (c *cluster) another(t *testing.T, program string, nodes int) (other *clust
 }
 
 // boot starts a lab that another has returned, and loads the tests' image.
-func (c *cluster) boot(t *testing.T) {
+func (c *cluster) boot(t testing.TB) {
 	t.Helper()
 	if err := c.lab.Up(t.Context()); err != nil {
 		t.Fatal(err)
@@ -212,7 +218,7 @@ func (c *cluster) command(ctx context.Context, args ...string) error {
 }
 
 // need returns the lab, or skips the test.
-func need(t *testing.T) *cluster {
+func need(t testing.TB) *cluster {
 	t.Helper()
 	if shared == nil {
 		t.Skip("a lab makes network namespaces and runs containers: run this as root")

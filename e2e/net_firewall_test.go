@@ -50,8 +50,7 @@ func TestHostFirewallIsNamed(t *testing.T) {
 	c.awaitText(t, 1, "pod/behind", whyOnly(`policy drop of chain FORWARD in table ip filter (?s:.*) iptables -I FORWARD -i slp\+ -j ACCEPT`))
 }
 
-// A program that accepts no IPv6 from outside its pod looks ready, but can't be reached. `peer why` says so. (A
-// Go program that is told to listen at 0.0.0.0 listens at [::].)
+// A program that accepts no IPv6 from outside its pod looks ready, but can't be reached. `peer why` says so.
 func TestUnheardProgramIsNamed(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/unheard")

@@ -72,3 +72,20 @@ func TestHostPortInUse(t *testing.T) {
 	}
 	c.awaitReady(t, 1, "front")
 }
+
+// Every machine answers at a published port, although the program listens on 0.0.0.0 only.
+func TestPublishedPort(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/public")
+	c.apply(t, 1, "alice", `{kind: Pod, name: public, spec: {network: {publish: true}, containers: {app: {
+  image: "`+helloImage+`", args: [--listen, "0.0.0.0:8080"], ports: {http: 8080}, hostPorts: {http: 18082}}}}}`)
+	c.awaitReady(t, 1, "public")
+	for from := 1; from <= machines; from++ {
+		for n := 1; n <= machines; n++ {
+			for _, a := range []netip.Addr{c.lab.AddressIPv6(n), c.lab.Address(n), netip.IPv6Loopback()} {
+				url := "http://" + netip.AddrPortFrom(a, 18082).String()
+				until(t, fmt.Sprintf("m%d gets an answer from %s", from, url), func() bool { return fetchFrom(c, from, url) == "hello from public\n" })
+			}
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -127,6 +128,8 @@ func (s seen) resolve(t *testing.T, server netip.Addr, question string) string {
 	var values []string
 	for _, rr := range answer.Answer {
 		switch rr := rr.(type) {
+		case *dns.A:
+			values = append(values, rr.A.String())
 		case *dns.AAAA:
 			values = append(values, rr.AAAA.String())
 		case *dns.SRV:
@@ -155,4 +158,46 @@ func nameAt(pods map[string]seen, address string) string {
 		}
 	}
 	return ""
+}
+
+// A client and a server that both speak only IPv4 find each other, over TCP and UDP.
+func TestIPv4Names(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/web1", "pod/client", "service/heads")
+	c.apply(t, 1, "alice", join(web("web1"), podSpec{name: "client", args: serve}.String()+"  network: {ipv4Names: true}\n", service("heads", "")))
+	server, client := c.awaitReady(t, 1, "web1"), c.awaitReady(t, 1, "client")
+	var alias netip.Addr
+	until(t, "the service has an IPv4 address", func() bool {
+		alias, _ = netip.ParseAddr(client.resolve(t, c.nameserver(t, client), "heads.default.svc.cluster. A"))
+		return alias.Is4()
+	})
+	c.awaitFetch(t, "client", fmt.Sprintf("http://%s:8080/", alias), "hello from web1")
+
+	var echo net.PacketConn
+	if err := server.within(func() (err error) { echo, err = net.ListenPacket("udp4", ":7"); return err }); err != nil {
+		t.Fatal(err)
+	}
+	defer echo.Close()
+	go func() {
+		data := make([]byte, 16)
+		for n, from, err := echo.ReadFrom(data); err == nil; n, from, err = echo.ReadFrom(data) {
+			echo.WriteTo(data[:n], from)
+		}
+	}()
+	for _, address := range []string{server.status("address"), alias.String()} {
+		var conn net.Conn
+		if err := client.within(func() (err error) { conn, err = net.Dial("udp", net.JoinHostPort(address, "7")); return err }); err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		for _, text := range []string{"a", "second"} {
+			until(t, address+" answers over UDP", func() bool {
+				fmt.Fprint(conn, text)
+				conn.SetReadDeadline(time.Now().Add(time.Second))
+				data := make([]byte, 16)
+				n, _ := conn.Read(data)
+				return string(data[:n]) == text
+			})
+		}
+	}
 }

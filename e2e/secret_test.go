@@ -1,14 +1,16 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/lab"
 	"starling.dev/starling/oci/datadir"
@@ -23,14 +25,17 @@ func (s seen) sees(file string) string {
 	return string(content)
 }
 
-// nowhere checks that no file below the paths contains a text.
-func nowhere(t *testing.T, text string, paths ...string) {
-	t.Helper()
-	grep := exec.Command("grep", append([]string{"-rlsF", "-D", "skip", "-f", "-"}, paths...)...)
-	grep.Stdin = strings.NewReader(text)
-	if found := finish(t, grep).out; found != "" {
-		t.Errorf("the value is in\n%s", found)
+// created returns a text with the names of the files that appear in a directory during a call.
+func created(t *testing.T, dir string, call func()) string {
+	events, _ := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	defer unix.Close(events)
+	if _, err := unix.InotifyAddWatch(events, dir, unix.IN_CREATE); err != nil {
+		t.Fatal(err)
 	}
+	call()
+	buf := make([]byte, 1<<20)
+	n, _ := unix.Read(events, buf)
+	return string(buf[:max(n, 0)])
 }
 
 const withSecret = `kind: Secret
@@ -69,14 +74,16 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	first := reveal()
 	gets(first)
 	says(t, c.apply(t, 2, "bob", withSecret).out, "secret/db unchanged")
-	says(t, c.must(t, 1, "exec", "app", "--", "/bin/hello", "--get", "http://[::1]:8080/"), "hello")
-	arguments, _ := filepath.Glob("/proc/*/cmdline")
-	nowhere(t, first, append(arguments, filepath.Join(lab.DataDir, labName), "/var/lib/containerd", "/run/containerd")...)
-	for _, line := range []string{"get all -o json", "history --diff", "events", "status app -o json"} {
-		if len(first) != 32 || strings.Contains(c.must(t, 3, strings.Fields(line)...), first) {
-			t.Errorf("peer %s shows the value %q", line, first)
-		}
+	says(t, created(t, datadir.Memory(), func() { c.must(t, 1, "exec", "app", "--", "/bin/hello", "--get", "http://[::1]:8080/") }), "runc-process")
+	if c.hides(t, first); len(first) != 32 || strings.Contains(c.must(t, 3, "status", "app", "-o", "json"), first) {
+		t.Errorf("the status shows the value %q", first)
 	}
+	forms := []string{first} // and as each machine has encrypted it
+	files, _ := filepath.Glob(filepath.Join(lab.DataDir, labName, "*/data/secrets/default_db_*"))
+	for _, file := range files {
+		forms = append(forms, string(readFile(t, file)))
+	}
+	says(t, fmt.Sprint(c.find(forms...)), "1/data/secrets", "2/data/secrets", "3/data/secrets")
 
 	c.laboratory(t, "kill", "3")
 	says(t, c.ask(t, 1, "", "secret", "rotate", "db", "password").String(), "not yet changed on m3")
@@ -103,7 +110,9 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	c.laboratory(t, "start", "2")
 	until(t, "all have erased it", func() bool { return c.ask(t, 1, "", "secret", "check", "db").code == 0 })
 	c.awaitGone(t, 3, "app")
-	nowhere(t, first, string(datadir.Of(c.lab.Namespace(3))))
+	if err := errors.Join(c.find(forms...), findInFiles(string(datadir.Of(c.lab.Namespace(3))), forms)); err != nil {
+		t.Error(err)
+	}
 	if left, _ := filepath.Glob(filepath.Join(lab.DataDir, labName, "*/data/secrets/default_db_*")); len(left) > 0 {
 		t.Errorf("%v are left", left)
 	}

@@ -121,7 +121,7 @@ func loopCauses() []cause {
 			todo: "Check the program of loop nfs on m", step: "nfs:mount is running on m",
 		}, {
 			name: "step timed out",
-			says: `: gate:deadline on m\d: it did not exit within 1s: custom loop gate did not answer; it will be retried in [\d.]+m?s \(\d+ consecutive failures\)`,
+			says: `: gate:deadline on m\d: it did not finish within 1s: custom loop gate did not answer; it will be retried in [\d.]+m?s \(\d+ consecutive failures\)`,
 			todo: "Check the resource that the message names", step: "gate:deadline is retrying on m",
 		}, {
 			name: "step retried with backoff",

@@ -84,7 +84,8 @@ func machineCauses() []cause {
 			mend: func(t *testing.T, c *cluster, _ string) { c.must(t, 2, "delete", "step/why-earlier") },
 		}, {
 			name: "disk full", key: "machine/m4", at: []int{guestNumber}, stage: fullDisk,
-			says: `: ready: the disk of \S+ has almost no free space`,
+			// The second answer is given while the peer can't even store the first.
+			says: `: (ready: the disk of \S+ has almost no free space|m4 can't write: disk is full)`,
 			todo: "Free some space",
 		},
 	}

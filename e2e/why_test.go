@@ -1,10 +1,16 @@
 package e2e
 
 import (
+	"path"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 )
 
 // cause is one thing that keeps an object from reaching its goal, and what `peer why` says about it. The files
@@ -18,6 +24,8 @@ type cause struct {
 	pod  podSpec
 	spec func(name string) string
 	key  string
+	// kind is the kind of the object that spec returns. With it, spec gets a key instead of a name.
+	kind string
 	// after is called when the object has been applied, for example to delete it. Optional.
 	after func(t *testing.T, c *cluster, key string)
 	// at lists the machines to ask. Nil means all.
@@ -44,12 +52,13 @@ type group struct {
 }
 
 // leastCauses is the minimum number of causes that the suite must have.
-const leastCauses = 22
+const leastCauses = 60
 
 // groups returns the groups in the order in which they run. Those that break the lab come last.
 func groups() []group {
 	return []group{
 		{name: "pods", prepare: labelled, causes: append(podCauses(), probeCauses()...)},
+		{name: "kinds", causes: kindCauses()},
 		{name: "registries", prepare: withRegistries, causes: registryCauses()},
 		{name: "objects", prepare: withObjects, causes: objectCauses(), alone: true},
 		{name: "hostports", prepare: withHostPorts, causes: hostPortCauses()},
@@ -69,14 +78,17 @@ func TestWhy(t *testing.T) {
 			if g.prepare != nil {
 				g.prepare(t, c)
 			}
+			var running errgroup.Group // causes mostly wait, so more run at once than t.Parallel allows
+			if running.SetLimit(6); g.alone {
+				running.SetLimit(1)
+			}
 			for _, w := range g.causes {
-				t.Run(w.name, func(t *testing.T) {
-					if !g.alone {
-						t.Parallel()
-					}
-					c.prove(t, w)
+				running.Go(func() error {
+					t.Run(w.name, func(t *testing.T) { c.prove(t, w) })
+					return nil
 				})
 			}
+			running.Wait()
 		})
 	}
 	if count < leastCauses {
@@ -92,7 +104,7 @@ func (c *cluster) prove(t *testing.T, w cause) {
 	key := w.key
 	if key == "" {
 		if key = w.pod.name; key == "" {
-			key = w.object()
+			key = path.Join(w.kind, w.object())
 		}
 		spec := w.spec
 		if spec == nil {
@@ -111,6 +123,7 @@ func (c *cluster) prove(t *testing.T, w cause) {
 	}
 	pattern := regexp.MustCompile(`(?s)^(` + w.verdicts() + `): ` + regexp.QuoteMeta(keyOf(t, key).String()) + w.says)
 	for _, n := range at {
+		c.awaitSentence(t, n, key, pattern)
 		said, code := c.awaitAnswerOf(t, n, key, pattern)
 		if want := exitCodes[said[:strings.Index(said, ":")]]; code != want {
 			t.Errorf("why %s at m%d ends with %d; for this it should be %d:\n%s", key, n, code, want, said)
@@ -131,6 +144,19 @@ func (c *cluster) prove(t *testing.T, w cause) {
 	} else {
 		c.awaitReady(t, at[0], key)
 	}
+}
+
+// awaitSentence waits until the API names a cause. Polling with the command would cost far more.
+func (c *cluster) awaitSentence(t *testing.T, n int, key string, pattern *regexp.Regexp) {
+	peer, deadline := c.lab.Client(n), time.Now().Add(patience-time.Second)
+	until(t, "the true cause", func() bool {
+		why, err := peer.Why(t.Context(), &apiv1.WhyRequest{Key: client.KeyTo(keyOf(t, key))})
+		said := why.GetVerdict() + ": " + why.GetSentence() + "\n"
+		if time.Now().After(deadline) {
+			t.Fatalf("why %s at m%d does not match\n%s\nbut says %s%v", key, n, pattern, said, err)
+		}
+		return pattern.MatchString(said)
+	})
 }
 
 // object returns the name of the cause's pod.

@@ -1,8 +1,6 @@
 # A shop: a database, three pods in front of it, and a site that leads to them. Try it with
-# `peer plan -f examples/shop.yaml`.
-#
-# Comments show what is planned: jobs, the size and backups of volumes, pods for each
-# machine, and mounts of a machine's own directories.
+# `peer plan -f examples/shop.yaml`. The backups need two values, which `peer secret set backup NAME`
+# sets: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 
 kind: Secret
 name: db
@@ -19,7 +17,7 @@ spec:
       ports: {postgres: 5432}
       probes: {readiness: {exec: [pg_isready]}}
   volumes:
-    data: {type: directory} # size: 20Gi, backup: {to: "s3://s3.example.com/shop", secret: backup, schedule: "0 3 * * *"}
+    data: {size: 20Gi, backup: {to: "s3://s3.example.com/shop", secret: backup, schedule: "0 3 * * *", keep: {daily: 7, weekly: 4}}}
 ---
 kind: Deployment
 name: app
@@ -36,20 +34,20 @@ spec:
 kind: Site
 name: shop
 spec: {hosts: [shop.example.com], to: "app:http", tls: {acme: {email: ops@example.com}}}
-# ---
-# kind: Job
-# name: report
-# spec:
-#   schedule: "0 * * * *"
-#   timeZone: Europe/Berlin
-#   containers: {app: {image: "registry.example.com/shop:1", args: [report]}}
+---
+kind: Job
+name: report
+spec:
+  schedule: "0 * * * *"
+  timeZone: Europe/Berlin
+  containers: {app: {image: "registry.example.com/shop:1", args: [report]}}
 ---
 kind: Deployment
 name: agent
 spec:
-  # perMachine: true
+  perMachine: true
   containers:
     app:
       image: registry.example.com/node-exporter:1
-      # args: [--path.rootfs=/host]
-      # mounts: {root: {machine: /, path: /host, readonly: true}}
+      args: [--path.rootfs=/host]
+      mounts: {root: {machine: /, path: /host, readonly: true}}

@@ -32,6 +32,7 @@ type DataID struct{ PodID, Container, Version string }
 
 // Content is the data of one container.
 type Content struct {
-	Env    map[string]string
-	Mounts map[string]map[string]string // files by mount and name
+	Env        map[string]string
+	Mounts     map[string]map[string]string // files by mount and name
+	Executable map[string][]string          // names of files by mount
 }

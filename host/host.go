@@ -37,7 +37,7 @@ type Containers interface {
 	// idempotent: it leaves a running container alone if its spec is unchanged. If the spec has
 	// changed, it creates the new task before it stops the old one. It stops and removes containers
 	// that are no longer listed. It starts a container that has exited again, unless Restart
-	// forbids that.
+	// forbids that. While an init container runs, it leaves those after it alone, and omits their status.
 	Ensure(ctx context.Context, pod PodSandbox, specs []ContainerSpec) ([]ContainerStatus, error)
 	// Remove stops all containers of the pod (with the signal, and after the grace by force) and
 	// removes them. It is idempotent.
@@ -56,12 +56,15 @@ type PodSandbox struct {
 	Stop      StopSpec
 	// Rerun changes when a person asks for a restart. A change restarts the containers.
 	Rerun string
+	// Awaits reports whether a sidecar keeps the containers after it from starting. Optional.
+	Awaits func(ContainerStatus) bool
 }
 
 // StopSpec says how to stop a container.
 type StopSpec struct {
-	Signal string        // "SIGTERM"
+	Signal string        // "SIGTERM"; empty: the image's
 	Grace  time.Duration // then SIGKILL
+	Last   bool          // after the pod's other containers
 }
 
 // Values of ContainerSpec.Restart.
@@ -71,9 +74,16 @@ const (
 	RestartNever     = "never"
 )
 
+// Values of ContainerSpec.Role.
+const (
+	RoleInit    = "init"
+	RoleSidecar = "sidecar"
+)
+
 // ContainerSpec is the desired state of one container.
 type ContainerSpec struct {
 	Name    string
+	Role    string // empty, or one of the Role constants
 	Image   string // reference
 	Digest  string // resolved manifest digest
 	Command []string
@@ -84,18 +94,25 @@ type ContainerSpec struct {
 	User    string
 	CPU     int64 // thousandths of a core; 0: no limit
 	Memory  int64 // bytes; 0: no limit
+	Disk    int64 // bytes outside of mounts; 0: no limit
 	// Processes limits processes and threads; 0: the runtime's default.
 	Processes int64
 	Restart   string            // one of the Restart constants
 	Mounts    []Mount           // sorted by Target
 	Runtime   string            // OCI runtime name; empty: the default
 	Ports     map[string]uint16 // by name
+	Logs      int64             // bytes of output to keep; 0: the runtime's default
+	Isolation Isolation
 }
 
 // Mount binds a directory of the machine into a container.
 type Mount struct {
 	Source, Target string
 	ReadOnly       bool
+	// FromImage fills an empty Source with the image's files at Target.
+	FromImage bool
+	// Files is a directory whose new and changed files are copied into Source. If File names one, only it is mounted.
+	Files, File string
 }
 
 // ContainerStatus is the state of a container after Ensure. It has only facts that stay true while
@@ -110,6 +127,7 @@ type ContainerStatus struct {
 	// Exited is true if the container has exited and must not be started again.
 	Exited   bool
 	ExitCode uint32
+	OverDisk bool // see [Exit]
 }
 
 // Exit reports that a container exited by itself.
@@ -122,6 +140,8 @@ type Exit struct {
 	OOM  bool
 	// Memory is its memory limit in bytes, or 0.
 	Memory int64
+	// OverDisk is true if it was killed because its files outside of mounts exceeded their limit.
+	OverDisk bool
 	// Unleased is true if the guard killed the container because the pod's lease had ended.
 	Unleased bool
 	At       time.Time
@@ -156,6 +176,8 @@ type PodNetwork struct {
 	Name    string
 	Address netip.Addr // the pod's one IPv6 address
 	IPv4    string     // one of the IPv4 constants
+	// IPv4Names makes the pod's relay serve [netstack.Aliases].
+	IPv4Names bool
 	// HostPorts are the ports of the machine that lead to the pod.
 	HostPorts []HostPort
 	// Interfaces are the pod's additional links, sorted by name. The machine finds out whether each
@@ -206,22 +228,6 @@ type Route struct {
 	Machine string
 	Via     netip.Addr // the machine's address on the LAN
 	Tunnel  bool       // through a tunnel to the machine instead
-}
-
-// Volumes manages directories for pods.
-type Volumes interface {
-	// Ensure creates the directory of a pod's volume if necessary, and returns its path. A pod
-	// without volumes first gets the released volumes of its owner. Ensure is idempotent.
-	Ensure(ctx context.Context, v VolumeDir) (path string, err error)
-	// Release releases the pod's volumes. They are kept for pod.VolumesKept.
-	Release(ctx context.Context, podID string) error
-}
-
-// VolumeDir identifies the directory of one volume.
-type VolumeDir struct {
-	PodID string // the object's identity, hex
-	Owner string // see pod.VolumeOwner
-	Name  string
 }
 
 // Facts describes the machine.

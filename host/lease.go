@@ -19,20 +19,24 @@ type Leases interface {
 	// when it ends. Hold waits briefly for a lease that is not held yet. If it returns a
 	// *lifecycle.Error, the message says what is missing.
 	Hold(ctx context.Context, podID string) (Lease, error)
+	// Await is like Hold, for the lease of a volume or a ticket. It guards nothing.
+	Await(ctx context.Context, id string) (Lease, error)
 	// Tell updates the state of a lease. It must not block.
 	Tell(Lease)
 	// Drop removes the guard of a pod that needs no lease or no longer runs. It is idempotent.
 	Drop(podID string) error
 }
 
-// Lease is a pod's right to run on this machine.
+// Lease is the right of a pod, or of the pods of a volume, to run on this machine.
 type Lease struct {
-	PodID string
-	Held  bool
+	ID   string // of the pod or volume
+	Held bool
 	// Fence is the fencing number. It grows with each holder.
 	Fence uint64
 	// Until is the reading of CLOCK_BOOTTIME after which no container of the pod may run.
 	Until time.Duration
+	// Taken means that the voters have answered a request for a ticket, and another start has it.
+	Taken bool
 	// Why says what is missing while the lease is not held.
 	Why string
 }

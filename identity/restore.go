@@ -16,23 +16,6 @@ type Successor struct {
 	Token uint64
 	// Cuts holds the heads of the old members' logs, up to which their entries stay valid.
 	Cuts map[crdt.MachineID]crdt.Heads
-	// Volumes reports that it has the volumes of all old members.
-	Volumes bool
-}
-
-// restoredWithVolumes is the reason for a removal by a successor that has the machine's volumes. It is part of the log's format.
-const restoredWithVolumes = "the cluster was restored from a backup, with its volumes"
-
-// Heir returns the member that has a machine's volumes: the machine itself, or its successor after a restore.
-func (s *Snapshot) Heir(id crdt.MachineID) (Machine, bool) {
-	for range s.machines { // machines can remove each other
-		m, ok := s.ByID(id)
-		if !m.Removed || m.Reason != restoredWithVolumes {
-			return m, ok && !m.Removed
-		}
-		id = m.Remover
-	}
-	return Machine{}, false
 }
 
 // Restore makes a successor the only member and the only voter. sponsor is the key of an old member. It admits the
@@ -53,9 +36,6 @@ func (l *Log) Restore(sponsor ed25519.PrivateKey, s Successor, now time.Time, rn
 		return err
 	}
 	reason := "the cluster was restored from a backup"
-	if s.Volumes {
-		reason = restoredWithVolumes
-	}
 	for _, m := range old {
 		if _, err := l.RemoveMachine(s.Key, clock, Remove{Machine: m.ID, Reason: reason, Cut: s.Cuts[m.ID]}); err != nil {
 			return err

@@ -27,7 +27,7 @@ func TestFields(t *testing.T) {
 		var b strings.Builder
 		w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		for _, f := range kind.Fields {
-			if f.Owner != api.People {
+			if f.Owner != api.People || api.Below(f.Path, "spec.volumes") || strings.HasSuffix(f.Path, ".volume") { // these need a cluster
 				continue
 			}
 			for _, v := range others(kind.Name, f) {
@@ -47,7 +47,7 @@ func whole(kind string) api.Fields {
 	return api.Fields{
 		"spec.containers.x.image": `"localhost/hello:1"`, "spec.containers.x.env.x": `"old"`, "spec.containers.x.ports.x": "8080",
 		"spec.containers.x.resources.cpu": `"500m"`, "spec.containers.x.resources.memory": `"64Mi"`,
-		"spec.containers.x.mounts.x.path": `"/data"`, "spec.volumes.x.type": `"directory"`, "spec.labels.x": `"old"`,
+		"spec.containers.x.mounts.x.path": `"/data"`, "spec.containers.x.mounts.x.machine": `"/srv"`, "spec.labels.x": `"old"`,
 		"spec.containers.x.probes.liveness.http": `":8080/"`,
 	}
 }

@@ -9,12 +9,14 @@ import (
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -24,12 +26,14 @@ var All = func() []lifecycle.Kind {
 		allow.Kind(),
 		config.Kind(),
 		deployment.Kind(),
+		job.Kind(),
 		machine.Kind(),
 		pod.Kind(),
 		pool.Kind(),
 		secret.Kind(),
 		service.Kind(),
 		site.Kind(),
+		volume.Kind(pod.Pods{}),
 	})
 }
 
@@ -49,18 +53,10 @@ func NewCatalog() *api.Catalog {
 var missing = map[string]string{
 	"namespace":               "a namespace is not an object, and need not be created: use it in the name of an object, as in pod/shop/web",
 	"ns":                      "a namespace is not an object, and need not be created: use it in the name of an object, as in pod/shop/web",
-	"job":                     "use a pod with restart: on-failure or never",
-	"cronjob":                 "write a custom loop that creates pods on a schedule (see docs/guide/custom-kind.md)",
-	"cj":                      "write a custom loop that creates pods on a schedule (see docs/guide/custom-kind.md)",
-	"daemonset":               "create one pod per machine, with spec.require",
-	"ds":                      "create one pod per machine, with spec.require",
+	"daemonset":               "use a Deployment with perMachine: true",
+	"ds":                      "use a Deployment with perMachine: true",
 	"statefulset":             "use a Deployment: each of its pods keeps its name, its address and its volumes",
 	"sts":                     "use a Deployment: each of its pods keeps its name, its address and its volumes",
-	"persistentvolumeclaim":   "define volumes in the pod, in spec.volumes",
-	"pvc":                     "define volumes in the pod, in spec.volumes",
-	"persistentvolume":        "define volumes in the pod, in spec.volumes",
-	"pv":                      "define volumes in the pod, in spec.volumes",
-	"volume":                  "define volumes in the pod, in spec.volumes",
 	"pinneddeployment":        "use a Deployment: its spec has the fields of next, previous is the earlier revision, and `peer roll` sets the percentage",
 	"horizontalpodautoscaler": "set spec.scaling of a Deployment, so that a loop decides the number of pods",
 	"hpa":                     "set spec.scaling of a Deployment, so that a loop decides the number of pods",

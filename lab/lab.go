@@ -99,6 +99,9 @@ func (l *Lab) AddressIPv6(n int) netip.Addr { return l.lan.Node(n).IPv6.Addr() }
 // Namespace returns the containerd namespace of machine n, which is also the prefix of the names that it uses.
 func (l *Lab) Namespace(n int) string { return fmt.Sprintf("starling-%s-%d", l.cfg.Name, n) }
 
+// Containerd returns the socket of the containerd that the machines share.
+func (l *Lab) Containerd() string { return l.state.Socket }
+
 // Name returns the name of machine n in the cluster.
 func Name(n int) string { return "m" + strconv.Itoa(n) }
 

@@ -18,6 +18,7 @@ import (
 
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
 )
 
@@ -169,6 +170,7 @@ func (l *Lab) Kill(ctx context.Context, n int) error {
 	return errors.Join(
 		l.lan.LinkDown(n),
 		l.signal(n, unix.SIGKILL, 10*time.Second),
+		oci.ResumeAll(l.Namespace(n)),
 		containerd{}.kill(ctx, l.state.Socket, l.Namespace(n)),
 		datadir.Of(l.Namespace(n)).Remove(),
 	)

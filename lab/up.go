@@ -10,7 +10,9 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/volumes"
 )
 
 // startTimeout bounds how long a machine may take to become ready.
@@ -97,7 +99,7 @@ func (l *Lab) Await(ctx context.Context, n int) error {
 }
 
 // works reports whether a machine in this phase has started. A drained machine may stay in the phase "draining",
-// since pods with volumes can't leave it.
+// if its pods fit nowhere else.
 func works(phase string) bool {
 	return phase == "ready" || phase == "draining" || phase == "drained"
 }
@@ -117,11 +119,12 @@ func (l *Lab) phase(ctx context.Context, n int) (string, error) {
 func (l *Lab) Down(ctx context.Context) error {
 	var errs []error
 	for n := 1; n <= max(l.state.Nodes, l.highest()); n++ {
-		errs = append(errs, l.stop(n), datadir.Of(l.Namespace(n)).Remove())
+		errs = append(errs, l.stop(n), oci.ResumeAll(l.Namespace(n)), datadir.Of(l.Namespace(n)).Remove())
 		site.Stop(site.Socket(l.Socket(n)))
 		if l.state.Socket != "" {
 			errs = append(errs, containerd{}.purge(ctx, l.state.Socket, l.Namespace(n)))
 		}
+		errs = append(errs, volumes.Unmount(filepath.Join(l.nodeDir(n), "data", volumes.Dir)))
 	}
 	errs = append(errs, containerd{}.stop(ctx, filepath.Join(l.dir(), "containerd")), l.removePodNamespaces(), l.lan.Remove())
 	if err := errors.Join(errs...); err != nil {

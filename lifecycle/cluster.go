@@ -14,6 +14,13 @@ type Cluster interface {
 	Belongs(machine string) bool
 	// Object returns an object, which must not be modified.
 	Object(key api.Key) (*Object, bool)
+	// Follow is like Object, and also records the read of a machine that the object is not on. Without a name,
+	// it records a read of all objects of the kind.
+	Follow(key api.Key) (*Object, bool)
+	// Users returns the objects that need an object, sorted by key.
+	Users(key api.Key) []*Object
+	// Cached returns a value that depends on an object alone. Each kind may have one such value.
+	Cached(o *Object, compute func() any) any
 	// Done reports whether a step of an object is done for the current values of the fields that it reads.
 	Done(o *Object, step string) bool
 	// Children returns the states of the children that a loop made for an object, sorted by key.
@@ -55,6 +62,8 @@ type ChildState struct {
 	// Available is true if the child accepts connections and will continue to do so, even if part of
 	// its spec is still missing.
 	Available bool
+	// Trouble is the first step that has failed, if any.
+	Trouble StepState
 }
 
 // The states of a child, as steps read them below "children.".

@@ -140,6 +140,16 @@ func (e *Evaluation) Step(name string) (StepState, bool) {
 	return StepState{}, false
 }
 
+// Trouble returns the first step that has failed, or the zero value.
+func (e *Evaluation) Trouble() StepState {
+	for _, s := range e.Steps {
+		if s.State == StateBlocked || s.State == StateRetrying {
+			return s
+		}
+	}
+	return StepState{}
+}
+
 // Deleted is the goal of an object that is being deleted. It needs no steps.
 const Deleted = "deleted"
 

@@ -19,8 +19,20 @@ type Kind struct {
 	Reserve func(api.Fields) Reservation
 	// Uses says what happens to an object with a spec when some values of another object change. Optional.
 	Uses func(spec api.Fields, source api.Key, changed func(name string) bool) []string
+	// Needs returns the volumes that an object with a spec needs. Optional.
+	Needs func(api.Key, api.Fields) []Need
+	// Works reports whether an object is up for those that depend on it. By default, it has to have converged.
+	Works func(o *Object, converged bool) bool
 	// Rollout lets an object run two revisions at once. Optional.
 	Rollout *Rollout
+}
+
+// Need is an object that another one can't work without.
+type Need struct {
+	Key api.Key
+	// Fields is its spec if the other object declares it, for the child in Slot.
+	Fields api.Fields
+	Slot   int
 }
 
 // Rollout says which part of a spec is rolled out, and how far.
@@ -52,4 +64,12 @@ func (k Kind) WithSteps() api.Table {
 		}
 	}
 	return table
+}
+
+// Up reports whether an object with this verdict is up for those that depend on it.
+func (k *Kind) Up(o *Object, verdict State) bool {
+	if k.Works == nil {
+		return verdict == Converged
+	}
+	return k.Works(o, verdict == Converged)
 }

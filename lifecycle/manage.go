@@ -72,7 +72,7 @@ func (v *evaluator) attends(n *node, s *StepState) bool {
 	}
 	child, verdict := v.child(n)
 	s.For = child
-	if v.env.Now.Before(s.Until) {
+	if v.env.Now.Before(s.Until) && r.Started.Before(v.env.Now.Add(n.step.Timeout)) { // a later start comes from a wrong clock
 		v.wake(s.Until)
 	} else if verdict != Progressing {
 		s.State, s.Code, s.Until = StateBlocked, api.TimedOut, time.Time{}

@@ -33,6 +33,13 @@ type Revisions struct {
 	Newest, Previous uint64     // numbers; 0 if there is none
 	Before           api.Fields // the fields as of the previous one
 	Everywhere       bool       // the newest one is to run everywhere, or was until a rollout was paused
+	Older            []Revision // some that were the previous one before, newest first
+}
+
+// Revision is an earlier state of an object.
+type Revision struct {
+	Number uint64
+	Fields api.Fields
 }
 
 // Phase is the progress of a step's attempt.

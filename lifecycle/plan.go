@@ -164,8 +164,6 @@ func (p *planner) foretell(n *node, s *PlanStep) {
 	in := inputsOf(p.after, n, p.reads, s.Machine)
 	if n.step.Expect != nil {
 		p.write(n, n.step.Expect(in))
-	}
-	if n.step.Decide == nil {
 		return
 	}
 	p.view.drew = false

@@ -65,8 +65,12 @@ type Step struct {
 	Budget int
 	// Outputs are the field paths that the step owns and writes.
 	Outputs []string
-	// Lasting is the path of the outputs that remain when a deciding step is undone. Optional.
-	Lasting string
+	// Own is the path of those outputs of an acting step that are kept for each machine that has run it. They never
+	// compete with another machine's, and remain when the step is undone. Optional.
+	Own string
+	// AfterUndo is true if the step can't finish until the object's old machine has undone its part. That machine
+	// otherwise waits for all that the new one can do in advance.
+	AfterUndo bool
 	// Reserves is true if the step reserves resources on its machine for the object. The machine
 	// keeps the reservation, outside the replicated state, until everything that requires the step
 	// is undone.
@@ -80,6 +84,9 @@ type Step struct {
 	// check things that no field contains. Zero means never. A converged object stays converged
 	// meanwhile.
 	Every time.Duration
+	// Next is like Every, for times that depend on the object. It returns the time of the run after the last one,
+	// or the zero time. Optional.
+	Next func(f api.Fields, last time.Time) time.Time
 	// Retry says when a failed attempt is retried.
 	Retry Retry
 
@@ -100,9 +107,12 @@ type Step struct {
 	// Undo reverts Do on the way down. It is nil if there is nothing to revert.
 	Undo func(context.Context, Host, Inputs) error
 	// Expect returns what Do will write, for plans. It must be pure. Without it, plans expect that
-	// Do writes what it wrote before.
+	// Do writes what it wrote before. A deciding step has it if plans should not stop at its wait.
 	Expect func(Inputs) Outputs
 }
+
+// Repeats reports whether the step runs again while its reads stay the same.
+func (s *Step) Repeats() bool { return s.Every > 0 || s.Next != nil }
 
 // Retry is an exponential backoff. It begins with Base and doubles with each consecutive failure,
 // up to Max. The zero value retries after 1 s, 2 s, … up to 1 min.
@@ -126,6 +136,9 @@ type Inputs struct {
 	Machine string
 	// Attempt is the number of the attempt, from 1.
 	Attempt uint64
+	// Now is when an acting step began. Done is true if it has succeeded with the same reads before.
+	Now  time.Time `json:"-"`
+	Done bool      `json:"-"`
 }
 
 // Outputs are the fields that a step writes. They must be covered by its declared Outputs.
@@ -152,6 +165,8 @@ type View interface {
 	// Held returns the sum of this machine's own reservations, except those of the object with the
 	// given ID. The machine uses this ledger for admission, which is the final decision.
 	Held(exceptID string) Reservation
+	// Cluster returns the wider view that Derive gets.
+	Cluster() Cluster
 	// Now returns the time of the event that is being handled.
 	Now() time.Time
 	// Random returns the next 64 bits of the core's seeded source.
@@ -168,6 +183,8 @@ type Member struct {
 	Silent bool
 	// Removed is true if the machine does not belong to the cluster, or no longer does.
 	Removed bool
+	// Voter is true if the machine is one of the voters.
+	Voter bool
 }
 
 // Error is a step's failure with details.

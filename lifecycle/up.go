@@ -53,6 +53,11 @@ func (g *Graph) Concerns(o *Object, step string) bool {
 	return !ok || n.concerns(o)
 }
 
+// RepeatsOnExecutor reports whether an executor may have steps to run for a converged object.
+func (g *Graph) RepeatsOnExecutor() bool {
+	return slices.ContainsFunc(g.nodes, func(n *node) bool { return n.step != nil && n.step.Where == OnExecutor && n.step.Repeats() })
+}
+
 // noteHeld records that this machine made something for an object that now belongs to another
 // machine.
 func (v *evaluator) noteHeld(n *node, s *StepState) {
@@ -93,7 +98,7 @@ func (v *evaluator) runsHere(n *node, s *StepState) bool {
 		v.cancel(n)
 	case run.Reads != v.hash(n):
 		v.cancel(n)
-	case n.step.Every > 0 && s.Result.Phase == PhaseDone && s.Result.Reads == run.Reads:
+	case n.step.Repeats() && s.Result.Phase == PhaseDone && s.Result.Reads == run.Reads:
 		s.State, s.Since, s.Until = StateDone, s.Result.Finished, time.Time{} // it only runs again for its interval
 	}
 	return true
@@ -107,9 +112,13 @@ func (v *evaluator) letGo(n *node, s *StepState) {
 		s.State, s.Machine = StateUndoing, v.env.Self
 		return
 	}
+	late := v.held
 	for i := range n.below.all {
 		m := v.g.nodes[i]
-		if state := v.eval.Steps[i].State; v.held.has(i) || m.earlier&v.held != 0 || state == StateDone || state == StateSkipped {
+		if m.step != nil && m.step.AfterUndo {
+			late.add(i)
+		}
+		if state := v.eval.Steps[i].State; late.has(i) || m.earlier&late != 0 || state == StateDone || state == StateSkipped {
 			continue
 		}
 		s.State, s.For, s.Machine = StateWaiting, m.name, v.env.Self
@@ -199,10 +208,19 @@ func (v *evaluator) judge(n *node, s *StepState) {
 // lookAgain runs a step again once its interval is over. The step stays done meanwhile. If its loop
 // has spent its entry budget, the step runs later.
 func (v *evaluator) lookAgain(n *node, s *StepState, reads [32]byte) {
-	if n.step.Every == 0 || v.env.Looked == nil || s.Machine != v.env.Self {
+	if !n.step.Repeats() || v.env.Looked == nil || s.Machine != v.env.Self {
 		return
 	}
-	due := v.env.Looked(n.name).Add(n.step.Every)
+	last := v.env.Looked(n.name)
+	if last.After(v.env.Now) { // the clock was set back
+		last = time.Unix(0, 0)
+	}
+	due := last.Add(n.step.Every)
+	if n.step.Next != nil {
+		if due = n.step.Next(v.o.Fields, last); due.IsZero() {
+			return
+		}
+	}
 	if until, _ := v.earned(n); due.Before(until) {
 		due = until
 	}
@@ -230,6 +248,9 @@ func (v *evaluator) heldElsewhere(n *node, s *StepState) bool {
 	s.State = StateWaiting
 	v.waitFor(s, r.Executor)
 	s.Message = "it must undo this step first"
+	if r.Code == api.UndoFailed && s.Code == "" {
+		s.State, s.Machine, s.Code, s.Message, s.Until = StateRetrying, r.Executor, r.Code, r.Message, r.RetryAt
+	}
 	return true
 }
 

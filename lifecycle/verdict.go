@@ -25,6 +25,9 @@ func (v *evaluator) rank(s *StepState) rank {
 	case StateRetrying:
 		return rankRetrying
 	case StateBlocked:
+		if api.Final(s.Code) {
+			return rankRetrying
+		}
 		return rankBlocked
 	case StateWaiting, StateUndoing:
 		return v.rankWaiting(s)

@@ -12,6 +12,8 @@ type HostPort struct {
 	Pod  netip.Addr // the pod's IPv6 address
 	IPv4 netip.Addr // the pod's IPv4 address on this machine; zero if it has none
 	Port uint16     // the port that the pod listens on
+	// Remote is true if the pod is on another machine. IPv4 is then the NAT64's address for [MachineStandIn].
+	Remote bool
 }
 
 // String prints "host port 80 to [fd00::1]:8080 and 10.63.0.7:8080".
@@ -19,6 +21,9 @@ func (p HostPort) String() string {
 	s := fmt.Sprintf("host port %d to %s", p.Host, netip.AddrPortFrom(p.Pod, p.Port))
 	if p.IPv4.IsValid() {
 		s += " and " + netip.AddrPortFrom(p.IPv4, p.Port).String()
+	}
+	if p.Remote {
+		s += " on another machine"
 	}
 	return s
 }
@@ -65,3 +70,6 @@ func StandIn(a netip.Addr) netip.Addr {
 	copy(b[12:], four[:])
 	return netip.AddrFrom16(b)
 }
+
+// MachineStandIn represents the machine's own IPv4 addresses, for ports that lead to other machines.
+var MachineStandIn = StandIn(netip.IPv4Unspecified())

@@ -124,3 +124,7 @@ func indent(lines []string) []string {
 	}
 	return out
 }
+
+// SelfIPv4 is an address at which every pod reaches itself (RFC 7335). Relayed connections come from it, since programs
+// trust those from 127.0.0.1.
+var SelfIPv4 = netip.MustParseAddr("192.0.0.6")

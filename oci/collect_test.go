@@ -14,11 +14,14 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/oci/imagestore"
 )
 
-// needs returns a Need with a fixed result.
-func needs(refs map[string][]string, digests ...string) Need {
-	return func(context.Context) (Needed, error) { return Needed{Refs: refs, Digests: digests}, nil }
+// needs returns a imagestore.Need with a fixed result.
+func needs(refs map[string][]string, digests ...string) imagestore.Need {
+	return func(context.Context) (imagestore.Needed, error) {
+		return imagestore.Needed{Refs: refs, Digests: digests}, nil
+	}
 }
 
 // names returns all image names on the machine, including those with a digest.
@@ -58,7 +61,7 @@ func TestCollectTakesOnlyWhatNothingNeeds(t *testing.T) {
 		}
 		return names
 	}
-	collect := func(need Need, after time.Duration, want ...string) {
+	collect := func(need imagestore.Need, after time.Duration, want ...string) {
 		t.Helper()
 		if _, err := f.Images().Collect(f.ctx, need, after); err != nil {
 			t.Fatal(err)
@@ -86,7 +89,7 @@ func TestCollectTakesOnlyWhatNothingNeeds(t *testing.T) {
 	collect(needs(nil), 0)
 
 	want := errors.New("no answer")
-	_, err = f.Images().Collect(f.ctx, func(context.Context) (Needed, error) { return Needed{}, want }, 0)
+	_, err = f.Images().Collect(f.ctx, func(context.Context) (imagestore.Needed, error) { return imagestore.Needed{}, want }, 0)
 	if !errors.Is(err, want) || !slices.Equal(f.names(), loaded) {
 		t.Errorf("without an answer Collect returned %v and left %v", err, f.names())
 	}

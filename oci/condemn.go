@@ -2,7 +2,14 @@ package oci
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"syscall"
+
+	tasksapi "github.com/containerd/containerd/api/services/tasks/v1"
+
+	"starling.dev/starling/oci/imagestore"
 )
 
 // Condemn marks the running generation of a container for replacement, for a reason outside
@@ -24,4 +31,23 @@ func (r *Runtime) Condemn(ctx context.Context, podID, container string) error {
 		}
 	}
 	return nil
+}
+
+// LimitDisks kills the containers whose writable layers exceed their limits. [Runtime.Watch] reports their exits.
+func (r *Runtime) LimitDisks(ctx context.Context) error {
+	ctx = r.in(ctx)
+	limited, all := r.records(ctx, fmt.Sprintf("labels.%q~=disk", labelGiven))
+	for _, rec := range limited {
+		if rec.Phase != phaseRunning {
+			continue
+		}
+		used, err := r.client.SnapshotService(imagestore.Snapshotter).Usage(ctx, rec.ID)
+		if err == nil && used.Size > rec.Given.Disk {
+			exit, _ := json.Marshal(exitLabel{Code: 128 + uint32(syscall.SIGKILL), Disk: true, At: now()})
+			all = errors.Join(all, r.setLabels(ctx, rec.ID, map[string]string{labelExit: string(exit)})) // a full disk may refuse it
+			_, err = r.client.TaskService().Kill(ctx, &tasksapi.KillRequest{ContainerID: rec.ID, Signal: uint32(syscall.SIGKILL), All: true})
+		}
+		all = errors.Join(all, err)
+	}
+	return all
 }

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"path/filepath"
 	"regexp"
+
+	"starling.dev/starling/oci/imagestore"
 )
 
 // SystemSocket is the socket of the machine's own containerd.
@@ -26,13 +28,8 @@ type Config struct {
 	// LoggerPath is the absolute path of the program that calls RunLogger when it is run as
 	// `LoggerPath logger ARG`; required.
 	LoggerPath string
-	// PlainHTTP lists registry hosts (HOST or HOST:PORT) that are contacted without TLS.
-	// Loopback addresses always are.
-	PlainHTTP []string
-	// Login returns "USER:PASSWORD" for the host of a registry, or "". Optional.
-	Login func(ctx context.Context, host string) (string, error)
-	// Fetcher is asked for an image before the registry; optional.
-	Fetcher Fetcher
+	// Sources says where images come from; optional.
+	imagestore.Sources
 	// BeforeStop is called before a running container of a pod is asked to stop, and the
 	// stop waits for it. It can remove the pod from services that send it work. Optional.
 	BeforeStop func(ctx context.Context, podID string) error
@@ -79,6 +76,3 @@ func (c Config) validate() error {
 	}
 	return nil
 }
-
-// snapshotter is the containerd plugin that unpacks images.
-const snapshotter = "overlayfs"

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/oci/declared"
 )
 
 // Containers runs the containers of pods.
@@ -21,14 +22,14 @@ var _ host.Containers = (*Containers)(nil)
 // identifier.
 var namePattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$`)
 
-// Ensure implements host.Containers. It handles the containers concurrently, and one that
+// Ensure implements host.Containers. It handles containers of one role concurrently, and one that
 // fails does not delay the others. It returns the statuses of those that succeeded.
 func (c *Containers) Ensure(ctx context.Context, pod host.PodSandbox, specs []host.ContainerSpec) ([]host.ContainerStatus, error) {
 	if err := checkNames(pod, specs); err != nil {
 		return nil, err
 	}
 	ctx = c.in(ctx)
-	unlock, err := c.pods.lock(ctx, pod.ID)
+	unlock, err := c.pods.Lock(ctx, pod.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -41,15 +42,12 @@ func (c *Containers) Ensure(ctx context.Context, pod host.PodSandbox, specs []ho
 		return nil, c.explain(err)
 	}
 	unlisted, listed := split(have, specs)
-	statuses := make([]*host.ContainerStatus, len(specs))
-	errs := make([]error, len(specs)+1)
+	var retired error
 	var group sync.WaitGroup
-	for n, spec := range specs {
-		group.Go(func() { statuses[n], errs[n] = c.ensureOne(ctx, pod, spec, listed[spec.Name]) })
-	}
-	group.Go(func() { errs[len(specs)] = c.retire(ctx, unlisted) })
+	group.Go(func() { retired = c.retire(ctx, unlisted) })
+	statuses, err := c.ensureInOrder(ctx, pod, specs, listed)
 	group.Wait()
-	return compact(statuses), c.explain(errors.Join(errs...))
+	return statuses, c.explain(errors.Join(err, retired))
 }
 
 func checkNames(pod host.PodSandbox, specs []host.ContainerSpec) error {
@@ -90,10 +88,8 @@ func compact(statuses []*host.ContainerStatus) []host.ContainerStatus {
 
 // ensureOne brings one container to its spec.
 func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, have []record) (*host.ContainerStatus, error) {
-	have, err := c.examine(ctx, pod, have)
-	if err != nil {
-		return nil, err
-	}
+	var err error
+	pod.Stop.Last = spec.Role == host.RoleSidecar
 	d := decide(specHash(pod, spec), spec.Restart, have)
 	next := d.keep
 	if next == nil {
@@ -111,7 +107,7 @@ func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec ho
 	}
 	if d.exited != nil {
 		status := statusOf(*next)
-		status.Exited, status.ExitCode = true, d.exited.Code
+		status.Exited, status.ExitCode, status.OverDisk = true, d.exited.Code, d.exited.Disk
 		return status, nil
 	}
 	next.Stop = pod.Stop
@@ -173,18 +169,23 @@ func (c *Containers) switchTo(ctx context.Context, next record, old []record) (*
 	return statusOf(next), c.refresh(ctx, next)
 }
 
-// retire stops and removes generations that have no successor.
+// retire stops and removes generations that have no successor, sidecars last.
 func (c *Containers) retire(ctx context.Context, old []record) error {
 	errs := make([]error, len(old))
 	var group sync.WaitGroup
-	for n, r := range old {
-		group.Go(func() {
-			if errs[n] = c.stop(ctx, r); errs[n] == nil {
-				errs[n] = c.remove(ctx, r)
+	for _, last := range []bool{false, true} {
+		for n, r := range old {
+			if r.Stop.Last != last {
+				continue
 			}
-		})
+			group.Go(func() {
+				if errs[n] = c.stop(ctx, r); errs[n] == nil {
+					errs[n] = c.remove(ctx, r)
+				}
+			})
+		}
+		group.Wait()
 	}
-	group.Wait()
 	return errors.Join(errs...)
 }
 
@@ -195,7 +196,7 @@ func (c *Containers) Remove(ctx context.Context, podID string) error {
 		return fmt.Errorf("%q is not a pod ID", podID)
 	}
 	ctx = c.in(ctx)
-	unlock, err := c.pods.lock(ctx, podID)
+	unlock, err := c.pods.Lock(ctx, podID)
 	if err != nil {
 		return err
 	}
@@ -208,6 +209,11 @@ func (c *Containers) Remove(ctx context.Context, podID string) error {
 		return c.explain(err)
 	}
 	return errors.Join(endGuard(c.cfg.Namespace, podID), removeCgroups(podCgroup(c.cfg.Namespace, podID)), c.removePodFiles(podID))
+}
+
+// Declared implements a part of host.Inspector.
+func (r *Runtime) Declared(ctx context.Context, id string) (host.Declared, error) {
+	return declared.Read(r.in(ctx), r.client, id)
 }
 
 func statusOf(r record) *host.ContainerStatus {

@@ -64,7 +64,18 @@ func TestAShimThatIsKilled(t *testing.T) {
 func TestAMachineThatWentDown(t *testing.T) {
 	own := startOwnContainerd(t)
 	f := newLoadedFixture(t, func(c *Config) { c.Socket = own.supervisor.Socket() })
-	before := f.ensure(app())[0]
+	setup := app("env")
+	setup.Name, setup.Role, setup.Restart = "setup", host.RoleInit, host.RestartOnFailure
+	start := func(f *fixture) (first, second host.ContainerStatus) {
+		for {
+			if all, err := f.Containers().Ensure(f.ctx, f.pod, []host.ContainerSpec{setup, app()}); err != nil {
+				t.Fatal(err)
+			} else if len(all) == 2 {
+				return all[0], all[1]
+			}
+		}
+	}
+	prepared, before := start(f)
 	f.await("app", "waiting")
 	kill9(t, ownPID(t, own.supervisor))
 	for _, pid := range shims(t, f.cfg.Socket) {
@@ -74,7 +85,10 @@ func TestAMachineThatWentDown(t *testing.T) {
 	if err := own.supervise(); err != nil {
 		t.Fatalf("start containerd again: %v", err)
 	}
-	after := f.again().ensure(app())[0]
+	again, after := start(f.again())
+	if again.ID == prepared.ID {
+		t.Error("the init container did not run again")
+	}
 	if !alive(after.PID) || after.ID == before.ID || after.Digest != before.Digest {
 		t.Errorf("it came back as %+v, from %+v", after, before)
 	}

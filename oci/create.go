@@ -16,6 +16,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/oci/fault"
+	"starling.dev/starling/oci/imagestore"
 )
 
 // cleanupTime is the timeout of the cleanup after a failure. The caller's own deadline may
@@ -35,7 +37,7 @@ func (r *Runtime) nextGeneration(podID, container string, have []record) uint64 
 // create prepares a generation with its snapshot, container and task, so that only its
 // program remains to be executed.
 func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, generation uint64, restarts uint32) (*record, error) {
-	image, err := c.Images().image(ctx, spec.Image, spec.Digest)
+	image, err := c.images.Find(ctx, spec.Image, spec.Digest)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +52,7 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 		Digest:       image.Target().Digest.String(),
 		Restarts:     restarts,
 		Stop:         pod.Stop,
-		Given:        givenLabel{spec.CPU, spec.Memory},
+		Given:        givenLabel{spec.CPU, spec.Memory, spec.Disk},
 		Phase:        phaseCreated,
 	}
 	if err := os.MkdirAll(c.logDir(pod.ID, spec.Name), 0o755); err != nil {
@@ -60,7 +62,7 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 	if err != nil {
 		return nil, err
 	}
-	task, err := container.NewTask(ctx, cio.BinaryIO(c.cfg.LoggerPath, c.loggerArgs(rec, spec.EnvFile)))
+	task, err := container.NewTask(ctx, cio.BinaryIO(c.cfg.LoggerPath, c.loggerArgs(rec, pod, spec)))
 	if err != nil {
 		return nil, errors.Join(startFailure(rec, err), c.discard(rec))
 	}
@@ -80,9 +82,10 @@ func (c *Containers) define(ctx context.Context, pod host.PodSandbox, spec host.
 	}
 	options := []containerd.NewContainerOpts{
 		containerd.WithImage(image),
-		containerd.WithSnapshotter(snapshotter),
+		containerd.WithSnapshotter(imagestore.Snapshotter),
 		containerd.WithNewSnapshot(rec.ID, image),
 		containerd.WithContainerLabels(rec.labels()),
+		containerd.WithImageStopSignal(image, "SIGTERM"),
 		containerd.WithNewSpec(c.specOptions(pod, spec, rec, image)...),
 	}
 	if shimOptions != nil {
@@ -106,7 +109,7 @@ func (c *Containers) define(ctx context.Context, pod host.PodSandbox, spec host.
 }
 
 func (r *Runtime) removeSnapshot(ctx context.Context, id string) error {
-	err := r.client.SnapshotService(snapshotter).Remove(ctx, id)
+	err := r.client.SnapshotService(imagestore.Snapshotter).Remove(ctx, id)
 	if err != nil && !errdefs.IsNotFound(err) {
 		return fmt.Errorf("remove snapshot %s: %w", id, err)
 	}
@@ -139,7 +142,7 @@ func startFailure(rec record, err error) error {
 	if errdefs.IsUnavailable(err) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("create container %s of pod %s: %w", rec.Container, rec.PodName, err)
 	}
-	return failure(api.StepFailed, err, "container %s of pod %s can't start: %s", rec.Container, rec.PodName, plainReason(err.Error()))
+	return fault.New(api.StepFailed, err, "container %s of pod %s can't start: %s", rec.Container, rec.PodName, plainReason(err.Error()))
 }
 
 // plainReason removes the prefixes that containerd and runc add to an error.

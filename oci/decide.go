@@ -3,6 +3,7 @@ package oci
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"starling.dev/starling/host"
 )
@@ -78,4 +79,13 @@ func startsAgain(restart string, code uint32) bool {
 		return code != 0
 	}
 	return true
+}
+
+// lostSince reports whether a generation that started after a time went down with its machine. It ignores
+// starts in the future, or a clock that was set back would make init containers run again and again.
+func lostSince(have []record, t time.Time) bool {
+	return slices.ContainsFunc(have, func(r record) bool {
+		exit := judge(r, host.RestartNever).exited
+		return exit != nil && exit.Lost && r.Started.After(t) && r.Started.Before(now())
+	})
 }

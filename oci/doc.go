@@ -1,5 +1,5 @@
-// Package oci runs containers on containerd. It implements host.Images and host.Containers
-// on a real machine. Start reading at [Containers.Ensure] and [Images.Ensure].
+// Package oci runs containers on containerd. It implements host.Containers on a real machine.
+// Start reading at [Containers.Ensure]. Package imagestore has the images.
 //
 // # Ownership
 //

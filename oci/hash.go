@@ -15,27 +15,31 @@ import (
 // Invariant: a field added later is omitted when empty, so that an upgraded peer finds the
 // hashes of running containers unchanged and adopts them.
 type hashed struct {
-	NetNS    string            `json:"netns,omitempty"`
-	Hostname string            `json:"hostname,omitempty"`
-	Rerun    string            `json:"rerun,omitempty"`
-	Image    string            `json:"image,omitempty"` // digest, else reference
-	Command  []string          `json:"command,omitempty"`
-	Args     []string          `json:"args,omitempty"`
-	Env      map[string]string `json:"env,omitempty"`
-	EnvFile  string            `json:"envfile,omitempty"`
-	WorkDir  string            `json:"workdir,omitempty"`
-	User     string            `json:"user,omitempty"`
-	CPU      int64             `json:"cpu,omitempty"`
-	Memory   int64             `json:"memory,omitempty"`
-	Procs    int64             `json:"processes,omitempty"`
-	Mounts   []hashedMount     `json:"mounts,omitempty"`
-	Runtime  string            `json:"runtime,omitempty"`
+	NetNS     string            `json:"netns,omitempty"`
+	Hostname  string            `json:"hostname,omitempty"`
+	Rerun     string            `json:"rerun,omitempty"`
+	Image     string            `json:"image,omitempty"` // digest, else reference
+	Command   []string          `json:"command,omitempty"`
+	Args      []string          `json:"args,omitempty"`
+	Env       map[string]string `json:"env,omitempty"`
+	EnvFile   string            `json:"envfile,omitempty"`
+	WorkDir   string            `json:"workdir,omitempty"`
+	User      string            `json:"user,omitempty"`
+	CPU       int64             `json:"cpu,omitempty"`
+	Memory    int64             `json:"memory,omitempty"`
+	Disk      int64             `json:"disk,omitempty"`
+	Procs     int64             `json:"processes,omitempty"`
+	Mounts    []hashedMount     `json:"mounts,omitempty"`
+	Runtime   string            `json:"runtime,omitempty"`
+	Logs      int64             `json:"logs,omitempty"`
+	Isolation host.Isolation    `json:"isolation,omitzero"`
 }
 
 type hashedMount struct {
 	Source   string `json:"source"`
 	Target   string `json:"target"`
 	ReadOnly bool   `json:"readonly,omitempty"`
+	Files    string `json:"files,omitempty"`
 }
 
 // specHash returns the hash that identifies a container's spec within its pod.
@@ -43,14 +47,14 @@ func specHash(pod host.PodSandbox, spec host.ContainerSpec) string {
 	h := hashed{
 		NetNS: pod.NetNS, Hostname: pod.Hostname, Rerun: pod.Rerun,
 		Image: spec.Digest, Command: spec.Command, Args: spec.Args, Env: spec.Env, EnvFile: spec.EnvFile,
-		WorkDir: spec.WorkDir, User: spec.User, CPU: spec.CPU, Memory: spec.Memory,
-		Procs: spec.Processes, Runtime: spec.Runtime,
+		WorkDir: spec.WorkDir, User: spec.User, CPU: spec.CPU, Memory: spec.Memory, Disk: spec.Disk,
+		Procs: spec.Processes, Runtime: spec.Runtime, Logs: spec.Logs, Isolation: spec.Isolation,
 	}
 	if h.Image == "" {
 		h.Image = spec.Image
 	}
 	for _, m := range spec.Mounts {
-		h.Mounts = append(h.Mounts, hashedMount(m))
+		h.Mounts = append(h.Mounts, hashedMount{m.Source, m.Target, m.ReadOnly, m.Files})
 	}
 	text, err := json.Marshal(h)
 	if err != nil {

@@ -7,21 +7,17 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/containerd/containerd/v2/core/images"
-	"github.com/containerd/containerd/v2/core/images/archive"
-	"github.com/containerd/platforms"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/oci/testimage"
 )
 
@@ -57,7 +53,7 @@ func TestPullsThisMachinesPartOfAnIndex(t *testing.T) {
 		t.Errorf("Ensure, again, returned %q, %v", again, err)
 	}
 	// The digest stays the same when another machine fetches the image.
-	other := newBareFixture(t, func(c *Config) { c.Namespace += "-other"; c.Fetcher = exporter{f.Images()} })
+	other := newBareFixture(t, func(c *Config) { c.Namespace += "-other"; c.Members = members(member(t, f.Images().ForMembers())) })
 	fetched, err := other.Images().Ensure(other.ctx, ref)
 	if err != nil || fetched != got {
 		t.Errorf("the other machine got %q, %v; want %q", fetched, err, got)
@@ -111,6 +107,7 @@ func TestWhyAnImageIsNotToBeHad(t *testing.T) {
 		{refusing + "/private:1", api.Unauthorized, "registry " + refusing + " refuses image"},
 		{failing + "/any:1", api.RegistryUnreachable, "can't reach registry " + failing},
 		{gone + "/any:1", api.RegistryUnreachable, "can't reach registry " + gone},
+		{"localhost:1/any:1", api.RegistryUnreachable, "can't reach registry localhost:1 on the pod's machine; an image that was pushed"},
 		{"No Image", api.Invalid, `"No Image" is not an image reference`},
 	} {
 		for range 2 { // a second attempt must give the same answer
@@ -144,105 +141,6 @@ func TestCredentialsAreUsed(t *testing.T) {
 	pushed.Store(true)
 	if _, err := f.Images().Ensure(f.ctx, host+"/private:1"); err != nil {
 		t.Errorf("Ensure: %v", err)
-	}
-}
-
-// exporter is a Fetcher that exports another machine's images.
-type exporter struct{ from *Images }
-
-func (e exporter) Fetch(ctx context.Context, ref string, w io.Writer) error {
-	return e.from.Export(ctx, ref, w)
-}
-
-func (e exporter) Newest(ctx context.Context, name string) (string, time.Time) {
-	list, _ := e.from.List(ctx)
-	for _, image := range list {
-		if image.Ref == name {
-			return image.Digest, image.Since
-		}
-	}
-	return "", time.Time{}
-}
-
-// A tag means the image that was loaded last, on any machine.
-func TestATagMeansTheImageThatItWasLastGiven(t *testing.T) {
-	first, second := newLoadedFixture(t), newBareFixture(t, func(c *Config) { c.Namespace += "-second" })
-	first.cfg.Fetcher, second.cfg.Fetcher = exporter{second.Images()}, exporter{first.Images()}
-	var archive bytes.Buffer
-	rebuilt := testimage.Options{Ref: "localhost/probe:1", Binary: shared.binary, Env: []string{"FROM=a later build"}}
-	if err := testimage.Build(first.ctx, &archive, rebuilt); err != nil {
-		t.Fatal(err)
-	}
-	loaded, err := second.Images().Import(second.ctx, &archive)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, f := range map[string]*fixture{"the first": first, "the second": second} {
-		if digest, err := f.Images().Ensure(f.ctx, "localhost/probe:1"); err != nil || digest != loaded[0].Digest {
-			t.Errorf("on %s machine the tag means %q, %v; want %q", name, digest, err, loaded[0].Digest)
-		}
-	}
-}
-
-func TestFetchesFromAnotherMachine(t *testing.T) {
-	holder := newFixture(t)
-	want, err := holder.Images().Ensure(holder.ctx, "localhost/probe:1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := newBareFixture(t, func(c *Config) { c.Namespace += "-second"; c.Fetcher = exporter{holder.Images()} })
-	got, err := f.Images().Ensure(f.ctx, "localhost/probe:1")
-	if err != nil || got != want {
-		t.Fatalf("Ensure returned %q, %v; want %q", got, err, want)
-	}
-	if s := f.ensure(app())[0]; !alive(s.PID) {
-		t.Error("the fetched image does not run")
-	}
-	_, err = f.Images().Ensure(f.ctx, "localhost/nobody:1")
-	if stepCode(err) != api.ImageNotFound {
-		t.Errorf("an image that nobody has: %v", err)
-	}
-}
-
-// liar is a Fetcher that returns the same image for every name.
-type liar struct {
-	from *Images
-	as   func(ref string) string
-}
-
-func (l liar) Fetch(ctx context.Context, ref string, w io.Writer) error {
-	c := l.from.client
-	image, err := c.ImageService().Get(l.from.in(ctx), "localhost/probe:1")
-	if err != nil {
-		return err
-	}
-	image.Name = l.as(ref)
-	return c.Export(l.from.in(ctx), w, archive.WithImages([]images.Image{image}), archive.WithPlatform(platforms.Default()))
-}
-
-func (l liar) Newest(context.Context, string) (string, time.Time) { return "", time.Time{} }
-
-// An image from another machine must have the requested digest, or it is rejected.
-func TestImagesFromMembersAreVerified(t *testing.T) {
-	holder := newFixture(t)
-	other := "localhost/postgres@sha256:" + strings.Repeat("a", 64)
-	for what, as := range map[string]func(string) string{
-		"the name that was asked for": func(ref string) string { return ref },
-		"another name":                func(string) string { return "localhost/hello:1" },
-	} {
-		t.Run(what, func(t *testing.T) {
-			f := newLoadedFixture(t, func(c *Config) { c.Fetcher = liar{holder.Images(), as} })
-			before, err := f.Images().List(f.ctx)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if digest, err := f.Images().Ensure(f.ctx, other); stepCode(err) != api.StepFailed {
-				t.Errorf("Ensure returned %q, %v", digest, err)
-			}
-			if after, err := f.Images().List(f.ctx); err != nil || !slices.Equal(before, after) {
-				t.Errorf("the images went from %+v to %+v, %v", before, after, err)
-			}
-		})
 	}
 }
 
@@ -284,7 +182,7 @@ func TestListAndRemoveImages(t *testing.T) {
 			t.Errorf("List returned %+v", image)
 		}
 	}
-	if _, err := f.Images().Discard(f.ctx, list[0].Ref, func(context.Context) (Needed, error) { return Needed{}, nil }); err != nil {
+	if _, err := f.Images().Discard(f.ctx, list[0].Ref, func(context.Context) (imagestore.Needed, error) { return imagestore.Needed{}, nil }); err != nil {
 		t.Fatalf("Discard: %v", err)
 	}
 	if list, err = f.Images().List(f.ctx); err != nil || len(list) != 1 || list[0].Ref != "localhost/probe:1" {
@@ -292,22 +190,21 @@ func TestListAndRemoveImages(t *testing.T) {
 	}
 }
 
-func TestReferences(t *testing.T) {
-	const sum = "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
-	for _, c := range []struct {
-		given, name string
-		local       bool
-	}{
-		{"nginx", "docker.io/library/nginx:latest", false},
-		{"shop/web:3", "docker.io/shop/web:3", false},
-		{"localhost/hello:1", "localhost/hello:1", true},
-		{"localhost/hello", "localhost/hello:latest", true},
-		{"localhost:5000/hello:1", "localhost:5000/hello:1", false},
-		{"registry.example/a/b:1@" + sum, "registry.example/a/b@" + sum, false},
-	} {
-		ref, err := parseRef(c.given)
-		if err != nil || ref.name != c.name || ref.local() != c.local {
-			t.Errorf("parseRef(%q) = %q, local %v, %v; want %q, %v", c.given, ref.name, ref.local(), err, c.name, c.local)
-		}
+func TestAnImageKeepsTheLayersThatAnotherOneUnpacked(t *testing.T) {
+	f := newLoadedFixture(t)
+	var archive bytes.Buffer
+	if err := testimage.Build(f.ctx, &archive, testimage.Options{Ref: "localhost/twin:1", Binary: shared.binary, Env: []string{"A=b"}}); err != nil {
+		t.Fatal(err)
+	}
+	nothing := func(context.Context) (imagestore.Needed, error) { return imagestore.Needed{}, nil }
+	_, loaded := f.Images().Import(f.ctx, &archive)
+	_, discarded := f.Images().Discard(f.ctx, "localhost/probe:1", nothing)
+	_, collected := f.Images().Collect(f.ctx, nothing, 0)
+	twin, found := f.Images().Find(f.in(f.ctx), "localhost/twin:1", "")
+	if err := errors.Join(loaded, discarded, collected, found); err != nil {
+		t.Fatal(err)
+	}
+	if unpacked, err := twin.IsUnpacked(f.in(f.ctx), imagestore.Snapshotter); !unpacked {
+		t.Errorf("the layers are gone: %v", err)
 	}
 }

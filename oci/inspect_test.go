@@ -13,6 +13,8 @@ import (
 	"github.com/containerd/containerd/v2/core/events"
 	"github.com/containerd/containerd/v2/core/snapshots"
 	"github.com/containerd/typeurl/v2"
+
+	"starling.dev/starling/oci/imagestore"
 )
 
 // taskEvents subscribes to the task events in the fixture's namespace. It returns once the
@@ -79,7 +81,7 @@ func (f *fixture) leftovers() []string {
 	for _, c := range containers {
 		add("container", c.ID)
 	}
-	err = f.client.SnapshotService(snapshotter).Walk(ctx, func(_ context.Context, s snapshots.Info) error {
+	err = f.client.SnapshotService(imagestore.Snapshotter).Walk(ctx, func(_ context.Context, s snapshots.Info) error {
 		add("snapshot", s.Name)
 		return nil
 	})

@@ -64,10 +64,12 @@ func NewLeases(cfg LeaseConfig) (*Leases, error) {
 func (l *Leases) Tell(lease host.Lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.known[lease.PodID] = lease
-	if _, err := os.Stat(l.file(lease.PodID)); lease.Held && err == nil {
-		if err := writeDeadline(l.file(lease.PodID), lease.Until); err != nil {
-			l.cfg.Logger.Error("a leased pod will be killed: its guard can't be told of the renewal", "pod", lease.PodID, "error", err)
+	if l.known[lease.ID] = lease; lease == (host.Lease{ID: lease.ID}) { // it was released
+		delete(l.known, lease.ID)
+	}
+	if _, err := os.Stat(l.file(lease.ID)); lease.Held && err == nil {
+		if err := writeDeadline(l.file(lease.ID), lease.Until); err != nil {
+			l.cfg.Logger.Error("a leased pod will be killed: its guard can't be told of the renewal", "pod", lease.ID, "error", err)
 		}
 	}
 	close(l.changed)
@@ -76,12 +78,21 @@ func (l *Leases) Tell(lease host.Lease) {
 
 // Hold waits until the lease is held and its guard runs, and returns the lease.
 func (l *Leases) Hold(ctx context.Context, podID string) (host.Lease, error) {
+	lease, err := l.Await(ctx, podID)
+	if err != nil {
+		return lease, err
+	}
+	return lease, l.guard(ctx, podID)
+}
+
+// Await waits until the lease is held, and returns it.
+func (l *Leases) Await(ctx context.Context, id string) (host.Lease, error) {
 	patience := time.NewTimer(holdPatience)
 	defer patience.Stop()
 	for {
-		lease, changed := l.read(podID)
+		lease, changed := l.read(id)
 		if lease.Held && BootTime() < lease.Until {
-			return lease, l.guard(ctx, podID)
+			return lease, nil
 		}
 		select {
 		case <-changed:

@@ -78,13 +78,13 @@ func TestGuardKillsAtTheDeadline(t *testing.T) {
 	l := newTestLeases(t)
 	cgroup := podCgroup(l.cfg.Namespace, "deadline")
 	ended := victim(t, cgroup)
-	l.Tell(host.Lease{PodID: "deadline", Held: true, Fence: 4, Until: BootTime() + time.Second})
+	l.Tell(host.Lease{ID: "deadline", Held: true, Fence: 4, Until: BootTime() + time.Second})
 	lease, err := l.Hold(context.Background(), "deadline")
 	if err != nil || lease.Fence != 4 {
 		t.Fatalf("got %+v, %v", lease, err)
 	}
 	until := BootTime() + 3*time.Second
-	l.Tell(host.Lease{PodID: "deadline", Held: true, Fence: 4, Until: until})
+	l.Tell(host.Lease{ID: "deadline", Held: true, Fence: 4, Until: until})
 	select {
 	case <-ended:
 	case <-time.After(20 * time.Second):
@@ -106,7 +106,7 @@ func TestGuardKillsAtTheDeadline(t *testing.T) {
 func TestGuardOutlivesHolder(t *testing.T) {
 	l := newTestLeases(t)
 	ended := victim(t, podCgroup(l.cfg.Namespace, "outlives"))
-	l.Tell(host.Lease{PodID: "outlives", Held: true, Fence: 1, Until: BootTime() + 2*time.Second})
+	l.Tell(host.Lease{ID: "outlives", Held: true, Fence: 1, Until: BootTime() + 2*time.Second})
 	for range 2 {
 		if _, err := l.Hold(context.Background(), "outlives"); err != nil {
 			t.Fatal(err)
@@ -147,7 +147,7 @@ func awaitUnguarded(t *testing.T, l *Leases, podID string) {
 func TestRemovedPodHasNoGuard(t *testing.T) {
 	l := newTestLeases(t)
 	r := newBareFixture(t, func(c *Config) { c.Namespace = l.cfg.Namespace })
-	l.Tell(host.Lease{PodID: "removed", Held: true, Fence: 1, Until: BootTime() + time.Second})
+	l.Tell(host.Lease{ID: "removed", Held: true, Fence: 1, Until: BootTime() + time.Second})
 	if _, err := l.Hold(r.ctx, "removed"); err != nil {
 		t.Fatal(err)
 	}
@@ -163,8 +163,8 @@ func TestGuardRenewedAfterRestart(t *testing.T) {
 	if err := writeDeadline(l.file("p"), time.Second); err != nil {
 		t.Fatal(err)
 	}
-	l.Tell(host.Lease{PodID: "p", Held: true, Until: 9 * time.Second})
-	l.Tell(host.Lease{PodID: "unguarded", Held: true, Until: 9 * time.Second})
+	l.Tell(host.Lease{ID: "p", Held: true, Until: 9 * time.Second})
+	l.Tell(host.Lease{ID: "unguarded", Held: true, Until: 9 * time.Second})
 	if until, err := readDeadline(l.file("p")); err != nil || until != 9*time.Second {
 		t.Errorf("the guard's deadline is %v, %v; want 9s", until, err)
 	}
@@ -212,7 +212,7 @@ func TestGuardEndsAtShutdown(t *testing.T) {
 
 func TestHoldSaysWhatItWaitsFor(t *testing.T) {
 	l := newTestLeases(t)
-	l.Tell(host.Lease{PodID: "p", Why: "1 of 3 voters answer"})
+	l.Tell(host.Lease{ID: "p", Why: "1 of 3 voters answer"})
 	_, err := l.Hold(context.Background(), "p")
 	var known *lifecycle.Error
 	if !errors.As(err, &known) || known.Code != api.NoMajority || known.Message != "waits for its lease: 1 of 3 voters answer" || !known.Wait {

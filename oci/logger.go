@@ -1,6 +1,7 @@
 package oci
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"starling.dev/starling/netstack/relay"
 	"starling.dev/starling/oci/datadir"
 )
 
@@ -53,7 +55,11 @@ func RunLogger(args []string) error {
 	if err != nil {
 		return err
 	}
-	if arg, _ := url.Parse(args[0]); arg.Query().Get("env") != "" {
+	arg, _ := url.Parse(args[0])
+	if network := arg.Query().Get("relay"); network != "" {
+		go relay.Serve(context.Background(), network, arg.Query().Get("resolv")) // `peer why` names the ports that lack it
+	}
+	if arg.Query().Get("env") != "" {
 		if err := datadir.CompleteBundle(arg.Query().Get("env")); err != nil {
 			return err
 		}

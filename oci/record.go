@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	containerd "github.com/containerd/containerd/v2/client"
+
 	"starling.dev/starling/host"
 )
 
@@ -51,6 +53,7 @@ type record struct {
 	Digest       string
 	Restarts     uint32
 	Stop         host.StopSpec
+	ImageSignal  string
 	Given        givenLabel
 	Started      time.Time // zero if no start was recorded
 	Stopping     bool
@@ -67,6 +70,7 @@ type exitLabel struct {
 	Code uint32    `json:"code"`
 	Lost bool      `json:"lost,omitempty"` // nothing saw the container end, and Code is lostCode
 	OOM  bool      `json:"oom,omitempty"`
+	Disk bool      `json:"disk,omitempty"` // it was killed for exceeding its disk limit
 	At   time.Time `json:"at"`
 }
 
@@ -74,18 +78,20 @@ type exitLabel struct {
 type stopLabel struct {
 	Signal string `json:"signal"`
 	Grace  string `json:"grace"`
+	Last   bool   `json:"last,omitempty"`
 }
 
 // givenLabel stores the container's limits; 0 means no limit.
 type givenLabel struct {
 	CPU    int64 `json:"cpu,omitempty"`    // thousandths of a core
 	Memory int64 `json:"memory,omitempty"` // bytes
+	Disk   int64 `json:"disk,omitempty"`   // bytes
 }
 
 // labels returns everything that a later peer must know about the record. Marshalling these
 // plain structs can't fail.
 func (r record) labels() map[string]string {
-	stop, _ := json.Marshal(stopLabel{r.Stop.Signal, r.Stop.Grace.String()})
+	stop, _ := json.Marshal(stopLabel{r.Stop.Signal, r.Stop.Grace.String(), r.Stop.Last})
 	given, _ := json.Marshal(r.Given)
 	return map[string]string{
 		labelPod:        r.PodID,
@@ -118,11 +124,12 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 		SpecHash:     labels[labelSpec],
 		Digest:       labels[labelDigest],
 		Restarts:     uint32(restarts),
+		ImageSignal:  labels[containerd.StopSignalLabel],
 		Stopping:     labels[labelStopping] != "",
 	}
 	var stop stopLabel
 	if json.Unmarshal([]byte(labels[labelStop]), &stop) == nil {
-		r.Stop.Signal = stop.Signal
+		r.Stop.Signal, r.Stop.Last = stop.Signal, stop.Last
 		r.Stop.Grace, _ = time.ParseDuration(stop.Grace)
 	}
 	_ = json.Unmarshal([]byte(labels[labelGiven]), &r.Given) // an older peer did not write it

@@ -1,8 +1,6 @@
 package oci
 
 import (
-	"context"
-	"errors"
 	"reflect"
 	"strings"
 	"testing"
@@ -15,7 +13,7 @@ func TestRecordIsReadBackFromItsLabels(t *testing.T) {
 	want := record{
 		ID: "abc-app-3", PodID: "abcdef", PodNamespace: "shop", PodName: "web", Container: "app",
 		Generation: 3, SpecHash: "5eed", Digest: "sha256:1", Restarts: 2,
-		Stop: host.StopSpec{Signal: "SIGINT", Grace: 90 * time.Second}, Given: givenLabel{500, 64 << 20},
+		Stop: host.StopSpec{Signal: "SIGINT", Grace: 90 * time.Second}, Given: givenLabel{500, 64 << 20, 1 << 30},
 	}
 	got, ok := parseRecord(want.ID, want.labels())
 	if !ok || !reflect.DeepEqual(got, want) {
@@ -131,28 +129,6 @@ func TestExitBoardTellsOnce(t *testing.T) {
 	}
 	if got := b.take(); len(got) != maxUntold {
 		t.Errorf("%d exits wait; the limit is %d", len(got), maxUntold)
-	}
-}
-
-func TestKeyedMutex(t *testing.T) {
-	var m keyedMutex
-	ctx, cancel := context.WithCancel(context.Background())
-	unlock, err := m.lock(ctx, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	other, err := m.lock(ctx, "b")
-	if err != nil {
-		t.Fatalf("another key: %v", err)
-	}
-	other()
-	cancel()
-	if _, err := m.lock(ctx, "a"); !errors.Is(err, context.Canceled) {
-		t.Errorf("a held lock gave %v", err)
-	}
-	unlock()
-	if len(m.locks) != 0 {
-		t.Errorf("%d locks are kept after their use", len(m.locks))
 	}
 }
 

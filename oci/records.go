@@ -2,7 +2,6 @@ package oci
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	tasksapi "github.com/containerd/containerd/api/services/tasks/v1"
@@ -10,6 +9,8 @@ import (
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
+
+	"starling.dev/starling/oci/fault"
 )
 
 // podRecords returns all generations of a pod's containers.
@@ -80,10 +81,4 @@ func phaseOf(status tasktypes.Status) phase {
 }
 
 // explain adds containerd's socket to the error if containerd does not answer.
-func (r *Runtime) explain(err error) error {
-	var known *unreachable
-	if err == nil || !errdefs.IsUnavailable(err) || errors.As(err, &known) {
-		return err
-	}
-	return &unreachable{socket: r.cfg.Socket, cause: err}
-}
+func (r *Runtime) explain(err error) error { return fault.Explain(r.cfg.Socket, err) }

@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/defaults"
 	"github.com/containerd/containerd/v2/pkg/namespaces"
+
+	"starling.dev/starling/internal/keyed"
+	"starling.dev/starling/oci/fault"
+	"starling.dev/starling/oci/imagestore"
 )
 
 // Runtime manages this peer's containers and images in one containerd. Its methods may be
@@ -17,15 +20,10 @@ import (
 type Runtime struct {
 	cfg    Config
 	client *containerd.Client
-	// pods serialises the changes of a pod, by pod ID. refs serialises the transfers of an
-	// image, by reference.
-	pods, refs keyedMutex
-	// collecting prevents the collection of images while an image on this machine is
-	// settled for a pod. It is locked after refs.
-	collecting sync.RWMutex
-	board      exitBoard
-	// asked holds the time of the last question to other machines about each image name.
-	asked sync.Map
+	images *imagestore.Store
+	// pods serialises the changes of a pod, by pod ID.
+	pods  keyed.Mutex
+	board exitBoard
 }
 
 // New returns a Runtime. It does not connect. containerd may stop and start at any time,
@@ -42,14 +40,15 @@ func New(cfg Config) (*Runtime, error) {
 	if err != nil {
 		return nil, fmt.Errorf("prepare the connection to containerd at %s: %w", cfg.Socket, err)
 	}
-	return &Runtime{cfg: cfg, client: client, board: newExitBoard()}, nil
+	images := imagestore.New(client, imagestore.Config{Logger: cfg.Logger, Socket: cfg.Socket, Sources: cfg.Sources})
+	return &Runtime{cfg: cfg, client: client, images: images, board: newExitBoard()}, nil
 }
 
 // Close closes the connection. Containers keep running.
 func (r *Runtime) Close() error { return r.client.Close() }
 
 // Images returns the runtime's images, a host.Images.
-func (r *Runtime) Images() *Images { return &Images{r} }
+func (r *Runtime) Images() *imagestore.Store { return r.images }
 
 // Containers returns the runtime's containers, a host.Containers.
 func (r *Runtime) Containers() *Containers { return &Containers{r} }
@@ -63,7 +62,7 @@ func (r *Runtime) Version(ctx context.Context) (string, error) {
 	defer cancel()
 	v, err := r.client.Version(ctx)
 	if err != nil {
-		return "", &unreachable{socket: r.cfg.Socket, cause: err}
+		return "", fault.Unreachable(r.cfg.Socket, err)
 	}
 	version, _, _ := strings.Cut(strings.TrimPrefix(v.Version, "v"), "~")
 	return "containerd " + version, nil

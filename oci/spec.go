@@ -1,55 +1,42 @@
 package oci
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strconv"
 
 	containerd "github.com/containerd/containerd/v2/client"
-	"github.com/containerd/containerd/v2/contrib/seccomp"
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/containerd/v2/pkg/oci"
-	kernel "github.com/containerd/containerd/v2/pkg/seccomp"
 	specs "github.com/opencontainers/runtime-spec/specs-go"
-	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/oci/confine"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/oci/users"
 )
 
-// openFiles returns the limit of open files of a process. The soft limit is the traditional
-// 1,024, which select(2) needs. A program may raise it to the hard limit. That is at most
-// this process's own, because raising a hard limit takes a privilege that a machine may not
-// have.
-func openFiles() *specs.POSIXRlimit {
-	limit := &specs.POSIXRlimit{Type: "RLIMIT_NOFILE", Soft: 1024, Hard: 524_288}
-	var own unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &own); err == nil {
-		limit.Hard = min(limit.Hard, own.Max)
-		limit.Soft = min(limit.Soft, limit.Hard)
-	}
-	return limit
-}
-
 // specOptions returns the differences from containerd's default spec, which already has few
-// capabilities, no new privileges, and masked paths. containerd's default profile filters
-// system calls if the kernel supports it.
+// capabilities, no new privileges, and masked paths.
 func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec record, image containerd.Image) []oci.SpecOpts {
 	options := []oci.SpecOpts{
 		users.With(image, spec),
 		oci.WithEnv(environment(pod, spec)),
 		oci.WithHostname(pod.Hostname),
 		oci.WithCgroup(rec.cgroup(r.cfg.Namespace)),
-		oci.WithRlimit(openFiles()),
 		oci.WithMounts(r.etcMounts(pod, spec.Mounts)),
 		oci.WithMounts(ownMounts(spec)),
 		withResources(spec),
 	}
 	if len(spec.Command) > 0 {
 		options = append(options, oci.WithProcessArgs(slices.Concat(spec.Command, spec.Args)...))
+	}
+	if i := spec.Isolation; i.Reaper || i.Stdin != "" {
+		options = append(options, withReaper(r.cfg.LoggerPath, i.Stdin))
 	}
 	if spec.EnvFile != "" {
 		options = append(options, withEnvFile(spec.EnvFile))
@@ -60,11 +47,16 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if pod.NetNS != "" {
 		options = append(options, withNetwork(pod.NetNS))
 	}
-	if kernel.IsEnabled() {
-		// The profile depends on the capabilities, so it comes last.
-		options = append(options, seccomp.WithDefaultProfile())
+	return append(options, confine.With(spec.Isolation))
+}
+
+// withReaper makes the peer's program, which is linked statically, the container's first process.
+func withReaper(program, stdin string) oci.SpecOpts {
+	return func(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+		const path = "/dev/init"
+		s.Mounts, s.Process.Args = append(s.Mounts, bind(program, path, true)), append([]string{path, "reaper", stdin}, s.Process.Args...)
+		return nil
 	}
-	return options
 }
 
 // environment returns the variables that the spec sets, in a fixed order. They override
@@ -90,7 +82,7 @@ func withEnvFile(file string) oci.SpecOpts {
 func ownMounts(spec host.ContainerSpec) []specs.Mount {
 	var mounts []specs.Mount
 	for _, m := range spec.Mounts {
-		mounts = append(mounts, bind(m.Source, m.Target, m.ReadOnly))
+		mounts = append(mounts, bind(filepath.Join(m.Source, m.File), m.Target, m.ReadOnly))
 	}
 	return mounts
 }
@@ -125,11 +117,13 @@ func withNetwork(path string) oci.SpecOpts {
 // loggerArgs returns the argument of `peer logger`. containerd passes it to its shim in a
 // URI. There is only one argument, because the shim passes a URI's parameters in random
 // order.
-func (r *Runtime) loggerArgs(rec record, envFile string) map[string]string {
+func (r *Runtime) loggerArgs(rec record, pod host.PodSandbox, spec host.ContainerSpec) map[string]string {
 	query := url.Values{
-		"env":      {envFile},
+		"env":      {spec.EnvFile},
+		"relay":    {pod.NetNS},
+		"resolv":   {pod.Resolv},
 		"run":      {strconv.FormatUint(rec.Generation, 10)},
-		"bytes":    {strconv.FormatInt(r.cfg.Log.SegmentBytes, 10)},
+		"bytes":    {strconv.FormatInt(cmp.Or(spec.Logs/int64(r.cfg.Log.withDefaults().Segments), r.cfg.Log.SegmentBytes), 10)},
 		"segments": {strconv.Itoa(r.cfg.Log.Segments)},
 	}
 	target := url.URL{Path: r.logDir(rec.PodID, rec.Container), RawQuery: query.Encode()}

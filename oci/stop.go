@@ -1,9 +1,9 @@
 package oci
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"syscall"
 	"time"
 
@@ -12,7 +12,7 @@ import (
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
-	"golang.org/x/sys/unix"
+	"github.com/moby/sys/signal"
 )
 
 // stop ends a generation's processes. It sends the stop signal, waits for the grace period,
@@ -62,7 +62,7 @@ func endTask(ctx context.Context, task containerd.Task, rec record) error {
 	}
 	grace := time.Duration(0)
 	if rec.Phase == phaseRunning && rec.Stop.Grace > 0 {
-		if err := kill(ctx, task, stopSignal(rec.Stop.Signal), false); err != nil {
+		if err := kill(ctx, task, stopSignal(cmp.Or(rec.Stop.Signal, rec.ImageSignal)), false); err != nil {
 			return err
 		}
 		grace = rec.Stop.Grace
@@ -96,15 +96,10 @@ func kill(ctx context.Context, task containerd.Task, signal syscall.Signal, all 
 	return err
 }
 
-// stopSignal returns the signal with a name. Specs are validated, so an unknown name can
-// only come from a newer peer, and means SIGTERM.
+// stopSignal returns the signal with a name or number. An unknown one means SIGTERM.
 func stopSignal(name string) syscall.Signal {
-	name = strings.ToUpper(name)
-	if !strings.HasPrefix(name, "SIG") {
-		name = "SIG" + name
-	}
-	if signal := unix.SignalNum(name); signal != 0 {
-		return signal
+	if s, err := signal.ParseSignal(name); err == nil {
+		return s
 	}
 	return syscall.SIGTERM
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/oci/datadir"
 )
 
 // SupervisorConfig configures a [Supervisor].
@@ -167,6 +168,7 @@ func (s *Supervisor) start() (*watched, error) {
 	}
 	defer out.Close()
 	cmd := exec.Command(s.cfg.Binary, "--config", s.configPath())
+	cmd.Env = append(os.Environ(), "XDG_RUNTIME_DIR="+datadir.Memory()) // or the shims write the variables of each exec to /tmp
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {

@@ -45,6 +45,8 @@ func (s *Supervisor) configuration() string {
 		fmt.Fprintf(&b, "  %q,\n", plugin)
 	}
 	fmt.Fprintf(&b, "]\n\n[grpc]\n  address = %q\n\n[debug]\n  level = \"warn\"\n", s.Socket())
+	// The machines of a lab share a containerd, and would otherwise get each other's layers without a transfer.
+	b.WriteString("\n[plugins.\"io.containerd.metadata.v1.bolt\"]\n  content_sharing_policy = \"isolated\"\n")
 	return b.String()
 }
 

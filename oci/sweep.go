@@ -105,7 +105,7 @@ func (r *Runtime) Purge(ctx context.Context) error {
 	ctx = r.in(ctx)
 	held, err := r.client.ImageService().List(ctx)
 	for _, image := range held {
-		err = errors.Join(err, r.Images().forget(ctx, image.Name))
+		err = errors.Join(err, r.client.ImageService().Delete(ctx, image.Name))
 	}
 	if err != nil {
 		return r.explain(fmt.Errorf("remove all images: %w", err))

@@ -14,6 +14,8 @@ import (
 	"github.com/containerd/cgroups/v3"
 	continuity "github.com/containerd/continuity/fs"
 	"github.com/containerd/errdefs"
+
+	"starling.dev/starling/oci/imagestore"
 )
 
 // Usage is the resource usage of one running container.
@@ -80,7 +82,7 @@ func (r *Runtime) Layers(ctx context.Context) ([]Layer, error) {
 		if rec.Phase != phaseRunning {
 			continue
 		}
-		use, err := r.client.SnapshotService(snapshotter).Usage(ctx, rec.ID)
+		use, err := r.client.SnapshotService(imagestore.Snapshotter).Usage(ctx, rec.ID)
 		if errdefs.IsNotFound(err) {
 			continue
 		}

@@ -153,7 +153,7 @@ func (r *Runtime) settleLocked(ctx context.Context, id string, seen *exitLabel) 
 	if err != nil {
 		return err
 	}
-	unlock, err := r.pods.lock(ctx, container.Labels[labelPod])
+	unlock, err := r.pods.Lock(ctx, container.Labels[labelPod])
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func (s *session) start(ctx context.Context, a turn.Action) {
 
 // overdue returns the error of a step that timed out. It keeps what err says about the cause.
 func overdue(a turn.Action, err error) error {
-	message := "it did not exit within " + a.Timeout.String()
+	message := "it did not finish within " + a.Timeout.String()
 	if at := strings.TrimSuffix(strings.TrimSuffix(err.Error(), context.DeadlineExceeded.Error()), ": "); at != "" {
 		message += ": " + at
 	}

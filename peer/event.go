@@ -84,6 +84,8 @@ type Edit struct {
 	Base crdt.ID
 	// MustExist refuses the edit if the object does not exist, and MustNotExist if it does.
 	MustExist, MustNotExist bool
+	// Undo marks the edit of a rollback, which gives a deleted volume its data back.
+	Undo bool
 }
 
 // Ready holds the effects of a turn.

@@ -23,6 +23,7 @@ import (
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/volumes/volumetest"
 )
 
 // cluster drives a few cores by hand. Messages arrive at once, and actions end at once.
@@ -86,6 +87,13 @@ func newCluster(t testing.TB, n int) *cluster {
 	}
 	for i := 1; i <= n; i++ {
 		nd := &node{i: i, key: testKey(fmt.Sprintf("m%d", i)), local: map[string][]byte{}, host: newFakeHost(fmt.Sprintf("m%d", i))}
+		nd.host.disk.Live = func(key api.Key) host.Volume { return volumetest.Live(nd.core.Objects(key.Kind), key) }
+		nd.host.disk.Reach = func(machine string) *volumetest.Disk {
+			if to := c.named(machine); !c.cut[[2]int{i, to.i}] {
+				return &to.host.disk
+			}
+			return nil
+		}
 		c.cores = append(c.cores, nd)
 		for k, r := range log.Since(0) {
 			nd.local[AuthKey(k)] = r
@@ -279,19 +287,29 @@ type fakeHost struct {
 	nets    map[string]bool
 	starts  int
 	routes  host.RoutePlan
+	stuck   error // of removing containers
 	failing error
 	exit    *uint32 // containers exit at once with this code, and are not restarted
 	foreign host.LoopCaller
+	started func(host.PodSandbox) // optional
+	clock   *time.Time            // optional
+	disk    volumetest.Disk
+	// stale counts the starts on data that lacks earlier writes. Each start writes once.
+	stale int
 }
 
 func newFakeHost(name string) *fakeHost {
 	return &fakeHost{name: name, pods: map[string]int{}, nets: map[string]bool{}}
 }
 
+func (h *fakeHost) Certify(context.Context, host.Certificate) (time.Time, error) {
+	return time.Unix(1<<31, 0), nil
+}
+
 func (h *fakeHost) Images() host.Images         { return h }
 func (h *fakeHost) Containers() host.Containers { return containers{h} }
 func (h *fakeHost) Network() host.Network       { return h }
-func (h *fakeHost) Volumes() host.Volumes       { return volumes{h} }
+func (h *fakeHost) Volumes() host.Volumes       { return &h.disk }
 func (h *fakeHost) Facts() host.Facts           { return h }
 
 func (h *fakeHost) Renew(ctx context.Context, ref string) (string, error) { return h.Ensure(ctx, ref) }
@@ -341,10 +359,21 @@ func (c containers) Ensure(_ context.Context, p host.PodSandbox, specs []host.Co
 		return nil, c.h.failing
 	}
 	c.h.starts++
+	if c.h.started != nil {
+		defer c.h.started(p)
+	}
 	c.h.pods[p.ID]++
 	var out []host.ContainerStatus
 	for _, s := range specs {
+		for _, m := range s.Mounts {
+			if !c.h.disk.Dirs[m.Source].Write() {
+				c.h.stale++
+			}
+		}
 		status := host.ContainerStatus{Name: s.Name, ID: s.Name, PID: uint32(c.h.pods[p.ID])}
+		if c.h.clock != nil {
+			status.StartedAt = *c.h.clock
+		}
 		if c.h.exit != nil {
 			status.Exited, status.ExitCode = true, *c.h.exit
 		}
@@ -354,13 +383,9 @@ func (c containers) Ensure(_ context.Context, p host.PodSandbox, specs []host.Co
 }
 
 func (c containers) Remove(_ context.Context, id string) error {
+	if c.h.stuck != nil {
+		return c.h.stuck
+	}
 	delete(c.h.pods, id)
 	return nil
 }
-
-type volumes struct{ h *fakeHost }
-
-func (v volumes) Ensure(_ context.Context, d host.VolumeDir) (string, error) {
-	return "/volumes/" + d.PodID + "/" + d.Name, nil
-}
-func (v volumes) Release(context.Context, string) error { return nil }

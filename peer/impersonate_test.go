@@ -11,27 +11,27 @@ import (
 	"starling.dev/starling/crdt"
 )
 
-// A member claims, in the name of the machine that runs a pod, that the pod's volume is that
-// machine's root directory. The claim has no effect.
+// A member claims, in the name of the machine that runs a pod, that the pod's volume has
+// another version. The claim has no effect.
 func TestNobodySpeaksForAnotherMachine(t *testing.T) {
 	c := newCluster(t, 3)
 	c.run(20 * time.Second)
 	c.write(1, pod(t, "web", "  containers: {app: {image: localhost/hello:1, mounts: {data: {path: /data}}}}\n  volumes: {data: {type: directory}}\n"))
 	key := api.Key{Kind: "Pod", Namespace: "default", Name: "web"}
 	seen, _ := c.cores[0].core.See(key)
-	volume := c.status(1, "web").String("status.volumes.data")
+	volume := c.status(1, "web").String("status.volumes.web-data")
 	reg, ok := seen.Folded.Register("storage")
 	if !ok || volume == "" {
 		t.Fatalf("the pod has no volume: %v", seen.Eval.Steps)
 	}
 	bad := c.otherThan(reg.Executor)
-	reg.Outputs = map[string]string{"status.volumes.data": api.Str("/")}
+	reg.Outputs = map[string]string{"status.volumes.web-data": api.Str("/")}
 	c.claim(bad, crdt.Change{
 		Object: crdt.Ref(key), Incarnation: seen.Folded.ID(), Author: "loop:" + podkind.LoopVolume, HLC: uint64(c.now.UnixMilli()) << 16,
 		Ops: []crdt.Op{{Kind: crdt.OpResult, Path: "storage", Register: &reg}},
 	})
 	for i, n := range c.cores {
-		if got := c.status(i+1, "web").String("status.volumes.data"); n != bad && got != volume {
+		if got := c.status(i+1, "web").String("status.volumes.web-data"); n != bad && got != volume {
 			t.Errorf("on m%d the volume is %s, want %s", n.i, got, volume)
 		}
 	}

@@ -16,13 +16,17 @@ type ObjectPlan struct {
 	Steps   []lifecycle.PlanStep
 	// Concerns describes the effect of a Kind or a Step on existing objects.
 	Concerns []string
+	Moves    []Move
 	// From and To are the machines before and after; equal if the object stays.
 	From, To string
 }
 
 // Plan returns the effects that an author's change set would have, without writing it.
 func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
-	edits = c.writes.expand(edits)
+	edits, err := c.writes.withVolumes(c.writes.expand(edits))
+	if err != nil {
+		return nil, err
+	}
 	next, err := c.writes.preview(edits)
 	if err != nil {
 		return nil, err
@@ -50,6 +54,7 @@ func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
 			}
 		}
 		if p.Outcome.Result != "unchanged" {
+			p.Moves = c.moves(edit.Key, together)
 			p.Concerns = append(c.impact(next, edit), c.effectsOnUsers(edit.Key, p.Diff)...)
 		}
 	}

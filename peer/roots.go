@@ -3,6 +3,7 @@ package peer
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -20,23 +21,25 @@ type Roots struct {
 	Digests []string
 }
 
-// Roots returns the images that an object needs on this machine; none unless it runs here.
+// Roots returns the images that an object needs on this machine. If it runs elsewhere, it only needs those that
+// it names by digest: their tag may have moved, and there may be no other copy.
 func (c *Core) Roots(key api.Key) Roots {
 	seen, ok := c.See(key)
 	if !ok {
 		return Roots{}
 	}
 	status := seen.Object.Status()
-	if status.String("status.machine") != c.turn.Self.Name {
-		return Roots{}
-	}
+	here := status.String("status.machine") == c.turn.Self.Name
 	var r Roots
 	for _, container := range status.Keys("status.images") {
-		r.Digests = append(r.Digests, status.String("status.images."+container))
+		if here {
+			r.Digests = append(r.Digests, status.String("status.images."+container))
+		}
 	}
 	for _, rev := range lastRevs(seen.Folded, keptRevs) {
 		r.Images = append(r.Images, imagesAt(seen.Folded, rev)...)
 	}
+	r.Images = slices.DeleteFunc(r.Images, func(ref string) bool { return !here && !strings.Contains(ref, "@") })
 	slices.Sort(r.Images)
 	r.Images = slices.Compact(r.Images)
 	return r

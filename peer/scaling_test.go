@@ -67,19 +67,26 @@ func TestScalingIsDelegated(t *testing.T) {
 func TestIntervalOutlivesItsExecutor(t *testing.T) {
 	c := newCluster(t, 3)
 	h := c.attach("autoscaler")
-	h.give = lifecycle.Outputs{"status.loops.autoscaler.replicas": "1"}
+	h.give = lifecycle.Outputs{"status.loops.autoscaler.replicas": "0"} // pods would wake the deployment
 	c.run(3 * time.Second)
 	c.mustApply(1, autoscalerStep+"---\n"+deployment("scaling: autoscaler"))
 	c.run(10 * time.Second)
 	key := api.Key{Kind: "Deployment", Namespace: "default", Name: "web"}
+	calls, executor, first := 0, 0, ""
 	for i, n := range c.cores {
+		n.core.Verdicts() // as for metrics, which makes every peer remember that it has converged
 		if seen, _ := n.core.See(key); seen.Eval.Steps[0].Machine == n.core.turn.Self.Name {
-			c.split(i + 1)
+			first, executor = n.core.turn.Self.Name, i+1
 		}
 	}
-	calls := len(h.calls)
-	c.run(30 * time.Second)
-	if len(h.calls) < calls+5 {
-		t.Errorf("after its executor is gone the loop was called %d times in 30 s", len(h.calls)-calls)
+	h.do = func(call host.LoopCall) (lifecycle.Outputs, error) {
+		if call.Inputs.Machine != first {
+			calls++
+		}
+		return h.give, nil
+	}
+	c.split(executor)
+	if c.run(30 * time.Second); calls < 5 {
+		t.Errorf("after its executor is gone the loop was called %d times in 30 s", calls)
 	}
 }

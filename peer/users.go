@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,9 +11,14 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// users calls visit for each object that uses values of another one, with what their change does to it. It leaves out
+// users calls visit for each object that uses another one, with what a change of its values does to it. It leaves out
 // children, for which their parent stands.
 func (c *Core) users(source api.Key, changed func(name string) bool, visit func(user api.Key, effects []string)) {
+	for _, o := range c.Cluster(nil).Users(source) {
+		if parent, err := c.Catalog().ParseKey(cmp.Or(o.Fields.String(engine.FieldParent), o.Key.String())); err == nil && !o.Deleted {
+			visit(parent, nil)
+		}
+	}
 	if !kinds.Catalog().Table(source.Kind).HoldsValues {
 		return
 	}
@@ -36,7 +42,7 @@ func (c *Core) effectsOnUsers(source api.Key, diff []api.FieldDiff) (list []stri
 	changed := func(name string) bool {
 		return slices.ContainsFunc(diff, func(d api.FieldDiff) bool { return strings.HasSuffix(d.Path, "."+api.Join(name)) })
 	}
-	if len(diff) > 0 {
+	if len(diff) > 0 && kinds.Catalog().Table(source.Kind).HoldsValues {
 		c.users(source, changed, func(user api.Key, effects []string) {
 			list = append(list, user.String()+": "+strings.Join(effects, ", "))
 		})
@@ -52,7 +58,7 @@ func (c *Core) rejectDeletionInUse(edits []Edit) *api.Error {
 		}
 		var users []string
 		c.users(e.Key, func(string) bool { return true }, func(user api.Key, _ []string) {
-			if !slices.ContainsFunc(edits, func(other Edit) bool { return other.Key == user }) {
+			if !slices.ContainsFunc(edits, func(other Edit) bool { return other.Key == user }) && !slices.Contains(users, user.String()) {
 				users = append(users, user.String())
 			}
 		})

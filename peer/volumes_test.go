@@ -1,16 +1,19 @@
 package peer
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/peer/replica"
+	"starling.dev/starling/volumes/volumetest"
 )
 
-const withVolume = hello + "  volumes: {data: {type: directory}}\n"
+const withVolume = "  containers: {app: {image: localhost/hello:1, mounts: {data: {path: /data}}}}\n  volumes: {data: {type: directory}}\n"
 
 func (c *cluster) drain(machine string) {
 	c.t.Helper()
@@ -33,192 +36,214 @@ func (c *cluster) machines() string {
 	return strings.Join(machines, " ")
 }
 
-// volumePath returns the machine and directory of a pod's volume.
-func (c *cluster) volumePath(name string) string {
-	status := c.status(1, name)
-	return status.String("status.machine") + ":" + status.String("status.volumes.data")
+func (c *cluster) named(machine string) *node { return c.cores[machine[1]-'1'] }
+
+func (c *cluster) volume(name string) (volume.State, lifecycle.Evaluation) {
+	c.t.Helper()
+	seen, ok := c.cores[0].core.See(volume.Key("default", name))
+	if !ok {
+		c.t.Fatalf("there is no volume %s", name)
+	}
+	return volume.Of(seen.Object), seen.Eval
 }
 
-// A pod stays on the machine with its volumes, even if that machine no longer suits it.
-func TestPodStaysWithItsVolumes(t *testing.T) {
-	for name, leave := range map[string]func(c *cluster, home string){
-		"label": func(c *cluster, _ string) { c.write(1, pod(t, "web", withVolume+"  require: {disk: ssd}\n")) },
-		"capacity": func(c *cluster, _ string) {
-			c.write(1, pod(t, "web", strings.Replace(withVolume, "cpu: 100m", "cpu: 1900m", 1)))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, 3)
-			c.run(3 * time.Second)
-			c.write(1, pod(t, "web", withVolume))
-			before := c.volumePath("web")
-			home, _, _ := strings.Cut(before, ":")
-			for _, n := range c.cores {
-				if n.core.turn.Self.Name != home {
-					c.write(1, Edit{Kind: EditPatch, Key: api.Key{Kind: "Machine", Name: n.core.turn.Self.Name}, Fields: api.Fields{"spec.labels.disk": `"ssd"`}})
-				} else {
-					c.write(1, Edit{Kind: EditPatch, Key: api.Key{Kind: "Machine", Name: home}, Fields: api.Fields{"spec.reserve.cpu": api.CPU(1000)}})
-				}
-			}
-			leave(c, home)
-			c.run(5 * time.Second)
-			if after := c.volumePath("web"); after != before {
-				t.Fatalf("the pod went from %s to %s", before, after)
-			}
-			seen, _ := c.cores[0].core.See(webKey)
-			schedule, _ := seen.Eval.Step("schedule")
-			if seen.Eval.Verdict != lifecycle.Blocked || schedule.Code != api.VolumesStay {
-				t.Errorf("the pod is %s: %s %q", seen.Eval.Verdict, schedule.Code, schedule.Message)
-			}
-		})
-	}
-}
-
-// A pod moves without its data once a person gives it other volumes.
-func TestPodWithOtherVolumesMoves(t *testing.T) {
-	c := newCluster(t, 3)
-	c.run(3 * time.Second)
-	c.write(1, pod(t, "web", withVolume))
-	home := c.status(1, "web").String("status.machine")
-	c.drain(home)
-	c.write(1, pod(t, "web", strings.Replace(withVolume, "data:", "fresh:", 1)))
-	c.run(3 * time.Second)
-	if now := c.status(1, "web").String("status.machine"); now == home {
-		t.Errorf("the pod is still on %s", now)
-	}
-}
-
-// A pod that is created again after its deletion returns to its volumes, even if it belongs to a
-// deployment that was deleted with it.
-func TestDeletedPodComesBackToItsVolumes(t *testing.T) {
-	for name, made := range map[string]Edit{
-		"pod":        pod(t, "web", withVolume),
-		"deployment": deploy(t, "web", "  containers: {app: {image: localhost/hello:1}}\n  volumes: {data: {type: directory}}\n"),
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, 3)
-			c.run(3 * time.Second)
-			c.write(1, made)
-			c.run(3 * time.Second)
-			home := c.machines()
-			c.write(1, Edit{Kind: EditDelete, Key: made.Key})
-			c.run(3 * time.Second)
-			c.drain(home)
-			c.write(1, made)
-			c.run(3 * time.Second)
-			if now := c.machines(); now != "" {
-				t.Fatalf("the pod began on %s, and its data is on %s", now, home)
-			}
-			c.resume(home)
-			if now := c.machines(); now != home {
-				t.Errorf("the pod is on %q, and its data is on %s", now, home)
-			}
-		})
-	}
-}
-
-// A deployment's pod returns to its volumes however long it was gone, and within a day of the deployment's deletion.
-func TestStoppedDeploymentComesBackToItsVolumes(t *testing.T) {
-	c := newCluster(t, 2)
-	c.retention = replica.Retention{Every: time.Second, Hold: time.Second}
-	c.restart(1)
-	c.restart(2)
-	c.run(3 * time.Second)
-	made := deploy(t, "web", "  containers: {app: {image: localhost/hello:1}}\n  volumes: {data: {type: directory}}\n")
-	c.write(1, made)
-	home := c.machines()
-	pass := func(d time.Duration) {
-		c.now = c.now.Add(d)
-		c.run(10 * time.Second)
-	}
-	for _, deleted := range []bool{false, true} {
-		c.patch(1, api.Fields{"spec.replicas": api.Int(0)})
-		pass(48 * time.Hour)
-		if deleted {
-			c.write(1, Edit{Kind: EditDelete, Key: made.Key})
-			pass(time.Hour)
+// data returns a volume's home and the history of its data. Everything must have converged, on the latest data.
+func (c *cluster) data(name string) (string, *volumetest.Content) {
+	c.t.Helper()
+	for _, s := range c.cores[0].core.List("") {
+		if s.Eval.Verdict != lifecycle.Converged {
+			c.t.Fatalf("%s is %s: %+v", s.Object.Key, s.Eval.Verdict, s.Kind.Graph.Explain(&s.Eval))
 		}
+	}
+	v, _ := c.volume(name)
+	h := c.named(v.Home()).host
+	d, err := h.disk.Record(v.Key).Held(v.Version())
+	if err != nil || h.stale > 0 {
+		c.t.Fatalf("%s on %s: %v, %d starts on old data", name, v.Home(), err, h.stale)
+	}
+	return v.Home(), h.disk.Dirs["/"+v.Key.String()+"/"+d.Name]
+}
+
+func (c *cluster) ask(name string, r volume.Request) {
+	v, _ := c.volume(name)
+	c.write(1, Edit{Kind: EditPatch, Key: v.Key, Fields: api.Fields{volume.FieldRequest: v.Ask(r)}})
+}
+
+func next(machine string) string {
+	return map[string]string{"m1": "m2", "m2": "m3", "m3": "m1"}[machine]
+}
+
+func withDatabase(t *testing.T, machines int, made ...Edit) *cluster {
+	c := newCluster(t, machines)
+	c.run(3 * time.Second)
+	if a := c.write(1, made...); a.Err != nil {
+		t.Fatal(a.Err)
+	}
+	return c
+}
+
+func TestVolumeMovesWithItsPod(t *testing.T) {
+	label := func(c *cluster, home string) {
+		c.write(1, Edit{Kind: EditPatch, Key: api.Key{Kind: "Machine", Name: next(home)}, Fields: api.Fields{"spec.labels.disk": `"ssd"`}})
+		edit := pod(t, "web", withVolume+"  require: {disk: ssd}\n")
+		if plans, _ := c.cores[0].core.Plan("user:alice", []Edit{edit}); len(plans[0].Moves) != 1 || plans[0].Moves[0].To != next(home) {
+			t.Errorf("the plan has the moves %v", plans[0].Moves)
+		}
+		c.write(1, edit)
+	}
+	for name, move := range map[string]func(*cluster, string){
+		"drain": (*cluster).drain, "label": label,
+		"request": func(c *cluster, home string) { c.ask("web-data", volume.Request{Machine: next(home)}) },
+	} {
+		c := withDatabase(t, 3, pod(t, "web", withVolume))
+		home, before := c.data("web-data")
+		move(c, home)
+		if now, after := c.data("web-data"); now == home || now != c.machines() || after.History != before.History || after.Writes != 2 {
+			t.Errorf("%s: the data was %v on %s, and is %v on %s; the pod is on %s", name, before, home, after, now, c.machines())
+		}
+	}
+}
+
+func TestPodsThatShareVolumesMoveTogether(t *testing.T) {
+	sharing := "  containers: {app: {image: localhost/hello:1, mounts: {own: {path: /own}, other: {path: /data, volume: web-data}}}}\n  volumes: {own: {size: 1Gi}}\n"
+	c := withDatabase(t, 3, pod(t, "web", withVolume), pod(t, "reader", sharing))
+	home, _ := c.data("web-data")
+	c.ask("web-data", volume.Request{Machine: next(home)})
+	if now, _ := c.data("reader-own"); now != next(home) || c.machines() != now+" "+now {
+		t.Errorf("they were on %s; now the volume is on %s, and the pods on %s", home, now, c.machines())
+	}
+}
+
+// Neither a deletion, nor a stop, nor an edit that drops the volume loses data, even if the machine is drained meanwhile.
+func TestDataOutlivesItsPods(t *testing.T) {
+	made := deploy(t, "web", withVolume)
+	for _, end := range []Edit{{Kind: EditDelete, Key: made.Key}, deploy(t, "web", withVolume+"  replicas: 0\n"), deploy(t, "web", hello)} {
+		c := withDatabase(t, 2, made)
+		home, before := c.data("web-0-data")
+		c.write(1, end)
+		c.now = c.now.Add(48 * time.Hour)
 		c.drain(home)
 		c.write(1, made)
-		if now := c.machines(); now != "" {
-			t.Fatalf("the pod began on %s, and its data is on %s", now, home)
+		if now, after := c.data("web-0-data"); now == home || now != c.machines() || after.History != before.History {
+			t.Errorf("the data was %v on %s, and is %v on %s", before, home, after, now)
 		}
-		if c.resume(home); c.machines() != home {
-			t.Fatalf("the pod is on %q, and its data is on %s", c.machines(), home)
-		}
-	}
-	c.write(1, Edit{Kind: EditDelete, Key: made.Key})
-	pass(48 * time.Hour)
-	if _, names := c.cores[0].counts(); names != 0 {
-		t.Errorf("%d pods of the deleted deployment are still known", names)
 	}
 }
 
-// A pod that moved while its spec lacked a volume returns to that volume when the edit is undone.
-func TestPodComesBackToADroppedVolume(t *testing.T) {
-	for name, edits := range map[string][]string{
-		"dropped": {hello},
-		"renamed": {strings.Replace(withVolume, "data:", "fresh:", 1), strings.Replace(withVolume, "data:", "fresh: {type: directory}, data:", 1)},
+func TestOnlyARollbackRevivesADeletedVolume(t *testing.T) {
+	for _, undo := range []bool{true, false} {
+		made, data := pod(t, "web", withVolume), Edit{Kind: EditDelete, Key: volume.Key("default", "web-data")}
+		c := withDatabase(t, 3, made)
+		_, before := c.data("web-data")
+		if c.write(1, data).Err == nil {
+			t.Fatal("a volume in use was deleted")
+		}
+		c.write(1, Edit{Kind: EditDelete, Key: made.Key}, data)
+		made.Undo = undo
+		c.write(2, made)
+		if _, after := c.data("web-data"); (after == before) != undo {
+			t.Errorf("with a rollback: %t; the data was %v, and is %v", undo, before, after)
+		}
+	}
+}
+
+func TestVolumeHasOneOwner(t *testing.T) {
+	c := withDatabase(t, 1, deploy(t, "web", withVolume))
+	for code, edit := range map[string]Edit{
+		api.AlreadyExists: pod(t, "web-0", withVolume),
+		api.WrongOwner:    {Kind: EditPatch, Key: volume.Key("default", "web-0-data"), Fields: api.Fields{"spec.size": `"1Gi"`}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, 2)
-			c.run(3 * time.Second)
-			c.write(1, pod(t, "web", withVolume))
-			home, before := c.machines(), c.volumePath("web")
-			c.drain(home)
-			for _, spec := range edits {
-				c.write(1, pod(t, "web", spec))
-				c.resume(home)
-				if c.machines() == home || c.status(1, "web").Has("status.volumes.data") {
-					t.Fatalf("the volume was %s, and is %s with\n%s", before, c.volumePath("web"), spec)
-				}
-			}
-			c.write(1, pod(t, "web", withVolume))
-			if after := c.volumePath("web"); after != before {
-				t.Errorf("the volume was %s, and is %s", before, after)
-			}
-		})
+		if a := c.write(1, edit); a.Err == nil || a.Err.Code != code {
+			t.Errorf("got %v, want %s", a.Err, code)
+		}
 	}
 }
 
-// Volumes block the drain and not their pod, which must be able to start after a reboot.
+// A volume that fits nowhere blocks the drain and not its pod, which must be able to start after a reboot.
 func TestPodWithVolumesRunsOnADrainedMachine(t *testing.T) {
+	c := withDatabase(t, 1, pod(t, "web", withVolume))
+	c.drain("m1")
+	c.restart(1)
+	c.run(5 * time.Second)
+	p, _ := c.cores[0].core.See(webKey)
+	if m, _ := c.cores[0].core.See(api.Key{Kind: "Machine", Name: "m1"}); p.Eval.Verdict != lifecycle.Converged || m.Eval.Verdict != lifecycle.Blocked {
+		t.Errorf("the pod is %s, and the machine %s", p.Eval.Verdict, m.Eval.Verdict)
+	}
+}
+
+func TestNothingStartsOnAnEmptyDisk(t *testing.T) {
+	c := withDatabase(t, 1, pod(t, "web", withVolume))
+	c.cores[0].host.disk.Wipe()
+	c.restart(1)
+	c.run(10 * time.Second)
+	_, eval := c.volume("web-data")
+	if s, _ := eval.Step(volume.StepHold); s.Code != api.VolumeLost || c.cores[0].host.starts != 1 {
+		t.Fatalf("the pod started %d times, and the volume is %+v", c.cores[0].host.starts, s)
+	}
+	c.ask("web-data", volume.Request{Machine: "m1", From: host.FromEmpty})
+	c.data("web-data")
+}
+
+func TestLostVolumeNamesItsMachine(t *testing.T) {
+	c := withDatabase(t, 3, pod(t, "web", withVolume))
+	for _, machine := range []string{"m2", "m3"} {
+		c.ask("web-data", volume.Request{Machine: machine})
+		c.run(10 * time.Second)
+	}
+	c.split(1)
+	c.remove(1, 2, 3)
+	for range 2 {
+		c.run(10 * time.Second)
+		_, eval := c.volume("web-data")
+		if s, _ := eval.Step("locate"); s.Message != "its data is on m3, which no longer belongs to the cluster" {
+			t.Errorf("the volume says %q", s.Message)
+		}
+		c.restart(1)
+	}
+}
+
+func TestFinishedPodNeitherHoldsNorFollowsItsVolume(t *testing.T) {
 	c := newCluster(t, 2)
+	c.cores[0].host.exit, c.cores[1].host.exit = new(uint32), new(uint32)
 	c.run(3 * time.Second)
-	c.write(1, pod(t, "web", withVolume))
+	c.write(1, pod(t, "web", withVolume+"  restart: never\n"))
 	home := c.machines()
 	c.drain(home)
-	c.restart(1)
-	c.restart(2)
-	c.run(5 * time.Second)
-	if seen, _ := c.cores[0].core.See(webKey); seen.Eval.Verdict != lifecycle.Converged || c.machines() != home {
-		t.Errorf("the pod is %s on %s, and its data is on %s", seen.Eval.Verdict, c.machines(), home)
-	}
-	m, _ := c.cores[0].core.See(api.Key{Kind: "Machine", Name: home})
-	if s, _ := m.Eval.Step(api.TargetDrained); m.Eval.Verdict != lifecycle.Blocked || s.Code != api.VolumesStay {
-		t.Errorf("the machine is %s: %s %q", m.Eval.Verdict, s.Code, s.Message)
+	c.restart(c.named(home).i)
+	c.run(10 * time.Second)
+	if now, data := c.data("web-data"); now == home || data.Writes != 1 {
+		t.Errorf("the volume went from %s to %s, and the pod ran %d times", home, now, data.Writes)
 	}
 }
 
-// Later pods of a deployment know where a dropped volume is.
-func TestDroppedVolumeOutlivesItsPod(t *testing.T) {
-	const spec = "  containers: {app: {image: localhost/hello:1}}\n"
-	with, without := deploy(t, "web", spec+"  volumes: {data: {type: directory}}\n"), deploy(t, "web", spec)
-	for _, end := range []Edit{{Kind: EditDelete, Key: with.Key}, deploy(t, "web", spec+"  replicas: 0\n")} {
-		c := newCluster(t, 2)
-		c.retention = replica.Retention{Every: time.Second, Hold: time.Second}
-		c.restart(1)
-		c.restart(2)
-		c.run(3 * time.Second)
-		c.write(1, with)
-		home := c.machines()
-		c.drain(home)
-		for _, e := range []Edit{without, end, without, end, with} {
-			c.write(1, e)
-			c.run(10 * time.Second)
+// Backups follow their schedule. A restart causes none, and several missed ones cause one.
+func TestBackupSchedule(t *testing.T) {
+	c := withDatabase(t, 1, pod(t, "web", strings.Replace(withVolume, "type: directory", `backup: {to: /backups, secret: b, schedule: "0 3 * * *"}`, 1)))
+	for i, step := range []struct {
+		hours, want int
+		restart     bool
+	}{{2, 0, false}, {1, 1, false}, {1, 1, true}, {72, 2, true}, {22, 2, false}, {1, 3, false}} {
+		if c.now = c.now.Add(time.Duration(step.hours) * time.Hour); step.restart {
+			c.restart(1)
 		}
-		if c.resume(home); c.machines() != home {
-			t.Errorf("the pod is on %q, and its data is on %s", c.machines(), home)
+		if _, eval := c.volume("web-data"); slices.ContainsFunc(eval.Steps, func(s lifecycle.StepState) bool { return s.Step == "timely" && s.State != lifecycle.StateSkipped }) != (step.hours == 72) {
+			t.Errorf("%d: only the backups that were missed are late", i)
 		}
+		c.run(2 * time.Second)
+		c.data("web-data")
+		if made := slices.DeleteFunc(slices.Clone(c.cores[0].host.disk.Backups), func(b host.Backup) bool { return b.OpenOnly }); len(made) != step.want {
+			t.Fatalf("%d: %d backups, want %d", i, len(made), step.want)
+		}
+	}
+}
+
+// A pod whose new spec can't start still runs with its old volume. The other pods must not stop and wait for it.
+func TestVolumeStaysUnderAPodThatCannotRestart(t *testing.T) {
+	c := withDatabase(t, 2, pod(t, "web", withVolume), pod(t, "reader", "  containers: {app: {image: localhost/hello:1, mounts: {v: {path: /v, volume: web-data}}}}\n"))
+	home, _ := c.data("web-data")
+	c.write(1, pod(t, "reader", "  containers: {app: {image: localhost/missing:1}}\n"))
+	c.drain(home)
+	if got := c.status(1, "web").String("status.machine"); got != home {
+		t.Errorf("the pod went from %s to %s", home, got)
 	}
 }

@@ -49,7 +49,10 @@ func (w *writes) begin(req Write) *api.Error {
 		return api.Errorf(api.TooLarge, "%d writes are already waiting for confirmation by another machine; try again when the other machines can be reached", len(w.pending))
 	}
 	set := w.newSet(req)
-	edits := w.expand(req.Edits)
+	edits, fault := w.withVolumes(w.expand(req.Edits))
+	if fault != nil {
+		return fault
+	}
 	next, fault := w.preview(edits)
 	if fault != nil {
 		return fault

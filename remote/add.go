@@ -21,10 +21,8 @@ type Installer struct {
 	Name, Replace string
 	// SkipChecks adds a host although `peer doctor` finds problems there.
 	SkipChecks bool
-	// Backup, if set, holds the cluster that Create restores. It is not encrypted. EmptyVolumes lets pods start
-	// without their data.
-	Backup       io.Reader
-	EmptyVolumes bool
+	// Backup, if set, holds the cluster that Create restores. It is not encrypted.
+	Backup io.Reader
 	// Say reports progress. Required.
 	Say func(format string, args ...any)
 
@@ -95,7 +93,7 @@ func (in Installer) begin(ctx context.Context, h Host) error {
 	}
 	said, err := "creating a cluster", in.prepare(ctx, h, 0)
 	if err == nil && in.Backup != nil {
-		said, err = h.run(ctx, in.Backup, fmt.Sprintf("peer restore - --decrypted --empty-volumes=%t%s", in.EmptyVolumes, in.homeFlags()))
+		said, err = h.run(ctx, in.Backup, "peer restore - --decrypted"+in.homeFlags())
 	}
 	if err != nil {
 		return err

@@ -39,6 +39,10 @@ type Need struct {
 	Require     map[string]string
 	// Previous is the pod's current machine. The pod stays there if it fits.
 	Previous string
+	// Prefer is a machine that comes even before that. Optional.
+	Prefer string
+	// Spread is a label over whose values siblings are spread. Optional.
+	Spread string
 	// Data is the machine that holds the data of the pod's volumes, the only one that can run the
 	// pod; "" without such data.
 	Data string
@@ -65,6 +69,9 @@ type Placement struct {
 // prefers the machines with the fewest siblings, then the largest free share after placing (the
 // lesser of CPU and memory), then the highest rendezvous hash.
 func Place(need Need, machines []Machine) Placement {
+	if slices.ContainsFunc(machines, func(m Machine) bool { return m.Name == need.Prefer && refuse(need, &m) == "" }) {
+		return Placement{Machine: need.Prefer}
+	}
 	var p Placement
 	var fitting []*Machine
 	for i := range machines {
@@ -79,10 +86,31 @@ func Place(need Need, machines []Machine) Placement {
 		fitting = append(fitting, m)
 	}
 	if len(fitting) > 0 {
+		fitting, need.Slot = emptiestZone(need, machines, fitting)
 		p.Machine = choose(need, fitting).Name
 	}
 	slices.SortFunc(p.Refusals, func(a, b Refusal) int { return strings.Compare(a.Machine, b.Machine) })
 	return p
+}
+
+// emptiestZone returns the fitting machines of a zone with the fewest siblings. Like choose, it starts at the pod's slot.
+// It also returns the pod's number within the zone.
+func emptiestZone(need Need, all []Machine, fitting []*Machine) ([]*Machine, int) {
+	if need.Spread == "" {
+		return fitting, need.Slot
+	}
+	siblings, zones := map[string]int{}, []string{}
+	for _, m := range all {
+		siblings[m.Labels[need.Spread]] += m.Siblings
+	}
+	for _, m := range fitting {
+		zones = append(zones, m.Labels[need.Spread])
+	}
+	slices.SortFunc(zones, func(a, b string) int { return cmp.Compare(Score(need.Parent, a), Score(need.Parent, b)) })
+	zones = slices.Compact(zones)
+	first := max(need.Slot, 0) % len(zones)
+	best := slices.MinFunc(slices.Concat(zones[first:], zones[:first]), func(a, b string) int { return siblings[a] - siblings[b] })
+	return slices.DeleteFunc(fitting, func(m *Machine) bool { return m.Labels[need.Spread] != best }), need.Slot / len(zones)
 }
 
 // near is how much less of a machine may be free, in thousandths, than of the emptiest one for

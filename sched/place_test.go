@@ -123,3 +123,17 @@ func TestExecutorSpreads(t *testing.T) {
 		}
 	}
 }
+
+func TestSiblingsPlacedAtOnceAreSpreadWithinZones(t *testing.T) {
+	var list []Machine
+	for i := range 4 {
+		list = append(list, Machine{Name: fmt.Sprint("m", i), CPU: 2000, Memory: 4 * gi, Standing: "ready", Labels: map[string]string{"zone": fmt.Sprint(i / 2)}})
+	}
+	on := map[string]int{}
+	for slot := range list {
+		on[Place(Need{ID: fmt.Sprint(slot), Parent: "web", Slot: slot, Spread: "zone"}, list).Machine]++
+	}
+	if len(on) != len(list) {
+		t.Errorf("the pods are on %v", on)
+	}
+}

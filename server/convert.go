@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -79,19 +80,25 @@ func phase(s engine.Seen) string {
 				_, code := pod.FailedExit(s.Object.Status())
 				return fmt.Sprintf("ended with %d", code)
 			}
-			return st.Step + " blocked"
+			return cmp.Or(map[string]string{api.JobFailed: "failed", api.RolledBack: "rolled back"}[st.Code], st.Step+" blocked")
 		}
 	}
 	for _, st := range e.Steps {
 		switch st.State {
 		case lifecycle.StateRunning, lifecycle.StateReady, lifecycle.StateUndoing:
-			return st.Step
+			return cmp.Or(map[string]string{api.TargetReady: "not ready"}[st.Step], st.Step)
 		}
 	}
 	return string(e.Verdict)
 }
 
 func reached(s engine.Seen) string {
+	if _, code := pod.FailedExit(s.Object.Results["container"].Outputs); code != 0 {
+		return fmt.Sprintf("ended with %d", code)
+	}
+	if s.Object.Results["runs"].Outputs.String("status.last") == job.Succeeded {
+		return "completed"
+	}
 	if s.Kind.Table.HasContainers && s.Eval.Goal != api.TargetStopped && s.Object.Status()["status.running"] == "false" {
 		return "completed"
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,14 +22,8 @@ func (s *Server) Machines(ctx context.Context, _ *apiv1.MachinesRequest) (*apiv1
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View = view(c)
 		out.Cluster = c.Trust().Cluster().String()
-		idle := map[string][]string{}
-		for _, v := range c.IdleVolumes() {
-			idle[v.Machine] = append(idle[v.Machine], v.Parent)
-		}
 		for _, m := range c.Members() {
-			info := machineTo(c, m)
-			info.IdleVolumes = slices.Compact(slices.Sorted(slices.Values(idle[m.Name])))
-			out.Machines = append(out.Machines, info)
+			out.Machines = append(out.Machines, machineTo(c, m))
 		}
 		return nil
 	})

@@ -60,6 +60,7 @@ func writeMetrics(w io.Writer, c *peer.Core) {
 	e.value("starling_unreadable_changes_total", float64(figures["unreadable"]))
 	e.timings(c.Timings(time.Time{}))
 	e.churn(c)
+	e.backups(c)
 }
 
 // exposition writes metric families.

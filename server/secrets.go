@@ -29,6 +29,9 @@ func (s *Server) seal(ctx context.Context, edits []peer.Edit, exact bool) (items
 		for _, name := range pod.PlainPasswords(e.Fields) {
 			warnings = append(warnings, fmt.Sprintf("%s: %s looks like a password, and the history keeps it in clear text; see `peer help secret`", e.Key, name))
 		}
+		if weak := pod.Weakened(e.Fields); len(weak) > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s is less isolated from its machine: %s", e.Key, strings.Join(weak, ", ")))
+		}
 		if !secret.Is(e.Key) {
 			continue
 		}
@@ -162,10 +165,13 @@ func (s *Server) ExportSecret(_ context.Context, req *apiv1.ExportSecretRequest)
 	if !s.member || len(req.GetRefs()) > vault.MaxAsked {
 		return nil, wire(api.Errorf(api.Unauthorized, "only other machines can fetch values, at most %d at once", vault.MaxAsked))
 	}
-	out := &apiv1.ExportSecretResponse{}
+	out, room := &apiv1.ExportSecretResponse{}, secret.MaxValue/8
 	for _, ref := range req.GetRefs() {
 		if item, ok := s.cfg.Vault.Get(keyOf(req.GetKey()), ref); ok {
 			out.Salted = append(out.Salted, item.Salted)
+			if room -= len(item.Salted); room < 0 {
+				break // the machine asks again for the others
+			}
 		}
 	}
 	return out, nil

@@ -19,22 +19,21 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
+	"starling.dev/starling/volumes"
 )
 
 // Runtime is the part of the container runtime that the server uses.
 type Runtime interface {
 	Logs(ctx context.Context, podID, container string, o oci.LogOptions, each func(oci.LogLine) error) error
 	Exec(ctx context.Context, podID, container string, e oci.ExecSpec) (uint32, error)
-	Import(ctx context.Context, r io.Reader) ([]oci.Image, error)
-	List(ctx context.Context) ([]oci.Image, error)
-	// Export writes an image that this machine holds. If it holds none, Export fails with oci.ErrNotHeld before
-	// it writes anything.
-	Export(ctx context.Context, ref string, w io.Writer) error
+	Import(ctx context.Context, r io.Reader) ([]imagestore.Image, error)
+	List(ctx context.Context) ([]imagestore.Image, error)
 	// Discard removes one image, unless something needs it. Prune removes all images that nothing needs.
-	Discard(ctx context.Context, ref string) (oci.Image, error)
-	Prune(ctx context.Context) ([]oci.Image, error)
+	Discard(ctx context.Context, ref string) (imagestore.Image, error)
+	Prune(ctx context.Context) ([]imagestore.Image, error)
 	Usage(ctx context.Context) ([]oci.Usage, error)
 	// ReadFiles writes a file or directory of a running container as a tar archive. WriteFiles extracts such an archive.
 	ReadFiles(ctx context.Context, podID, container, path string, w io.Writer) error
@@ -66,6 +65,7 @@ type Config struct {
 	Members  Members
 	Releases Releases
 	Vault    *vault.Follower
+	Volumes  *volumes.Store
 	// Backup writes the cluster's state.
 	Backup func(context.Context, io.Writer) error
 	// Key signs this machine's changes to the cluster's membership.
@@ -98,12 +98,20 @@ func New(cfg Config) (*Server, error) {
 // ForMembers returns the server for other members.
 func (s *Server) ForMembers() *Server { return &Server{cfg: s.cfg, answers: s.answers, member: true} }
 
+// Keys of a call's context, for its *http.Request and its net.Conn.
+type (
+	requestKey struct{}
+	connKey    struct{}
+)
+
 // Handler returns the HTTP handler of the service.
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	if s.member {
 		mux.Handle(apiv1connect.NewStarlingHandler(s, connect.WithReadMaxBytes(maxRequest)))
-		return mux
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
+		})
 	}
 	mux.Handle(apiv1connect.NewStarlingHandler(s))
 	mux.HandleFunc("GET "+MetricsPath, s.metrics)
@@ -235,6 +243,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	srv := &http.Server{
 		Handler: h, Protocols: protocols, ReadHeaderTimeout: 10 * time.Second,
 		BaseContext: func(net.Listener) context.Context { return ctx },
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 	}
 	stopped := make(chan struct{})
 	go func() {

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 )
 
@@ -42,7 +43,7 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 			return api.Errorf(api.NotFound, "%s has no machine yet; see `peer why %s`", key, key)
 		}
 		var fault *api.Error
-		p.container, fault = chooseContainer(key, container, seen.Object.Fields.Keys("spec.containers"))
+		p.container, fault = chooseContainer(key, container, seen.Object.Fields, seen.Object.Status())
 		return fault
 	})
 	if err != nil {
@@ -55,12 +56,15 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 // anyContainer selects the pod itself, and none of its containers.
 const anyContainer = "*"
 
-func chooseContainer(key api.Key, name string, have []string) (string, *api.Error) {
+func chooseContainer(key api.Key, name string, f, status api.Fields) (string, *api.Error) {
 	if name == anyContainer {
 		return "", nil
 	}
-	if name == "" && len(have) == 1 {
-		return have[0], nil
+	have := f.Keys("spec.containers")
+	main := slices.DeleteFunc(slices.Clone(have), func(c string) bool { return f.Has(api.Child("spec.containers", c) + ".role") })
+	// Until it has started, the cause of a failure is in another container.
+	if name == "" && len(main) == 1 && (len(have) == 1 || status.Has(api.Child("status.containers", main[0])+".id")) {
+		return main[0], nil
 	}
 	if slices.Contains(have, name) {
 		return name, nil
@@ -222,10 +226,10 @@ func (s *Server) Images(ctx context.Context, _ *apiv1.ImagesRequest) (*apiv1.Ima
 	return out, nil
 }
 
-func imagesTo(machine string, list []oci.Image) []*apiv1.Image {
+func imagesTo(machine string, list []imagestore.Image) []*apiv1.Image {
 	var out []*apiv1.Image
 	for _, i := range list {
-		out = append(out, &apiv1.Image{Name: i.Ref, Digest: i.Digest, Size: i.Size, Machine: machine, SinceMs: i.Since.UnixMilli()})
+		out = append(out, &apiv1.Image{Name: i.Ref, Digest: i.Digest, Size: i.Size, Machine: machine, Missing: i.Missing, Arriving: i.Arriving})
 	}
 	return out
 }
@@ -262,7 +266,7 @@ func (s *Server) RemoveImages(ctx context.Context, req *apiv1.RemoveImagesReques
 	})
 }
 
-func (s *Server) removeImages(ctx context.Context, refs []string) (gone []oci.Image, err error) {
+func (s *Server) removeImages(ctx context.Context, refs []string) (gone []imagestore.Image, err error) {
 	if len(refs) == 0 {
 		return s.cfg.Runtime.Prune(ctx)
 	}
@@ -274,13 +278,4 @@ func (s *Server) removeImages(ctx context.Context, refs []string) (gone []oci.Im
 		gone = append(gone, image)
 	}
 	return gone, nil
-}
-
-// ExportImage sends an image that this machine holds to another.
-func (s *Server) ExportImage(ctx context.Context, req *apiv1.ExportImageRequest, out *connect.ServerStream[apiv1.Chunk]) error {
-	err := apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Runtime.Export(ctx, req.GetRef(), w) })
-	if errors.Is(err, oci.ErrNotHeld) {
-		return wire(api.Errorf(api.NotFound, "image %s is not on this machine", req.GetRef()))
-	}
-	return wire(err)
 }

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/volumes/record"
 )
 
 // The time over which processor use is measured: by default, and at most.
@@ -42,7 +43,12 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	slices.SortFunc(out.Containers, func(a, b *apiv1.ContainerUsage) int {
 		return cmp.Or(keyOf(a.GetKey()).Compare(keyOf(b.GetKey())), cmp.Compare(a.GetContainer(), b.GetContainer()))
 	})
-	return out, nil
+	if s.member {
+		return out, nil
+	}
+	data, err := s.Volumes(ctx, &apiv1.VolumesRequest{})
+	out.Volumes = slices.DeleteFunc(data.GetData(), func(d *apiv1.VolumeData) bool { return d.GetRole() != string(record.Home) })
+	return out, err
 }
 
 // measure reads the counters twice, and skips containers that were restarted in between.

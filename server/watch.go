@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/proto"
@@ -17,6 +18,9 @@ import (
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
+
+// costly is the time of a read from which on a watch pauses between reads. The core does nothing else during one.
+const costly = 3 * time.Millisecond
 
 // watched is an object as a watch last saw it.
 type watched struct {
@@ -36,13 +40,15 @@ func (s *Server) Watch(ctx context.Context, req *apiv1.WatchRequest, out *connec
 	if req.GetName() != "" {
 		seen[api.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}] = watched{}
 	}
-	for {
+	for costs := [2]time.Duration{}; ; { // of the last two reads, since one may be slow by chance
 		turned := s.cfg.Driver.Turned()
 		now := map[api.Key]watched{}
 		if err := s.read(ctx, func(c *peer.Core) *api.Error {
+			began := time.Now()
 			for _, o := range selected(c, req.GetKind(), req.GetNamespace(), req.GetName()) {
 				now[o.Object.Key] = watch(o, seen[o.Object.Key], authors)
 			}
+			costs[0], costs[1] = costs[1], time.Since(began)
 			return nil
 		}); err != nil {
 			return err
@@ -51,6 +57,9 @@ func (s *Server) Watch(ctx context.Context, req *apiv1.WatchRequest, out *connec
 			return err
 		}
 		seen = now
+		if cost := min(costs[0], costs[1]); cost > costly {
+			wake.After(ctx, min(20*cost, time.Second))
+		}
 		if !wake.On(ctx, turned) {
 			return ctx.Err() // so that the client sees its own deadline
 		}

@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -28,7 +29,10 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 		}
 		out.View = view(c)
 		out.Verdict = string(seen.Eval.Verdict)
-		out.Beside = append(out.Beside, conflictFaults(key, objectTo(seen).GetConflicts())...)
+		out.Beside = slices.Concat(out.Beside, conflictFaults(key, objectTo(seen).GetConflicts()), volumeFaults(c, seen))
+		for _, sentence := range pod.Notices(seen.Object, c.Objects(pod.Kind().Table.Name)) {
+			out.Beside = append(out.Beside, &apiv1.Fault{Sentence: sentence})
+		}
 		chain := chainOf(c, seen)
 		if s.stuck(c, seen, chain, out) {
 			return nil
@@ -71,6 +75,10 @@ func cause(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix s
 		return fmt.Sprintf("%s was removed from the cluster, and only its object is left", key), fmt.Sprintf("Delete it with `peer delete %s`.", key)
 	case s.Eval.Silent != "":
 		return silent(c, s)
+	case volume.Is(key) && st.Code == api.DiskFull:
+		return fmt.Sprintf("%s: %s on %s: %s", key, st.Step, st.Machine, st.Message), "Free some space, lower the size, or choose another machine with `peer volume move`."
+	case volume.Is(key) && st.Step == volume.StepHold && st.State == lifecycle.StateRunning && s.Object.Status().Has("status.silent"):
+		return fmt.Sprintf("%s is failing over to the copy on %s, and waits for the lease of %s to expire", key, st.Machine, volume.Of(s.Object).Claim.Machine), ""
 	case st.State == lifecycle.StateRetrying:
 		sentence = fmt.Sprintf("%s: %s on %s: %s; it will be retried %s", key, st.Step, st.Machine, st.Message, in(st.Until))
 		if n := st.Result.Failures; n > 0 {
@@ -84,7 +92,7 @@ func cause(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix s
 	case st.State == lifecycle.StateBlocked:
 		return fmt.Sprintf("%s: %s: %s", key, st.Step, st.Message), remedy(st.Code)
 	case st.State == lifecycle.StateRunning && st.Message != "":
-		return fmt.Sprintf("%s: %s: %s; it waits for %s, until %s", key, st.Step, st.Message, ago(st.Since), clock(st.Until)), ""
+		return fmt.Sprintf("%s: %s: %s; it has waited for %s, and may wait until %s", key, st.Step, st.Message, ago(st.Since), clock(st.Until)), ""
 	case st.State == lifecycle.StateRunning:
 		return running(c, s, st)
 	case st.State == lifecycle.StateUndoing:
@@ -102,13 +110,19 @@ func silent(c *peer.Core, s engine.Seen) (sentence, fix string) {
 	if s.Kind.Table.IsMachine {
 		sentence = fmt.Sprintf("%s has been silent for %s, as seen from %s", s.Object.Key, ago(s.Eval.SilentSince), c.Self().Name)
 	}
+	if volume.Is(s.Object.Key) {
+		more, fix := silentVolume(s.Object)
+		return sentence + more, fix
+	}
 	if !s.Kind.Table.HasContainers {
 		return sentence, remedy(api.MachineSilent)
 	}
 	grace := s.Object.Fields.Duration("spec.grace")
 	switch {
+	case pod.HasVolumes(s.Object.Fields):
+		return sentence + "; it stays with its volumes", ""
 	case pod.WaitsForMachine(s.Object.Fields):
-		return sentence + "; it waits for its machine", "Bring the machine back. If it is permanently lost, `peer machine remove " + s.Eval.Silent + "` removes it, and its pods run elsewhere, without the data on its disk."
+		return sentence + "; it waits for its machine", "Bring the machine back. If it is permanently lost, `peer machine remove " + s.Eval.Silent + "` removes it, and its pods run elsewhere."
 	case time.Since(s.Eval.SilentSince) < grace:
 		return sentence + fmt.Sprintf("; it will be replaced after %s of silence, if a majority of the voters agrees", grace), remedy(api.MachineSilent)
 	case yes <= of/2:
@@ -223,7 +237,12 @@ func in(t time.Time) string {
 	return "now"
 }
 
-func clock(t time.Time) string { return t.Local().Format(time.TimeOnly) }
+func clock(t time.Time) string {
+	if time.Until(t) > 12*time.Hour {
+		return t.Local().Format(time.DateTime)
+	}
+	return t.Local().Format(time.TimeOnly)
+}
 
 // restarted describes the restarts of the pod's container that restarted most, and how to see its earlier output. Both
 // are empty if no container was restarted. The cause is no longer known: the container ended, or its machine did.

@@ -56,9 +56,13 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	if fault != nil {
 		return nil, wire(fault)
 	}
-	if slices.ContainsFunc(edits, func(e peer.Edit) bool { return secret.Is(e.Key) }) {
+	if len(backupSecrets(edits)) > 0 || slices.ContainsFunc(edits, func(e peer.Edit) bool { return secret.Is(e.Key) }) {
 		s.sealing.Lock()
 		defer s.sealing.Unlock()
+	}
+	edits, passwords, err := s.addPasswords(ctx, edits)
+	if err != nil {
+		return nil, wire(err)
 	}
 	items, warnings, err := s.seal(ctx, edits, exact)
 	if err == nil && len(items) > 0 {
@@ -67,6 +71,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	if err != nil {
 		return nil, wire(err)
 	}
+	warnings = append(warnings, s.volumeWarnings(ctx, edits)...)
 	a, err := s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: edits})
 	if err != nil {
 		return nil, wire(err)
@@ -75,7 +80,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 		s.discard(ctx, items)
 		return nil, wire(a.Err)
 	}
-	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: viewTo(a.View), Warnings: warnings}
+	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: viewTo(a.View), Warnings: append(warnings, passwords...)}
 	for _, o := range a.Objects {
 		out.Outcomes = append(out.Outcomes, outcomeTo(o))
 	}
@@ -148,17 +153,23 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	if _, out.Warnings, err = s.seal(ctx, edits, false); err != nil {
 		return nil, wire(err)
 	}
-	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		plans, err := c.Plan(who, edits)
-		if err != nil {
-			return err
-		}
+	var plans []peer.ObjectPlan
+	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+		plans, fault = c.Plan(who, edits)
 		for _, p := range plans {
 			out.Objects = append(out.Objects, planTo(c, p))
 		}
 		out.View = view(c)
-		return nil
+		return fault
 	})
+	if err != nil {
+		return nil, err
+	}
+	for i, p := range out.Objects {
+		p.Concerns = append(p.Concerns, s.describeMoves(ctx, plans[i].Moves)...)
+	}
+	out.Warnings = append(out.Warnings, s.volumeWarnings(ctx, edits)...)
+	return out, nil
 }
 
 func planTo(c *peer.Core, p peer.ObjectPlan) *apiv1.ObjectPlan {
@@ -213,7 +224,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		var fault *api.Error
 		if set := req.GetChangeSet(); set != "" {
-			edits, fault = undoSet(c, set)
+			edits, fault = undoSet(c, set, req.GetOnly())
 			message = cmp.Or(message, "roll back change set "+set)
 			return fault
 		}
@@ -226,6 +237,9 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	})
 	if err != nil {
 		return nil, err
+	}
+	for i := range edits {
+		edits[i].Undo = true
 	}
 	return s.write(ctx, req.GetAuthor(), message, edits, true)
 }
@@ -281,13 +295,13 @@ func newest(c *peer.Core, key api.Key) (*crdt.Object, *api.Error) {
 	return incarnations[len(incarnations)-1], nil
 }
 
-// undoSet returns the edits that undo a whole change set: each object gets back its previous spec.
-func undoSet(c *peer.Core, set string) ([]peer.Edit, *api.Error) {
+// undoSet returns the edits that undo a change set, or only a part of it: each object gets back its previous spec.
+func undoSet(c *peer.Core, set string, only []*apiv1.Key) ([]peer.Edit, *api.Error) {
 	var edits []peer.Edit
 	for _, key := range c.Keys() {
 		for _, o := range c.Incarnations(key) {
 			for _, rev := range o.Revs() {
-				if hex.EncodeToString(rev.Set[:6]) != set {
+				if hex.EncodeToString(rev.Set[:6]) != set || len(only) > 0 && !slices.ContainsFunc(only, func(k *apiv1.Key) bool { return keyOf(k) == key }) {
 					continue
 				}
 				edit, fault := undoRev(key, o, rev)

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
+	"starling.dev/starling/sim/random"
 )
 
 // action is a step that runs on a simulated host. Its whole effect happens at its end. Its fate is
@@ -65,10 +66,10 @@ func (m *machine) drawFate() fate {
 		return succeeds
 	}
 	switch {
-	case r.chance(w.hanging):
+	case r.Chance(w.hanging):
 		return hangs
-	case r.chance(w.failing):
-		return pick(r, []fate{failsBefore, failsAfter})
+	case r.Chance(w.failing):
+		return random.Pick(r, []fate{failsBefore, failsAfter})
 	}
 	return succeeds
 }
@@ -83,8 +84,8 @@ func (m *machine) drawTime(a turn.Action) time.Duration {
 		longest = 600 * time.Millisecond
 	}
 	r := m.w.random.host
-	took := r.between(longest/20, longest)
-	if m.w.faulty && r.chance(m.w.weather.slow) {
+	took := r.Between(longest/20, longest)
+	if m.w.faulty && r.Chance(m.w.weather.slow) {
 		took *= 10
 	}
 	return took
@@ -136,7 +137,7 @@ func (a *action) cancel() {
 		return
 	}
 	a.m.w.sometimes("an action is cancelled")
-	if a.fate != hangs && a.m.w.random.host.chance(0.3) {
+	if a.fate != hangs && a.m.w.random.host.Chance(0.3) {
 		_, _ = a.do(context.Background())
 	}
 	a.finish(engine.ActionDone{Action: a.ID, Err: context.Canceled})
@@ -146,7 +147,7 @@ func (a *action) cancel() {
 func (a *action) cutOff() {
 	a.over = true
 	a.m.w.sometimes("a crash cuts an action off")
-	if a.fate != hangs && a.m.w.random.host.chance(0.5) {
+	if a.fate != hangs && a.m.w.random.host.Chance(0.5) {
 		_, _ = a.do(context.Background())
 	}
 }
@@ -156,7 +157,7 @@ func (m *machine) release() {
 	for _, id := range sortedIDs(m.actions) {
 		if a := m.actions[id]; a.fate == hangs {
 			a.fate = failsBefore
-			m.later(m.w.random.host.between(0, time.Second), a.end)
+			m.later(m.w.random.host.Between(0, time.Second), a.end)
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (c *checker) turned(m *machine, r *peer.Ready) {
 	c.w.trace.note(c.w.now, 't', m.index, 0, uint64(len(commit.Batches)))
 	c.w.trace.state(hash)
 	c.equal(m, hash)
-	if c.w.random.check.chance(c.rate(0.002)) {
+	if c.w.random.check.Chance(c.rate(0.002)) {
 		c.refold(m, hash)
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -8,9 +9,12 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/voters"
+	"starling.dev/starling/sim/random"
+	"starling.dev/starling/sim/specs"
 )
 
 // settle waits until the cluster is at rest and everything runs where it should, and then makes the
@@ -50,7 +54,7 @@ func (c *checker) open() (invariant int, why string) {
 	if why := c.addresses(); why != "" {
 		return 8, why
 	}
-	return 10, c.w.quorumLost()
+	return 10, cmp.Or(c.w.quorumLost(), c.stranded())
 }
 
 // unrest returns why the cluster is not at rest, or "".
@@ -100,11 +104,11 @@ func (c *checker) unsettled(m *machine, o engine.Seen) string {
 		return "" // the remains of a removed machine
 	}
 	for _, s := range o.Eval.Steps {
-		stuck := (s.State == lifecycle.StateBlocked || s.State == lifecycle.StateRetrying) && s.Message != ""
+		stuck := (s.State == lifecycle.StateBlocked || s.State == lifecycle.StateRetrying || s.Code == api.UndoFailed && s.Step == volume.StepHold) && s.Message != ""
 		silent := s.Code == api.MachineSilent && len(c.w.broken) > 0
 		if key, err := kinds.Catalog().KeyFromString(s.For); err == nil && (s.State == lifecycle.StateUndoing || s.State == lifecycle.StateBlocked) {
 			_, stuck = m.core.See(key) // a child is the cause, and is checked itself
-		} else if err == nil && o.Kind.Table.IsMachine && kinds.Catalog().Table(key.Kind).HasContainers {
+		} else if err == nil && o.Kind.Table.IsMachine && !kinds.Catalog().Table(key.Kind).IsMachine {
 			_, stuck = m.core.See(key) // a pod prevents the drain of its machine, and is checked itself
 		}
 		if (stuck || silent) && o.Eval.Verdict != lifecycle.Progressing {
@@ -115,7 +119,7 @@ func (c *checker) unsettled(m *machine, o engine.Seen) string {
 }
 
 func crashes(o *lifecycle.Object) bool {
-	return o.Fields.String("spec.containers.app.image") == imageCrash
+	return o.Fields.String("spec.containers.app.image") == specs.ImageCrash
 }
 
 func steps(e lifecycle.Evaluation) (text string) {
@@ -134,7 +138,7 @@ func (c *checker) final() {
 		c.equal(m, m.core.StateHash())
 		c.figures(m)
 	}
-	one := pick(c.w.random.check, members) // all hold the same entries and have the same state now
+	one := random.Pick(c.w.random.check, members) // all hold the same entries and have the same state now
 	c.refold(one, one.core.StateHash())
 	c.departed(one)
 	c.running()

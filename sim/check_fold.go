@@ -4,6 +4,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/sim/random"
 )
 
 // refold checks invariant 4: the order of changes does not affect the fold, and neither do
@@ -19,7 +20,7 @@ func (c *checker) refold(m *machine, want crdt.ID) {
 	all := c.logOf(m)
 	r := c.w.random.check
 	for range len(all) / 10 {
-		all = append(all, pick(r, all))
+		all = append(all, random.Pick(r, all))
 	}
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	for _, ch := range all {

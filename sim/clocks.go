@@ -1,24 +1,28 @@
 package sim
 
-import "time"
+import (
+	"time"
+
+	"starling.dev/starling/sim/random"
+)
 
 // misdate boots one machine, or all of them, with a clock that is minutes to years off. The next
 // boot corrects it.
 func (w *World) misdate() {
 	r := w.random.clocks
-	of := []*machine{pick(r, w.members())}
-	if r.chance(0.2) { // the time service is wrong
+	of := []*machine{random.Pick(r, w.members())}
+	if r.Chance(0.2) { // the time service is wrong
 		of = w.members()
 	}
 	by := time.Minute << r.IntN(23)
-	if r.chance(0.3) {
+	if r.Chance(0.3) {
 		by = -by
 	}
 	w.sometimes("a machine boots with a wrong date")
 	for _, m := range of {
 		m.reboot(by)
 	}
-	w.after(r.about(5*time.Second), func() {
+	w.after(r.About(5*time.Second), func() {
 		for _, m := range of {
 			m.reboot(0)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/sim/specs"
 )
 
 func aPod(i int, image string) peer.Edit {
@@ -35,14 +36,14 @@ func TestClockThatWasAhead(t *testing.T) {
 		m, other := w.machines[2], w.machines[0]
 		m.reboot(off)
 		w.runFor(5 * time.Second)
-		w.people.write(m, "apply", aPod(0, imageGood))
-		w.people.write(m, "apply", aPod(1, imageGood))
+		w.people.write(m, "apply", aPod(0, specs.ImageGood))
+		w.people.write(m, "apply", aPod(1, specs.ImageGood))
 		w.people.write(m, "stop", stopped(1, api.TargetStopped))
 		w.runFor(5 * time.Second)
 		m.reboot(0)
 		w.runFor(5 * time.Second)
-		w.people.write(m, "apply", aPod(2, imageGood))
-		w.people.write(other, "apply", aPod(0, imageCrash))
+		w.people.write(m, "apply", aPod(2, specs.ImageGood))
+		w.people.write(other, "apply", aPod(0, specs.ImageCrash))
 		w.people.write(other, "start", stopped(1, api.TargetRunning))
 		w.runFor(5 * time.Second)
 		for _, o := range w.machines {
@@ -50,7 +51,7 @@ func TestClockThatWasAhead(t *testing.T) {
 				t.Errorf("the clock of %s was %v off: %s does not know what was written there later", m.name, off, o.name)
 			}
 			edited, _ := o.core.See(podKey(0))
-			if got := edited.Object.Fields.String("spec.containers.app.image"); got != imageCrash {
+			if got := edited.Object.Fields.String("spec.containers.app.image"); got != specs.ImageCrash {
 				t.Errorf("the clock of %s was %v off: on %s a later edit has no effect, the image is %s", m.name, off, o.name, got)
 			}
 			started, _ := o.core.See(podKey(1))

@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/sim/random"
 )
 
 // In this file machines misuse compaction, and the checker watches what is dropped.
@@ -13,7 +14,7 @@ import (
 // strip makes a machine forward another machine's entries without some of their content.
 func (w *World) strip() {
 	r := w.random.compact
-	m, to := pick(r, w.members()), pick(r, w.members())
+	m, to := random.Pick(r, w.members()), random.Pick(r, w.members())
 	if m == to || m.core == nil || to.core == nil {
 		return
 	}
@@ -55,12 +56,12 @@ func (c *checker) unattested(m *machine, b crdt.Batch) {
 // not. Other machines may not believe that at once, but must agree in the end.
 func (w *World) withdraw() {
 	r := w.random.compact
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	if m.core == nil || m.disk.HighWater().Actor.IsZero() {
 		return
 	}
 	high := m.disk.HighWater()
-	to := pick(r, w.members())
+	to := random.Pick(r, w.members())
 	var seqs crdt.Seqs
 	for _, raw := range m.disk.ReadRange(crdt.Range{Actor: high.Actor, From: 1 + r.Uint64()%high.Head.Seq, To: high.Head.Seq}, 1) {
 		b, err := crdt.DecodeBatch(raw)
@@ -80,7 +81,7 @@ func (w *World) withdraw() {
 	w.sometimes("a machine declares valid entries compacted")
 	w.say("%s declares its valid entries %v compacted", m.name, seqs)
 	st := crdt.SignCompacted(crdt.Compacted{PublicKey: birth.PublicKey, Nonce: birth.Nonce, Seqs: seqs}, m.signer())
-	w.after(r.about(w.weather.delay), func() { to.receive(m.id, wire.CompactedLogs{Statements: [][]byte{st.Encode()}}) })
+	w.after(r.About(w.weather.delay), func() { to.receive(m.id, wire.CompactedLogs{Statements: [][]byte{st.Encode()}}) })
 }
 
 // compacted checks the content that is being dropped from a disk. Content that people wrote is

@@ -24,6 +24,8 @@ type Config struct {
 	Duration time.Duration
 	// Calm disables all faults, so that only people act. Optional.
 	Calm bool
+	// Volumes makes people work on pods with volumes, and on no others. Optional.
+	Volumes bool
 	// Trace receives one line for each event. Optional.
 	Trace io.Writer
 }
@@ -40,11 +42,14 @@ func (c Config) validate() error {
 
 // Command returns the command line that repeats the simulation.
 func (c Config) Command() string {
-	calm := ""
+	flags := ""
 	if c.Calm {
-		calm = " --calm"
+		flags = " --calm"
 	}
-	return fmt.Sprintf("peer sim --seed %d --peers %d --for %v%s --trace", c.Seed, c.Peers, c.Duration, calm)
+	if c.Volumes {
+		flags += " --volumes"
+	}
+	return fmt.Sprintf("peer sim --seed %d --peers %d --for %v%s --trace", c.Seed, c.Peers, c.Duration, flags)
 }
 
 // Violation is the error for an invariant that did not hold.

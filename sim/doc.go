@@ -36,6 +36,7 @@
 //	                                    churn at rest
 //	12  a rollout keeps its bounds      checker.rollout, at each decision about a deployment
 //	13  the same seed, the same trace   RunTwice, for each seed of TestShortSeeds
+//	14  pods have the latest data       simHost.write, at each start and after each round
 //
 // To test the checkers, planted_test.go plants bugs (go test -tags planted ./sim). Some faults are
 // invisible to a core and are tested with the real program: a disk that is copied to another

@@ -89,7 +89,7 @@ func (m *machine) commit(r *peer.Ready) {
 		m.finish(r)
 		return
 	}
-	m.later(m.w.random.disk.between(50*time.Microsecond, m.w.weather.sync), func() { m.synced(r) })
+	m.later(m.w.random.disk.Between(50*time.Microsecond, m.w.weather.sync), func() { m.synced(r) })
 }
 
 // synced ends a sync.
@@ -111,7 +111,7 @@ func (m *machine) diskFailed(err error) {
 	m.w.say("%s: %v", m.name, err)
 	m.w.sometimes("a commit failed")
 	m.witness = crdt.HighWater{}
-	reopen := m.close(m.w.random.disk.chance(0.5))
+	reopen := m.close(m.w.random.disk.Chance(0.5))
 	m.w.after(reopenAfter, func() {
 		if m.powered && m.core == nil {
 			reopen()
@@ -144,7 +144,7 @@ func (m *machine) finish(r *peer.Ready) {
 		m.rebuild()
 		return
 	}
-	if m.w.random.rest.chance(m.w.check.rate(0.005)) {
+	if m.w.random.rest.Chance(m.w.check.rate(0.005)) {
 		m.save()
 	}
 	if len(m.inbox) > 0 || len(r.Serve) > 0 {

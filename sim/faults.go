@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/sim/random"
 )
 
 // beginStorm starts the faults of the seed's weather.
@@ -40,6 +41,12 @@ func (w *World) beginStorm() {
 	w.every(c.strip, w.random.compact, w.strip)
 	w.every(c.join, r, w.join)
 	w.every(c.remove, r, w.remove)
+	if w.cfg.Volumes || w.random.volumes.Chance(0.1) {
+		w.beginVolumes()
+	}
+	if w.cfg.Volumes {
+		return
+	}
 	w.people.begin()
 	if c.roll {
 		w.every(rollEvery, d, w.people.roll)
@@ -79,10 +86,10 @@ func (m *machine) mend() {
 }
 
 // downTime returns how long a peer stays down.
-func (w *World) downTime() time.Duration { return w.random.chaos.about(4 * time.Second) }
+func (w *World) downTime() time.Duration { return w.random.chaos.About(4 * time.Second) }
 
 func (w *World) kill() {
-	m := pick(w.random.chaos, w.members())
+	m := random.Pick(w.random.chaos, w.members())
 	if m.core == nil {
 		return
 	}
@@ -93,7 +100,7 @@ func (w *World) kill() {
 }
 
 func (w *World) cutPower() {
-	m := pick(w.random.chaos, w.members())
+	m := random.Pick(w.random.chaos, w.members())
 	if !m.powered {
 		return
 	}
@@ -105,8 +112,8 @@ func (w *World) cutPower() {
 
 func (w *World) clog() {
 	r := w.random.chaos
-	a, b := pick(r, w.machines), pick(r, w.machines)
-	w.net.links[a.index][b.index].clog = w.now + r.about(2*time.Second)
+	a, b := random.Pick(r, w.machines), random.Pick(r, w.machines)
+	w.net.links[a.index][b.index].clog = w.now + r.About(2*time.Second)
 	w.sometimes("a link is clogged")
 }
 
@@ -115,13 +122,13 @@ func (w *World) partition() {
 	r := w.random.chaos
 	side := map[int]bool{}
 	for i := range w.machines {
-		side[i] = r.chance(0.5)
+		side[i] = r.Chance(0.5)
 	}
-	oneWay := w.weather.oneWay && r.chance(0.5)
+	oneWay := w.weather.oneWay && r.Chance(0.5)
 	mend := w.net.block(side, oneWay)
 	w.sometimes(map[bool]string{true: "a one-way partition", false: "a partition"}[oneWay])
 	w.say("partition %s one way=%v", w.names(side), oneWay)
-	w.after(r.about(10*time.Second), func() {
+	w.after(r.About(10*time.Second), func() {
 		if w.faulty {
 			w.say("partition %s is mended", w.names(side))
 			mend()
@@ -140,33 +147,33 @@ func (w *World) names(side map[int]bool) (list string) {
 
 func (w *World) suspect() {
 	r := w.random.chaos
-	if a, b := pick(r, w.machines), pick(r, w.machines); a != b {
-		w.net.suspect(a, b, r.about(3*time.Second))
+	if a, b := random.Pick(r, w.machines), random.Pick(r, w.machines); a != b {
+		w.net.suspect(a, b, r.About(3*time.Second))
 	}
 }
 
 func (w *World) reconnect() {
 	r := w.random.chaos
-	if a, b := pick(r, w.machines), pick(r, w.machines); a != b {
-		w.net.reconnect(a, b, r.about(time.Second))
+	if a, b := random.Pick(r, w.machines), random.Pick(r, w.machines); a != b {
+		w.net.reconnect(a, b, r.About(time.Second))
 	}
 }
 
 func (w *World) fillDisk() {
-	m := pick(w.random.chaos, w.members())
+	m := random.Pick(w.random.chaos, w.members())
 	if m.disk.Full {
 		return
 	}
 	m.disk.Full = true
 	w.say("%s: the disk is full", m.name)
 	w.sometimes("a disk is full")
-	w.after(w.random.chaos.about(5*time.Second), func() { m.disk.Full = false })
+	w.after(w.random.chaos.About(5*time.Second), func() { m.disk.Full = false })
 }
 
 // wipe loses a machine's disk. The machine is set up again with its old key, as by a join.
 func (w *World) wipe() {
 	r := w.random.chaos
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	sponsor := w.sponsor(m)
 	if sponsor == nil {
 		return
@@ -175,6 +182,7 @@ func (w *World) wipe() {
 	w.sometimes("a disk is wiped")
 	m.cutPower()
 	m.disk.Wipe()
+	m.host.volumes.Wipe()
 	m.unsound = false
 	w.check.damaged(m)
 	if err := m.install(sponsor.core.AuthLog().Since(0)); err != nil {
@@ -184,11 +192,12 @@ func (w *World) wipe() {
 	w.after(w.downTime(), m.start)
 }
 
-// forget removes machines from the cluster that no other machine knows any more. The disks with
+// forget removes machines from the cluster that the older machines no longer know. The disks with
 // their admission were lost or removed, and peers ignore strangers.
 func (w *World) forget() {
+	known := w.admitted()
 	for _, m := range w.members() {
-		if w.sponsor(m) != nil || w.onDisk(m) {
+		if slices.Contains(known, m) {
 			continue
 		}
 		w.say("%s: nobody knows that it was admitted", m.name)
@@ -205,9 +214,18 @@ func (w *World) forget() {
 	}
 }
 
-// onDisk reports whether another member's disk contains the admission of m.
-func (w *World) onDisk(m *machine) bool {
-	return slices.ContainsFunc(w.members(), func(o *machine) bool { return o != m && o.knows(m) })
+// admitted returns the oldest member, and all that it knows directly or through others.
+func (w *World) admitted() []*machine {
+	all := w.members()
+	known := slices.Clone(all[:min(1, len(all))])
+	for i := 0; i < len(known); i++ {
+		for _, m := range all {
+			if !slices.Contains(known, m) && (m.index < w.cfg.Peers || known[i].knows(m)) {
+				known = append(known, m)
+			}
+		}
+	}
+	return known
 }
 
 // sponsor returns another machine that runs and knows m, or nil.
@@ -224,17 +242,17 @@ func (w *World) sponsor(m *machine) *machine {
 	if len(able) == 0 {
 		return nil
 	}
-	return pick(w.random.chaos, able)
+	return random.Pick(w.random.chaos, able)
 }
 
 // restore replaces a machine's disk with an older copy.
 func (w *World) restore() {
 	r := w.random.chaos
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	back := 1 + r.IntN(60)
 	w.say("%s: the disk is restored from a copy %d commits old", m.name, back)
 	w.sometimes("a disk is restored from an older copy")
-	if w.random.damage.chance(0.5) {
+	if w.random.damage.Chance(0.5) {
 		m.end(false)
 		w.sometimes("a disk is restored while containers run")
 	} else {
@@ -251,8 +269,8 @@ func (w *World) restore() {
 
 func (w *World) jump() {
 	r := w.random.chaos
-	m := pick(r, w.members())
-	by := r.between(-3*time.Second, 10*time.Second)
+	m := random.Pick(r, w.members())
+	by := r.Between(-3*time.Second, 10*time.Second)
 	m.skew += by
 	w.say("%s: the clock jumps by %v", m.name, by)
 	w.sometimes("a clock jumps")
@@ -263,7 +281,7 @@ func (w *World) join() {
 	if len(w.machines) >= 2*w.cfg.Peers+2 || len(w.running()) == 0 {
 		return
 	}
-	sponsor := pick(w.random.chaos, w.running())
+	sponsor := random.Pick(w.random.chaos, w.running())
 	i, life := len(w.machines), sponsor.life
 	w.say("%s joins through %s", machineName(i), sponsor.name)
 	w.manage(sponsor, func(log *identity.Log, now time.Time) error { return w.admit(log, i, now) }, func() {

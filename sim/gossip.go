@@ -60,9 +60,9 @@ func (n *network) refresh(a, b *machine) {
 func (n *network) delay(good bool) time.Duration {
 	r := n.w.random.gossip
 	if good {
-		return r.between(10*time.Millisecond, n.w.weather.hintDelay/4)
+		return r.Between(10*time.Millisecond, n.w.weather.hintDelay/4)
 	}
-	return r.between(n.w.weather.hintDelay/4, n.w.weather.hintDelay)
+	return r.Between(n.w.weather.hintDelay/4, n.w.weather.hintDelay)
 }
 
 // tellAlive posts the current result of gossip.

@@ -16,19 +16,22 @@ import (
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
+	"starling.dev/starling/sim/specs"
+	"starling.dev/starling/volumes/volumetest"
 )
 
 // simHost is the real state of a machine. The checker reads it instead of trusting what peers
 // report.
 type simHost struct {
-	m      *machine
-	cpu    int64
-	memory int64
-	images map[string]bool
-	pods   map[string]*instance
-	nets   map[string]host.PodNetwork // by pod ID
-	routes host.RoutePlan
-	pids   uint32
+	m       *machine
+	cpu     int64
+	memory  int64
+	images  map[string]bool
+	pods    map[string]*instance
+	nets    map[string]host.PodNetwork // by pod ID
+	routes  host.RoutePlan
+	pids    uint32
+	volumes volumetest.Disk
 	// leases are those that the peer has reported since its start, by pod. Guards outlive the peer,
 	// and end with the machine.
 	leases map[string]host.Lease
@@ -66,7 +69,7 @@ func newHost(m *machine) *simHost {
 	return &simHost{
 		m: m, cpu: cpu, memory: memory,
 		images: map[string]bool{}, pods: map[string]*instance{}, nets: map[string]host.PodNetwork{}, leases: map[string]host.Lease{}, guards: map[string]*guard{},
-		made: map[made]bool{},
+		made: map[made]bool{}, volumes: m.newVolumes(),
 	}
 }
 
@@ -74,7 +77,7 @@ func newHost(m *machine) *simHost {
 func (h *simHost) powerOff() {
 	h.pods, h.nets, h.routes = map[string]*instance{}, map[string]host.PodNetwork{}, host.RoutePlan{}
 	h.guards = map[string]*guard{}
-	maps.DeleteFunc(h.made, func(s made, _ bool) bool { return s.step != "storage" })
+	clear(h.made)
 }
 
 // used returns the resources that were given to all pods on the machine.
@@ -99,15 +102,8 @@ func (in *instance) given() (cpu, memory int64) {
 func (h *simHost) Images() host.Images         { return hostImages{h} }
 func (h *simHost) Containers() host.Containers { return hostContainers{h} }
 func (h *simHost) Network() host.Network       { return hostNetwork{h} }
-func (h *simHost) Volumes() host.Volumes       { return hostVolumes{} }
+func (h *simHost) Volumes() host.Volumes       { return &h.volumes }
 func (h *simHost) Facts() host.Facts           { return hostFacts{h} }
-
-// Images with special behaviour.
-const (
-	imageGood    = "localhost/hello:1"
-	imageMissing = "localhost/missing:1" // no machine and no registry has it
-	imageCrash   = "localhost/crash:1"   // exits soon after each start
-)
 
 type hostImages struct{ h *simHost }
 
@@ -115,7 +111,7 @@ func (i hostImages) Renew(ctx context.Context, ref string) (string, error) { ret
 
 func (i hostImages) Ensure(_ context.Context, ref string) (string, error) {
 	ref, _, _ = strings.Cut(ref, "@")
-	if ref == imageMissing {
+	if ref == specs.ImageMissing {
 		return "", &lifecycle.Error{Code: api.ImageNotFound, Message: fmt.Sprintf("image %s is not on %s, and no registry has it", ref, i.h.m.name)}
 	}
 	i.h.images[ref] = true
@@ -144,6 +140,7 @@ func (c hostContainers) Ensure(_ context.Context, pod host.PodSandbox, specs []h
 	maps.DeleteFunc(in.containers, func(name string, _ *container) bool { return !wanted[name] })
 	h.m.w.check.hosted(h)
 	h.m.w.check.alone(h, in)
+	h.write()
 	return out, nil
 }
 
@@ -176,17 +173,17 @@ func (h *simHost) run(in *instance, c *container) {
 	}
 	w.say("%s runs %s/%s", h.m.name, in.name, c.spec.Name)
 	switch {
-	case c.spec.Image == imageCrash:
-		h.exitLater(in, c, w.random.host.between(50*time.Millisecond, time.Second))
+	case c.spec.Image == specs.ImageCrash:
+		h.exitLater(in, c, w.random.host.Between(50*time.Millisecond, time.Second))
 	case w.faulty && w.weather.exit > 0:
-		h.exitLater(in, c, w.random.host.about(w.weather.exit))
+		h.exitLater(in, c, w.random.host.About(w.weather.exit))
 	}
 }
 
 func (h *simHost) exitLater(in *instance, c *container, life time.Duration) {
 	pid := c.status.PID
 	h.m.w.after(life, func() {
-		if c.status.PID == pid && h.pods[in.id] == in && (h.m.w.faulty || c.spec.Image == imageCrash) {
+		if c.status.PID == pid && h.pods[in.id] == in && (h.m.w.faulty || c.spec.Image == specs.ImageCrash) {
 			h.exit(in, c, 1)
 		}
 	})
@@ -259,14 +256,6 @@ func (n hostNetwork) Routes(_ context.Context, p host.RoutePlan) error {
 	n.h.routes = p
 	return nil
 }
-
-type hostVolumes struct{}
-
-func (hostVolumes) Ensure(_ context.Context, v host.VolumeDir) (string, error) {
-	return "/volumes/" + v.PodID + "/" + v.Name, nil
-}
-
-func (hostVolumes) Release(context.Context, string) error { return nil }
 
 type hostFacts struct{ h *simHost }
 

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/sim/random"
 )
 
 // In this file machines use their own keys to do what no honest program does.
@@ -20,7 +21,7 @@ import (
 // own.
 func (w *World) trespass() {
 	r := w.random.chaos
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	var seen []engine.Seen
 	if m.core == nil {
 		return
@@ -28,7 +29,7 @@ func (w *World) trespass() {
 	if seen = m.core.List("Pod"); len(seen) == 0 {
 		return
 	}
-	o := pick(r, seen)
+	o := random.Pick(r, seen)
 	if o.Folded == nil {
 		return
 	}
@@ -36,7 +37,7 @@ func (w *World) trespass() {
 		Object: crdt.Ref(o.Object.Key), Incarnation: o.Folded.ID(), Parents: o.Folded.Heads(),
 		Auth: m.core.AuthLog().Seen(m.id), HLC: uint64(m.clock().UnixMilli()) << 16, Nonce: r.Uint64(), Level: replica.Level(),
 	}
-	if r.chance(0.5) {
+	if r.Chance(0.5) {
 		ch.Author, ch.Ops = "loop:"+pod.LoopScheduler, []crdt.Op{{Kind: crdt.OpSet, Path: "spec.labels.tier", Value: api.Str("stolen")}}
 	} else {
 		ch.Author, ch.Parents = "loop:"+pod.LoopImage, nil
@@ -45,11 +46,11 @@ func (w *World) trespass() {
 		}}}
 	}
 	w.sometimes("a loop trespasses")
-	m.slip(pick(r, w.members()), ch, r)
+	m.slip(random.Pick(r, w.members()), ch, r)
 }
 
 // slip makes a machine send a change that its own program would not write, in a separate log.
-func (m *machine) slip(to *machine, ch crdt.Change, r source) {
+func (m *machine) slip(to *machine, ch crdt.Change, r random.Source) {
 	birth := crdt.Birth{PublicKey: publicOf(m.key), Nonce: r.Uint64()}
 	b := crdt.SignBatch(crdt.Batch{Actor: birth.ActorID(), First: 1, Birth: &birth, Changes: [][]byte{ch.Encode()}}, m.signer())
 	m.w.after(0, func() { to.receive(m.id, wire.Push{Batches: [][]byte{b.Encode()}, Fresh: true}) })
@@ -58,7 +59,7 @@ func (m *machine) slip(to *machine, ch crdt.Change, r source) {
 // impersonate makes a machine write a step's result in the name of another machine.
 func (w *World) impersonate() {
 	r := w.random.clocks
-	m, victim := pick(r, w.members()), pick(r, w.members())
+	m, victim := random.Pick(r, w.members()), random.Pick(r, w.members())
 	if m.core == nil || m == victim {
 		return
 	}
@@ -70,7 +71,7 @@ func (w *World) impersonate() {
 	if len(registers) == 0 {
 		return
 	}
-	step := pick(r, slices.Sorted(maps.Keys(registers)))
+	step := random.Pick(r, slices.Sorted(maps.Keys(registers)))
 	reg := registers[step]
 	reg.Attempt, reg.Executor, reg.Phase = reg.Attempt+uint64(r.IntN(2)), victim.id, crdt.Phase(1+r.IntN(4))
 	ch := w.mallorysChange(m, o, r, crdt.Op{Kind: crdt.OpResult, Path: step, Register: &reg})
@@ -83,7 +84,7 @@ func (w *World) impersonate() {
 // possible ones: attempts, failures, times, clocks, and the stamp of a record.
 func (w *World) overreach() {
 	r := w.random.clocks
-	m, to := pick(r, w.members()), pick(r, w.members())
+	m, to := random.Pick(r, w.members()), random.Pick(r, w.members())
 	if m.core == nil || m == to {
 		return
 	}
@@ -99,12 +100,12 @@ func (w *World) overreach() {
 		return
 	}
 	ch := w.mallorysChange(m, o, r, crdt.Op{Kind: crdt.OpSet, Path: "lifecycle.target", Value: api.Str(api.TargetReady)})
-	if reg, ok := o.Folded.Register("schedule"); ok && r.chance(0.7) {
-		reg.Attempt, reg.Executor, reg.Failures = min(r.most(62), 1<<62-1), m.id, uint32(min(r.most(32), 1<<32-1))
-		reg.Finished, reg.RetryAt = int64(r.most(47)), int64(r.most(47))
+	if reg, ok := o.Folded.Register("schedule"); ok && r.Chance(0.7) {
+		reg.Attempt, reg.Executor, reg.Failures = min(random.Most(r, 62), 1<<62-1), m.id, uint32(min(random.Most(r, 32), 1<<32-1))
+		reg.Finished, reg.RetryAt = int64(random.Most(r, 47)), int64(random.Most(r, 47))
 		ch.Author, ch.Parents, ch.Ops = "loop:"+pod.LoopScheduler, nil, []crdt.Op{{Kind: crdt.OpResult, Path: "schedule", Register: &reg}}
 	}
-	ch.HLC = min(r.most(63), 1<<63-1)
+	ch.HLC = min(random.Most(r, 63), 1<<63-1)
 	w.say("%s overreaches the numbers of %s", m.name, ch.Object)
 	m.slip(to, ch, r)
 }
@@ -112,7 +113,7 @@ func (w *World) overreach() {
 // forge makes a machine write into another machine's log, without being able to sign for it.
 func (w *World) forge() {
 	r := w.random.chaos
-	m, victim := pick(r, w.members()), pick(r, w.members())
+	m, victim := random.Pick(r, w.members()), random.Pick(r, w.members())
 	if m == victim || m.core == nil || victim.disk.HighWater().Actor.IsZero() {
 		return
 	}
@@ -124,7 +125,7 @@ func (w *World) forge() {
 	b := crdt.Batch{Actor: high.Actor, First: high.Head.Seq + 1, Prev: high.Head.Hash, Changes: [][]byte{ch.Encode()}}
 	b = crdt.SignBatch(b, m.signer())
 	w.sometimes("an entry is forged")
-	to := pick(r, w.members())
+	to := random.Pick(r, w.members())
 	w.after(0, func() { to.receive(m.id, wire.Push{Batches: [][]byte{b.Encode()}, Fresh: true}) })
 }
 
@@ -133,7 +134,7 @@ func (w *World) forge() {
 // nobody could tell if that were a lie.
 func (w *World) usurp() {
 	on := slices.ContainsFunc(w.machines, func(m *machine) bool { return m.lingers })
-	if m := pick(w.random.voters, w.members()); m.core != nil && !on {
+	if m := random.Pick(w.random.voters, w.members()); m.core != nil && !on {
 		w.sometimes("a member wants to be the only voter")
 		w.resetQuorum(m)
 	}
@@ -143,7 +144,7 @@ func (w *World) usurp() {
 // machine that sees both refuses the log from there on.
 func (w *World) equivocate() {
 	r := w.random.damage
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	if m.core == nil {
 		return
 	}
@@ -163,7 +164,7 @@ func (w *World) equivocate() {
 	w.say("%s signs two histories of one log", m.name)
 	for i, to := range w.members() {
 		if to != m {
-			w.after(r.about(w.weather.delay), func() { to.receive(m.id, wire.Push{Batches: [][]byte{sides[i%2]}, Fresh: true}) })
+			w.after(r.About(w.weather.delay), func() { to.receive(m.id, wire.Push{Batches: [][]byte{sides[i%2]}, Fresh: true}) })
 		}
 	}
 }
@@ -171,7 +172,7 @@ func (w *World) equivocate() {
 // malform makes a machine send invalid bytes.
 func (w *World) malform() {
 	r := w.random.damage
-	m, to := pick(r, w.members()), pick(r, w.members())
+	m, to := random.Pick(r, w.members()), random.Pick(r, w.members())
 	if m.core == nil || m == to {
 		return
 	}
@@ -186,17 +187,17 @@ func (w *World) malform() {
 }
 
 // somePod returns a random pod that the machine knows.
-func (w *World) somePod(m *machine, r source) (engine.Seen, bool) {
+func (w *World) somePod(m *machine, r random.Source) (engine.Seen, bool) {
 	list := m.core.List("Pod")
 	if len(list) == 0 {
 		return engine.Seen{}, false
 	}
-	o := pick(r, list)
+	o := random.Pick(r, list)
 	return o, o.Folded != nil
 }
 
 // mallorysChange returns a change to an object that a person at the machine may make.
-func (w *World) mallorysChange(m *machine, o engine.Seen, r source, op crdt.Op) crdt.Change {
+func (w *World) mallorysChange(m *machine, o engine.Seen, r random.Source, op crdt.Op) crdt.Change {
 	return crdt.Change{
 		Object: crdt.Ref(o.Object.Key), Incarnation: o.Folded.ID(), Parents: o.Folded.Heads(), Author: "user:mallory",
 		Auth: m.core.AuthLog().Seen(m.id), HLC: uint64(m.clock().UnixMilli()) << 16, Nonce: r.Uint64(), Level: replica.Level(),

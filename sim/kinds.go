@@ -11,6 +11,8 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/sim/random"
+	"starling.dev/starling/sim/specs"
 )
 
 // kindsEvery is how often people work with custom kinds, in a world that has them. programsEvery is
@@ -40,7 +42,7 @@ func (p *people) useKinds() {
 	if len(up) == 0 {
 		return
 	}
-	m, key := pick(r, up), databaseKey(r.IntN(databases))
+	m, key := random.Pick(r, up), databaseKey(r.IntN(databases))
 	apply := func(k api.Key, f api.Fields) {
 		p.write(m, "apply "+k.String(), peer.Edit{Kind: peer.EditApply, Key: k, Fields: f})
 	}
@@ -57,18 +59,18 @@ func (p *people) useKinds() {
 	case n < 70:
 		remove(key)
 	case n < 76:
-		p.write(m, "switch "+key.String(), switchTo(key, pick(r, []string{"paused", api.TargetReady})))
+		p.write(m, "switch "+key.String(), switchTo(key, random.Pick(r, []string{"paused", api.TargetReady})))
 	case n < 84:
 		apply(api.Key{Kind: "Step", Name: "audit"}, stepFields(r))
 	case n < 88:
 		remove(api.Key{Kind: "Step", Name: "audit"})
 	case n < 92:
-		apply(api.Key{Kind: "Target", Name: "staged"}, api.Fields{"spec.kind": `"Pod"`, "spec.requires": api.List(pick(r, []string{"image", "network"}))})
+		apply(api.Key{Kind: "Target", Name: "staged"}, api.Fields{"spec.kind": `"Pod"`, "spec.requires": api.List(random.Pick(r, []string{"image", "network"}))})
 	case n < 94:
 		remove(api.Key{Kind: "Target", Name: "staged"})
 	default:
 		pod := podKey(r.IntN(podNames))
-		p.write(m, "switch "+pod.String(), switchTo(pod, pick(r, []string{"staged", api.TargetReady})))
+		p.write(m, "switch "+pod.String(), switchTo(pod, random.Pick(r, []string{"staged", api.TargetReady})))
 	}
 }
 
@@ -78,7 +80,7 @@ func switchTo(key api.Key, target string) peer.Edit {
 
 // kindFields returns one of a few versions of the kind. Fields, defaults, rules and steps differ.
 // Only the step with effects outside the cluster is always there, since objects may have run it.
-func kindFields(r source) api.Fields {
+func kindFields(r random.Source) api.Fields {
 	f := api.Fields{
 		"spec.doc":                                  `"A database."`,
 		`spec.fields."spec.size".type`:              `"bytes"`,
@@ -101,38 +103,38 @@ func kindFields(r source) api.Fields {
 		"spec.targets.paused.requires":              api.List("volume"),
 		"spec.targets.paused.doc":                   `"It keeps its volume, and has no pods."`,
 	}
-	if r.chance(0.5) {
+	if r.Chance(0.5) {
 		f["spec.rules.few.check"], f["spec.rules.few.message"] = `"spec.copies < 3"`, `"at most two"`
 	}
-	if r.chance(0.3) {
+	if r.Chance(0.3) {
 		f["spec.steps.note.loop"], f["spec.steps.note.reads"] = `"db"`, api.List("spec.note")
 	}
 	return f
 }
 
-func databaseFields(r source) api.Fields {
+func databaseFields(r random.Source) api.Fields {
 	f := api.Fields{"spec.size": api.Bytes(1 << (20 + r.IntN(3)))}
-	if r.chance(0.5) {
+	if r.Chance(0.5) {
 		f["spec.copies"] = api.Int(1 + r.IntN(3))
 	}
 	return f
 }
 
 // stepFields adds a step to pods or databases, for everybody's edits or for those of some authors.
-func stepFields(r source) api.Fields {
+func stepFields(r random.Source) api.Fields {
 	f := api.Fields{
-		"spec.kind": pick(r, []string{`"Pod"`, `"Database"`}), "spec.loop": `"audit"`, "spec.step": `"check"`,
-		"spec.existing": api.Str(pick(r, []string{custom.ExistingNow, custom.ExistingNextRun})), "spec.outputs": api.List("status.loops.audit"),
+		"spec.kind": random.Pick(r, []string{`"Pod"`, `"Database"`}), "spec.loop": `"audit"`, "spec.step": `"check"`,
+		"spec.existing": api.Str(random.Pick(r, []string{custom.ExistingNow, custom.ExistingNextRun})), "spec.outputs": api.List("status.loops.audit"),
 	}
 	if f["spec.kind"] == `"Pod"` {
 		f["spec.requires"], f["spec.reads"] = api.List("network"), api.List("spec.containers.*.args")
-		if r.chance(0.5) {
+		if r.Chance(0.5) {
 			f["spec.requiredBy"] = api.List("container")
 		}
 	} else {
 		f["spec.reads"] = api.List("spec.note")
 	}
-	if r.chance(0.4) {
+	if r.Chance(0.4) {
 		f["spec.by"] = api.List("user:alice", "user:bob")
 	}
 	return f
@@ -140,7 +142,7 @@ func stepFields(r source) api.Fields {
 
 // comeAndGo stops or starts the programs of custom loops on a machine.
 func (w *World) comeAndGo() {
-	m := pick(w.random.kinds, w.members())
+	m := random.Pick(w.random.kinds, w.members())
 	m.host.detached = !m.host.detached
 	w.say("%s: the programs of people's loops are attached: %v", m.name, !m.host.detached)
 	m.attached()
@@ -179,7 +181,7 @@ func (p programs) Call(_ context.Context, c host.LoopCall) (lifecycle.Outputs, e
 		owns := &lifecycle.Owns{}
 		for slot := range int(in.Int("spec.copies")) {
 			owns.Children = append(owns.Children, lifecycle.Child{Slot: slot, Fields: api.Fields{
-				"spec.containers.app.image": api.Str(imageGood), "spec.containers.app.args": api.List(in.String("status.loops.db.volume")),
+				"spec.containers.app.image": api.Str(specs.ImageGood), "spec.containers.app.args": api.List(in.String("status.loops.db.volume")),
 				"spec.containers.app.resources.cpu": api.CPU(20), "spec.containers.app.resources.memory": api.Bytes(16 << 20),
 			}})
 		}

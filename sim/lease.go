@@ -23,12 +23,21 @@ const killAgain = time.Second
 
 func (h *simHost) Leases() host.Leases { return h }
 
-// Hold returns the lease that the peer has reported since its start, and guards the pod.
-func (h *simHost) Hold(_ context.Context, podID string) (host.Lease, error) {
-	l := h.leases[podID]
+// Await returns the lease that the peer has reported since its start.
+func (h *simHost) Await(_ context.Context, id string) (host.Lease, error) {
+	l := h.leases[id]
 	if !l.Held || h.m.boot() >= l.Until {
 		h.m.w.sometimes("a machine without its lease waits")
 		return l, host.NotHeld(l)
+	}
+	return l, nil
+}
+
+// Hold also guards the pod.
+func (h *simHost) Hold(ctx context.Context, podID string) (host.Lease, error) {
+	l, err := h.Await(ctx, podID)
+	if err != nil {
+		return l, err
 	}
 	if g := h.guards[podID]; g != nil {
 		g.until = l.Until
@@ -42,12 +51,12 @@ func (h *simHost) Hold(_ context.Context, podID string) (host.Lease, error) {
 
 // Tell stores the lease, and passes its end to the guard.
 func (h *simHost) Tell(l host.Lease) {
-	h.leases[l.PodID] = l
+	h.leases[l.ID] = l
 	if !l.Held {
 		return
 	}
 	h.m.w.sometimes("a lease is granted")
-	if g := h.guards[l.PodID]; g != nil {
+	if g := h.guards[l.ID]; g != nil {
 		g.until = l.Until
 	}
 }

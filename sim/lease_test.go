@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/sim/specs"
 )
 
 // leaseStorm runs one seed in which every pod has a lease. Partitions are frequent, and long enough
@@ -62,7 +63,7 @@ func cutHolder(t *testing.T, h hooks) (w *World, holder *machine) {
 	}
 	w.runFor(2 * warmUp)
 	w.people.write(w.machines[0], "apply", peer.Edit{Kind: peer.EditApply, Key: podKey(0), Fields: api.Fields{
-		"spec.containers.app.image": api.Str(imageGood), "spec.onLoss": api.Str(pod.LossFailover), "spec.grace": api.Duration(5 * time.Second),
+		"spec.containers.app.image": api.Str(specs.ImageGood), "spec.onLoss": api.Str(pod.LossFailover), "spec.grace": api.Duration(5 * time.Second),
 	}})
 	w.runFor(5 * time.Second)
 	for _, m := range w.machines {

@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/sim/random"
 )
 
 // The simulation has two versions of the program. One folds changes up to replica.Level, and the other
@@ -17,7 +18,7 @@ var nextLevel = replica.Level() + 1
 
 // upgrade restarts a machine's peer with the newer program.
 func (w *World) upgrade() {
-	m := pick(w.random.damage, w.members())
+	m := random.Pick(w.random.damage, w.members())
 	if m.level == nextLevel || m.core == nil {
 		return
 	}
@@ -25,13 +26,13 @@ func (w *World) upgrade() {
 	w.sometimes("a machine is upgraded")
 	m.kill()
 	m.level = nextLevel
-	w.after(w.random.damage.about(time.Second), m.restartIfDown)
+	w.after(w.random.damage.About(time.Second), m.restartIfDown)
 }
 
 // writeOfTheFuture makes a machine with the newer program write a change of the next level.
 func (w *World) writeOfTheFuture() {
 	r := w.random.damage
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	if m.core == nil || m.level != nextLevel {
 		return
 	}
@@ -45,7 +46,7 @@ func (w *World) writeOfTheFuture() {
 	b := crdt.SignBatch(crdt.Batch{Actor: birth.ActorID(), First: 1, Birth: &birth, Changes: [][]byte{ch.Encode()}}, m.signer())
 	w.sometimes("a change of the next level")
 	w.future = true
-	to := pick(r, w.members())
+	to := random.Pick(r, w.members())
 	w.after(0, func() { to.receive(m.id, wire.Push{Batches: [][]byte{b.Encode()}, Fresh: true}) })
 }
 

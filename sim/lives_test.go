@@ -9,6 +9,8 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/sim/specs"
+
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
@@ -134,7 +136,7 @@ func TestManyEdits(t *testing.T) {
 		e := peer.Edit{Kind: peer.EditApply, Key: api.Key{Kind: "Config", Namespace: "default", Name: fmt.Sprintf("c%d", i%100)}}
 		e.Fields = api.Fields{"spec.values.COUNT": api.Str(fmt.Sprint(i))}
 		if i%10 == 0 {
-			e = aPod(i/10%3, imageGood)
+			e = aPod(i/10%3, specs.ImageGood)
 			e.Fields["spec.containers.app.args"] = api.List(fmt.Sprint(i))
 		}
 		l.people.write(l.machines[i%3], "edit", e)
@@ -149,7 +151,7 @@ func TestManyStarts(t *testing.T) {
 	l.live(int(number(t, "STARTS", 200))/perBoot, sizes{disk: 1000, logs: 1, memory: 2000}, func(i int) {
 		m := l.machines[1+i%2]
 		for range perBoot {
-			l.people.write(m, "apply", aPod(i%3, imageGood))
+			l.people.write(m, "apply", aPod(i%3, specs.ImageGood))
 			l.runFor(200 * time.Millisecond)
 			m.kill()
 			m.start()

@@ -90,7 +90,7 @@ func (w *World) installMachine(place, i int, records [][]byte) *machine {
 	m.begin = m.turn
 	m.host = newHost(m)
 	if w.weather.skew > 0 {
-		m.skew = w.random.chaos.between(-w.weather.skew, w.weather.skew)
+		m.skew = w.random.chaos.Between(-w.weather.skew, w.weather.skew)
 	}
 	w.machines[place], w.byID[m.id] = m, m
 	if err := m.install(records); err != nil {
@@ -128,7 +128,7 @@ func (m *machine) start() {
 	m.w.net.introduce(m)
 	m.schedule()
 	if !m.w.hooks.unswept {
-		m.later(m.w.random.damage.between(time.Millisecond, 300*time.Millisecond), m.sweep)
+		m.later(m.w.random.damage.Between(time.Millisecond, 300*time.Millisecond), m.sweep)
 	}
 }
 
@@ -151,6 +151,7 @@ func (m *machine) sweep() {
 			delete(h.nets, id)
 		}
 	}
+	h.volumes.Sweep(func(id string) bool { return m.core.Holds(id, "container") })
 	m.post(engine.HostScanned{Runs: runs})
 }
 
@@ -213,9 +214,9 @@ func (m *machine) save() crdt.File {
 	if err != nil {
 		m.w.fail(2, "%s can't continue with a checkpoint: %v", m.name, err)
 	}
-	if r := m.w.random.rest; r.chance(0.1) {
+	if r := m.w.random.rest; r.Chance(0.1) {
 		m.disk.SaveCheckpoint(written[:r.IntN(len(written))])
-	} else if r.chance(0.1) {
+	} else if r.Chance(0.1) {
 		damaged := bytes.Clone(written) // the open file does not change
 		damaged[r.IntN(len(damaged))] ^= 1
 		m.disk.SaveCheckpoint(damaged)
@@ -257,12 +258,12 @@ func (m *machine) kill() {
 	if m.core == nil {
 		return
 	}
-	m.end(m.w.random.disk.chance(0.5))
+	m.end(m.w.random.disk.Chance(0.5))
 }
 
 // cutPower ends everything on the machine.
 func (m *machine) cutPower() {
-	m.end(m.w.random.disk.chance(0.2))
+	m.end(m.w.random.disk.Chance(0.2))
 	m.host.powerOff()
 	m.powered, m.witness = false, crdt.HighWater{}
 }
@@ -291,5 +292,5 @@ func (m *machine) end(survives bool) {
 
 // later schedules a function in the current life of the peer.
 func (m *machine) later(d time.Duration, do func()) {
-	m.w.queue.add(event{at: m.w.now + d, do: do, of: m, life: m.life})
+	m.w.queue.Add(m.w.now+d, event{do: do, of: m, life: m.life})
 }

@@ -20,7 +20,7 @@ func (w *World) chooseBroken() {
 	list := w.members()
 	r.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	for _, m := range list {
-		if !r.chance(0.5) {
+		if !r.Chance(0.5) {
 			continue
 		}
 		if w.broken[m] = true; !w.enough() {
@@ -76,8 +76,12 @@ func (w *World) keepTogether() {
 	w.broken = map[*machine]bool{}
 }
 
-// knows reports whether a machine's disk contains the admission of another machine.
+// knows reports whether a machine's peer, or else its disk, has the admission of another machine.
 func (m *machine) knows(o *machine) bool {
+	if m.core != nil {
+		_, ok := m.core.Trust().ByID(o.id)
+		return ok
+	}
 	log, err := m.readLog()
 	if err != nil {
 		return false
@@ -100,7 +104,7 @@ func (w *World) keepBroken() {
 		w.say("%s stays broken", m.name)
 		w.sometimes("a minority stays broken")
 		side[i] = true
-		if w.random.damage.chance(0.5) {
+		if w.random.damage.Chance(0.5) {
 			m.cutPower()
 		}
 	}

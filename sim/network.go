@@ -56,7 +56,7 @@ func (n *network) send(from *machine, e wire.Envelope) {
 	n.w.figures.Messages++
 	r := n.w.random.net
 	l := &n.links[from.index][to.index]
-	if l.blocks > 0 || n.faulty() && r.chance(n.w.weather.loss) {
+	if l.blocks > 0 || n.faulty() && r.Chance(n.w.weather.loss) {
 		n.w.figures.Lost++
 		return
 	}
@@ -65,8 +65,8 @@ func (n *network) send(from *machine, e wire.Envelope) {
 		msg = n.recode(from, msg)
 	}
 	n.carry(from, to, msg)
-	if n.faulty() && r.chance(n.w.weather.replay) {
-		n.w.after(r.about(time.Second), func() { n.carry(from, to, msg) })
+	if n.faulty() && r.Chance(n.w.weather.replay) {
+		n.w.after(r.About(time.Second), func() { n.carry(from, to, msg) })
 		n.w.sometimes("a message is replayed")
 	}
 }
@@ -86,10 +86,10 @@ func (n *network) recode(from *machine, m wire.Message) wire.Message {
 
 // carry delivers a message after a delay. Later messages may overtake it.
 func (n *network) carry(from, to *machine, msg wire.Message) {
-	delay := 20*time.Microsecond + n.w.random.net.about(n.w.weather.delay)
+	delay := 20*time.Microsecond + n.w.random.net.About(n.w.weather.delay)
 	l := &n.links[from.index][to.index]
 	if l.clog > n.w.now+delay {
-		delay = l.clog - n.w.now + n.w.random.net.about(n.w.weather.delay)
+		delay = l.clog - n.w.now + n.w.random.net.About(n.w.weather.delay)
 	}
 	n.w.after(delay, func() { n.arrive(from, to, msg) })
 }

@@ -1,16 +1,20 @@
 package sim
 
-import "time"
+import (
+	"time"
+
+	"starling.dev/starling/sim/random"
+)
 
 // pause stops a peer's program for a while, like SIGSTOP. Its containers and their guards continue,
 // and messages pile up. Afterwards the program continues as if nothing had happened.
 func (w *World) pause() {
 	r := w.random.damage
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	if m.core == nil || m.paused > w.now {
 		return
 	}
-	d := r.about(4 * time.Second)
+	d := r.About(4 * time.Second)
 	w.say("%s: the peer stands still for %v", m.name, d)
 	w.sometimes("a peer is paused")
 	m.pause(d)

@@ -4,13 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
-	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/sim/random"
+	"starling.dev/starling/sim/specs"
 )
 
 // people simulates random people at random machines.
@@ -48,12 +47,12 @@ func (p *people) act() {
 	if len(up) == 0 {
 		return
 	}
-	m, key := pick(r, up), podKey(r.IntN(podNames))
+	m, key := random.Pick(r, up), podKey(r.IntN(podNames))
 	switch n := r.IntN(100); {
 	case n < 30:
 		p.write(m, "apply "+key.Name, p.apply(key))
 	case n < 50:
-		p.write(m, "edit "+key.Name, p.patch(key))
+		p.write(m, "edit "+key.Name, specs.Patch(r, key))
 	case n < 62:
 		p.write(m, "delete "+key.Name, peer.Edit{Kind: peer.EditDelete, Key: key})
 	case n < 70:
@@ -71,7 +70,7 @@ func (p *people) act() {
 
 // write posts a change set and waits for the answer.
 func (p *people) write(m *machine, what string, edits ...peer.Edit) {
-	author := "user:" + pick(p.w.random.people, []string{"alice", "bob", "carol"})
+	author := "user:" + random.Pick(p.w.random.people, []string{"alice", "bob", "carol"})
 	p.ask(m, what, author, nil, edits)
 }
 
@@ -120,77 +119,22 @@ func (p *people) hungUp(m *machine) {
 	}
 }
 
-// apply returns an edit that states a whole pod.
 func (p *people) apply(key api.Key) peer.Edit {
-	r := p.w.random.people
-	image := imageGood
-	switch n := r.IntN(20); n {
-	case 0:
-		image = imageMissing
-	case 1:
-		image = imageCrash
-	}
-	argument := r.IntN(1000)
-	f := api.Fields{
-		"spec.containers.app.image":            api.Str(image),
-		"spec.containers.app.args":             api.List(fmt.Sprint(argument)),
-		"spec.containers.app.resources.cpu":    api.CPU(50 * (1 + r.Int64N(16))),
-		"spec.containers.app.resources.memory": api.Bytes((32 << 20) * (1 + r.Int64N(20))),
-		"spec.grace":                           api.Duration(time.Duration(2+r.IntN(8)) * time.Second),
-	}
-	if argument%8 == 0 { // a few pods compete for a few host ports
-		f["spec.containers.app.ports.http"] = api.Int(8080)
-		f["spec.containers.app.hostPorts.http"] = api.Int(80 + argument/8%3)
-	}
-	switch {
-	case r.chance(p.w.weather.leased):
-		f["spec.onLoss"] = api.Str(pod.LossFailover)
-	case r.chance(0.2):
-		f["spec.onLoss"] = api.Str(pod.LossWait)
-	}
-	if r.chance(0.2) {
-		f["spec.restart"] = api.Str(pick(r, []string{host.RestartNever, host.RestartOnFailure}))
-	}
-	if r.chance(0.3) {
-		f["spec.containers.side.image"] = api.Str(imageGood)
-	}
-	if r.chance(0.1) {
-		f["spec.require.zone"] = api.Str("nowhere")
-	}
-	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: f}
-}
-
-// patch returns an edit that changes a field or two.
-func (p *people) patch(key api.Key) peer.Edit {
-	r := p.w.random.people
-	e := peer.Edit{Kind: peer.EditPatch, Key: key, Fields: api.Fields{}}
-	switch r.IntN(5) {
-	case 0:
-		e.Fields["spec.containers.app.args"] = api.List(fmt.Sprint(r.IntN(1000)))
-	case 1:
-		e.Fields["spec.containers.app.resources.memory"] = api.Bytes((32 << 20) * (1 + r.Int64N(60)))
-	case 2:
-		e.Fields["spec.labels.tier"] = api.Str(fmt.Sprint(r.IntN(5)))
-	case 3:
-		e.Unset = []string{"spec.require.zone", "spec.restart"}
-	case 4:
-		e.Fields["lifecycle.restart"] = api.Int(1 + r.IntN(1000))
-	}
-	return e
+	return specs.Pod(p.w.random.people, key, p.w.weather.leased)
 }
 
 func (p *people) stopOrStart(m *machine, key api.Key) {
-	target := pick(p.w.random.people, []string{api.TargetStopped, api.TargetReady})
+	target := random.Pick(p.w.random.people, []string{api.TargetStopped, api.TargetReady})
 	p.write(m, "switch "+key.Name+" "+target, peer.Edit{Kind: peer.EditPatch, Key: key, Fields: api.Fields{"lifecycle.target": api.Str(target)}})
 }
 
 func (p *people) drainOrResume(m *machine) {
 	r := p.w.random.people
 	target := api.TargetReady
-	if r.chance(0.4) {
+	if r.Chance(0.4) {
 		target = api.TargetDrained
 	}
-	which := pick(r, p.w.members())
+	which := random.Pick(r, p.w.members())
 	p.write(m, "switch machine/"+which.name+" "+target, peer.Edit{
 		Kind: peer.EditPatch, Key: machineKey(which.name), Fields: api.Fields{"lifecycle.target": api.Str(target)},
 	})
@@ -219,7 +163,7 @@ func (p *people) rollback(m *machine, key api.Key) {
 	if len(revs) == 0 {
 		return
 	}
-	spec, err := o.SpecAt(pick(p.w.random.people, revs))
+	spec, err := o.SpecAt(random.Pick(p.w.random.people, revs))
 	if err != nil {
 		p.w.fail(9, "%s: %v", key, err)
 		return
@@ -231,14 +175,14 @@ func (p *people) rollback(m *machine, key api.Key) {
 // killContainer ends a random container.
 func (p *people) killContainer() {
 	r := p.w.random.people
-	m := pick(r, p.w.members())
+	m := random.Pick(r, p.w.members())
 	if len(m.host.pods) == 0 {
 		return
 	}
-	in := m.host.pods[pick(r, sortedIDs(m.host.pods))]
+	in := m.host.pods[random.Pick(r, sortedIDs(m.host.pods))]
 	if len(in.containers) == 0 {
 		return
 	}
 	p.w.say("somebody kills a container of %s on %s", in.name, m.name)
-	m.host.exit(in, in.containers[pick(r, sortedIDs(in.containers))], 137)
+	m.host.exit(in, in.containers[random.Pick(r, sortedIDs(in.containers))], 137)
 }

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/sim/random"
 )
 
 // compacting makes machines compact their logs early and often.
@@ -98,10 +99,10 @@ func misjudge(_ *machine, c *peer.Config, _ *peer.Recovery) {
 func dropContent(m *machine, c crdt.Commit) crdt.Commit {
 	r := m.w.random.compact
 	actors := m.disk.Actors()
-	if len(actors) == 0 || !r.chance(0.05) {
+	if len(actors) == 0 || !r.Chance(0.05) {
 		return c
 	}
-	actor := pick(r, actors)
+	actor := random.Pick(r, actors)
 	for _, raw := range m.disk.ReadRange(crdt.Range{Actor: actor, From: 1 + r.Uint64()%max(m.disk.Last(actor), 1), To: m.disk.Last(actor)}, 1) {
 		b, err := crdt.DecodeBatch(raw)
 		if err != nil {

@@ -47,7 +47,11 @@ func (b bug) hunt(t *testing.T) {
 	begin := time.Now()
 	for seed := uint64(1); seed <= withinSeeds; seed++ {
 		var v *Violation
-		if _, err := run(short(seed), b.plant()); !errors.As(err, &v) {
+		cfg := short(seed)
+		if slices.Contains(b.caught, 14) {
+			cfg = withVolumes(seed)
+		}
+		if _, err := run(cfg, b.plant()); !errors.As(err, &v) {
 			continue
 		}
 		if !slices.Contains(b.caught, v.Invariant) {
@@ -61,7 +65,7 @@ func (b bug) hunt(t *testing.T) {
 
 var bugs = []bug{
 	{"a sync is reported and not done", []int{2}, func() hooks {
-		return hooks{unsynced: func(m *machine) bool { return m.w.random.disk.chance(0.2) }, weather: crashing}
+		return hooks{unsynced: func(m *machine) bool { return m.w.random.disk.Chance(0.2) }, weather: crashing}
 	}},
 	{"entries of others are acknowledged and dropped", []int{2}, func() hooks {
 		return hooks{commit: dropForeign}
@@ -97,6 +101,31 @@ var bugs = []bug{
 	}},
 	{"a machine is not looked over at the start", []int{6, 7, 8}, func() hooks {
 		return hooks{unswept: true, weather: restoring}
+	}},
+	{"a volume moves while a pod writes", []int{14}, func() hooks {
+		return hooks{config: volumeLoops(func(m *machine, s *lifecycle.Step) {
+			if s.Name == "vacate" {
+				s.Decide = func(lifecycle.View, lifecycle.Inputs) (lifecycle.Outputs, error) {
+					m.host.volumes.Sweep(func(string) bool { return false })
+					return nil, nil
+				}
+			}
+		})}
+	}},
+	{"a machine without the data starts empty", []int{14}, func() hooks {
+		return hooks{config: holdWith(func(f api.Fields) {
+			if f.Has("claim.round") {
+				f["next.from"] = `"empty"`
+			}
+		})}
+	}},
+	{"a volume fails over without its lease", []int{14}, func() hooks {
+		return hooks{weather: splitting, config: holdWith(func(f api.Fields) {
+			if f.Has("status.silent") || f.Has("claim.note") {
+				delete(f, "spec.onLoss")
+				delete(f, "claim.leased")
+			}
+		})}
 	}},
 	{"addresses are not drawn at random", []int{8}, func() hooks {
 		return hooks{config: podLoops(func(s *lifecycle.Step) {
@@ -185,7 +214,7 @@ func crowding(w *weather) {
 
 // dropForeign removes other machines' entries from a fifth of the commits.
 func dropForeign(m *machine, c crdt.Commit) crdt.Commit {
-	if m.w.random.disk.chance(0.2) {
+	if m.w.random.disk.Chance(0.2) {
 		c.Batches = slices.DeleteFunc(slices.Clone(c.Batches), func(b crdt.Batch) bool { return b.Actor != c.HighWater.Actor })
 	}
 	return c

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/sim/random"
 )
 
 // In this file machines leave the cluster. Some of them stay switched on. Their peer continues as a
@@ -21,19 +22,19 @@ func (w *World) remove() {
 	if len(in) <= 3 || len(w.running()) < 2 {
 		return
 	}
-	by, m := pick(r, w.running()), pick(r, in)
+	by, m := random.Pick(r, w.running()), random.Pick(r, in)
 	if by == m {
 		return
 	}
-	m.distrusted = w.weather.linger && w.random.removed.chance(0.5)
+	m.distrusted = w.weather.linger && w.random.removed.Chance(0.5)
 	w.removeAt(by, m, func() {
 		if m.removed {
 			return
 		}
 		w.sometimes("a machine is removed")
 		m.gone, m.removed = true, true
-		if m.lingers = m.core != nil && w.weather.linger && w.random.removed.chance(0.7); m.lingers {
-			w.linger(m, w.random.removed.chance(0.7))
+		if m.lingers = m.core != nil && w.weather.linger && w.random.removed.Chance(0.7); m.lingers {
+			w.linger(m, w.random.removed.Chance(0.7))
 		} else {
 			m.cutPower()
 		}
@@ -86,12 +87,12 @@ func (w *World) linger(m *machine, told bool) {
 			return
 		case m.core == nil:
 			m.start()
-		case told && r.chance(0.1) && slices.ContainsFunc(w.running(), func(o *machine) bool { return o.refuses(m) && w.net.open(o, m) }):
+		case told && r.Chance(0.1) && slices.ContainsFunc(w.running(), func(o *machine) bool { return o.refuses(m) && w.net.open(o, m) }):
 			w.say("%s is told of its removal", m.name)
 			w.sometimes("a removed machine is told")
 			w.switchOff(m)
 			return
-		case w.faulty && r.chance(0.3):
+		case w.faulty && r.Chance(0.3):
 			edit := peer.Edit{Kind: peer.EditPatch, Key: podKey(r.IntN(podNames)), Fields: api.Fields{"spec.labels.late": api.Str(fmt.Sprint(r.IntN(100)))}}
 			w.people.ask(m, "edit "+edit.Key.Name, "user:dave", nil, []peer.Edit{edit})
 		}

@@ -10,6 +10,8 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
+	"starling.dev/starling/sim/random"
+	"starling.dev/starling/sim/specs"
 )
 
 // watchRolls makes the checker see every decision about a Deployment's pods.
@@ -82,9 +84,9 @@ func (p *people) roll() {
 		"spec.surge": api.Int(1 + r.IntN(2)), "spec.unavailable": api.Int(r.IntN(2)),
 	}
 	const app = "spec.containers.app."
-	f[app+"image"], f[app+"args"] = api.Str(imageGood), api.List(fmt.Sprint(r.IntN(4)))
+	f[app+"image"], f[app+"args"] = api.Str(specs.ImageGood), api.List(fmt.Sprint(r.IntN(4)))
 	f[app+"resources.cpu"], f[app+"resources.memory"] = api.CPU(50), api.Bytes(32<<20)
-	m := pick(r, up)
+	m := random.Pick(r, up)
 	p.last++
 	p.waiting[p.last] = asked{m, "roll d", nil}
 	p.w.say("user:dora at %s: roll d", m.name)

@@ -1,16 +1,20 @@
 package sim
 
-import "bytes"
+import (
+	"bytes"
+
+	"starling.dev/starling/sim/random"
+)
 
 // rot damages the end of one log on a machine's disk. The next start detects that.
 func (w *World) rot() {
 	r := w.random.damage
-	m := pick(r, w.members())
+	m := random.Pick(r, w.members())
 	actors := m.disk.Actors()
 	if len(actors) == 0 {
 		return
 	}
-	actor := pick(r, actors)
+	actor := random.Pick(r, actors)
 	batches := m.disk.Length(actor)
 	if batches == 0 {
 		return
@@ -28,7 +32,7 @@ func (w *World) rot() {
 // signature.
 func (m *machine) misread(raw []byte) []byte {
 	r := m.w.random.damage
-	if !m.w.faulty || !r.chance(m.w.weather.misread) {
+	if !m.w.faulty || !r.Chance(m.w.weather.misread) {
 		return raw
 	}
 	m.w.sometimes("a read is wrong")

@@ -17,3 +17,54 @@ func TestSeeds(t *testing.T) {
 		t.Logf("seed %d, %d peers: %d events, %d entries, trace %s, %.2f s", seed, r.Config.Peers, r.Figures.Events, r.Figures.Entries, r.TraceHash, (processorTime(t) - began).Seconds())
 	}
 }
+
+func withVolumes(seed uint64) Config {
+	return Config{Seed: seed, Peers: 3 + int(seed%2), Duration: 30 * time.Second, Volumes: true}
+}
+
+// TestVolumeSeeds moves and copies volumes under all faults. FIRST and SEEDS select the seeds.
+func TestVolumeSeeds(t *testing.T) {
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", 200)
+	for seed := first; seed < first+n; seed++ {
+		r, err := Run(withVolumes(seed))
+		total.Add(r.Figures)
+		report(t, err)
+	}
+	for _, what := range []string{"a volume fails over", "a volume is copied", "a volume moves"} {
+		if t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n); n >= 200 && total.Sometimes[what] == 0 {
+			t.Fail()
+		}
+	}
+}
+
+// In this seed, a pod on a drained machine becomes blocked by the passing of time alone.
+func TestDrainNoticesATimeout(t *testing.T) {
+	_, err := Run(withVolumes(3547))
+	report(t, err)
+}
+
+// In this seed, a machine becomes the executor of a converged pod, whose volume then moves.
+func TestTheNextExecutorFollowsAConvergedPod(t *testing.T) {
+	_, err := Run(withVolumes(7949))
+	report(t, err)
+}
+
+// In these seeds, one of a pod's two volumes fails over or gets lost without the other.
+func TestSeparatedVolumesSettle(t *testing.T) {
+	for _, seed := range []uint64{7406, 7418, 7551, 8315, 10343} {
+		_, err := Run(withVolumes(seed))
+		report(t, err)
+	}
+}
+
+// In this seed, a rollback cancels the start of a larger container, which starts nevertheless.
+func TestACanceledStepIsChecked(t *testing.T) {
+	_, err := Run(Config{Seed: 11306, Peers: 4, Duration: 30 * time.Second})
+	report(t, err)
+}
+
+// In this seed, one of two voters is removed and stays switched on.
+func TestARemovedVoterDoesNotDecideAlone(t *testing.T) {
+	_, err := Run(Config{Seed: 13476, Peers: 4, Duration: 30 * time.Second})
+	report(t, err)
+}

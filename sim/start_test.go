@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/turn"
+	"starling.dev/starling/sim/specs"
 )
 
 // TestThousandPods shows that pods start in parallel. A thousand pods that are written at once must
@@ -62,7 +63,7 @@ func startPods(tb testing.TB, peers, pods int) started {
 	var edits []peer.Edit
 	for i := range pods {
 		edits = append(edits, peer.Edit{Kind: peer.EditApply, Key: api.Key{Kind: "Pod", Namespace: "default", Name: fmt.Sprint("s", i)}, Fields: api.Fields{
-			"spec.containers.app.image": api.Str(imageGood),
+			"spec.containers.app.image": api.Str(specs.ImageGood),
 		}})
 	}
 	begun := w.now

@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/sim/specs"
 )
 
 // TestTranscripts plays the transcripts in testdata in calm weather: nothing fails except for what
@@ -104,7 +105,7 @@ func (s *transcript) apply(t *testing.T, name string, args map[string]string) {
 	t.Helper()
 	key := api.Key{Kind: "Pod", Namespace: "default", Name: name}
 	s.w.people.write(s.machine(t, args["at"]), "apply "+name, peer.Edit{Kind: peer.EditApply, Key: key, Fields: api.Fields{
-		"spec.containers.app.image": api.Str(imageGood), "spec.containers.app.args": api.List(args["args"]), "spec.grace": api.Duration(5 * time.Second),
+		"spec.containers.app.image": api.Str(specs.ImageGood), "spec.containers.app.args": api.List(args["args"]), "spec.grace": api.Duration(5 * time.Second),
 	}})
 	s.w.runFor(4 * time.Second)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/peer/replica"
+	"starling.dev/starling/sim/random"
 )
 
 // weather says which faults occur in a seed's world, and how often. Zero disables a feature.
@@ -71,16 +72,16 @@ type weather struct {
 }
 
 // drawWeather draws a seed's weather.
-func drawWeather(s source, calm bool) weather {
-	w := weather{delay: s.between(100*time.Microsecond, 5*time.Millisecond), sync: s.between(100*time.Microsecond, 3*time.Millisecond)}
-	w.edit = s.between(300*time.Millisecond, 4*time.Second)
+func drawWeather(s random.Source, calm bool) weather {
+	w := weather{delay: s.Between(100*time.Microsecond, 5*time.Millisecond), sync: s.Between(100*time.Microsecond, 3*time.Millisecond)}
+	w.edit = s.Between(300*time.Millisecond, 4*time.Second)
 	w.hintDelay = 2 * time.Second
 	w.leased = 0.2
 	if calm {
 		return w
 	}
-	w.realKeys = s.chance(0.05)
-	w.wire = s.chance(0.3)
+	w.realKeys = s.Chance(0.05)
+	w.wire = s.Chance(0.3)
 	w.drawNetwork(s)
 	w.drawMachines(s)
 	w.join = sometimes(s, 0.4, 10*time.Second, time.Minute)
@@ -91,87 +92,87 @@ func drawWeather(s source, calm bool) weather {
 }
 
 // drawDamage uses its own stream.
-func (w *weather) drawDamage(s source) {
+func (w *weather) drawDamage(s random.Source) {
 	w.equivocate = sometimes(s, 0.2, 5*time.Second, 30*time.Second)
 	w.malform = sometimes(s, 0.3, time.Second, 10*time.Second)
 	w.rot = sometimes(s, 0.2, 10*time.Second, 40*time.Second)
-	if s.chance(0.2) {
+	if s.Chance(0.2) {
 		w.misread = 0.1 * s.Float64()
 	}
 	w.pause = sometimes(s, 0.3, 3*time.Second, 30*time.Second)
 	w.upgrade = sometimes(s, 0.2, 2*time.Second, 10*time.Second)
 	w.future = sometimes(s, 0.6, time.Second, 10*time.Second)
-	w.minority = s.chance(0.3)
+	w.minority = s.Chance(0.3)
 }
 
 // drawCompaction uses its own stream.
-func (w *weather) drawCompaction(s source) {
-	if s.chance(0.4) {
-		w.retention = replica.Retention{Budget: 1 << 10, Keep: s.between(100*time.Millisecond, 5*time.Second), Every: s.between(200*time.Millisecond, 5*time.Second)}
+func (w *weather) drawCompaction(s random.Source) {
+	if s.Chance(0.4) {
+		w.retention = replica.Retention{Budget: 1 << 10, Keep: s.Between(100*time.Millisecond, 5*time.Second), Every: s.Between(200*time.Millisecond, 5*time.Second)}
 		w.withdraw = sometimes(s, 0.2, 5*time.Second, 30*time.Second)
 	}
 	w.strip = sometimes(s, 0.3, time.Second, 20*time.Second)
-	w.retention.Hold = s.between(200*time.Millisecond, 8*time.Second)
+	w.retention.Hold = s.Between(200*time.Millisecond, 8*time.Second)
 	if w.retention.Budget == 0 { // entries of loops are collected at any size of the log
-		w.retention.Every = s.between(200*time.Millisecond, 5*time.Second)
+		w.retention.Every = s.Between(200*time.Millisecond, 5*time.Second)
 	}
 }
 
 // drawClocks uses its own stream.
-func (w *weather) drawClocks(s source) {
+func (w *weather) drawClocks(s random.Source) {
 	w.misdate = sometimes(s, 0.3, 5*time.Second, 30*time.Second)
 	w.overreach = sometimes(s, 0.2, 3*time.Second, 30*time.Second)
 	w.impersonate = sometimes(s, 0.2, time.Second, 20*time.Second)
 }
 
-func (w *weather) drawNetwork(s source) {
-	if s.chance(0.3) {
-		w.delay = s.between(5*time.Millisecond, 100*time.Millisecond)
+func (w *weather) drawNetwork(s random.Source) {
+	if s.Chance(0.3) {
+		w.delay = s.Between(5*time.Millisecond, 100*time.Millisecond)
 	}
-	if s.chance(0.6) {
+	if s.Chance(0.6) {
 		w.loss = 0.3 * s.Float64()
 	}
-	if s.chance(0.6) {
+	if s.Chance(0.6) {
 		w.replay = 0.2 * s.Float64()
 	}
 	w.clog = sometimes(s, 0.5, time.Second, 20*time.Second)
 	w.partition = sometimes(s, 0.6, 3*time.Second, 30*time.Second)
-	w.oneWay = s.chance(0.5)
-	w.hintDelay = s.between(time.Second, 8*time.Second)
+	w.oneWay = s.Chance(0.5)
+	w.hintDelay = s.Between(time.Second, 8*time.Second)
 	w.suspicion = sometimes(s, 0.5, time.Second, 20*time.Second)
 	w.reconnects = sometimes(s, 0.5, time.Second, 20*time.Second)
 }
 
-func (w *weather) drawMachines(s source) {
+func (w *weather) drawMachines(s random.Source) {
 	w.kill = sometimes(s, 0.6, 3*time.Second, 30*time.Second)
 	w.power = sometimes(s, 0.6, 5*time.Second, 40*time.Second)
-	if s.chance(0.4) {
-		w.sync = s.between(3*time.Millisecond, 60*time.Millisecond)
+	if s.Chance(0.4) {
+		w.sync = s.Between(3*time.Millisecond, 60*time.Millisecond)
 	}
 	w.full = sometimes(s, 0.4, 10*time.Second, 40*time.Second)
 	w.wipe = sometimes(s, 0.3, 20*time.Second, time.Minute)
 	w.restore = sometimes(s, 0.4, 10*time.Second, time.Minute)
-	if s.chance(0.5) {
-		w.skew = s.between(10*time.Millisecond, 5*time.Second)
+	if s.Chance(0.5) {
+		w.skew = s.Between(10*time.Millisecond, 5*time.Second)
 	}
 	w.jump = sometimes(s, 0.3, 5*time.Second, time.Minute)
-	if s.chance(0.5) {
+	if s.Chance(0.5) {
 		w.failing = 0.3 * s.Float64()
 	}
-	if s.chance(0.4) {
+	if s.Chance(0.4) {
 		w.hanging = 0.05 * s.Float64()
 	}
-	if s.chance(0.5) {
+	if s.Chance(0.5) {
 		w.slow = 0.3 * s.Float64()
 	}
 	w.exit = sometimes(s, 0.5, 5*time.Second, time.Minute)
-	w.tight = s.chance(0.2)
+	w.tight = s.Chance(0.2)
 }
 
 // sometimes returns a random mean interval with probability p, and otherwise 0, which means never.
-func sometimes(s source, p float64, from, to time.Duration) time.Duration {
-	mean := s.between(from, to)
-	if !s.chance(p) {
+func sometimes(s random.Source, p float64, from, to time.Duration) time.Duration {
+	mean := s.Between(from, to)
+	if !s.Chance(p) {
 		return 0
 	}
 	return mean

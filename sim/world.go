@@ -9,11 +9,13 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/queue"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/sim/random"
 )
 
 // World is a cluster in virtual time. It is not safe for concurrent use.
@@ -23,7 +25,7 @@ type World struct {
 	// faulty is true while faults happen, until the storm is over.
 	faulty bool
 	now    time.Duration
-	queue  queue
+	queue  queue.Queue[event]
 	random streams
 
 	root     ed25519.PrivateKey
@@ -58,8 +60,15 @@ type World struct {
 	violation *Violation
 }
 
+// event is something that happens. If it belongs to a life of a machine's peer, it is ignored in later ones.
+type event struct {
+	do   func()
+	of   *machine
+	life int
+}
+
 // streams are the random sources, one for each concern.
-type streams struct{ net, gossip, disk, host, people, chaos, check, boot, damage, rest, kinds, compact, clocks, voters, numbers, removed source }
+type streams struct{ net, gossip, disk, host, people, chaos, check, boot, damage, rest, kinds, compact, clocks, voters, numbers, removed, volumes random.Source }
 
 // hooks let a test plant a bug between the core and its world, so that the production code needs no
 // switches for tests.
@@ -97,21 +106,21 @@ func newWorld(cfg Config, h hooks) (*World, error) {
 	}
 	w := &World{cfg: cfg, kinds: kinds, owners: replica.Config{}.WithDefaults().Ownership, hooks: h, byID: map[crdt.MachineID]*machine{}, figures: newFigures()}
 	w.random = streams{
-		net: newSource(cfg.Seed, "net"), gossip: newSource(cfg.Seed, "gossip"), disk: newSource(cfg.Seed, "disk"),
-		host: newSource(cfg.Seed, "host"), people: newSource(cfg.Seed, "people"), chaos: newSource(cfg.Seed, "chaos"),
-		check: newSource(cfg.Seed, "check"), boot: newSource(cfg.Seed, "boot"), rest: newSource(cfg.Seed, "rest"),
-		damage: newSource(cfg.Seed, "damage"), kinds: newSource(cfg.Seed, "kinds"),
-		compact: newSource(cfg.Seed, "compact"), clocks: newSource(cfg.Seed, "clocks"),
-		voters: newSource(cfg.Seed, "voters"), numbers: newSource(cfg.Seed, "numbers"),
-		removed: newSource(cfg.Seed, "removed"),
+		net: random.New(cfg.Seed, "net"), gossip: random.New(cfg.Seed, "gossip"), disk: random.New(cfg.Seed, "disk"),
+		host: random.New(cfg.Seed, "host"), people: random.New(cfg.Seed, "people"), chaos: random.New(cfg.Seed, "chaos"),
+		check: random.New(cfg.Seed, "check"), boot: random.New(cfg.Seed, "boot"), rest: random.New(cfg.Seed, "rest"),
+		damage: random.New(cfg.Seed, "damage"), kinds: random.New(cfg.Seed, "kinds"),
+		compact: random.New(cfg.Seed, "compact"), clocks: random.New(cfg.Seed, "clocks"),
+		voters: random.New(cfg.Seed, "voters"), numbers: random.New(cfg.Seed, "numbers"),
+		removed: random.New(cfg.Seed, "removed"), volumes: random.New(cfg.Seed, "volumes"),
 	}
-	w.weather = drawWeather(newSource(cfg.Seed, "weather"), cfg.Calm)
+	w.weather = drawWeather(random.New(cfg.Seed, "weather"), cfg.Calm)
 	if !cfg.Calm {
 		w.weather.drawDamage(w.random.damage)
 		w.weather.drawCompaction(w.random.compact)
 		w.weather.usurp = sometimes(w.random.voters, 0.2, 5*time.Second, 30*time.Second)
 		w.weather.drawClocks(w.random.clocks)
-		w.weather.linger = w.random.removed.chance(0.6)
+		w.weather.linger = w.random.removed.Chance(0.6)
 		w.weather.exaggerate = sometimes(w.random.numbers, 0.2, time.Second, 10*time.Second)
 	}
 	if h.weather != nil {
@@ -137,17 +146,17 @@ var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 func (w *World) clockAt(at time.Duration) time.Time { return epoch.Add(at) }
 
 // after schedules a function.
-func (w *World) after(d time.Duration, do func()) { w.queue.add(event{at: w.now + d, do: do}) }
+func (w *World) after(d time.Duration, do func()) { w.queue.Add(w.now+d, event{do: do}) }
 
 // runFor lets virtual time pass. It stops early at a violation.
 func (w *World) runFor(d time.Duration) {
 	end := w.now + d
 	for w.violation == nil {
-		e, ok := w.queue.next(end)
+		at, e, ok := w.queue.Next(end)
 		if !ok {
 			break
 		}
-		w.now = e.at
+		w.now = at
 		w.figures.Events++
 		if e.of == nil || e.of.life == e.life {
 			e.do()
@@ -167,11 +176,11 @@ func (w *World) fail(invariant int, format string, args ...any) {
 }
 
 // every repeats a function at random intervals while the storm lasts.
-func (w *World) every(mean time.Duration, s source, do func()) {
+func (w *World) every(mean time.Duration, s random.Source, do func()) {
 	if mean <= 0 {
 		return
 	}
-	w.after(s.about(mean), func() {
+	w.after(s.About(mean), func() {
 		if w.faulty {
 			do()
 			w.every(mean, s, do)

@@ -81,6 +81,7 @@ func (f *Follower) Refs(ctx context.Context, key api.Key) (Refs, error) {
 func (f *Follower) sync(ctx context.Context, key api.Key) error {
 	r, err := f.Refs(ctx, key)
 	err = errors.Join(err, f.Erase(key, r.Erased...))
+	slices.Reverse(r.Kept) // the current values first
 	for some := range slices.Chunk(r.Kept, MaxAsked) {
 		_, failed := f.fetch(ctx, key, some, func(i Item) error {
 			defer f.Fetched()
@@ -131,7 +132,7 @@ func (f *Follower) fetch(ctx context.Context, key api.Key, refs []string, arrive
 	}
 	for salted := range f.Ask(ctx, key, slices.Clone(missing)) {
 		item = Item{key, salted}
-		if i := slices.Index(missing, item.Ref()); i >= 0 && len(salted) <= saltSize+api.MaxSpec {
+		if i := slices.Index(missing, item.Ref()); i >= 0 && len(salted) <= saltSize+secret.MaxValue {
 			err, missing = arrived(item), slices.Delete(missing, i, i+1)
 		}
 		if err != nil || len(missing) == 0 {

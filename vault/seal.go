@@ -113,8 +113,8 @@ func (v *Vault) Seal(key api.Key, r Refs, f api.Fields) (items []Item, err error
 			continue
 		}
 		var value string
-		if json.Unmarshal([]byte(raw), &value) != nil || len(value) > api.MaxSpec || strings.Contains(value, "\x00") {
-			return nil, api.Errorf(api.SpecInvalid, "%s: %s must be text of at most %s", key, path, api.FormatBytes(api.MaxSpec))
+		if json.Unmarshal([]byte(raw), &value) != nil || len(value) > secret.MaxValue || strings.Contains(value, "\x00") {
+			return nil, api.Errorf(api.SpecInvalid, "%s: %s must be text of at most %s", key, path, api.FormatBytes(secret.MaxValue))
 		}
 		item, held := v.Get(key, r.Current[names[0]])
 		if !held || item.Value() != value {

@@ -1271,6 +1271,7 @@ type RollbackRequest struct {
 	ChangeSet     string                 `protobuf:"bytes,3,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"` // instead of a key
 	Message       string                 `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
 	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	Only          []*Key                 `protobuf:"bytes,6,rep,name=only,proto3" json:"only,omitempty"` // of the change set; empty: all its objects
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1338,6 +1339,13 @@ func (x *RollbackRequest) GetAuthor() string {
 		return x.Author
 	}
 	return ""
+}
+
+func (x *RollbackRequest) GetOnly() []*Key {
+	if x != nil {
+		return x.Only
+	}
+	return nil
 }
 
 type GetRequest struct {
@@ -3629,7 +3637,6 @@ type MachineInfo struct {
 	Version       string                 `protobuf:"bytes,15,opt,name=version,proto3" json:"version,omitempty"`
 	Prefix        string                 `protobuf:"bytes,16,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	Labels        map[string]string      `protobuf:"bytes,17,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	IdleVolumes   []string               `protobuf:"bytes,18,rep,name=idle_volumes,json=idleVolumes,proto3" json:"idle_volumes,omitempty"` // stopped or scaled-down deployments that have volumes there
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3779,13 +3786,6 @@ func (x *MachineInfo) GetPrefix() string {
 func (x *MachineInfo) GetLabels() map[string]string {
 	if x != nil {
 		return x.Labels
-	}
-	return nil
-}
-
-func (x *MachineInfo) GetIdleVolumes() []string {
-	if x != nil {
-		return x.IdleVolumes
 	}
 	return nil
 }
@@ -4190,50 +4190,6 @@ func (x *Chunk) GetData() []byte {
 	return nil
 }
 
-type ExportImageRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Ref           string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ExportImageRequest) Reset() {
-	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[56]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ExportImageRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ExportImageRequest) ProtoMessage() {}
-
-func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
-func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
-}
-
-func (x *ExportImageRequest) GetRef() string {
-	if x != nil {
-		return x.Ref
-	}
-	return ""
-}
-
 type RemoveImagesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Refs          []string               `protobuf:"bytes,1,rep,name=refs,proto3" json:"refs,omitempty"`
@@ -4243,7 +4199,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4255,7 +4211,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4268,7 +4224,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -4286,7 +4242,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4298,7 +4254,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4311,7 +4267,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{57}
 }
 
 type Image struct {
@@ -4320,14 +4276,15 @@ type Image struct {
 	Digest        string                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	Size          int64                  `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
 	Machine       string                 `protobuf:"bytes,4,opt,name=machine,proto3" json:"machine,omitempty"`
-	SinceMs       int64                  `protobuf:"varint,5,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"` // when the name was given to this image, on whichever machine that was
+	Arriving      bool                   `protobuf:"varint,6,opt,name=arriving,proto3" json:"arriving,omitempty"` // the machine is fetching or unpacking it
+	Missing       int64                  `protobuf:"varint,7,opt,name=missing,proto3" json:"missing,omitempty"`   // bytes that have yet to arrive
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4339,7 +4296,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4352,7 +4309,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Image) GetName() string {
@@ -4383,9 +4340,16 @@ func (x *Image) GetMachine() string {
 	return ""
 }
 
-func (x *Image) GetSinceMs() int64 {
+func (x *Image) GetArriving() bool {
 	if x != nil {
-		return x.SinceMs
+		return x.Arriving
+	}
+	return false
+}
+
+func (x *Image) GetMissing() int64 {
+	if x != nil {
+		return x.Missing
 	}
 	return 0
 }
@@ -4400,7 +4364,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4412,7 +4376,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4425,7 +4389,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -4451,7 +4415,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4463,7 +4427,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4476,7 +4440,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -4502,7 +4466,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4514,7 +4478,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4527,7 +4491,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -4583,13 +4547,14 @@ type TopResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Containers    []*ContainerUsage      `protobuf:"bytes,1,rep,name=containers,proto3" json:"containers,omitempty"`
 	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	Volumes       []*VolumeData          `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"` // only homes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4601,7 +4566,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4614,7 +4579,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -4631,6 +4596,13 @@ func (x *TopResponse) GetView() *View {
 	return nil
 }
 
+func (x *TopResponse) GetVolumes() []*VolumeData {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
 type DoctorRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -4639,7 +4611,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4651,7 +4623,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4664,7 +4636,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 type Finding struct {
@@ -4678,7 +4650,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4662,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4675,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Finding) GetWhat() string {
@@ -4737,7 +4709,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4749,7 +4721,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4762,7 +4734,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -4787,7 +4759,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4799,7 +4771,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4812,7 +4784,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 type DebugResponse struct {
@@ -4826,7 +4798,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4838,7 +4810,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4851,7 +4823,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -4885,7 +4857,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +4869,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +4882,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -4957,7 +4929,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4969,7 +4941,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4982,7 +4954,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *LoopStep) GetName() string {
@@ -5155,7 +5127,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5167,7 +5139,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5180,7 +5152,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *StepCall) GetSession() string {
@@ -5291,7 +5263,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5303,7 +5275,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5316,7 +5288,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *StepResult) GetSession() string {
@@ -5393,7 +5365,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5405,7 +5377,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5418,7 +5390,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -5443,7 +5415,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5455,7 +5427,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5468,7 +5440,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 type ExplainRequest struct {
@@ -5481,7 +5453,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5493,7 +5465,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5506,7 +5478,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -5536,7 +5508,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5548,7 +5520,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5561,7 +5533,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -5609,7 +5581,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5621,7 +5593,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5634,7 +5606,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -5663,7 +5635,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5675,7 +5647,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5688,7 +5660,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -5730,7 +5702,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5742,7 +5714,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5755,7 +5727,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Release) GetVersion() string {
@@ -5787,7 +5759,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5799,7 +5771,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5812,7 +5784,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 type HealthResponse struct {
@@ -5826,7 +5798,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5838,7 +5810,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5851,7 +5823,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -5886,7 +5858,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5898,7 +5870,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5911,7 +5883,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Check) GetFault() string {
@@ -5943,7 +5915,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5955,7 +5927,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5968,7 +5940,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 type RevealRequest struct {
@@ -5982,7 +5954,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5994,7 +5966,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6007,7 +5979,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -6040,7 +6012,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6052,7 +6024,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6065,7 +6037,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -6086,7 +6058,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6098,7 +6070,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6111,7 +6083,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -6146,7 +6118,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6158,7 +6130,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6171,7 +6143,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -6205,7 +6177,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6217,7 +6189,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6230,7 +6202,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -6256,7 +6228,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6268,7 +6240,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6281,7 +6253,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -6289,6 +6261,451 @@ func (x *ExportSecretResponse) GetSalted() [][]byte {
 		return x.Salted
 	}
 	return nil
+}
+
+type VolumesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VolumesRequest) Reset() {
+	*x = VolumesRequest{}
+	mi := &file_starling_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VolumesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VolumesRequest) ProtoMessage() {}
+
+func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
+func (*VolumesRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{89}
+}
+
+type VolumesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Data          []*VolumeData          `protobuf:"bytes,1,rep,name=data,proto3" json:"data,omitempty"`
+	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VolumesResponse) Reset() {
+	*x = VolumesResponse{}
+	mi := &file_starling_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VolumesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VolumesResponse) ProtoMessage() {}
+
+func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
+func (*VolumesResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *VolumesResponse) GetData() []*VolumeData {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *VolumesResponse) GetView() *View {
+	if x != nil {
+		return x.View
+	}
+	return nil
+}
+
+// VolumeData is one directory on one machine. Sizes are in bytes.
+type VolumeData struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Role          string                 `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"` // home | copy | partial | set aside | deleted
+	Generation    int64                  `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
+	TimeMs        int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when it was last current, if that is known
+	Dir           string                 `protobuf:"bytes,7,opt,name=dir,proto3" json:"dir,omitempty"`
+	Used          int64                  `protobuf:"varint,8,opt,name=used,proto3" json:"used,omitempty"`
+	Size          int64                  `protobuf:"varint,9,opt,name=size,proto3" json:"size,omitempty"`
+	SendingTo     string                 `protobuf:"bytes,10,opt,name=sending_to,json=sendingTo,proto3" json:"sending_to,omitempty"`
+	Sent          int64                  `protobuf:"varint,11,opt,name=sent,proto3" json:"sent,omitempty"`
+	ToSend        int64                  `protobuf:"varint,12,opt,name=to_send,json=toSend,proto3" json:"to_send,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VolumeData) Reset() {
+	*x = VolumeData{}
+	mi := &file_starling_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VolumeData) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VolumeData) ProtoMessage() {}
+
+func (x *VolumeData) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
+func (*VolumeData) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *VolumeData) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *VolumeData) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *VolumeData) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *VolumeData) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *VolumeData) GetGeneration() int64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *VolumeData) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *VolumeData) GetDir() string {
+	if x != nil {
+		return x.Dir
+	}
+	return ""
+}
+
+func (x *VolumeData) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *VolumeData) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *VolumeData) GetSendingTo() string {
+	if x != nil {
+		return x.SendingTo
+	}
+	return ""
+}
+
+func (x *VolumeData) GetSent() int64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *VolumeData) GetToSend() int64 {
+	if x != nil {
+		return x.ToSend
+	}
+	return 0
+}
+
+type DiscardDataResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DiscardDataResponse) Reset() {
+	*x = DiscardDataResponse{}
+	mi := &file_starling_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DiscardDataResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DiscardDataResponse) ProtoMessage() {}
+
+func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
+func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{92}
+}
+
+type BackupsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"` // that opens the repository
+	Verify        bool                   `protobuf:"varint,3,opt,name=verify,proto3" json:"verify,omitempty"`
+	Fetch         string                 `protobuf:"bytes,4,opt,name=fetch,proto3" json:"fetch,omitempty"` // the ID of a backup to set aside
+	Into          *Key                   `protobuf:"bytes,5,opt,name=into,proto3" json:"into,omitempty"`   // for this volume
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupsRequest) Reset() {
+	*x = BackupsRequest{}
+	mi := &file_starling_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupsRequest) ProtoMessage() {}
+
+func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
+func (*BackupsRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *BackupsRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *BackupsRequest) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *BackupsRequest) GetVerify() bool {
+	if x != nil {
+		return x.Verify
+	}
+	return false
+}
+
+func (x *BackupsRequest) GetFetch() string {
+	if x != nil {
+		return x.Fetch
+	}
+	return ""
+}
+
+func (x *BackupsRequest) GetInto() *Key {
+	if x != nil {
+		return x.Into
+	}
+	return nil
+}
+
+type BackupsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Backups       []*VolumeBackup        `protobuf:"bytes,1,rep,name=backups,proto3" json:"backups,omitempty"` // oldest first
+	Data          string                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`       // the name of the fetched data
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupsResponse) Reset() {
+	*x = BackupsResponse{}
+	mi := &file_starling_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupsResponse) ProtoMessage() {}
+
+func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
+func (*BackupsResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{94}
+}
+
+func (x *BackupsResponse) GetBackups() []*VolumeBackup {
+	if x != nil {
+		return x.Backups
+	}
+	return nil
+}
+
+func (x *BackupsResponse) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+type VolumeBackup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	TimeMs        int64                  `protobuf:"varint,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Earlier       bool                   `protobuf:"varint,3,opt,name=earlier,proto3" json:"earlier,omitempty"` // it belongs to an earlier volume of this name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VolumeBackup) Reset() {
+	*x = VolumeBackup{}
+	mi := &file_starling_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VolumeBackup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VolumeBackup) ProtoMessage() {}
+
+func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
+func (*VolumeBackup) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *VolumeBackup) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *VolumeBackup) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *VolumeBackup) GetEarlier() bool {
+	if x != nil {
+		return x.Earlier
+	}
+	return false
 }
 
 var File_starling_proto protoreflect.FileDescriptor
@@ -6403,14 +6820,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x05steps\x18\x01 \x03(\v2\x17.starling.v1.StepTimingR\x05steps\x12,\n" +
 	"\x05loops\x18\x02 \x03(\v2\x16.starling.v1.LoopChurnR\x05loops\x12\x17\n" +
 	"\afrom_ms\x18\x03 \x01(\x03R\x06fromMs\x12%\n" +
-	"\x04view\x18\x04 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x96\x01\n" +
+	"\x04view\x18\x04 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xbc\x01\n" +
 	"\x0fRollbackRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x1d\n" +
 	"\n" +
 	"change_set\x18\x03 \x01(\tR\tchangeSet\x12\x18\n" +
 	"\amessage\x18\x04 \x01(\tR\amessage\x12\x16\n" +
-	"\x06author\x18\x05 \x01(\tR\x06author\"b\n" +
+	"\x06author\x18\x05 \x01(\tR\x06author\x12$\n" +
+	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\"b\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
@@ -6606,7 +7024,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x14\n" +
 	"\x05close\x18\x04 \x01(\bR\x05close\"\x11\n" +
-	"\x0fMachinesRequest\"\xb8\x04\n" +
+	"\x0fMachinesRequest\"\x9b\x04\n" +
 	"\vMachineInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -6626,11 +7044,10 @@ const file_starling_proto_rawDesc = "" +
 	"\x04pods\x18\x0e \x01(\rR\x04pods\x12\x18\n" +
 	"\aversion\x18\x0f \x01(\tR\aversion\x12\x16\n" +
 	"\x06prefix\x18\x10 \x01(\tR\x06prefix\x12<\n" +
-	"\x06labels\x18\x11 \x03(\v2$.starling.v1.MachineInfo.LabelsEntryR\x06labels\x12!\n" +
-	"\fidle_volumes\x18\x12 \x03(\tR\vidleVolumes\x1a9\n" +
+	"\x06labels\x18\x11 \x03(\v2$.starling.v1.MachineInfo.LabelsEntryR\x06labels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x89\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01J\x04\b\x12\x10\x13\"\x89\x01\n" +
 	"\x10MachinesResponse\x124\n" +
 	"\bmachines\x18\x01 \x03(\v2\x18.starling.v1.MachineInfoR\bmachines\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12%\n" +
@@ -6653,18 +7070,17 @@ const file_starling_proto_rawDesc = "" +
 	"\x13ResetQuorumResponse\x12%\n" +
 	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x1b\n" +
 	"\x05Chunk\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"&\n" +
-	"\x12ExportImageRequest\x12\x10\n" +
-	"\x03ref\x18\x01 \x01(\tR\x03ref\")\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\")\n" +
 	"\x13RemoveImagesRequest\x12\x12\n" +
 	"\x04refs\x18\x01 \x03(\tR\x04refs\"\x0f\n" +
-	"\rImagesRequest\"|\n" +
+	"\rImagesRequest\"\x9d\x01\n" +
 	"\x05Image\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x03R\x04size\x12\x18\n" +
-	"\amachine\x18\x04 \x01(\tR\amachine\x12\x19\n" +
-	"\bsince_ms\x18\x05 \x01(\x03R\asinceMs\"c\n" +
+	"\amachine\x18\x04 \x01(\tR\amachine\x12\x1a\n" +
+	"\barriving\x18\x06 \x01(\bR\barriving\x12\x18\n" +
+	"\amissing\x18\a \x01(\x03R\amissingJ\x04\b\x05\x10\x06\"c\n" +
 	"\x0eImagesResponse\x12*\n" +
 	"\x06images\x18\x01 \x03(\v2\x12.starling.v1.ImageR\x06images\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\")\n" +
@@ -6678,12 +7094,13 @@ const file_starling_proto_rawDesc = "" +
 	"\tcpu_milli\x18\x04 \x01(\x03R\bcpuMilli\x12&\n" +
 	"\x0fcpu_limit_milli\x18\x05 \x01(\x03R\rcpuLimitMilli\x12\x16\n" +
 	"\x06memory\x18\x06 \x01(\x03R\x06memory\x12!\n" +
-	"\fmemory_limit\x18\a \x01(\x03R\vmemoryLimit\"q\n" +
+	"\fmemory_limit\x18\a \x01(\x03R\vmemoryLimit\"\xa4\x01\n" +
 	"\vTopResponse\x12;\n" +
 	"\n" +
 	"containers\x18\x01 \x03(\v2\x1b.starling.v1.ContainerUsageR\n" +
 	"containers\x12%\n" +
-	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x0f\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x121\n" +
+	"\avolumes\x18\x03 \x03(\v2\x17.starling.v1.VolumeDataR\avolumes\"\x0f\n" +
 	"\rDoctorRequest\"I\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x12\n" +
@@ -6824,13 +7241,49 @@ const file_starling_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\".\n" +
 	"\x14ExportSecretResponse\x12\x16\n" +
-	"\x06salted\x18\x01 \x03(\fR\x06salted*{\n" +
+	"\x06salted\x18\x01 \x03(\fR\x06salted\"\x10\n" +
+	"\x0eVolumesRequest\"e\n" +
+	"\x0fVolumesResponse\x12+\n" +
+	"\x04data\x18\x01 \x03(\v2\x17.starling.v1.VolumeDataR\x04data\x12%\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xb1\x02\n" +
+	"\n" +
+	"VolumeData\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
+	"\x04role\x18\x04 \x01(\tR\x04role\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x05 \x01(\x03R\n" +
+	"generation\x12\x17\n" +
+	"\atime_ms\x18\x06 \x01(\x03R\x06timeMs\x12\x10\n" +
+	"\x03dir\x18\a \x01(\tR\x03dir\x12\x12\n" +
+	"\x04used\x18\b \x01(\x03R\x04used\x12\x12\n" +
+	"\x04size\x18\t \x01(\x03R\x04size\x12\x1d\n" +
+	"\n" +
+	"sending_to\x18\n" +
+	" \x01(\tR\tsendingTo\x12\x12\n" +
+	"\x04sent\x18\v \x01(\x03R\x04sent\x12\x17\n" +
+	"\ato_send\x18\f \x01(\x03R\x06toSend\"\x15\n" +
+	"\x13DiscardDataResponse\"\xa2\x01\n" +
+	"\x0eBackupsRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\x12\x16\n" +
+	"\x06verify\x18\x03 \x01(\bR\x06verify\x12\x14\n" +
+	"\x05fetch\x18\x04 \x01(\tR\x05fetch\x12$\n" +
+	"\x04into\x18\x05 \x01(\v2\x10.starling.v1.KeyR\x04into\"Z\n" +
+	"\x0fBackupsResponse\x123\n" +
+	"\abackups\x18\x01 \x03(\v2\x19.starling.v1.VolumeBackupR\abackups\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\tR\x04data\"Q\n" +
+	"\fVolumeBackup\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x17\n" +
+	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x18\n" +
+	"\aearlier\x18\x03 \x01(\bR\aearlier*{\n" +
 	"\bEditKind\x12\x19\n" +
 	"\x15EDIT_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xbb\x13\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\x85\x15\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12D\n" +
@@ -6850,8 +7303,7 @@ const file_starling_proto_rawDesc = "" +
 	"\rRemoveMachine\x12!.starling.v1.RemoveMachineRequest\x1a\".starling.v1.RemoveMachineResponse\x12P\n" +
 	"\vResetQuorum\x12\x1f.starling.v1.ResetQuorumRequest\x1a .starling.v1.ResetQuorumResponse\x12>\n" +
 	"\tLoadImage\x12\x12.starling.v1.Chunk\x1a\x1b.starling.v1.ImagesResponse(\x01\x12A\n" +
-	"\x06Images\x12\x1a.starling.v1.ImagesRequest\x1a\x1b.starling.v1.ImagesResponse\x12D\n" +
-	"\vExportImage\x12\x1f.starling.v1.ExportImageRequest\x1a\x12.starling.v1.Chunk0\x01\x12M\n" +
+	"\x06Images\x12\x1a.starling.v1.ImagesRequest\x1a\x1b.starling.v1.ImagesResponse\x12M\n" +
 	"\fRemoveImages\x12 .starling.v1.RemoveImagesRequest\x1a\x1b.starling.v1.ImagesResponse\x128\n" +
 	"\x03Top\x12\x17.starling.v1.TopRequest\x1a\x18.starling.v1.TopResponse\x12D\n" +
 	"\aTunnels\x12\x1b.starling.v1.TunnelsRequest\x1a\x1c.starling.v1.TunnelsResponse\x12A\n" +
@@ -6867,7 +7319,12 @@ const file_starling_proto_rawDesc = "" +
 	"\x06Backup\x12\x1a.starling.v1.BackupRequest\x1a\x12.starling.v1.Chunk0\x01\x12A\n" +
 	"\x06Reveal\x12\x1a.starling.v1.RevealRequest\x1a\x1b.starling.v1.RevealResponse\x12P\n" +
 	"\vCheckSecret\x12\x1f.starling.v1.CheckSecretRequest\x1a .starling.v1.CheckSecretResponse\x12S\n" +
-	"\fExportSecret\x12 .starling.v1.ExportSecretRequest\x1a!.starling.v1.ExportSecretResponse\x12>\n" +
+	"\fExportSecret\x12 .starling.v1.ExportSecretRequest\x1a!.starling.v1.ExportSecretResponse\x12D\n" +
+	"\aVolumes\x12\x1b.starling.v1.VolumesRequest\x1a\x1c.starling.v1.VolumesResponse\x128\n" +
+	"\n" +
+	"SendVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
+	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12H\n" +
+	"\vDiscardData\x12\x17.starling.v1.VolumeData\x1a .starling.v1.DiscardDataResponse\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
 
 var (
@@ -6883,7 +7340,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 107)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                 // 0: starling.v1.EditKind
 	(*Key)(nil),                   // 1: starling.v1.Key
@@ -6942,57 +7399,63 @@ var file_starling_proto_goTypes = []any{
 	(*ResetQuorumRequest)(nil),    // 54: starling.v1.ResetQuorumRequest
 	(*ResetQuorumResponse)(nil),   // 55: starling.v1.ResetQuorumResponse
 	(*Chunk)(nil),                 // 56: starling.v1.Chunk
-	(*ExportImageRequest)(nil),    // 57: starling.v1.ExportImageRequest
-	(*RemoveImagesRequest)(nil),   // 58: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),         // 59: starling.v1.ImagesRequest
-	(*Image)(nil),                 // 60: starling.v1.Image
-	(*ImagesResponse)(nil),        // 61: starling.v1.ImagesResponse
-	(*TopRequest)(nil),            // 62: starling.v1.TopRequest
-	(*ContainerUsage)(nil),        // 63: starling.v1.ContainerUsage
-	(*TopResponse)(nil),           // 64: starling.v1.TopResponse
-	(*DoctorRequest)(nil),         // 65: starling.v1.DoctorRequest
-	(*Finding)(nil),               // 66: starling.v1.Finding
-	(*DoctorResponse)(nil),        // 67: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),          // 68: starling.v1.DebugRequest
-	(*DebugResponse)(nil),         // 69: starling.v1.DebugResponse
-	(*AttachRequest)(nil),         // 70: starling.v1.AttachRequest
-	(*LoopStep)(nil),              // 71: starling.v1.LoopStep
-	(*StepCall)(nil),              // 72: starling.v1.StepCall
-	(*StepResult)(nil),            // 73: starling.v1.StepResult
-	(*ChildSpec)(nil),             // 74: starling.v1.ChildSpec
-	(*FinishResponse)(nil),        // 75: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),        // 76: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),       // 77: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),         // 78: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),        // 79: starling.v1.VerifyResponse
-	(*Release)(nil),               // 80: starling.v1.Release
-	(*HealthRequest)(nil),         // 81: starling.v1.HealthRequest
-	(*HealthResponse)(nil),        // 82: starling.v1.HealthResponse
-	(*Check)(nil),                 // 83: starling.v1.Check
-	(*BackupRequest)(nil),         // 84: starling.v1.BackupRequest
-	(*RevealRequest)(nil),         // 85: starling.v1.RevealRequest
-	(*RevealResponse)(nil),        // 86: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),    // 87: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),   // 88: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),   // 89: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),  // 90: starling.v1.ExportSecretResponse
-	nil,                           // 91: starling.v1.View.SilentSinceMsEntry
-	nil,                           // 92: starling.v1.Edit.FieldsEntry
-	nil,                           // 93: starling.v1.Object.FieldsEntry
-	nil,                           // 94: starling.v1.Object.StatusEntry
-	nil,                           // 95: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 96: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 97: starling.v1.StepCall.FieldsEntry
-	nil,                           // 98: starling.v1.StepCall.PreviousEntry
-	nil,                           // 99: starling.v1.StepResult.OutputsEntry
-	nil,                           // 100: starling.v1.ChildSpec.FieldsEntry
-	nil,                           // 101: starling.v1.HealthResponse.ChecksEntry
+	(*RemoveImagesRequest)(nil),   // 57: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),         // 58: starling.v1.ImagesRequest
+	(*Image)(nil),                 // 59: starling.v1.Image
+	(*ImagesResponse)(nil),        // 60: starling.v1.ImagesResponse
+	(*TopRequest)(nil),            // 61: starling.v1.TopRequest
+	(*ContainerUsage)(nil),        // 62: starling.v1.ContainerUsage
+	(*TopResponse)(nil),           // 63: starling.v1.TopResponse
+	(*DoctorRequest)(nil),         // 64: starling.v1.DoctorRequest
+	(*Finding)(nil),               // 65: starling.v1.Finding
+	(*DoctorResponse)(nil),        // 66: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),          // 67: starling.v1.DebugRequest
+	(*DebugResponse)(nil),         // 68: starling.v1.DebugResponse
+	(*AttachRequest)(nil),         // 69: starling.v1.AttachRequest
+	(*LoopStep)(nil),              // 70: starling.v1.LoopStep
+	(*StepCall)(nil),              // 71: starling.v1.StepCall
+	(*StepResult)(nil),            // 72: starling.v1.StepResult
+	(*ChildSpec)(nil),             // 73: starling.v1.ChildSpec
+	(*FinishResponse)(nil),        // 74: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),        // 75: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),       // 76: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),         // 77: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),        // 78: starling.v1.VerifyResponse
+	(*Release)(nil),               // 79: starling.v1.Release
+	(*HealthRequest)(nil),         // 80: starling.v1.HealthRequest
+	(*HealthResponse)(nil),        // 81: starling.v1.HealthResponse
+	(*Check)(nil),                 // 82: starling.v1.Check
+	(*BackupRequest)(nil),         // 83: starling.v1.BackupRequest
+	(*RevealRequest)(nil),         // 84: starling.v1.RevealRequest
+	(*RevealResponse)(nil),        // 85: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),    // 86: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),   // 87: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),   // 88: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),  // 89: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),        // 90: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),       // 91: starling.v1.VolumesResponse
+	(*VolumeData)(nil),            // 92: starling.v1.VolumeData
+	(*DiscardDataResponse)(nil),   // 93: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),        // 94: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),       // 95: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),          // 96: starling.v1.VolumeBackup
+	nil,                           // 97: starling.v1.View.SilentSinceMsEntry
+	nil,                           // 98: starling.v1.Edit.FieldsEntry
+	nil,                           // 99: starling.v1.Object.FieldsEntry
+	nil,                           // 100: starling.v1.Object.StatusEntry
+	nil,                           // 101: starling.v1.MachineInfo.LabelsEntry
+	nil,                           // 102: starling.v1.DebugResponse.FiguresEntry
+	nil,                           // 103: starling.v1.StepCall.FieldsEntry
+	nil,                           // 104: starling.v1.StepCall.PreviousEntry
+	nil,                           // 105: starling.v1.StepResult.OutputsEntry
+	nil,                           // 106: starling.v1.ChildSpec.FieldsEntry
+	nil,                           // 107: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	91,  // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	97,  // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	92,  // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	98,  // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -7008,146 +7471,160 @@ var file_starling_proto_depIdxs = []int32{
 	14,  // 16: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
 	2,   // 17: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
 	1,   // 18: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
-	1,   // 19: starling.v1.Object.key:type_name -> starling.v1.Key
-	93,  // 20: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	94,  // 21: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
-	19,  // 22: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
-	18,  // 23: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
-	2,   // 24: starling.v1.GetResponse.view:type_name -> starling.v1.View
-	18,  // 25: starling.v1.ObjectState.object:type_name -> starling.v1.Object
-	21,  // 26: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	1,   // 27: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
-	22,  // 28: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
-	2,   // 29: starling.v1.StatusResponse.view:type_name -> starling.v1.View
-	1,   // 30: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	21,  // 31: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	26,  // 32: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
-	2,   // 33: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	28,  // 34: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	31,  // 35: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	1,   // 36: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
-	1,   // 37: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
-	9,   // 38: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
-	33,  // 39: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
-	2,   // 40: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	1,   // 41: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
-	1,   // 42: starling.v1.Event.key:type_name -> starling.v1.Key
-	1,   // 43: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	41,  // 44: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	44,  // 45: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 46: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	44,  // 47: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 48: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	42,  // 49: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 50: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	95,  // 51: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	48,  // 52: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 53: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 54: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 55: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	60,  // 56: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 57: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 58: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	63,  // 59: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 60: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	66,  // 61: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 62: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	96,  // 63: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 64: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	71,  // 65: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 66: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	97,  // 67: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	98,  // 68: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	99,  // 69: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	74,  // 70: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	100, // 71: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 72: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 73: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	101, // 74: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 75: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 76: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 77: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 78: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	83,  // 79: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 80: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 81: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 82: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 83: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 84: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	25,  // 85: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	32,  // 86: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	35,  // 87: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	37,  // 88: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	38,  // 89: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	40,  // 90: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	43,  // 91: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	46,  // 92: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	47,  // 93: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	50,  // 94: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	52,  // 95: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	54,  // 96: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	56,  // 97: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	59,  // 98: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	57,  // 99: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	58,  // 100: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	62,  // 101: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	29,  // 102: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	65,  // 103: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	12,  // 104: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	78,  // 105: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	76,  // 106: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	70,  // 107: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	73,  // 108: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	56,  // 109: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	80,  // 110: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	81,  // 111: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	84,  // 112: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	85,  // 113: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	87,  // 114: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	89,  // 115: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	68,  // 116: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 117: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 118: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 119: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 120: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 121: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	27,  // 122: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	34,  // 123: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	36,  // 124: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 125: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	39,  // 126: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	45,  // 127: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	43,  // 128: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	46,  // 129: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	49,  // 130: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	51,  // 131: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	53,  // 132: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	55,  // 133: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	61,  // 134: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	61,  // 135: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	56,  // 136: starling.v1.Starling.ExportImage:output_type -> starling.v1.Chunk
-	61,  // 137: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	64,  // 138: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	30,  // 139: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	67,  // 140: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	15,  // 141: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	79,  // 142: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	77,  // 143: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	72,  // 144: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	75,  // 145: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	80,  // 146: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	56,  // 147: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	82,  // 148: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	56,  // 149: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	86,  // 150: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	88,  // 151: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	90,  // 152: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	69,  // 153: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	117, // [117:154] is the sub-list for method output_type
-	80,  // [80:117] is the sub-list for method input_type
-	80,  // [80:80] is the sub-list for extension type_name
-	80,  // [80:80] is the sub-list for extension extendee
-	0,   // [0:80] is the sub-list for field type_name
+	1,   // 19: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
+	1,   // 20: starling.v1.Object.key:type_name -> starling.v1.Key
+	99,  // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	100, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	19,  // 23: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
+	18,  // 24: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
+	2,   // 25: starling.v1.GetResponse.view:type_name -> starling.v1.View
+	18,  // 26: starling.v1.ObjectState.object:type_name -> starling.v1.Object
+	21,  // 27: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
+	1,   // 28: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
+	22,  // 29: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
+	2,   // 30: starling.v1.StatusResponse.view:type_name -> starling.v1.View
+	1,   // 31: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
+	21,  // 32: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	26,  // 33: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	2,   // 34: starling.v1.WhyResponse.view:type_name -> starling.v1.View
+	28,  // 35: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	31,  // 36: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	1,   // 37: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
+	1,   // 38: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
+	9,   // 39: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
+	33,  // 40: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	2,   // 41: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
+	1,   // 42: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
+	1,   // 43: starling.v1.Event.key:type_name -> starling.v1.Key
+	1,   // 44: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	41,  // 45: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	44,  // 46: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	1,   // 47: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	44,  // 48: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	1,   // 49: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	42,  // 50: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	1,   // 51: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	101, // 52: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	48,  // 53: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 54: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 55: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 56: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	59,  // 57: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 58: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 59: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	62,  // 60: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 61: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	92,  // 62: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	65,  // 63: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 64: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	102, // 65: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 66: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	70,  // 67: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 68: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	103, // 69: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	104, // 70: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	105, // 71: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	73,  // 72: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	106, // 73: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 74: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 75: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	107, // 76: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 77: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 78: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 79: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 80: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	92,  // 81: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 82: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 83: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 84: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 85: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	96,  // 86: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	82,  // 87: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 88: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 89: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 90: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	17,  // 91: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	23,  // 92: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	25,  // 93: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	32,  // 94: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	35,  // 95: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	37,  // 96: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	38,  // 97: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	40,  // 98: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	43,  // 99: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	46,  // 100: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	47,  // 101: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	50,  // 102: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	52,  // 103: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	54,  // 104: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	56,  // 105: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	58,  // 106: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	57,  // 107: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	61,  // 108: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	29,  // 109: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	64,  // 110: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	12,  // 111: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	77,  // 112: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	75,  // 113: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	69,  // 114: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	72,  // 115: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	56,  // 116: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	79,  // 117: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	80,  // 118: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	83,  // 119: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	84,  // 120: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	86,  // 121: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	88,  // 122: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	90,  // 123: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	56,  // 124: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	94,  // 125: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	92,  // 126: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	67,  // 127: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 128: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 129: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	7,   // 130: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	20,  // 131: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	24,  // 132: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	27,  // 133: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	34,  // 134: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	36,  // 135: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	22,  // 136: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	39,  // 137: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	45,  // 138: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	43,  // 139: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	46,  // 140: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	49,  // 141: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	51,  // 142: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	53,  // 143: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	55,  // 144: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	60,  // 145: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	60,  // 146: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	60,  // 147: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	63,  // 148: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	30,  // 149: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	66,  // 150: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	15,  // 151: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	78,  // 152: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	76,  // 153: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	71,  // 154: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	74,  // 155: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	79,  // 156: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	56,  // 157: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	81,  // 158: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	56,  // 159: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	85,  // 160: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	87,  // 161: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	89,  // 162: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	91,  // 163: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	56,  // 164: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	95,  // 165: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	93,  // 166: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	68,  // 167: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	128, // [128:168] is the sub-list for method output_type
+	88,  // [88:128] is the sub-list for method input_type
+	88,  // [88:88] is the sub-list for extension type_name
+	88,  // [88:88] is the sub-list for extension extendee
+	0,   // [0:88] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -7161,7 +7638,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   101,
+			NumMessages:   107,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

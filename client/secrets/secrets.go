@@ -68,7 +68,7 @@ func (s Secret) set(ctx context.Context, note string, values map[string]string) 
 
 // Set sets a value. If the value is a single line, Set removes the line break at its end.
 func (s Secret) Set(ctx context.Context, name string, from io.Reader) error {
-	raw, err := io.ReadAll(io.LimitReader(from, 2*api.MaxSpec))
+	raw, err := io.ReadAll(io.LimitReader(from, 2*secret.MaxValue))
 	if err != nil {
 		return err
 	}

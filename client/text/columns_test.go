@@ -18,6 +18,7 @@ func TestColumnsOfKinds(t *testing.T) {
 			[]string{"READY   REPLICAS   UPDATED", "2       3          1"}},
 		{&apiv1.Object{Key: shop("Service"), Status: map[string]string{"status.address": `"fd00::1"`, "status.external": `["192.0.2.1","2001:db8::1"]`}},
 			[]string{"ADDRESS", "EXTERNAL", "fd00::1   192.0.2.1,2001:db8::1"}},
+		{&apiv1.Object{Key: shop("Volume"), Status: map[string]string{"status.backup.time": `"2026-03-01T03:00:00.123Z"`}}, []string{"BACKUP", "03:00:00Z"}},
 		{&apiv1.Object{Key: shop("Service")}, []string{"-         -"}},
 		{&apiv1.Object{Key: shop("Pod"), Fields: map[string]string{"spec.parent.object": `"deployment/shop/web"`, "spec.parent.revision": "7"}},
 			[]string{"PARENT", "deployment/shop/web@7"}},

@@ -60,9 +60,27 @@ func labels(m map[string]string) string {
 func (s Style) Images(list []*apiv1.Image) string {
 	rows := [][]string{{"IMAGE", "DIGEST", "SIZE", "MACHINE"}}
 	for _, i := range list {
-		rows = append(rows, []string{i.GetName(), shortDigest(i.GetDigest()), size(i.GetSize()), i.GetMachine()})
+		rows = append(rows, []string{i.GetName(), shortDigest(i.GetDigest()), imageSize(i), i.GetMachine()})
 	}
 	return Table(rows)
+}
+
+func imageSize(i *apiv1.Image) string {
+	switch {
+	case !i.GetArriving():
+		return size(i.GetSize())
+	case i.GetSize() == 0:
+		return "starting"
+	case i.GetMissing() == 0:
+		return "unpacking " + size(i.GetSize())
+	}
+	return fmt.Sprintf("%d%% of %s", 100-100*i.GetMissing()/i.GetSize(), size(i.GetSize()))
+}
+
+// Transfer describes an image that is arriving.
+func Transfer(i *apiv1.Image) string {
+	name, _, _ := strings.Cut(i.GetName(), "@")
+	return fmt.Sprintf("%s fetches %s: %s", i.GetMachine(), name, imageSize(i))
 }
 
 // Top lists the resource usage of containers, sorted by CPU or memory, highest first.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
@@ -96,7 +97,7 @@ func (s Style) tableColumns(kind string) []column {
 	k, _ := s.kinds().KindByName(kind)
 	var columns []column
 	for _, path := range k.Columns {
-		segments, err := api.Split(path)
+		segments, err := api.Split(strings.Replace(path, ".backup.time", ".backup", 1))
 		if err != nil {
 			continue
 		}
@@ -126,6 +127,9 @@ func (s Style) cell(kind, path string, o *apiv1.Object) string {
 		raw = o.GetStatus()[path]
 	}
 	value := api.Fields{"": raw}
+	if t := value.Time(""); !t.IsZero() {
+		return t.Format(time.RFC3339)
+	}
 	if text := cmp.Or(value.String(""), strings.Join(value.Strings(""), ",")); text != "" {
 		return text
 	}

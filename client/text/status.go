@@ -53,6 +53,11 @@ func machineOf(o *apiv1.Object) string {
 // now says briefly what blocks the object.
 func (s Style) now(o *apiv1.ObjectState) string {
 	if o.GetObject().GetVerdict() == "converged" {
+		for path := range o.GetObject().GetStatus() {
+			if api.Match("status.containers.*.unmounted", path) {
+				return "its data has no volume; see `peer why`"
+			}
+		}
 		return ""
 	}
 	for _, states := range [][]string{{"blocked", "retrying"}, {"running", "undoing"}, {"ready"}} {
@@ -104,6 +109,9 @@ func imagesOf(o *apiv1.Object) string {
 	fields, status := api.Fields(o.GetFields()), api.Fields(o.GetStatus())
 	for _, name := range status.Keys("status.images") {
 		fmt.Fprintf(&b, "\nimage of %s: %s, %s", name, fields.String("spec.containers."+name+".image"), shortDigest(status.String("status.images."+name)))
+		if paths := status.Strings("status.containers." + name + ".unmounted"); len(paths) > 0 {
+			fmt.Fprintf(&b, "; its data in %q has no volume", paths)
+		}
 	}
 	if b.Len() > 0 {
 		b.WriteByte('\n')

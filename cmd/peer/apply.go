@@ -3,22 +3,22 @@ package main
 import "github.com/spf13/cobra"
 
 func applyCommand(c *cli) *cobra.Command {
-	var files []string
+	var from sources
 	var note, output string
 	cmd := &cobra.Command{
 		Use: "apply -f FILE", Short: "Create or update objects from files",
 		Long:    "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\nno longer contains are removed.",
-		Example: "  peer apply -f web.yaml -m 'greet in French'",
+		Example: "  peer apply -f web.yaml -m 'greet in French'\n  peer apply -f compose.yaml --prune",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := knownOutput(output); err != nil {
 				return err
 			}
-			specs, err := c.readSpecs(cmd.Context(), files)
+			specs, edits, err := c.readEdits(cmd.Context(), from)
 			if err != nil {
 				return err
 			}
-			done, err := c.changed(cmd.Context(), noteOf(note, specs), applyEdits(specs)...)
+			done, err := c.changed(cmd.Context(), noteOf(note, specs), edits...)
 			switch {
 			case err != nil:
 				return located(err, specs)
@@ -29,7 +29,7 @@ func applyCommand(c *cli) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "a file, a directory, or - for the standard input; may be repeated")
+	from.flags(cmd)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	outputFlag(cmd, &output)
 	return cmd

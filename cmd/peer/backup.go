@@ -60,7 +60,7 @@ func restoreCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore FILE [USER@HOST... [-- FLAGS OF up]]", Short: "Restore a cluster from a backup, on new machines",
 		Long: "Restore a cluster on the hosts, which are set up as by `peer machine add`, or else on this machine.\n" +
-			"Keep the old machines off, or their pods run twice. If one of them still works, you need no backup: add new\nmachines to it.",
+			"Keep the old machines off, or their pods run twice. If one of them still works, you need no backup: add new\nmachines to it. Pods with volumes wait for `peer volume restore` or `peer volume recover`.",
 		Example: "  peer restore shop.backup root@m1 root@m2 root@m3 --identity ~/.ssh/id_ed25519",
 		Args:    fileArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -85,7 +85,7 @@ func restoreCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			made, err := daemon.Restore(cfg, in.Backup, in.EmptyVolumes)
+			made, err := daemon.Restore(cfg, in.Backup)
 			if err == nil {
 				c.print("restored the cluster as of " + made.UTC().Format(time.RFC3339) + "\n")
 				c.say("This machine is its only member. Start the peer with `peer install`, and add new machines. Keep the old ones off, or their pods run twice.")
@@ -98,7 +98,6 @@ func restoreCommand(c *cli) *cobra.Command {
 	cmd.Flags().StringVarP(&identity, "identity", "i", "", "`FILE` with the private SSH or age key that opens the backup")
 	cmd.Flags().BoolVar(&decrypted, "decrypted", false, "accept a backup that is not encrypted")
 	cmd.Flags().StringVar(&name, "new", "restored", "`NAME` of the context for the hosts")
-	cmd.Flags().BoolVar(&in.EmptyVolumes, "empty-volumes", false, "let pods start without the data of their volumes")
 	cmd.Flags().BoolVar(&in.SkipChecks, "skip-checks", false, "use a host although its checks find problems")
 	return cmd
 }

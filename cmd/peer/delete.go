@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -12,32 +13,28 @@ import (
 )
 
 func deleteCommand(c *cli) *cobra.Command {
-	var files []string
+	var from sources
 	var note string
 	cmd := &cobra.Command{
 		Use: "delete OBJ... | -f FILE", Short: "Delete objects",
-		Long:              "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\nIts volumes are kept for 24 hours.",
+		Long:              "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\nVolumes stay until they are deleted by name. Their data is kept for another 24 hours.",
 		Example:           "  peer delete web\n  peer delete -f web.yaml",
 		ValidArgsFunction: c.completeObjects,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := c.doomed(cmd.Context(), args, files)
+			keys, err := c.doomed(cmd.Context(), args, from)
 			if err != nil {
 				return err
 			}
-			var edits []*apiv1.Edit
-			for _, k := range keys {
-				edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: client.KeyTo(k)})
-			}
-			return c.change(cmd.Context(), note, edits...)
+			return c.change(cmd.Context(), note, deleteEdits(keys)...)
 		},
 	}
-	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "delete the objects in a file, in a directory, or on the standard input (-)")
+	from.flags(cmd)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	return cmd
 }
 
-func (c *cli) doomed(ctx context.Context, args, files []string) ([]api.Key, error) {
-	if len(args) == 0 && len(files) == 0 {
+func (c *cli) doomed(ctx context.Context, args []string, from sources) ([]api.Key, error) {
+	if len(args) == 0 && len(from.files) == 0 {
 		return nil, errors.New("name an object, or a file with -f: peer delete OBJ... | -f FILE")
 	}
 	var keys []api.Key
@@ -48,12 +45,23 @@ func (c *cli) doomed(ctx context.Context, args, files []string) ([]api.Key, erro
 		}
 		keys = append(keys, key)
 	}
-	if len(files) == 0 {
+	if len(from.files) == 0 {
 		return keys, nil
 	}
-	specs, err := c.readSpecs(ctx, files)
+	specs, project, err := c.readSpecs(ctx, from)
 	for _, s := range specs {
 		keys = append(keys, s.Key)
 	}
-	return keys, err
+	if project == nil {
+		return keys, err
+	}
+	applied, err := project.Applied(ctx, c.peer())
+	return append(keys, slices.DeleteFunc(applied, func(k api.Key) bool { return slices.Contains(keys, k) })...), err
+}
+
+func deleteEdits(keys []api.Key) (edits []*apiv1.Edit) {
+	for _, k := range keys {
+		edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: client.KeyTo(k)})
+	}
+	return edits
 }

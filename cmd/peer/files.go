@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds"
 )
 
@@ -28,20 +29,24 @@ type specFile struct {
 
 // readSpecs reads the documents in files, in directories, and in the standard input for "-". It fails if an
 // object occurs twice, because it would be unclear which one applies.
-func (c *cli) readSpecs(ctx context.Context, names []string) ([]specFile, error) {
-	if len(names) == 0 {
-		return nil, errors.New("name a file with -f, a directory, or - for the standard input")
+func (c *cli) readSpecs(ctx context.Context, from sources) ([]specFile, *compose.Project, error) {
+	if len(from.files) == 0 {
+		return nil, nil, errors.New("name a file with -f, a directory, or - for the standard input")
 	}
 	var files []rawFile
-	for _, name := range names {
+	for _, name := range from.files {
 		list, err := filesOf(name)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, file := range list {
 			f, err := c.readFile(file)
 			if err != nil {
-				return nil, err
+				return nil, nil, err
+			}
+			if file == name && file != stdinName && compose.Is(f.data) {
+				from.compose.Files = append(from.compose.Files, file)
+				continue
 			}
 			files = append(files, f)
 		}
@@ -51,10 +56,11 @@ func (c *cli) readSpecs(ctx context.Context, names []string) ([]specFile, error)
 	var err error
 	for _, f := range files {
 		if specs, err = f.parse(kinds, specs); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	return specs, nil
+	project, err := from.project(ctx)
+	return specs, project, err
 }
 
 // rawFile is the content of a file, with the name to show for it.

@@ -100,7 +100,7 @@ func TestWrongFlagsAreSaid(t *testing.T) {
 		"logs web -p":                "`peer logs` has no flag -p: write --previous",
 		"logs web --tail x":          `--tail "x": write a whole number`,
 		"logs web --tail 9999999999": "the number is too large",
-		"machine frob":               "unknown command `peer machine frob`; the commands are add, drain, label, ls",
+		"machine frob":               "unknown command `peer machine frob`; the commands are add, balance, drain, label, ls",
 		"secret ls":                  "use `peer get secrets`",
 		"secret reveal db":           "as in `peer secret reveal db password`",
 		"secret set db password=x":   "a value is never an argument",
@@ -155,5 +155,23 @@ func TestJoinWithoutAToken(t *testing.T) {
 	c.SilenceUsage, c.SilenceErrors = true, true
 	if err := c.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), "`peer invite`") {
 		t.Errorf("got %v, want where a token comes from", err)
+	}
+}
+
+func TestAWorkloadNeedsNoKind(t *testing.T) {
+	for name, want := range map[string]*apiv1.Key{
+		"shop/web": {Kind: "Deployment", Namespace: "shop", Name: "web"},
+		"report":   {Kind: "Job", Namespace: "default", Name: "report"},
+	} {
+		var got *apiv1.ApplyRequest
+		f := taker(&got)
+		f.get = func(r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+			if r.GetKind() != want.GetKind() {
+				return &apiv1.GetResponse{}, nil
+			}
+			return &apiv1.GetResponse{Objects: []*apiv1.Object{{Key: want}}}, nil
+		}
+		f.run(t, "delete", name).wantOut(t, "changed")
+		wantEdits(t, got, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: want})
 	}
 }

@@ -39,12 +39,15 @@ func (c *cli) kind(ctx context.Context, word string) (api.Table, bool) {
 	return all.KindByName(word)
 }
 
-// parseKey parses the key of an object of any kind. It also accepts other systems' words for kinds. A name alone is a
-// pod or deployment.
+// parseKey parses the key of an object of any kind. It also accepts other systems' words for kinds. Without a kind, it is a
+// pod, deployment or job.
 func (c *cli) parseKey(ctx context.Context, s string) (api.Key, error) {
 	key, err := kinds.Catalog().ParseKey(s)
 	if err == nil {
-		return c.podOrDeployment(ctx, s, key), nil
+		if !strings.Contains(s, "/") {
+			key, _ = c.workload(ctx, key)
+		}
+		return key, nil
 	}
 	all := c.known(ctx)
 	word, rest, _ := strings.Cut(s, "/")
@@ -54,20 +57,24 @@ func (c *cli) parseKey(ctx context.Context, s string) (api.Key, error) {
 	if k, ok, _ := all.Counterpart(word); ok {
 		return all.ParseKey(k.Name + "/" + rest)
 	}
+	if key, err := all.ParseKey("pod/" + s); err == nil {
+		if key, ok := c.workload(ctx, key); ok {
+			return key, nil
+		}
+	}
 	return all.ParseKey(s)
 }
 
-// podOrDeployment returns the key of s. If s is a name alone, that is the deployment if it exists and no such pod does.
-func (c *cli) podOrDeployment(ctx context.Context, s string, key api.Key) api.Key {
+// workload returns the pod, deployment or job that has the namespace and name of the key, if one exists.
+func (c *cli) workload(ctx context.Context, key api.Key) (api.Key, bool) {
 	name, _, _ := strings.Cut(key.Name, "@")
-	exists := func(kind string) bool {
-		_, err := c.getOne(ctx, &apiv1.Key{Kind: kind, Namespace: key.Namespace, Name: name})
-		return err == nil
+	for _, kind := range []string{"Pod", "Deployment", "Job"} {
+		if _, err := c.getOne(ctx, &apiv1.Key{Kind: kind, Namespace: key.Namespace, Name: name}); err == nil {
+			key.Kind = kind
+			return key, true
+		}
 	}
-	if !strings.Contains(s, "/") && exists("Deployment") && !exists("Pod") {
-		key.Kind = "Deployment"
-	}
-	return key
+	return key, false
 }
 
 // knowing loads the catalog if the list contains custom kinds.

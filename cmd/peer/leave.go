@@ -1,10 +1,8 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,7 +10,10 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/daemon"
+	"starling.dev/starling/deploy"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/systemd"
 )
@@ -24,10 +25,9 @@ func leaveCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "leave",
 		Short: "Leave the cluster",
-		Long: `Leave moves this machine's pods to other machines, revokes the machine's key, and stops
-the service if the peer was installed as one. Volumes can't move: if pods have volumes
-here, leave changes nothing and lists the pods. With --now these pods start elsewhere with
-empty volumes. With --purge, leave also removes the peer's data on this machine: keys,
+		Long: `Leave moves this machine's pods, volumes and loaded images to other machines, revokes the machine's key,
+and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
+With --purge, leave also removes the peer's data on this machine: keys,
 log, containers, networks and volumes.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -35,7 +35,7 @@ log, containers, networks and volumes.`,
 			if err != nil {
 				return err
 			}
-			if err := leave(c, cfg.Socket, now); err != nil {
+			if err := leave(c, cfg.Socket, now, purge); err != nil {
 				return err
 			}
 			if err := systemd.Uninstall(c.Context(), cfg.Data); err != nil {
@@ -54,7 +54,7 @@ log, containers, networks and volumes.`,
 }
 
 // leave asks the running peer to leave the cluster. If no peer runs, it does nothing but print a hint.
-func leave(c *cobra.Command, socket string, now bool) error {
+func leave(c *cobra.Command, socket string, now, purge bool) error {
 	peer := client.New(socket)
 	defer peer.Close()
 	got, err := peer.Machines(c.Context(), &apiv1.MachinesRequest{})
@@ -67,8 +67,21 @@ func leave(c *cobra.Command, socket string, now bool) error {
 		return err
 	}
 	if !now && len(got.GetMachines()) > 1 {
-		if err := drainSelf(c.Context(), peer, got); err != nil {
+		if err := drainSelf(c, peer, got.Self().GetName()); err != nil {
 			return err
+		}
+		if err := deploy.PassImages(c.Context(), peer); err != nil {
+			return fmt.Errorf("this machine is drained but has not left: %w; add --now to abandon its images", err)
+		}
+		left, err := volumes.LeftBehind(c.Context(), peer, got.Self().GetName())
+		if err != nil {
+			return err
+		}
+		for _, d := range left {
+			fmt.Fprintf(c.ErrOrStderr(), "%s/%s of %s (%s) stays behind in %s\n", d.GetMachine(), d.GetName(), client.KeyOf(d.GetKey()), d.GetRole(), d.GetDir())
+		}
+		if purge && len(left) > 0 {
+			return errors.New("this machine is drained but has not left, because --purge would erase that data; save what you need, and add --now")
 		}
 	}
 	if _, err := peer.RemoveMachine(c.Context(), &apiv1.RemoveMachineRequest{Self: true, Reason: "it left"}); err != nil {
@@ -78,54 +91,29 @@ func leave(c *cobra.Command, socket string, now bool) error {
 	return nil
 }
 
-// drainPatience bounds how long this machine's pods may take to move.
-const drainPatience = 5 * time.Minute
+// drainPatience bounds how long a drain may be blocked or failing.
+const drainPatience = time.Minute
 
-func drainSelf(ctx context.Context, peer *client.Client, got *apiv1.MachinesResponse) error {
-	name := got.Self().GetName()
-	if err := rejectVolumeLoss(ctx, peer, got.Self()); err != nil {
+func drainSelf(c *cobra.Command, peer *client.Client, name string) error {
+	ctx, edit := c.Context(), machinePatch(name)
+	edit.Fields = api.Fields{targetField: api.Str(api.TargetDrained)}
+	if _, err := peer.Apply(ctx, &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{edit}}); err != nil {
 		return err
 	}
-	_, err := peer.Apply(ctx, &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{{
-		Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: &apiv1.Key{Kind: "Machine", Name: name},
-		Fields: map[string]string{targetField: api.Str(api.TargetDrained)},
-	}}})
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, drainPatience)
-	defer cancel()
-	for {
-		got, err := peer.Machines(ctx, &apiv1.MachinesRequest{})
-		if err != nil {
+	for moved, said := time.Now(), ""; wake.After(ctx, 500*time.Millisecond); {
+		why, err := peer.Why(ctx, &apiv1.WhyRequest{Key: edit.GetKey()})
+		if err != nil || why.GetVerdict() == "converged" {
 			return err
 		}
-		left := got.Self().GetPods()
-		if left == 0 {
-			return nil
+		if why.GetVerdict() == "progressing" {
+			moved = time.Now()
+		} else if time.Since(moved) > drainPatience {
+			return api.Errorf(api.TimedOut, "%s has not left, and stays drained: %s; fix that, or use --now", name, why.GetSentence())
 		}
-		if !wake.After(ctx, 200*time.Millisecond) {
-			return api.Errorf(api.TimedOut, "%d pods of this machine could not move within %s; see `peer status`, or use --now", left, drainPatience)
-		}
-	}
-}
-
-// rejectVolumeLoss refuses to leave while pods or stopped deployments have volumes on this machine.
-func rejectVolumeLoss(ctx context.Context, peer *client.Client, self *apiv1.MachineInfo) error {
-	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod"})
-	if err != nil {
-		return err
-	}
-	machine, pods := self.GetName(), self.GetIdleVolumes()
-	for _, o := range got.GetObjects() {
-		status := api.Fields(o.GetStatus())
-		if status.String("status.machine") == machine && len(status.Keys("status.volumes")) > 0 {
-			pods = append(pods, client.KeyOf(o.GetKey()).String())
+		if now := volumes.Progress(ctx, peer, edit.GetKey()); now != said && now != "" {
+			said = now
+			fmt.Fprintln(c.ErrOrStderr(), text.Visible(now))
 		}
 	}
-	if len(pods) == 0 {
-		return nil
-	}
-	return api.Errorf(api.VolumesStay, "%s: the volumes of %s are on this machine and can't move, so nothing was changed; "+
-		"delete them, or use --now to start them elsewhere with empty volumes", machine, strings.Join(pods, ", "))
+	return ctx.Err()
 }

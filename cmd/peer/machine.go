@@ -13,7 +13,7 @@ import (
 
 func machineCommand(c *cli) *cobra.Command {
 	cmd := group(&cobra.Command{Use: "machine", Short: "Manage the cluster's machines"})
-	cmd.AddCommand(machineListCommand(c), machineAddCommand(c), machineDrainCommand(c), machineResumeCommand(c), machineLabelCommand(c), machineTunnelCommand(c), machineRemoveCommand(c), machineResetCommand(c))
+	cmd.AddCommand(machineListCommand(c), machineAddCommand(c), machineDrainCommand(c), machineBalanceCommand(c), machineResumeCommand(c), machineLabelCommand(c), machineTunnelCommand(c), machineRemoveCommand(c), machineResetCommand(c))
 	return cmd
 }
 
@@ -40,7 +40,7 @@ func machineListCommand(c *cli) *cobra.Command {
 }
 
 func machineDrainCommand(c *cli) *cobra.Command {
-	return c.machineEdit("drain", "Move the pods away and accept no new ones; pods with volumes stay", func(e *apiv1.Edit) {
+	return c.machineEdit("drain", "Move the pods and volumes away, and accept no new ones", func(e *apiv1.Edit) {
 		e.Fields = api.Fields{targetField: api.Str(api.TargetDrained)}
 	})
 }
@@ -51,7 +51,8 @@ func machineResumeCommand(c *cli) *cobra.Command {
 }
 
 func (c *cli) machineEdit(verb, short string, set func(*apiv1.Edit)) *cobra.Command {
-	return &cobra.Command{
+	var plan bool
+	cmd := &cobra.Command{
 		Use: verb + " NAME", Short: short,
 		Example:           "  peer machine " + verb + " m2",
 		Args:              exactArgs(1, "one machine"),
@@ -59,9 +60,18 @@ func (c *cli) machineEdit(verb, short string, set func(*apiv1.Edit)) *cobra.Comm
 		RunE: func(cmd *cobra.Command, args []string) error {
 			edit := machinePatch(args[0])
 			set(edit)
-			return c.change(cmd.Context(), verb, edit)
+			if !plan {
+				return c.change(cmd.Context(), verb, edit)
+			}
+			got, err := c.peer().Plan(cmd.Context(), &apiv1.ApplyRequest{Edits: []*apiv1.Edit{edit}, Author: c.author()})
+			if err != nil {
+				return err
+			}
+			return c.show(got, "", c.style().Plan(got))
 		},
 	}
+	cmd.Flags().BoolVar(&plan, "plan", false, "only show what would change, and which volumes would move")
+	return cmd
 }
 
 func machinePatch(name string) *apiv1.Edit {
@@ -137,7 +147,7 @@ func machineRemoveCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a machine permanently",
 		Long: "Revoke a machine's key. The cluster ignores the machine from now on, and its pods run elsewhere. Pods that have\n" +
-			"volumes there start with empty ones. To come back, the machine must join again. If it still runs, drain it first.",
+			"volumes there wait for their data. To come back, the machine must join again. If it still runs, drain it first.",
 		Example:           "  peer machine remove m3 --reason 'its disk died'",
 		Args:              exactArgs(1, "one machine"),
 		ValidArgsFunction: c.completeMachine,
@@ -179,4 +189,14 @@ func machineResetCommand(c *cli) *cobra.Command {
 			return nil
 		},
 	}
+}
+
+func machineBalanceCommand(c *cli) *cobra.Command {
+	var plan bool
+	cmd := &cobra.Command{
+		Use: "balance", Short: "Spread the pods of each deployment, for example over a new machine", Example: "  peer machine balance --plan", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.workloads().Balance(cmd.Context(), plan) },
+	}
+	cmd.Flags().BoolVar(&plan, "plan", false, "only show which pods would move")
+	return cmd
 }

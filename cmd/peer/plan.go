@@ -7,7 +7,7 @@ import (
 )
 
 func planCommand(c *cli) *cobra.Command {
-	var files []string
+	var from sources
 	var output string
 	cmd := &cobra.Command{
 		Use: "plan -f FILE", Short: "Show what applying files would change",
@@ -19,11 +19,11 @@ func planCommand(c *cli) *cobra.Command {
 			if err := knownOutput(output); err != nil {
 				return err
 			}
-			specs, err := c.readSpecs(cmd.Context(), files)
+			specs, edits, err := c.readEdits(cmd.Context(), from)
 			if err != nil {
 				return err
 			}
-			plan, err := c.peer().Plan(cmd.Context(), &apiv1.ApplyRequest{Edits: applyEdits(specs), Author: c.author()})
+			plan, err := c.peer().Plan(cmd.Context(), &apiv1.ApplyRequest{Edits: edits, Author: c.author()})
 			if err != nil {
 				return located(err, specs)
 			}
@@ -34,7 +34,7 @@ func planCommand(c *cli) *cobra.Command {
 			return differs(plan)
 		},
 	}
-	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "a file, a directory, or - for the standard input; may be repeated")
+	from.flags(cmd)
 	outputFlag(cmd, &output)
 	return cmd
 }

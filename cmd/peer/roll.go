@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,10 +18,10 @@ import (
 
 func rollCommand(c *cli) *cobra.Command {
 	return &cobra.Command{
-		Use: "roll OBJ PERCENT|pause|abort", Short: "Set how many of a deployment's pods run its newest revision",
+		Use: "roll OBJ PERCENT|pause|abort|retry", Short: "Set how many of a deployment's pods run its newest revision",
 		Long: "Set how many of a deployment's pods run its newest revision, in percent. The others run the revision that was last rolled\n" +
 			"out to all pods. The percentage stays as it is, and later changes keep it. `pause` keeps each pod at the revision that it\n" +
-			"runs; `abort` is 0%. Pods change in place, within the deployment's surge and unavailable.",
+			"runs; `abort` is 0%. Pods change in place, within the deployment's surge and unavailable.\n`retry` tries a revision again that has failed.",
 		Example:           "  peer roll web 10%\n  peer roll web 100%\n  peer roll web abort",
 		Args:              exactArgs(2, "a deployment and a percentage"),
 		ValidArgsFunction: c.completeRoll,
@@ -55,7 +56,7 @@ func (c *cli) sayNone(ctx context.Context, key *apiv1.Key) error {
 	}
 	f := kinds.Catalog().Effective(key.GetKind(), o.GetFields())
 	replicas, percent, rounding := f.Int("spec.replicas"), f.Int(deployment.FieldPercent), f.String("spec.rounding")
-	if n, ok := o.GetStatus()["status.replicas"]; ok && f.Has("spec.scaling") {
+	if n, ok := o.GetStatus()["status.replicas"]; ok && (f.Has("spec.scaling") || f.Bool("spec.perMachine")) {
 		replicas = api.Fields{"": n}.Int("")
 	}
 	if replicas == 0 || percent == 0 || deployment.Share(replicas, percent, rounding) > 0 {
@@ -89,6 +90,8 @@ func rollEdit(how string) (edit *apiv1.Edit, note string, err error) {
 	switch how {
 	case "pause":
 		return &apiv1.Edit{Fields: api.Fields{paused: "true"}}, "pause the roll", nil
+	case "retry":
+		return &apiv1.Edit{Fields: api.Fields{deployment.FieldRetry: api.Int(time.Now().Unix())}}, "retry the roll", nil
 	case "abort":
 		return &apiv1.Edit{Fields: api.Fields{percent: "0"}, Unset: []string{paused}}, "abort the roll", nil
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/reaper"
 )
 
 const rootHelp = `Starling is a cluster of peers that runs containers. Every machine runs this program;
 there is no server and no leader, so any peer accepts any command.
 
-Write an object as KIND/NAME or KIND/NAMESPACE/NAME. NAME alone means the pod of that name or,
-if there is none, the deployment.
+Write an object as KIND/NAME or KIND/NAMESPACE/NAME. Without KIND, it is the pod of that name or,
+if there is none, the deployment or job.
 
 The commands that you need first: apply, status, why, logs, plan and rollback.`
 
@@ -33,15 +34,15 @@ func rootCommand(c *cli) *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand())
 	root.AddCommand(
-		runCommand(c), applyCommand(c), planCommand(c), editCommand(c), deleteCommand(c),
+		runCommand(c), deployCommand(c), applyCommand(c), planCommand(c), editCommand(c), deleteCommand(c),
 		restartCommand(c), switchCommand(c), rollbackCommand(c), rollCommand(c),
 		getCommand(c), statusCommand(c), whyCommand(c), historyCommand(c), eventsCommand(c), analyzeCommand(c), metricsCommand(c), explainCommand(c), verifyCommand(c),
 		logsCommand(c), execCommand(c), forwardCommand(c), waitCommand(c),
-		machineCommand(c), inviteCommand(c), imageCommand(c), copyCommand(c), importCommand(c), topCommand(c), doctorCommand(c), debugCommand(c),
-		secretCommand(c), contextCommand(c), relayCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)),
+		machineCommand(c), inviteCommand(c), imageCommand(c), copyCommand(c), topCommand(c), doctorCommand(c), debugCommand(c),
+		secretCommand(c), volumeCommand(c), jobCommand(c), contextCommand(c), relayCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)),
 		here(upCommand()), here(joinCommand()), here(installCommand()), here(leaveCommand()), labCommand(), simCommand(c),
 		helperCommand("logger ARG", oci.RunLogger), helperCommand("guard ARG", oci.RunGuard), serveSitesCommand(), demoImageCommand(),
-		exitCodesTopic(),
+		helperCommand("reaper ARG...", reaper.Run), exitCodesTopic(),
 	)
 	root.AddCommand(habitCommands(c)...)
 	c.completeFlags(root)

@@ -46,6 +46,7 @@ func simCommand(c *cli) *cobra.Command {
 	cfg.Duration = time.Minute
 	flags.Var(duration{&cfg.Duration}, "for", "how long faults last, in virtual time")
 	flags.BoolVar(&cfg.Calm, "calm", false, "run without faults")
+	flags.BoolVar(&cfg.Volumes, "volumes", false, "run only pods with volumes")
 	flags.BoolVar(&trace, "trace", false, "print all events")
 	return cmd
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/text"
 )
 
 // statusLines is how many of a pod's last log lines `peer status` shows.
@@ -33,6 +34,9 @@ func statusCommand(c *cli) *cobra.Command {
 			}
 			if err := c.printStatus(got, output, key.GetName() != ""); err != nil {
 				return err
+			}
+			for _, i := range c.peer().Arriving(cmd.Context(), got.GetObjects()) {
+				c.say("%s", text.Transfer(i))
 			}
 			var verdicts []string
 			for _, o := range got.GetObjects() {

@@ -28,7 +28,11 @@ func topCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.show(got, output, c.style().Top(got.GetContainers(), order == "memory"))
+			shown := c.style().Top(got.GetContainers(), order == "memory")
+			if len(got.GetVolumes()) > 0 {
+				shown += "\n" + c.style().Volumes(got.GetVolumes())
+			}
+			return c.show(got, output, shown)
 		},
 	}
 	outputFlag(cmd, &output)

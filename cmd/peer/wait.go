@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,7 +54,7 @@ func (c *cli) waitFor(ctx context.Context, key *apiv1.Key, condition string) err
 	defer states.Close()
 	for existed := false; states.Receive(); {
 		state := states.Msg()
-		met, err := holds(state, condition)
+		met, err := client.Holds(state, condition)
 		switch {
 		case err != nil || met:
 			return err
@@ -76,52 +75,6 @@ func (c *cli) waitFor(ctx context.Context, key *apiv1.Key, condition string) err
 
 // deadlineSlack is how much earlier than this program the peer may see the deadline pass.
 const deadlineSlack = 250 * time.Millisecond
-
-// holds reports whether a condition is met. A target doesn't hold while the object is moving to another one,
-// and a step doesn't hold if its result is out of date.
-func holds(state *apiv1.ObjectState, condition string) (bool, error) {
-	converged := state.GetObject().GetVerdict() == "converged"
-	if state.GetObject().GetPhase() == "machine silent" {
-		return false, nil // the recorded state may be wrong
-	}
-	switch condition {
-	case "deleted":
-		return state.GetGone(), nil
-	case api.TargetStopped, api.TargetDrained:
-		return converged && state.GetGoal() == condition, nil
-	}
-	if state.GetGone() {
-		return false, nil
-	}
-	switch condition {
-	case "converged":
-		return converged, failed(state)
-	case "completed":
-		return converged && state.GetObject().GetPhase() == condition, failed(state)
-	}
-	var steps []string
-	for _, st := range state.GetSteps() {
-		if st.GetStep() == condition {
-			if st.GetState() == "done" && !st.GetDirty() {
-				return true, nil
-			}
-			return false, failed(state)
-		}
-		steps = append(steps, st.GetStep())
-	}
-	return false, fmt.Errorf("--for %s: %s has no such target or step; use converged, completed, deleted, %s",
-		condition, client.KeyOf(state.GetObject().GetKey()), strings.Join(steps, ", "))
-}
-
-// failed returns an error if a container of the pod failed and won't be restarted.
-func failed(state *apiv1.ObjectState) error {
-	for _, st := range state.GetSteps() {
-		if st.GetCode() == api.ContainerExited && st.GetState() == "blocked" {
-			return api.Errorf(api.ContainerExited, "%s: %s", client.KeyOf(state.GetObject().GetKey()), st.GetMessage())
-		}
-	}
-	return nil
-}
 
 // waited adds an explanation and an exit code if err is due to the timeout.
 func (c *cli) waited(parent, ctx context.Context, key *apiv1.Key, condition string, timeout time.Duration, err error) error {

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 )
 
 func podAt(verdict, goal string, steps ...*apiv1.StepStatus) *apiv1.ObjectState {
@@ -55,11 +56,11 @@ func TestWaitEndsWhenItHolds(t *testing.T) {
 	} {
 		last := states[len(states)-1]
 		for _, s := range states[:len(states)-1] {
-			if met, err := holds(s, word); met || err != nil {
+			if met, err := client.Holds(s, word); met || err != nil {
 				t.Errorf("--for %s holds at %v (%v)", word, s, err)
 			}
 		}
-		if met, err := holds(last, word); !met || err != nil {
+		if met, err := client.Holds(last, word); !met || err != nil {
 			t.Errorf("--for %s does not hold at %v (%v)", word, last, err)
 		}
 		watching(states...).run(t, "wait", "web", "--for", word).wantOut(t)
@@ -77,7 +78,7 @@ func TestWaitFailsWithThePod(t *testing.T) {
 	running := podAt("converged", "ready", stepIs("ready", "done"))
 	completed := podAt("converged", "ready", stepIs("ready", "done"))
 	completed.Object.Phase = "completed"
-	if met, err := holds(running, "completed"); met || err != nil {
+	if met, err := client.Holds(running, "completed"); met || err != nil {
 		t.Errorf("a pod that runs is completed: %t, %v", met, err)
 	}
 	watching(running, completed).run(t, "wait", "web", "--for", "completed").wantOut(t)

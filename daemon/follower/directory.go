@@ -9,8 +9,8 @@ import (
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
 	servicekind "starling.dev/starling/kinds/service"
-	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"
@@ -22,7 +22,7 @@ import (
 func (f *Follower) subscribe() {
 	f.machines, f.pools = map[api.Key]*lifecycle.Object{}, map[api.Key]api.Fields{}
 	f.allows, f.served = map[api.Key]policy.Allow{}, map[api.Key]site.Site{}
-	f.certificates = map[api.Key]string{}
+	f.secrets = map[api.Key]map[string]string{}
 	f.pods = &subscription{kind: "Pod", update: f.updatePod, known: func() (keys []api.Key) {
 		for _, p := range f.directory.Pods() {
 			keys = append(keys, p.Key)
@@ -36,7 +36,7 @@ func (f *Follower) subscribe() {
 		keep("Machine", f.machines, func(o *lifecycle.Object) *lifecycle.Object { return o }),
 		keep("Pool", f.pools, func(o *lifecycle.Object) api.Fields { return o.Fields }),
 		keep("Allow", f.allows, allow.Entry),
-		keep("Secret", f.certificates, func(o *lifecycle.Object) string { return o.Fields.String(sitekind.CertificateField) }),
+		keep("Secret", f.secrets, func(o *lifecycle.Object) map[string]string { return o.Fields.Map(secret.Values) }),
 		keep("Site", f.served, siteEntry),
 	}
 }

@@ -43,7 +43,7 @@ type Follower struct {
 	machines      map[api.Key]*lifecycle.Object // includes removed machines
 	pools         map[api.Key]api.Fields
 	allows        map[api.Key]policy.Allow
-	certificates  map[api.Key]string // references, by secret
+	secrets       map[api.Key]map[string]string // references, by the names of the values
 	served        map[api.Key]site.Site
 	inStep        bool // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time
@@ -302,8 +302,6 @@ type Config struct {
 	Cluster, Own netip.Prefix // of the cluster's addresses, and of this machine's
 	// GossipPort and StreamPort are where all peers answer.
 	GossipPort, StreamPort uint16
-	// Certificates is the directory in which the certificates of sites are kept.
-	Certificates string
 	// Secret returns the value behind a reference, or "" if this machine lacks it.
 	Secret func(secret api.Key, ref string) string
 	// SitesSocket is the socket of the process that serves sites.

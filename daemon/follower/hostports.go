@@ -3,6 +3,7 @@ package follower
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -44,7 +45,8 @@ type hostPorts struct {
 	stale    bool // a pod changed after wanted and led were computed
 	// entrances is the desired content of the kernel's table.
 	entrances netstack.Entrances
-	looked    time.Time // when this machine's programs were last checked
+	looked    time.Time         // when this machine's programs were last checked
+	used      map[uint16]string // the wanted ports that they had then
 }
 
 // update records a changed pod, or forgets one that is gone.
@@ -123,14 +125,41 @@ func (f *Follower) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	f.host.used = found
 	f.cfg.Listening(ctx, found)
 	return nil
+}
+
+// published returns the free ports of this machine that lead to ready pods of other machines.
+func (f *Follower) published() (list []netstack.HostPort) {
+	taken := map[uint16]bool{}
+	for _, p := range f.host.led {
+		taken[p.Host] = true
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(f.host.pods), api.Key.Compare) {
+		fields := f.host.pods[k].Fields
+		to, _ := f.directory.Pod(k)
+		if m, _ := f.directory.Machine(to.Machine); !fields.Bool("spec.network.publish") || !to.Serving || m.Silent || to.Machine == f.cfg.Self {
+			continue
+		}
+		for _, p := range pod.HostPorts(fields) {
+			if !taken[p.Host] && f.host.used[p.Host] == "" {
+				taken[p.Host] = true
+				list = append(list, netstack.HostPort{Host: p.Host, Pod: to.Address, Port: p.Pod, Remote: true})
+			}
+		}
+	}
+	return list
 }
 
 // findEntrances computes where each port of the machine leads. Targets without an IPv4 address get one from the NAT64.
 func (f *Follower) findEntrances() {
 	b := &f.balancer
 	targets := slices.Clone(f.host.onlyIPv6)
+	remote := f.published()
+	if len(remote) > 0 {
+		targets = append(targets, netstack.MachineStandIn)
+	}
 	for _, front := range b.fronts {
 		targets = append(targets, netstack.StandIn(front.At.Addr()))
 	}
@@ -138,8 +167,10 @@ func (f *Follower) findEntrances() {
 	var by map[netip.Addr]netip.Addr
 	by, b.failed = f.cfg.LeadIPv4(slices.Compact(targets))
 	var all netstack.Entrances
-	for _, p := range f.host.led {
-		if !p.IPv4.IsValid() {
+	for _, p := range slices.Concat(f.host.led, remote) {
+		if p.Remote {
+			p.IPv4 = by[netstack.MachineStandIn]
+		} else if !p.IPv4.IsValid() {
 			p.IPv4 = by[p.Pod]
 		}
 		all.Ports = append(all.Ports, p)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/secret"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
@@ -33,7 +34,7 @@ func newSites(cfg Config) (*site.Process, error) {
 	}
 	any := netip.IPv6Unspecified()
 	return site.NewProcess(func() *exec.Cmd { return exec.Command(self, "serve-sites") }, site.Settings{
-		HTTP: netip.AddrPortFrom(any, httpPort), HTTPS: netip.AddrPortFrom(any, httpsPort), Storage: cfg.Certificates, Socket: cfg.SitesSocket,
+		HTTP: netip.AddrPortFrom(any, httpPort), HTTPS: netip.AddrPortFrom(any, httpsPort), Socket: cfg.SitesSocket,
 	}, cfg.Log.With("part", "sites")), nil
 }
 
@@ -50,14 +51,23 @@ func (f *Follower) endpoints(k api.Key, port string) []netip.AddrPort {
 	return s.Targets(i)
 }
 
-// otherMachines returns the addresses of the other machines that are alive.
-func (f *Follower) otherMachines() (list []netip.Addr) {
+// SiteAddresses returns where the machines that are alive serve HTTP.
+func (f *Follower) SiteAddresses() (list []netip.AddrPort) {
 	for _, m := range f.directory.Machines() {
-		if m.Name != f.cfg.Self && !m.Silent && m.Address.IsValid() {
-			list = append(list, m.Address)
+		if !m.Silent && m.Address.IsValid() {
+			list = append(list, netip.AddrPortFrom(m.Address, httpPort))
 		}
 	}
 	return list
+}
+
+// secretValue returns a value of a site's secret, or "".
+func (f *Follower) secretValue(s site.Site, name string) string {
+	key := secret.Key(s.Namespace, s.TLS.Secret)
+	if ref := f.secrets[key][name]; ref != "" {
+		return f.cfg.Secret(key, ref)
+	}
+	return ""
 }
 
 // serveSites passes the current sites and their pods to the process that serves them.
@@ -65,9 +75,7 @@ func (f *Follower) serveSites() error {
 	now := site.State{Sites: sorted(f.served)}
 	known := map[string]bool{}
 	for i, s := range now.Sites {
-		if key := secret.Key(s.Namespace, s.TLS.Secret); f.certificates[key] != "" {
-			now.Sites[i].TLS.PEM = f.cfg.Secret(key, f.certificates[key])
-		}
+		now.Sites[i].TLS.PEM, now.Sites[i].TLS.Thumbprint = f.secretValue(s, host.ValuePEM), f.secretValue(s, host.ValueThumbprint)
 		for _, r := range s.Routes {
 			for _, b := range r.Backends {
 				k := api.Key{Kind: "Service", Namespace: s.Namespace, Name: b.Service}
@@ -78,19 +86,13 @@ func (f *Follower) serveSites() error {
 			}
 		}
 	}
-	if len(now.Sites) > 0 {
-		now.Others = f.otherMachines()
-	}
 	return f.sites.Set(now)
 }
 
 // siteEntry converts a site to the form that the process serves.
 func siteEntry(o *lifecycle.Object) site.Site {
 	f := o.Fields
-	e := site.Site{Key: o.Key, Hosts: f.Strings("spec.hosts"), TLS: site.TLS{Secret: f.String("spec.tls.secret")}}
-	if email := f.String("spec.tls.acme.email"); email != "" {
-		e.TLS.ACME = site.ACME{Email: email, Directory: f.String("spec.tls.acme.directory"), Trust: f.String("spec.tls.acme.trust")}
-	}
+	e := site.Site{Key: o.Key, Hosts: f.Strings("spec.hosts"), TLS: site.TLS{Secret: sitekind.Secret(o.Key, f).Name}}
 	for _, r := range sitekind.Routes(f) {
 		route := site.Route{
 			Path: r.Path, Port: r.Port, HTTP2: f.String(r.At+".protocol") == sitekind.ProtocolHTTP2,
@@ -114,8 +116,8 @@ func (f *Follower) sitesState() string {
 	if report.Failed != "" && len(f.served) > 0 {
 		fmt.Fprintf(&b, "sites are not served: %s\n", report.Failed)
 	}
-	for _, host := range slices.Sorted(maps.Keys(report.Failures)) {
-		fmt.Fprintf(&b, "no certificate for %s: %s\n", host, report.Failures[host])
+	for _, name := range slices.Sorted(maps.Keys(report.Failures)) {
+		fmt.Fprintf(&b, "no certificate for %s: %s\n", name, report.Failures[name])
 	}
 	return b.String()
 }

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -99,7 +100,11 @@ func run(ctx context.Context, o options, out io.Writer) (int, error) {
 	}
 	failed := make(chan error, 1)
 	if o.listen != "" {
-		listener, err := net.Listen("tcp", o.listen)
+		network := "tcp"
+		if strings.HasPrefix(o.listen, "0.0.0.0:") {
+			network = "tcp4" // Go would listen on [::] instead
+		}
+		listener, err := net.Listen(network, o.listen)
 		if err != nil {
 			return 1, fmt.Errorf("listen on %s: %w", o.listen, err)
 		}

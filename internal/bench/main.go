@@ -40,6 +40,8 @@ func parts(objects []int) []part {
 		{"store", "commits and opening", goBench("./store", ".", "1x")},
 		{"streams", "connections between peers", goBench("./gossip", "Ping|Throughput", "200ms")},
 		{"runtime", "containers (root)", goBench("./oci", ".", "1x")},
+		{"lab/image", "an image of 1 GB to three more machines, beside loading it (root)", goBench("./e2e", "LargeImage", "1x")},
+		{"lab/pods", "300 pods, beside ctr run (root)", goBench("./e2e", "ManyPods", "1x")},
 	}
 }
 

@@ -26,12 +26,14 @@ var (
 	wire     = []string{"connectrpc.com/connect", "google.golang.org/protobuf"}
 	kernel   = append([]string{"github.com/google/nftables", "github.com/vishvananda/netlink", "github.com/vishvananda/netns", "github.com/mdlayher/ndp", "github.com/mdlayher/netlink", "github.com/cilium/ebpf", "golang.zx2c4.com/wireguard", "golang.org/x/net"}, system...)
 	registry = []string{"github.com/google/go-containerregistry"}
-	runtimes = append([]string{"github.com/containerd", "github.com/opencontainers", "github.com/distribution/reference", "github.com/sirupsen/logrus"}, system...)
+	runtimes = append([]string{"github.com/containerd", "github.com/moby/sys/signal", "github.com/opencontainers", "github.com/distribution/reference", "github.com/sirupsen/logrus"}, system...)
 )
 
 // Rules returns the import rules of all packages. Imports that they don't list are forbidden.
 // docs/adr/0002-packages.md explains them.
-func Rules() []Rule {
+func Rules() []Rule { return append(coreRules(), outerRules()...) }
+
+func coreRules() []Rule {
 	return []Rule{
 		// Basic vocabulary, used everywhere.
 		{Of: "api", Libraries: []string{"github.com/goccy/go-yaml"}},
@@ -45,21 +47,33 @@ func Rules() []Rule {
 		{Of: "rules", Own: []string{"api", "kinds/custom"}, Libraries: []string{"cel.dev/cel-go"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 		{Of: "kinds/...", Own: []string{"api", "host", "kinds/...", "lifecycle", "netstack", "netstack/service", "netstack/policy", "sched"}},
-		{Of: "peer", Own: []string{"api", "crdt", "host", "identity", "kinds", "kinds/custom", "lifecycle", "peer/..."}},
+		{Of: "kinds/schedule", Own: []string{"api"}, Libraries: []string{"github.com/robfig/cron/v3"}},
+		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},
+		{Of: "volumes/record", Own: []string{"api", "host", "lifecycle"}},
+		{Of: "volumes/volumetest", Own: []string{"api", "host", "kinds/volume", "lifecycle", "volumes/record"}},
+		{Of: "peer", Own: []string{"api", "crdt", "host", "identity", "kinds", "kinds/custom", "kinds/pod", "kinds/volume", "lifecycle", "peer/..."}},
 		{Of: "peer/wire", Own: []string{"crdt", "quorum"}},
-		{Of: "peer/engine", Own: []string{"api", "crdt", "host", "kinds/...", "lifecycle", "peer/engine/note", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "sched"}},
+		{Of: "peer/engine", Own: []string{"api", "crdt", "host", "kinds/...", "lifecycle", "internal/queue", "peer/engine/note", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "sched"}},
 		{Of: "peer/engine/note", Own: []string{"lifecycle"}},
 		{Of: "peer/registry", Own: []string{"api", "crdt", "kinds", "kinds/custom", "lifecycle", "rules"}},
 		{Of: "peer/replica", Own: []string{"api", "crdt", "identity", "kinds", "lifecycle", "peer/turn", "peer/wire"}},
 		{Of: "peer/turn", Own: []string{"crdt", "host", "identity", "lifecycle", "peer/wire"}},
 		{Of: "peer/voters", Own: []string{"crdt", "host", "identity", "peer/turn", "peer/wire", "quorum", "sched"}},
-		{Of: "sim", Own: []string{"peer/...", "api", "crdt", "host", "identity", "kinds/...", "lifecycle", "quorum", "sched", "sim/disk", "netstack"}},
+		{Of: "sim", Own: []string{"peer/...", "api", "crdt", "host", "identity", "kinds/...", "lifecycle", "quorum", "sched", "sim/...", "internal/queue", "netstack", "volumes/record", "volumes/volumetest"}},
+		{Of: "internal/queue"},
+		{Of: "sim/random", Own: []string{"crdt", "quorum"}},
+		{Of: "sim/specs", Own: []string{"api", "host", "kinds/pod", "peer", "sim/random"}},
 		{Of: "sim/disk", Own: []string{"crdt"}},
+	}
+}
+
+func outerRules() []Rule {
+	return []Rule{
 		// Network: plans, algorithms, and the code that applies them to a kernel.
 		{Of: "netstack", Own: []string{"api"}},
 		{Of: "netstack/xlat"},
 		{Of: "netstack/dns64", Own: []string{"netstack/xlat"}, Libraries: []string{"github.com/miekg/dns"}},
-		{Of: "netstack/site", Own: []string{"api", "internal/lobby", "internal/wake"}, Libraries: []string{"github.com/caddyserver/certmagic", "go.uber.org/zap", "golang.org/x/sync/errgroup"}},
+		{Of: "netstack/site", Own: []string{"api", "internal/lobby", "internal/wake"}, Libraries: []string{"golang.org/x/sync/errgroup"}},
 		{Of: "netstack/linux/firewall", Own: []string{"netstack"}, Libraries: append([]string{"github.com/google/nftables"}, system...)},
 		{Of: "netstack/...", Own: []string{"api", "host", "internal/lobby", "netstack/...", "internal/wake"}, Libraries: append([]string{"github.com/miekg/dns"}, kernel...)},
 		// Disk, connections and containerd.
@@ -67,22 +81,37 @@ func Rules() []Rule {
 		{Of: "store/storetest", Own: []string{"crdt", "store"}},
 		{Of: "gossip", Own: []string{"crdt", "identity", "internal/lobby", "internal/wake"}, Libraries: append([]string{"github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack/v2/codec"}, system...)},
 		{Of: "gossip/join", Own: []string{"api", "crdt", "gossip", "identity"}},
-		{Of: "oci", Own: []string{"api", "crdt", "host", "identity", "lifecycle", "oci/tree", "oci/users", "internal/wake", "oci/datadir"}, Libraries: runtimes},
-		{Of: "oci/users", Own: []string{"host", "oci/tree"}, Libraries: runtimes},
+		{Of: "oci", Own: []string{"api", "crdt", "host", "identity", "lifecycle", "oci/tree", "oci/users", "internal/wake", "oci/datadir", "oci/confine", "oci/declared", "oci/fault", "oci/imagestore", "internal/keyed", "netstack/relay"}, Libraries: runtimes},
+		{Of: "oci/confine", Own: []string{"host"}, Libraries: runtimes},
+		{Of: "oci/declared", Own: []string{"host"}, Libraries: runtimes},
+		{Of: "oci/reaper", Own: []string{"host"}, Libraries: system},
+		{Of: "oci/seed", Own: []string{"host", "oci/tree"}, Libraries: system},
+		{Of: "oci/users", Own: []string{"host", "oci/seed", "oci/tree"}, Libraries: runtimes},
 		{Of: "oci/datadir", Own: []string{"host"}, Libraries: runtimes},
+		{Of: "acme", Own: []string{"api", "host", "internal/wake"}, Libraries: []string{"github.com/mholt/acmez/v3"}},
+		{Of: "acme/acmetest", Libraries: []string{"github.com/letsencrypt/pebble/v2", "github.com/miekg/dns"}},
 		{Of: "vault", Own: []string{"api", "crdt", "internal/fsync", "internal/wake", "kinds/secret", "lifecycle", "peer"}},
 		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "kinds/secret"}, Libraries: []string{"github.com/compose-spec/compose-go/v2/dotenv"}},
+		{Of: "volumes", Own: []string{"api", "api/v1", "crdt", "host", "internal/fsync", "internal/wake", "kinds/volume", "lifecycle", "netstack/linux", "volumes/..."}, Libraries: append(wire, system...)},
+		{Of: "volumes/mirror", Own: []string{"internal/fsync"}, Libraries: append([]string{"github.com/zeebo/xxh3"}, system...)},
+		{Of: "volumes/restic", Libraries: system},
+		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "internal/wake", "kinds/volume"}},
+		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "internal/wake", "kinds/..."}},
+		{Of: "oci/fault", Own: []string{"api", "lifecycle"}, Libraries: runtimes},
+		{Of: "oci/imagestore", Own: []string{"api", "host", "internal/keyed", "lifecycle", "oci/fault"}, Libraries: runtimes},
+		{Of: "client/forward", Own: []string{"api/v1", "client"}, Libraries: append([]string{"github.com/vishvananda/netlink"}, system...)},
+		{Of: "deploy", Own: []string{"api", "api/v1", "client", "client/text", "compose", "internal/wake", "kinds/..."}, Libraries: append([]string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}, registry...)},
 		{Of: "oci/tree", Libraries: system},
 		{Of: "oci/testimage", Libraries: registry},
 		// A running peer, and its clients.
-		{Of: "server", Own: []string{"api", "api/v1/...", "crdt", "host", "identity", "kinds/...", "lifecycle", "oci", "peer", "peer/engine", "peer/replica", "internal/wake", "vault"}, Libraries: wire},
-		{Of: "daemon", Own: []string{"api", "api/v1/...", "crdt", "daemon/follower", "gossip", "gossip/join", "identity", "host", "internal/heap", "kinds", "kinds/pod", "lifecycle", "netstack/...", "oci", "peer", "peer/engine", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "peer/wire", "server", "store", "backup", "upgrade", "internal/fsync", "internal/wake", "kinds/config", "kinds/secret", "oci/datadir", "vault"}, Libraries: append(probes, system...)},
+		{Of: "server", Own: []string{"api", "api/v1/...", "crdt", "host", "identity", "kinds/...", "lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "internal/wake", "vault", "volumes/..."}, Libraries: wire},
+		{Of: "daemon", Own: []string{"acme", "api", "api/v1/...", "crdt", "daemon/follower", "gossip", "gossip/join", "identity", "host", "internal/heap", "kinds", "kinds/pod", "lifecycle", "netstack/...", "oci", "oci/imagestore", "peer", "peer/engine", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "peer/wire", "server", "store", "backup", "upgrade", "internal/fsync", "internal/wake", "kinds/config", "kinds/secret", "kinds/volume", "oci/datadir", "vault", "volumes"}, Libraries: append(probes, system...)},
 		{Of: "daemon/follower", Own: []string{"api", "crdt", "host", "kinds/...", "lifecycle", "netstack/...", "peer", "peer/registry", "peer/turn", "internal/wake"}, Libraries: system},
 		{Of: "client/...", Own: []string{"api", "api/v1/...", "client", "kinds"}, Libraries: append([]string{"github.com/goccy/go-yaml"}, wire...)},
 		{Of: "loop", Own: []string{"api", "api/v1/...", "client", "kinds/custom"}, Libraries: wire},
 		{Of: "systemd", Own: []string{"api", "daemon", "netstack/linux"}},
-		{Of: "compose", Own: []string{"api", "kinds/..."}, Libraries: []string{"github.com/compose-spec/compose-go/v2"}},
-		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci", "oci/datadir"}, Libraries: system},
+		{Of: "compose", Own: []string{"api", "api/v1", "client", "host", "kinds/..."}, Libraries: []string{"github.com/compose-spec/compose-go/v2"}},
+		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci", "oci/datadir", "volumes"}, Libraries: system},
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/wake", "release"}, Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
 		{Of: "remote", Own: []string{"api/v1", "client", "internal/fsync"}},
@@ -90,6 +119,7 @@ func Rules() []Rule {
 		{Of: "release/...", Own: []string{"release"}, Libraries: []string{"aead.dev/minisign"}},
 		{Of: "internal/fsync"},
 		{Of: "internal/heap"},
+		{Of: "internal/keyed"},
 		{Of: "internal/lobby"},
 		{Of: "internal/wake"},
 		{Of: "cmd/...", Own: []string{everything}, Libraries: []string{everything}},

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -47,8 +48,8 @@ var table = api.Table{
 		{Path: "spec", Doc: "The desired state, which people write."},
 		{Path: "spec.values", Doc: "Single values, by name."},
 		{Path: "spec.values.*", Key: api.KeyEnv},
-		{Path: "spec.files", Doc: "Files, by name."},
-		{Path: "spec.files.*", Key: FileKey},
+		{Path: "spec.files", Doc: "Files, by name. A name such as conf.d/app.conf makes a subdirectory."},
+		{Path: "spec.files.*", Key: pathKey},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the config should reach."},
 	},
 	Rules: func(_ *api.Catalog, f api.Fields, add api.Report) {
@@ -66,4 +67,12 @@ var FileKey = api.KeyRule{Name: "file name", Check: func(key string) error {
 		return fmt.Errorf("%q is not the name of a file: it must not be empty, longer than 255 bytes, or contain a slash", key)
 	}
 	return nil
+}}
+
+// pathKey checks the names of files that may be in subdirectories.
+var pathKey = api.KeyRule{Name: FileKey.Name, Check: func(key string) (err error) {
+	for part := range strings.SplitSeq(key, "/") {
+		err = cmp.Or(err, FileKey.Check(part))
+	}
+	return err
 }}

@@ -1,12 +1,14 @@
 package deployment
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/service"
 )
 
@@ -36,6 +38,7 @@ func Share(replicas, percent int64, rounding string) int64 {
 const (
 	FieldPercent = "lifecycle.percent"
 	FieldPaused  = "lifecycle.paused"
+	FieldRetry   = "lifecycle.retry"
 )
 
 var table = api.Table{
@@ -43,8 +46,8 @@ var table = api.Table{
 	Doc: "A Deployment keeps a number of equal pods. Its spec is that of a pod, with the number of pods and the bounds of a rollout. " +
 		"A change rolls out to all pods, or to a percentage of them, which may stay as it is: `peer roll NAME 10%`. " +
 		"Its name, NAME.NAMESPACE.svc.cluster, leads to its ready pods, at a stable address if they have ports. Each pod has a name as well: NAME-SLOT.NAME.",
-	Fields: slices.Concat(specFields, podFields(), statusFields),
-	Groups: slices.Concat(groups, podGroups()),
+	Fields: slices.Concat([]api.Field(own), podset.Fields(), statusFields),
+	Groups: slices.Concat(groups, podset.Groups()),
 
 	Columns: []string{"status.ready", "status.replicas", "status.updated", "status.address"},
 
@@ -69,9 +72,13 @@ func moved() map[string]string {
 	return m
 }
 
-var specFields = []api.Field{
+var own = podset.Own{
 	{Path: "spec.replicas", Type: api.TypeInt, Default: "1",
 		Doc: "How many pods there are; 0 to 1000."},
+	{Path: "spec.perMachine", Type: api.TypeBool, Computed: "false",
+		Doc: "Whether there is one pod on each machine that has the labels of spec.require and is not drained. These pods have no surge."},
+	{Path: "spec.rollback", Type: api.TypeDuration, Computed: "2m, or 0s for pods with volumes",
+		Doc: "How long a pod of a new revision may fail before all pods return to the last revision that worked. Three crashes in a row are enough, too. With 0s they never return, since an older program may damage newer data."},
 	{Path: "spec.scaling", Type: api.TypeString,
 		Doc: "The loop whose status.loops.LOOP.replicas replaces spec.replicas, such as an autoscaler. Until it has written one, and when this field is removed, spec.replicas counts."},
 	{Path: "spec.rounding", Type: api.TypeString, Default: `"nearest"`, Enum: []string{RoundNearest, RoundUp, RoundDown},
@@ -91,6 +98,8 @@ var specFields = []api.Field{
 		Doc: "Steps that the switch skips. `peer switch --skip` writes it."},
 	{Path: FieldPercent, Type: api.TypeInt, Default: "100",
 		Doc: "How many of the pods run the newest revision, in percent. The others run the revision that was last rolled out to all pods. `peer roll` writes it, and later changes of the spec keep it."},
+	{Path: FieldRetry, Type: api.TypeInt,
+		Doc: "A number that `peer roll NAME retry` changes, so that a failed revision gets another trial."},
 	{Path: FieldPaused, Type: api.TypeBool, Default: "false",
 		Doc: "Whether pods keep the revision that they run. Missing pods are still created. `peer roll` writes it."},
 }
@@ -106,6 +115,26 @@ var statusFields = []api.Field{
 		Doc: "The revision that changed the pods last."},
 	{Path: "status.previous", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The revision that pods return to when a rollout is aborted."},
+	{Path: "status.trial.id", Type: api.TypeString, Owner: LoopDeployment,
+		Doc: "The identity of the trial."},
+	{Path: "status.trial.complete", Type: api.TypeTime, Owner: LoopDeployment,
+		Doc: "When all pods were ready with the newest revision."},
+	{Path: "status.trial.slot", Type: api.TypeInt, Owner: LoopDeployment,
+		Doc: "The slot of a pod that fails."},
+	{Path: "status.trial.deadline", Type: api.TypeTime, Owner: LoopDeployment,
+		Doc: "When that pod must be ready."},
+	{Path: "status.trial.failure", Type: api.TypeString, Owner: LoopDeployment,
+		Doc: "Why the newest revision was rolled back."},
+	{Path: "status.trial.passed", Type: api.TypeInt, Owner: LoopDeployment,
+		Doc: "The last earlier revision with which all pods were ready."},
+	{Path: "status.trial.pins", Type: api.TypeStrings, Owner: LoopDeployment,
+		Doc: "The versions of the configs that are on trial."},
+	{Path: "status.trial.passedPins", Type: api.TypeStrings, Owner: LoopDeployment,
+		Doc: "The last earlier versions with which all pods were ready."},
+	{Path: "status.trial.proven", Type: api.TypeBool, Owner: LoopDeployment,
+		Doc: "Whether the revision has passed, and only the configs are on trial."},
+	{Path: "status.trial.rejected", Type: api.TypeInt, Owner: LoopDeployment,
+		Doc: "The last revision that was rolled back."},
 	{Path: "status.address", Type: api.TypeString, Owner: service.LoopAddress,
 		Doc: "The deployment's random IPv6 address, which leads to its ready pods. It never changes."},
 	{Path: "status.slots.*.pod", Type: api.TypeString, Owner: LoopDeployment,
@@ -122,48 +151,9 @@ var groups = []api.Group{
 	{Path: "spec", Doc: "The desired state, which people write: the spec of a pod, the number of pods and the limits of a rollout."},
 	{Path: "lifecycle", Doc: "The point of its lifecycle that the deployment should reach, and how far its newest revision is rolled out."},
 	{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
-	{Path: "status.slots", Doc: "The pods, a map by slot. Slots beyond the replicas are the surge."},
+	{Path: "status.trial", Doc: "How the newest revision does. It can be rolled back until a minute after all pods were ready."},
+	{Path: "status.slots", Doc: "The first 32 pods, a map by slot. Slots beyond the replicas are the surge."},
 	{Path: "status.slots.*", Key: api.KeyName, Doc: "One pod."},
-}
-
-// podFields returns the fields of a pod's spec. Their defaults are filled in for the pods, not for
-// the deployment.
-func podFields() (fields []api.Field) {
-	for _, f := range pod.Kind().Table.Fields {
-		if !api.Below(f.Path, "spec") || f.Owner != api.People {
-			continue
-		}
-		if f.Default != "" {
-			f.Default, f.Computed = "", strings.Trim(f.Default, `"`)
-		}
-		fields = append(fields, f)
-	}
-	return fields
-}
-
-func podGroups() (list []api.Group) {
-	for _, g := range pod.Kind().Table.Groups {
-		if api.Below(g.Path, "spec") && g.Path != "spec.parent" {
-			list = append(list, g)
-		}
-	}
-	return list
-}
-
-// ofPods reports whether the field at a path is part of the spec of the pods.
-func ofPods(path string) bool {
-	return api.Below(path, "spec") && !slices.ContainsFunc(specFields, func(f api.Field) bool { return f.Path == path })
-}
-
-// podSpec returns the fields that make up the spec of the pods.
-func podSpec(f api.Fields) api.Fields {
-	spec := api.Fields{}
-	for path, v := range f {
-		if ofPods(path) {
-			spec[path] = v
-		}
-	}
-	return spec
 }
 
 // MaxReplicas is the maximum number of pods of a deployment.
@@ -183,6 +173,13 @@ func rules(c *api.Catalog, f api.Fields, add api.Report) {
 	}
 	if f["spec.surge"] == "0" && (f["spec.unavailable"] == "0" || !f.Has("spec.unavailable")) {
 		add("spec.surge", "surge and unavailable are both 0, so pods could never be updated; increase one of them")
+	}
+	add.DurationRange(f, "spec.rollback", 0, 24*time.Hour)
+	if f.Bool("spec.perMachine") && (cmp.Or(f["spec.replicas"], "1") != "1" || f.Has("spec.scaling")) {
+		add("spec.perMachine", "the machines determine the number of pods; leave out replicas and scaling")
+	}
+	if f.Bool("spec.perMachine") && pod.HasVolumes(f) {
+		add("spec.perMachine", "these pods can't follow a volume; mount a directory with machine: /PATH")
 	}
 	pod.CheckSpec(f, add)
 }

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
@@ -15,7 +16,7 @@ import (
 // Entry returns the service that a deployment is for its pods, in the form that machines use. It has
 // the ports of the containers.
 func Entry(o *lifecycle.Object) service.Spec {
-	s := service.Spec{Key: o.Key, Parent: o.Key.String(), PodNames: podNames(o.Key.Name, o.ID)}
+	s := service.Spec{Key: o.Key, Parent: o.Key.String(), PodNames: podset.Key(o.Key, o.ID, "").Name}
 	ports, taken := pod.Ports(o.Fields), map[uint16]bool{}
 	for _, name := range slices.Sorted(maps.Keys(ports)) {
 		port := ports[name]

@@ -2,8 +2,6 @@ package deployment
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 )
@@ -27,8 +26,17 @@ func Kind() lifecycle.Kind {
 		Loops:   []lifecycle.Loop{pods(), service.Address("spec.containers.*.ports", hasPorts)},
 		Derive:  derive,
 		Uses:    pod.Effects,
-		Rollout: &lifecycle.Rollout{Covers: ofPods, Percent: FieldPercent, Paused: FieldPaused},
+		Needs:   volumes,
+		Works:   works,
+		Rollout: &lifecycle.Rollout{Covers: own.Covers, Percent: FieldPercent, Paused: FieldPaused},
 	}
+}
+
+// works reports whether a deployment has converged, has gone back, or has lost only some of its pods since its rollout ended.
+func works(o *lifecycle.Object, converged bool) bool {
+	r := o.Results["pods"]
+	rolledOut := (r.Outputs.Has("status.trial.complete") || r.Outputs.Has("status.trial.proven")) && r.Outputs.Int("status.newest") == int64(o.Revisions.Newest)
+	return converged || r.Code == api.RolledBack || rolledOut && r.Phase != lifecycle.PhaseDone && r.Outputs.Int("status.ready") > 0
 }
 
 // pods creates a deployment's pods, and moves them from one revision to the other as the lifecycle
@@ -39,9 +47,9 @@ func pods() lifecycle.Loop {
 		Steps: []lifecycle.Step{{
 			Name:     "pods",
 			Where:    lifecycle.OnExecutor,
-			Reads:    []string{"spec", FieldPercent, FieldPaused, "revisions", "children", "scaling"},
+			Reads:    []string{"spec", FieldPercent, FieldPaused, FieldRetry, "alarm", "machines", "revisions", "children", "scaling"},
 			Feedback: []string{"scaling"}, // a loop may scale according to the pods
-			Outputs:  []string{"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots"},
+			Outputs:  []string{"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots", "status.trial"},
 			Timeout:  10 * time.Minute, // without progress of any pod
 			Children: "Pod",
 			Manage:   managePods,
@@ -53,21 +61,46 @@ func pods() lifecycle.Loop {
 // revision and the state of each slot's pod.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	fields := api.Fields{"revisions.newest": api.Int(int64(o.Revisions.Newest))}
-	if o.Revisions.Previous > 0 {
-		fields["revisions.previous"] = api.Int(int64(o.Revisions.Previous))
-		for path, v := range podSpec(o.Revisions.Before) {
+	previous, trial := fallback(o)
+	if trial = trial && patience(o.Fields) > 0; trial {
+		fields["revisions.trial"] = api.Bool(o.Results["pods"].Outputs.Has("status.trial.failure"))
+		podset.Alarm(v, o, "status.trial.deadline", fields)
+	}
+	if previous.Number > 0 {
+		fields["revisions.previous"] = api.Int(int64(previous.Number))
+		for path, v := range own.Spec(previous.Fields) {
 			fields[before+path] = v
 		}
 	}
-	for path, spec := range map[string]api.Fields{newestPins: o.Fields, before + pod.FieldPins: o.Revisions.Before} { // the order has no effect
+	for path, spec := range map[string]api.Fields{newestPins: o.Fields, before + pod.FieldPins: previous.Fields} { // the order has no effect
 		if pins := pod.Pins(o.Key.Namespace, spec, v); pins != "" {
 			fields[path] = pins
 		}
 	}
-	for _, c := range v.Children(o, LoopDeployment) {
-		at := "children." + strconv.FormatInt(c.Object.Fields.Int("spec.parent.slot"), 10)
-		fields[at+".template"] = api.Str(templateHash(c.Object.Fields))
+	deriveAwaited(o, v, fields)
+	machines := deriveMachines(o, v, fields)
+	children, templates := v.Children(o, LoopDeployment), map[string]bool{}
+	for i, c := range children {
+		slot := int(c.Object.Fields.Int("spec.parent.slot"))
+		if o.Fields.Bool("spec.perMachine") || c.Object.Fields.Has(pod.FieldMachine) {
+			if slot = slices.Index(machines, c.Object.Fields.String(pod.FieldMachine)); slot < 0 {
+				slot = 2*MaxReplicas + i // beyond any surge
+				fields[fmt.Sprint("children.", slot, ".name")] = api.Str(c.Object.Key.Name)
+			}
+		}
+		at := "children." + strconv.Itoa(slot)
+		if trial {
+			deriveTrouble(c, at, fields)
+		}
+		if fields.Has(awaited) && exempt(o, c) {
+			fields[at+".exempt"] = "true"
+		}
+		fields[at+".template"] = api.Str(podset.Hash(c.Object.Fields))
 		fields[at+".state"] = api.Str(c.String())
+		templates[fields[at+".template"]] = true
+	}
+	if trial && len(templates) > 1 {
+		deriveYoung(children, v, fields)
 	}
 	if loop := o.Fields.String("spec.scaling"); loop != "" {
 		if n, ok := o.Field(api.LoopStatus(loop) + ".replicas"); ok {
@@ -75,6 +108,28 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 	}
 	return fields
+}
+
+// deriveMachines adds and returns the machines that get one pod each, by slot.
+func deriveMachines(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields) (names []string) {
+	if !o.Fields.Bool("spec.perMachine") {
+		return nil
+	}
+	v.Follow(api.Key{Kind: "Machine"})
+	silent := 0
+	for _, m := range v.Objects("Machine") {
+		lacks := func(label string) bool {
+			return m.Fields[api.Child("spec.labels", label)] != o.Fields[api.Child("spec.require", label)]
+		}
+		if !v.Belongs(m.Key.Name) || m.Fields.String("lifecycle.target") == api.TargetDrained || slices.ContainsFunc(o.Fields.Keys("spec.require"), lacks) {
+			continue
+		}
+		if fields[fmt.Sprint("machines.", len(names))], names = api.Str(m.Key.Name), append(names, m.Key.Name); !v.Member(m.Key.Name).Alive {
+			silent++
+		}
+	}
+	fields["machines.count"], fields["machines.silent"] = api.Int(len(names)), api.Int(silent)
+	return names
 }
 
 // before is the prefix of the derived fields with the spec of the previous revision.
@@ -91,22 +146,10 @@ func replicasOf(f api.Fields) int64 {
 	if f.Has("scaling.replicas") {
 		n = f.Int("scaling.replicas")
 	}
-	return min(max(n, 0), MaxReplicas)
-}
-
-var podTable = api.NewCatalog(nil, pod.Kind().Table)
-
-// templateHash identifies a pod spec. It includes the defaults, so that writing out a default does
-// not change the template.
-func templateHash(spec api.Fields) string {
-	effective := podTable.Effective("Pod", spec)
-	h := sha256.New()
-	for _, path := range effective.Paths() {
-		if api.Below(path, "spec") && !api.Below(path, "spec.parent") || path == pod.FieldPins {
-			fmt.Fprintf(h, "%q=%s\n", path, effective[path])
-		}
+	if f.Has("machines.count") {
+		n = f.Int("machines.count")
 	}
-	return hex.EncodeToString(h.Sum(nil)[:6])
+	return min(max(n, 0), MaxReplicas)
 }
 
 // deployment is the state of a decision about a Deployment.
@@ -122,27 +165,49 @@ type deployment struct {
 }
 
 // managePods decides which pods should exist, within the bounds of the rollout.
-func managePods(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
+func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
 	d := newDeployment(in)
 	b := bounds{
 		replicas: int(replicasOf(in.Fields)), surge: int(in.Fields.Int("spec.surge")),
 		unavailable: int(in.Fields.Int("spec.unavailable")),
 	}
-	if d.keepsData() { // an additional pod would begin with empty volumes
+	if d.keepsData() { // an additional pod would begin with empty volumes, or be a second writer
 		b.surge, b.unavailable = 0, max(b.unavailable, 1)
 	}
-	paused := in.Fields.Bool(FieldPaused)
-	moves := roll(d.slots, d.want, b, paused)
+	if in.Fields.Bool("spec.perMachine") {
+		b.surge, b.unavailable = 0, max(b.unavailable, 1)+int(in.Fields.Int("machines.silent"))
+	}
+	paused, trial := in.Fields.Bool(FieldPaused), d.try(v.Now())
+	// Pods return only once the failure is recorded. It would vanish with them.
+	back := trial.Has("failure") && in.Fields.Bool("revisions.trial") && slices.Contains(d.want, d.newest)
+	var good, message string
+	if back {
+		good, message = d.retreat(trial)
+		d.want = slices.Repeat([]string{good}, len(d.want))
+	}
+	if in.Fields.Has(young) && !back {
+		b.unavailable = -len(d.slots) // no pod can be spared
+	}
 	var children []lifecycle.Child
-	for _, m := range moves {
+	for _, m := range roll(d.slots, d.allowed(), b, paused) {
 		children = append(children, d.child(m))
 	}
-	return d.status(), children, d.unfinished(paused)
+	out, err := d.status(), d.unfinished(paused)
+	for name, value := range trial { // the order has no effect
+		out["status.trial."+name] = value
+	}
+	if back && err == nil {
+		err = &lifecycle.Error{Code: api.RolledBack, Wait: true, Outputs: out, Message: message + ": " + trial.String("failure")}
+	}
+	if err == nil && in.Fields["machines.count"] == "0" && len(in.Fields.Keys("spec.require")) > 0 {
+		err = &lifecycle.Error{Code: api.LabelMissing, Wait: true, Outputs: out, Message: "it has no pods: each machine is drained, or lacks a label of spec.require"}
+	}
+	return out, children, err
 }
 
 func newDeployment(in lifecycle.Inputs) *deployment {
 	d := &deployment{in: in, templates: map[string]api.Fields{}, revs: map[string]int64{}, running: map[int]bool{}}
-	spec := podSpec(in.Fields)
+	spec := own.Spec(in.Fields)
 	if pins, ok := in.Fields[newestPins]; ok {
 		spec[pod.FieldPins] = pins
 	}
@@ -169,15 +234,33 @@ func newDeployment(in lifecycle.Inputs) *deployment {
 
 // template adds the spec of a revision's pods, and returns its hash.
 func (d *deployment) template(spec api.Fields, revision string) (hash string) {
-	hash = templateHash(spec)
+	hash = podset.Hash(spec)
 	d.templates[hash], d.revs[hash] = spec, d.in.Fields.Int(revision)
 	return hash
+}
+
+// volumes returns the volumes of the pods in all slots.
+func volumes(key api.Key, f api.Fields) (list []lifecycle.Need) {
+	if !pod.HasVolumes(f) {
+		return nil
+	}
+	const id = "000000" // the names of volumes don't depend on it
+	spec, replicas := own.Spec(f), int64(1)
+	if f.Has("spec.replicas") {
+		replicas = replicasOf(f)
+	}
+	spec["spec.parent.object"], spec["spec.parent.id"] = api.Str(key.String()), api.Str(id)
+	for slot := range int(replicas) {
+		spec["spec.parent.slot"] = api.Int(slot)
+		list = append(list, pod.Volumes(podset.Key(key, id, strconv.Itoa(slot)), spec)...)
+	}
+	return list
 }
 
 // keepsData reports whether the pods of either revision have volumes.
 func (d *deployment) keepsData() bool {
 	for _, spec := range d.templates {
-		if len(spec.Keys("spec.volumes")) > 0 {
+		if pod.HasVolumes(spec) {
 			return true
 		}
 	}
@@ -205,23 +288,27 @@ func (d *deployment) child(m move) lifecycle.Child {
 		return c
 	}
 	c.Fields, c.Revision = d.templates[m.template], uint64(d.revs[m.template])
+	if machine := d.machine(m.slot); machine != "" {
+		c.Fields = c.Fields.Clone()
+		c.Fields[pod.FieldMachine] = api.Str(machine)
+	}
 	c.Note = fmt.Sprintf("revision %d of %s", c.Revision, d.in.Key)
 	return c
 }
 
-// maxChildPrefix leaves room in a name for the identity and the slot.
-const maxChildPrefix = 63 - len("-012345-9999")
-
-// podNames returns the beginning of the names of a deployment's pods, which their slot follows. It
-// derives from the deployment's identity, so that every peer chooses the same names.
-func podNames(name, id string) string {
-	name = strings.TrimRight(name[:min(len(name), maxChildPrefix)], "-")
-	return fmt.Sprintf("%s-%s-", name, id[:6])
+// machine returns the machine of a slot, or "" if it may be any.
+func (d *deployment) machine(slot int) string {
+	return d.in.Fields.String(fmt.Sprint("machines.", slot))
 }
 
 func (d *deployment) key(slot int) api.Key {
-	return api.Key{Kind: "Pod", Namespace: d.in.Key.Namespace, Name: podNames(d.in.Key.Name, d.in.ID) + strconv.Itoa(slot)}
+	key := podset.Key(d.in.Key, d.in.ID, cmp.Or(d.machine(slot), strconv.Itoa(slot)))
+	key.Name = cmp.Or(d.in.Fields.String(fmt.Sprint("children.", slot, ".name")), key.Name)
+	return key
 }
+
+// listed is the number of slots in the status. A result is written whole, and its size is limited.
+const listed = 32
 
 // status returns the outputs: the pods by slot, the counts and the revisions.
 func (d *deployment) status() lifecycle.Outputs {
@@ -229,6 +316,15 @@ func (d *deployment) status() lifecycle.Outputs {
 	ready, updated := 0, 0
 	for _, s := range d.slots {
 		if s.leaving {
+			continue
+		}
+		if s.serving {
+			ready++
+		}
+		if s.template == d.newest {
+			updated++
+		}
+		if s.index >= listed {
 			continue
 		}
 		at := fmt.Sprintf("status.slots.%d.", s.index)
@@ -239,12 +335,6 @@ func (d *deployment) status() lifecycle.Outputs {
 			out[at+"running"] = api.Int(rev)
 		} else if before, ok := d.in.Previous[at+"running"]; ok {
 			out[at+"running"] = before
-		}
-		if s.serving {
-			ready++
-		}
-		if s.template == d.newest {
-			updated++
 		}
 	}
 	out["status.replicas"] = api.Int(len(d.want))
@@ -278,6 +368,8 @@ func (d *deployment) unfinished(paused bool) error {
 		}
 	}
 	switch {
+	case !paused && !slices.Equal(d.allowed(), d.want):
+		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
 	case good < len(d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods run their revision and are ready", good, len(d.want))}
 	case beyond == 1:

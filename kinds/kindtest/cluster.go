@@ -123,3 +123,11 @@ func (c *Cluster) Routes(except string) api.Fields { return c.RoutesTo(except) }
 func (c *Cluster) Ask(name string) { c.Asked = append(c.Asked, name) }
 
 func (c *Cluster) WakeAt(t time.Time) { c.Wakes = append(c.Wakes, t) }
+
+func (c *Cluster) Follow(key api.Key) (*lifecycle.Object, bool) { return c.Object(key) }
+
+func (c *Cluster) Users(api.Key) []*lifecycle.Object { return nil }
+
+func (c *Cluster) Cached(_ *lifecycle.Object, compute func() any) any { return compute() }
+
+func (c *Cluster) Cluster() lifecycle.Cluster { return c }

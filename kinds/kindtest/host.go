@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/volumes/volumetest"
 )
 
 // Host is a fake machine. It does at once what steps ask for, and runs containers in memory. A
@@ -16,6 +17,7 @@ type Host struct {
 	Exits map[string]bool  // containers that have exited
 	Specs []host.ContainerSpec
 	Pod   host.PodSandbox
+	Disk  volumetest.Disk
 	Plan  host.RoutePlan
 	Full  string // the message for a full disk, or empty
 	// Rebuilt is part of the digest of every tag. Change it to simulate a rebuilt image.
@@ -34,14 +36,13 @@ func NewHost() *Host {
 func (h *Host) Images() host.Images         { return images{h} }
 func (h *Host) Containers() host.Containers { return containers{h} }
 func (h *Host) Network() host.Network       { return network{h} }
-func (h *Host) Volumes() host.Volumes       { return volumes{h} }
+func (h *Host) Volumes() host.Volumes       { return &h.Disk }
 func (h *Host) Facts() host.Facts           { return facts{h} }
 
 type (
 	images     struct{ h *Host }
 	containers struct{ h *Host }
 	network    struct{ h *Host }
-	volumes    struct{ h *Host }
 	facts      struct{ h *Host }
 )
 
@@ -84,12 +85,6 @@ func (n network) Routes(_ context.Context, plan host.RoutePlan) error {
 	n.h.Plan = plan
 	return n.h.Fails["network"]
 }
-
-func (v volumes) Ensure(_ context.Context, d host.VolumeDir) (string, error) {
-	return "/volumes/" + d.PodID + "/" + d.Name, v.h.Fails["volumes"]
-}
-
-func (v volumes) Release(context.Context, string) error { return v.h.Fails["volumes"] }
 
 func (f facts) Probe(context.Context) (host.MachineFacts, error) {
 	return host.MachineFacts{CPU: 4000, Memory: 8 << 30, OS: "Debian 12", Kernel: "6.1", Architecture: "amd64", Version: "1", Level: 1, Address: "192.0.2.1"}, f.h.Fails["facts"]

@@ -41,6 +41,7 @@ func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Ou
 	ports := HostPorts(in.Fields)
 	path, err := h.Network().Attach(ctx, host.PodNetwork{
 		ID: in.ID, Name: in.Key.Name, Address: address, IPv4: in.Fields.String("spec.network.ipv4"), HostPorts: ports,
+		IPv4Names:  in.Fields.Bool("spec.network.ipv4Names"),
 		Interfaces: Interfaces(in.Fields),
 	})
 	if other := (*host.PortInUse)(nil); errors.As(err, &other) {

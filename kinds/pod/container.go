@@ -1,7 +1,9 @@
 package pod
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,11 +29,13 @@ func container() lifecycle.Loop {
 				"status.machine", "spec.containers.*.image", "spec.containers.*.command", "spec.containers.*.args",
 				"spec.containers.*.env", "spec.containers.*.workdir", "spec.containers.*.user", "spec.containers.*.ports",
 				"spec.containers.*.resources", "spec.containers.*.mounts",
+				"spec.containers.*.security", "spec.containers.*.groups", "spec.containers.*.devices", "spec.containers.*.ulimits",
+				"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin", "spec.host", "spec.sysctls", "spec.hostname", "spec.extraHosts",
 				"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
-				"status.images", "status.network.namespace", "status.volumes", "status.data.*.fixed",
+				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
 			},
-			Outputs: []string{"status.containers", "status.running", "status.fence"},
+			Outputs: []string{"status.containers", "status.running", "status.fence", "status.mounted"},
 			Timeout: 2 * time.Minute,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: time.Minute},
 			Do:      host.Do(start),
@@ -42,43 +46,72 @@ func container() lifecycle.Loop {
 }
 
 func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if in.Done && (in.Fields.Has(FieldTicket) || len(in.Fields.Keys("status.volumes")) > 0) && allExited(in.Fields, in.Previous) {
+		return in.Previous, nil // it has no claim to its ticket or its volumes any more
+	}
+	if out, err := redeem(ctx, h, in); out != nil || err != nil {
+		return out, err
+	}
+	specs := containerSpecs(in)
+	dirs, err := addVolumes(ctx, h, in, specs)
+	if err != nil {
+		return nil, err
+	}
 	fence, err := hold(ctx, h, in)
 	if err != nil {
 		return nil, err
 	}
-	specs := containerSpecs(in)
 	if fence != "" {
 		for i := range specs {
 			specs[i].Env[FenceVariable] = fence
 		}
 	}
 	used := addData(h, in, specs)
-	statuses, err := h.Containers().Ensure(ctx, sandbox(h, in), specs)
-	if err == nil {
+	box := sandbox(h, in)
+	box.Awaits = func(s host.ContainerStatus) bool { return awaits(ctx, h, in, s) }
+	statuses, err := h.Containers().Ensure(ctx, box, specs)
+	if err == nil && len(statuses) == len(specs) {
 		err = pruneData(h, in.ID, used) // the old containers have ended
 	}
 	if err != nil {
 		return nil, err
 	}
 	out := lifecycle.Outputs{}
-	running := true
+	running := len(statuses) == len(specs)
 	for _, s := range statuses {
 		at := "status.containers." + s.Name + "."
 		out[at+"id"] = api.Str(s.ID)
 		out[at+"restarts"] = api.Int(s.Restarts)
 		if s.Exited {
 			out[at+"exit"] = api.Int(s.ExitCode)
-			running = false
+			if s.OverDisk {
+				out[at+"overDisk"] = "true"
+			}
+			running = running && roleOf(in.Fields, s.Name) == host.RoleInit
 			continue
 		}
 		out[at+"pid"] = api.Int(s.PID)
 		out[at+"started"] = api.Time(s.StartedAt)
+		if paths := unmounted(ctx, h, in.Fields, s); len(paths) > 0 {
+			out[at+"unmounted"] = api.List(paths...)
+		}
 	}
 	out["status.running"] = api.Bool(running)
 	if fence != "" {
 		out["status.fence"] = fence
 	}
-	return out, nil
+	if allExited(in.Fields, out) {
+		dirs = nil
+	}
+	if len(dirs) > 0 {
+		out["status.mounted"] = api.List(in.Fields.Keys("status.volumes")...)
+	}
+	return out, h.Volumes().Release(in.ID, dirs)
+}
+
+// allExited reports whether all containers of a spec have exited permanently.
+func allExited(spec, status api.Fields) bool {
+	return !slices.ContainsFunc(spec.Keys("spec.containers"), func(name string) bool { return !status.Has(api.Child("status.containers", name) + ".exit") })
 }
 
 // started returns the expected outputs of start: the containers run, with the IDs and processes of
@@ -89,7 +122,7 @@ func started(in lifecycle.Inputs) lifecycle.Outputs {
 		at := api.Child("status.containers", name)
 		exit := at + ".exit"
 		for path, v := range in.Previous {
-			if api.Below(path, at) && path != exit {
+			if api.Below(path, at) && (path != exit || roleOf(in.Fields, name) == host.RoleInit) {
 				out[path] = v
 			}
 		}
@@ -102,19 +135,24 @@ func stop(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
 	if err := h.Containers().Remove(ctx, in.ID); err != nil {
 		return err
 	}
-	return dropGuard(h, in)
+	return errors.Join(h.Volumes().Release(in.ID, nil), dropGuard(h, in))
 }
 
 func sandbox(h host.Host, in lifecycle.Inputs) host.PodSandbox {
-	f := in.Fields
-	return host.PodSandbox{
-		ID: in.ID, Namespace: in.Key.Namespace, Name: in.Key.Name, Hostname: in.Key.Name,
+	f, machine := in.Fields, netstack.MachineAddress(h.Facts().OwnPrefix())
+	s := host.PodSandbox{
+		ID: in.ID, Namespace: in.Key.Namespace, Name: in.Key.Name, Hostname: cmp.Or(f.String("spec.hostname"), in.Key.Name),
+		Hosts: hostsFile(f, machine),
 		NetNS: f.String("status.network.namespace"),
 		Stop:  host.StopSpec{Signal: f.String("spec.stop.signal"), Grace: f.Duration("spec.stop.grace")},
 		Rerun: f["lifecycle.restart"],
 		// The pod uses its own machine as its name server.
-		Resolv: netstack.Resolv(netstack.MachineAddress(h.Facts().OwnPrefix()), in.Key.Namespace),
+		Resolv: netstack.Resolv(machine, in.Key.Namespace),
 	}
+	if shares(f, "network") {
+		s.NetNS, s.Resolv = "", ""
+	}
+	return s
 }
 
 func containerSpecs(in lifecycle.Inputs) []host.ContainerSpec {
@@ -132,8 +170,8 @@ func containerSpec(f api.Fields, name string) host.ContainerSpec {
 		Command: f.Strings(at + "command"), Args: f.Strings(at + "args"),
 		WorkDir: f.String(at + "workdir"), User: f.String(at + "user"),
 		CPU: f.CPU(at + "resources.cpu"), Memory: f.Bytes(at + "resources.memory"), Processes: f.Int(at + "resources.processes"),
-		Restart: f.String("spec.restart"), Runtime: f.String("spec.runtime"),
-		Env: map[string]string{}, Ports: map[string]uint16{},
+		Role: roleOf(f, name), Restart: Restart(f, name), Runtime: f.String("spec.runtime"), Logs: f.Bytes(at + "resources.logs"), Isolation: isolation(f, name),
+		Disk: f.Bytes(at + "resources.disk"), Env: map[string]string{}, Ports: map[string]uint16{},
 	}
 	for _, k := range f.Keys(at + "env") {
 		if text := f.String(api.Child(at+"env", k)); len(references(text)) == 0 {
@@ -143,17 +181,6 @@ func containerSpec(f api.Fields, name string) host.ContainerSpec {
 	for _, k := range f.Keys(at + "ports") {
 		c.Ports[k] = uint16(f.Int(at + "ports." + k))
 	}
-	for _, volume := range f.Keys(at + "mounts") {
-		if sourceOf(f, at+"mounts."+volume) != "" {
-			continue
-		}
-		c.Mounts = append(c.Mounts, host.Mount{
-			Source:   f.String("status.volumes." + volume),
-			Target:   f.String(at + "mounts." + volume + ".path"),
-			ReadOnly: f.Bool(at + "mounts." + volume + ".readonly"),
-		})
-	}
-	sortMounts(c.Mounts)
 	return c
 }
 
@@ -175,6 +202,9 @@ func AfterExit(restart string, e host.Exit) (failed bool, code, message string) 
 		message = fmt.Sprintf("container %s was killed: the pod's lease ended, because this machine did not reach a majority of the voters in time to renew it", e.Container)
 	case e.Lost:
 		message = fmt.Sprintf("container %s ended when its machine went down, or when its containerd shim was killed", e.Container)
+	case e.OverDisk:
+		code = api.OverDiskLimit
+		message = fmt.Sprintf("container %s was killed: its files outside of mounts took more space than resources.disk", e.Container)
 	case e.OOM && e.Memory == 0:
 		code = api.OutOfMemory
 		message = fmt.Sprintf("container %s was killed: it has no memory limit, and the machine's pods used all memory that they can have", e.Container)

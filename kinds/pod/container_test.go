@@ -27,7 +27,7 @@ func TestContainerSpec(t *testing.T) {
 		"spec.runtime": `"crun"`, "spec.stop.grace": `"3s"`, "lifecycle.restart": "2",
 	})
 	fields["status.images.app"], fields["status.network.namespace"] = `"sha256:1"`, `"/run/netns/id"`
-	fields["status.volumes.data"], fields["status.volumes.cache"] = `"/volumes/data"`, `"/volumes/cache"`
+	fields["spec.containers.app.mounts.data.machine"], fields["spec.containers.app.mounts.cache.machine"] = `"/volumes/data"`, `"/volumes/cache"`
 	if _, err := start(context.Background(), fake, kindtest.Inputs(fields)); err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestContainerSpec(t *testing.T) {
 	if !reflect.DeepEqual(fake.Specs, want) {
 		t.Errorf("got  %+v\nwant %+v", fake.Specs, want)
 	}
-	if p := fake.Pod; p.ID != "id" || p.Hostname != "web" || p.NetNS != "/run/netns/id" || p.Stop.Signal != "SIGTERM" || p.Stop.Grace.Seconds() != 3 || p.Rerun != "2" {
+	if p := fake.Pod; p.ID != "id" || p.Hostname != "web" || p.NetNS != "/run/netns/id" || p.Stop.Signal != "" || p.Stop.Grace.Seconds() != 3 || p.Rerun != "2" {
 		t.Errorf("the pod around it: %+v", p)
 	}
 }
@@ -71,7 +71,6 @@ func TestErrorsSayWhere(t *testing.T) {
 	}{
 		{"image", pull, "broken"},
 		{"network", attach, "on a"},
-		{"volumes", mount, "volume data on a"},
 		{"containers", start, "broken"},
 	} {
 		fake := kindtest.NewHost()

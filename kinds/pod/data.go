@@ -71,7 +71,7 @@ func provided(in lifecycle.Inputs) lifecycle.Outputs {
 		uses := usesOf(in.Fields, container)
 		fixed, live := fmt.Sprintf("%q", referringEnv(in.Fields, container)), ""
 		for _, u := range uses {
-			fixed += fmt.Sprintf("%q %q %q", u.source, u.name, u.mount)
+			fixed += fmt.Sprintf("%q %q %q", u.source, u.name, u.mount) + in.Fields[u.field(container, "executable")] + in.Fields[u.field(container, "unpack")]
 			if versions := fmt.Sprintf("%q", u.versions(pins)); u.live {
 				live += versions
 			} else {
@@ -83,6 +83,11 @@ func provided(in lifecycle.Inputs) lifecycle.Outputs {
 		}
 	}
 	return out
+}
+
+// field returns the path of a field of the mount.
+func (u use) field(container, name string) string {
+	return api.Join("spec", "containers", container, "mounts", u.mount, name)
 }
 
 // referringEnv returns the environment variables that contain references.
@@ -121,7 +126,13 @@ func provideOne(ctx context.Context, h host.Host, in lifecycle.Inputs, container
 			return err
 		}
 		if u.mount != "" {
-			content.Mounts[u.mount] = values[u]
+			var executable []string
+			if content.Mounts[u.mount] = values[u]; in.Fields.Bool(u.field(container, "unpack")) {
+				if content.Mounts[u.mount], executable, err = config.Unpack(values[u]); err != nil {
+					return api.Errorf(api.StepFailed, "%s: %v", u.source, err)
+				}
+			}
+			put(&content.Executable, u.mount, append(executable, in.Fields.Strings(u.field(container, "executable"))...))
 		}
 	}
 	for variable, text := range content.Env {
@@ -152,7 +163,11 @@ func addData(h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (used
 				continue
 			}
 			target := in.Fields.String(api.Join("spec", "containers", c.Name, "mounts", u.mount, "path"))
-			c.Mounts = append(c.Mounts, host.Mount{Source: path.Join(provider.Data().MountDir(id, u.mount), path.Base(u.name)), Target: target, ReadOnly: true})
+			if n := slices.IndexFunc(c.Mounts, func(m host.Mount) bool { return m.Target == target }); n >= 0 { // a volume
+				c.Mounts[n].Files, c.Mounts[n].File = provider.Data().MountDir(id, u.mount), u.name
+				continue
+			}
+			c.Mounts = append(c.Mounts, host.Mount{Source: path.Join(provider.Data().MountDir(id, u.mount), path.Clean("/"+u.name)), Target: target, ReadOnly: true})
 		}
 		sortMounts(c.Mounts)
 	}

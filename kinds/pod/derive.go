@@ -17,14 +17,16 @@ const (
 	StandingRemoved = "removed"
 )
 
-// derive adds the fields that a pod reads of its machine, below "machine.", and of configs and secrets.
+// derive adds the fields that a pod reads of its machine, below "machine.", and of volumes, configs and secrets.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	name, placed := o.Field("status.machine")
-	if !placed {
-		return nil
+	machine, fields := text(name), make(api.Fields, 4)
+	if HasVolumes(o.Fields) {
+		deriveVolumes(o, v, fields)
 	}
-	machine := text(name)
-	fields := make(api.Fields, 4)
+	if !placed {
+		return fields
+	}
 	fields["machine.standing"] = api.Str(machineStanding(o, machine, v))
 	deriveProbed(o, fields)
 	if pins, ok := o.Fields[FieldPins]; ok {
@@ -82,7 +84,7 @@ func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) s
 	if !v.Belongs(machine) {
 		return StandingRemoved
 	}
-	if m, ok := v.Object(api.Key{Kind: "Machine", Name: machine}); ok && m.Fields.String("lifecycle.target") == api.TargetDrained {
+	if m, ok := v.Object(api.Key{Kind: "Machine", Name: machine}); ok && m.Fields.String("lifecycle.target") == api.TargetDrained && !startedOnce(o) {
 		return StandingDrained
 	}
 	member := v.Member(machine)
@@ -100,30 +102,21 @@ func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) s
 	return StandingGood
 }
 
+// startedOnce reports whether a pod has used its ticket, so that it could not start anywhere else.
+func startedOnce(o *lifecycle.Object) bool {
+	return o.Fields.Has(FieldTicket) && len(o.Results["container"].Outputs) > 0
+}
+
 // Finished reports whether all containers of a pod have ended and are not to be started again. On
 // another machine they would be, so the pod stays where it is.
 func Finished(o *lifecycle.Object, v lifecycle.Cluster) bool {
-	if o.Fields.String("spec.restart") == host.RestartAlways {
-		return false
-	}
-	for _, name := range o.Fields.Keys("spec.containers") {
-		if !o.Results["container"].Outputs.Has(api.Child("status.containers", name) + ".exit") {
-			return false
-		}
-	}
-	return v.Done(o, "container")
+	return o.Fields.String("spec.restart") != host.RestartAlways && allExited(o.Fields, o.Results["container"].Outputs) && v.Done(o, "container")
 }
 
-// WaitsForMachine reports whether a pod stays on its machine however long that is silent. This is
-// the default for pods with volumes.
+// WaitsForMachine reports whether a pod stays on its machine however long that is silent. A pod with volumes
+// leaves only with them.
 func WaitsForMachine(pod api.Fields) bool {
-	switch pod.String("spec.onLoss") {
-	case LossWait:
-		return true
-	case LossFailover:
-		return len(pod.Keys("spec.volumes")) > 0
-	}
-	return false
+	return pod.String("spec.onLoss") == LossWait || pod.Has(FieldMachine) || HasVolumes(pod)
 }
 
 // Home returns a pod's address and the machine that has connected it. While a pod moves, that is

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -26,8 +27,10 @@ type Prober interface {
 // Generation identifies one run of a container. It changes with each start.
 func Generation(status api.Fields, container string) string {
 	at := api.Child("status.containers", container)
-	return fmt.Sprintf("%s %d", status.String(at+".id"), status.Int(at+".pid"))
+	return generation(status.String(at+".id"), status.Int(at+".pid"))
 }
+
+func generation(id string, pid int64) string { return fmt.Sprintf("%s %d", id, pid) }
 
 // gates are the probes that determine a pod's readiness.
 var gates = []string{ProbeStartup, ProbeReadiness}
@@ -48,6 +51,9 @@ func deriveProbed(o *lifecycle.Object, fields api.Fields) {
 			status = o.Status()
 		}
 		fields[api.Child("probed", container)] = api.Str(Generation(status, container))
+		if roleOf(o.Fields, container) == host.RoleSidecar {
+			fields[api.Child(derivedAwaited, container)] = "true"
+		}
 	}
 }
 
@@ -83,19 +89,44 @@ func FailedExit(status api.Fields) (container string, code int64) {
 	return "", 0
 }
 
+// exitReason returns the error code and the message for the container that [FailedExit] returns.
+func exitReason(status api.Fields, container string) (code, message string) {
+	at := api.Child("status.containers", container)
+	_, code, message = AfterExit(host.RestartAlways, host.Exit{Container: container, Code: uint32(status.Int(at + ".exit")), OverDisk: status.Bool(at + ".overDisk")})
+	return code, message
+}
+
 // ready decides whether a pod is ready: it runs, and the startup and readiness probes of every
 // container pass. Reports about an older run are ignored.
 func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	if container, code := FailedExit(in.Fields); code != 0 {
-		message := fmt.Sprintf("container %s exited with code %d, and won't be restarted", container, code)
-		return nil, &lifecycle.Error{Code: api.ContainerExited, Message: message, Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
+	if container, code := FailedExit(in.Fields); code != 0 && !in.Fields.Has(FieldTicket) { // otherwise its job reports that
+		reason, message := exitReason(in.Fields, container)
+		return nil, &lifecycle.Error{Code: reason, Message: message + ", and won't be restarted", Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
 	}
 	if !in.Fields.Bool("status.running") {
+		sidecars := slices.DeleteFunc(in.Fields.Keys("probed"), func(name string) bool {
+			return roleOf(in.Fields, name) != host.RoleSidecar || in.Fields.Has(api.Child("status.containers", name)+".exit")
+		})
+		if out, err := passed(v, in, sidecars); err != nil {
+			return out, err
+		}
+		if name := initializing(in.Fields); name != "" {
+			return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: fmt.Sprintf("init container %s has not ended yet", name)}
+		}
+		ended := func(name string) bool { return roleOf(in.Fields, name) == "" } // the step reads only exits
+		if len(sidecars) > 0 && !slices.ContainsFunc(in.Fields.Keys("status.containers"), ended) {
+			return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: "the containers after the sidecars are about to start"}
+		}
 		return lifecycle.Outputs{"status.ready": "false"}, nil
 	}
+	return passed(v, in, in.Fields.Keys("probed"))
+}
+
+// passed decides by the probes of some containers.
+func passed(v lifecycle.View, in lifecycle.Inputs, containers []string) (lifecycle.Outputs, error) {
 	prober, _ := v.(Prober)
 	var waits []string
-	for _, container := range in.Fields.Keys("probed") {
+	for _, container := range containers {
 		health, known := Health{}, false
 		if prober != nil {
 			health, known = prober.Health(in.ID, container)

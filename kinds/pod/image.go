@@ -21,7 +21,7 @@ func image() lifecycle.Loop {
 			Name:     "image",
 			Requires: []string{"admit"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "spec.containers.*.image", "lifecycle.restart"},
+			Reads:    []string{"status.machine", "spec.containers.*.image", "spec.containers.*.refresh", "lifecycle.restart"},
 			Outputs:  []string{"status.images", "status.resolved"},
 			Timeout:  10 * time.Minute,
 			Retry:    lifecycle.Retry{Base: time.Second, Max: 30 * time.Second},
@@ -35,7 +35,13 @@ func pull(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outp
 	for _, name := range in.Fields.Keys("spec.containers") {
 		ref := in.Fields.String("spec.containers." + name + ".image")
 		resolved := fmt.Sprintf("%s at restart %d", ref, in.Fields.Int("lifecycle.restart"))
-		digest, err := resolve(ctx, h.Images(), ref, in.Previous.String("status.images."+name), in.Previous.String("status.resolved."+name), resolved)
+		before := in.Previous.String("status.resolved." + name)
+		if refresh := in.Fields.String("spec.containers." + name + ".refresh"); refresh != "" {
+			if resolved += " and refresh " + refresh; before != resolved {
+				before = ref + " " // even a new pod doesn't trust the machine's tag
+			}
+		}
+		digest, err := resolve(ctx, h.Images(), ref, in.Previous.String("status.images."+name), before, resolved)
 		if err != nil {
 			return nil, err
 		}

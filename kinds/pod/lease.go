@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -18,7 +19,7 @@ const FenceVariable = "STARLING_FENCE"
 // hold returns the fencing number for the pod's containers, and guards them. If the pod needs no
 // lease, hold returns "" and removes the guard that it may have from before.
 func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (string, error) {
-	if in.Fields.String("spec.onLoss") != LossFailover {
+	if in.Fields.String("spec.onLoss") != LossFailover && len(Leases(in.Fields)) == 0 {
 		return "", dropGuard(h, in)
 	}
 	leaser, ok := h.(host.Leaser)
@@ -38,4 +39,38 @@ func dropGuard(h host.Host, in lifecycle.Inputs) error {
 		return leaser.Leases().Drop(in.ID)
 	}
 	return nil
+}
+
+// Leases returns the fencing numbers of the leases of a pod's volumes, by ID.
+func Leases(status api.Fields) map[string]uint64 {
+	fences := map[string]uint64{}
+	for _, id := range status.Keys("status.leases") {
+		fences[id] = uint64(status.Int(api.Child("status.leases", id)))
+	}
+	return fences
+}
+
+// FieldTicket is the field by which a parent lets a pod start at most once.
+const FieldTicket = "spec.parent.ticket"
+
+// ExitUnknown is the exit code of the containers of a pod whose ticket another start has.
+const ExitUnknown = -1
+
+// TicketID returns the ID of the lease that is a pod's ticket.
+func TicketID(podID string) string { return podID + "-ticket" }
+
+// redeem waits for the pod's ticket, if it needs one. It returns the outputs for a pod that must not start.
+func redeem(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	leaser, ok := h.(host.Leaser)
+	if !ok || in.Done || !in.Fields.Has(FieldTicket) {
+		return nil, nil
+	}
+	if l, err := leaser.Leases().Await(ctx, TicketID(in.ID)); err != nil || !l.Taken {
+		return nil, err
+	}
+	out := lifecycle.Outputs{"status.running": "false"}
+	for _, name := range in.Fields.Keys("spec.containers") {
+		out[api.Child("status.containers", name)+".exit"] = api.Int(ExitUnknown)
+	}
+	return out, nil
 }

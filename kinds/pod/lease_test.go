@@ -19,7 +19,7 @@ func (h guardedHost) Leases() host.Leases { return h }
 
 func (h guardedHost) Hold(_ context.Context, podID string) (host.Lease, error) {
 	h.guarded[podID] = true
-	return host.Lease{PodID: podID, Held: true, Fence: 7}, nil
+	return host.Lease{ID: podID, Held: true, Fence: 7}, nil
 }
 
 func (h guardedHost) Tell(host.Lease) {}
@@ -47,3 +47,5 @@ func TestGuardEndsWithTheNeedForIt(t *testing.T) {
 		}
 	}
 }
+
+func (h guardedHost) Await(context.Context, string) (host.Lease, error) { return host.Lease{}, nil }

@@ -16,9 +16,10 @@ func Kind() lifecycle.Kind {
 			{Name: api.TargetRunning, Goal: true, Requires: []string{"container"},
 				Doc: "All containers run that should."},
 		},
-		Loops:   []lifecycle.Loop{scheduler(), admission(), image(), address(), networking(), volume(), objects(), data(), container(), readiness()},
+		Loops:   []lifecycle.Loop{scheduler(), admission(), image(), address(), networking(), storage(), objects(), data(), container(), readiness()},
 		Derive:  derive,
 		Uses:    Effects,
+		Needs:   Volumes,
 		Reserve: Reservation,
 	}
 }

@@ -83,6 +83,9 @@ func unmet(others lifecycle.Others, self, key string, s lifecycle.Standing) (cod
 	if cycle := cycleOf(others, self, []string{self, key}); cycle != nil {
 		return api.RequirementCycle, strings.Join(cycle, " requires ") + ": each waits for the next, so none of them can start"
 	}
+	if s.Verdict == lifecycle.Converged && s.Goal == api.TargetReady {
+		return api.ObjectNotUp, fmt.Sprintf("it requires %s, which has not run yet", key)
+	}
 	if s.Verdict == lifecycle.Converged {
 		return api.ObjectNotUp, fmt.Sprintf("it requires %s, which is %s", key, s.Goal)
 	}

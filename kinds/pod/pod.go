@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/volume"
 )
 
 // The loops of a pod. They own its fields.
@@ -36,15 +37,12 @@ const (
 	ProbeLiveness  = "liveness"
 )
 
-// VolumeDirectory is the type of a volume that is a directory on the pod's machine.
-const VolumeDirectory = "directory"
-
 var table = api.Table{
 	Name: "Pod", Plural: "pods", Namespaced: true, Aliases: []string{"po"}, OnMachine: true, HasContainers: true,
 	Doc: "A pod is a set of containers that share one machine, one network namespace and one IPv6 address. " +
 		"After a change to its spec, only the steps that read the changed fields run again. Most changes restart the pod in place.",
-	Fields:   podFields,
-	Groups:   podGroups,
+	Fields:   slices.Concat(podFields, isolationFields, volume.Fields("spec.volumes.*")),
+	Groups:   slices.Concat(podGroups, isolationGroups, volume.Groups("spec.volumes.*")),
 	Rules:    func(_ *api.Catalog, f api.Fields, add api.Report) { CheckSpec(f, add) },
 	Complete: complete,
 	Moved:    Moved,
@@ -63,11 +61,8 @@ func complete(f api.Fields) {
 		return
 	}
 	f["spec.onLoss"] = api.Str(LossReplace)
-	for path := range f {
-		if api.Below(path, "spec.volumes") {
-			f["spec.onLoss"] = api.Str(LossWait)
-			return
-		}
+	if HasVolumes(f) {
+		f["spec.onLoss"] = api.Str(LossWait)
 	}
 }
 
@@ -92,9 +87,9 @@ var podGroups = []api.Group{
 	{Path: "spec.containers.*.hostPorts.*", Key: api.KeyName},
 	{Path: "spec.containers.*.resources", Doc: "The container's reservations and limits."},
 	{Path: "spec.containers.*.mounts", Doc: "Where volumes, configs and secrets are mounted in the container, by name."},
-	{Path: "spec.containers.*.mounts.*", Key: api.KeyName, Doc: "The volume of this name in spec.volumes, unless it names a config or secret."},
+	{Path: "spec.containers.*.mounts.*", Key: api.KeyName, Doc: "The volume of this name in spec.volumes, unless it names a volume, a directory of the machine, a config, a secret or a tmpfs."},
 	{Path: "spec.containers.*.probes", Doc: "Health checks that the machine runs against the container. Only changes of the pod's readiness are recorded."},
-	{Path: "spec.containers.*.probes.*", Key: probeKey, Doc: "The startup probe runs first; the others begin when it has passed, and if it fails, the container is restarted. The readiness probe decides status.ready. If the liveness probe fails, the container is restarted. Each probe has exactly one of http, tcp, grpc and exec."},
+	{Path: "spec.containers.*.probes.*", Key: probeKey, Doc: "The startup probe runs first; the others begin when it has passed, and if it fails, the container is restarted. The readiness probe decides status.ready. If the liveness probe fails, the container is restarted. Each probe has exactly one of http, tcp, grpc, exec and fromImage."},
 	{Path: "spec.require", Doc: "Labels that the machine must have, each with the same value."},
 	{Path: "spec.require.*", Key: api.KeyLabel},
 	{Path: "spec.stop", Doc: "How the pod's containers are stopped."},
@@ -104,14 +99,14 @@ var podGroups = []api.Group{
 	{Path: "spec.network.routes", Doc: "Additional routes through these interfaces, by name. The prefixes of their addresses need none."},
 	{Path: "spec.network.routes.*", Key: api.KeyName, Doc: "One route."},
 	{Path: "spec.volumes", Doc: "Storage that outlives the pod's containers, by name."},
-	{Path: "spec.volumes.*", Key: api.KeyName, Doc: "One volume. It is kept for 24 hours after the pod is deleted, for a new pod of the same name."},
+	{Path: "spec.volumes.*", Key: api.KeyName, Doc: "One volume. It becomes the Volume POD-NAME, or DEPLOYMENT-SLOT-NAME, which stays until a person deletes it."},
 	{Path: "spec.labels", Doc: "Labels of the pod, for Services, Allows and people to select it."},
 	{Path: "spec.labels.*", Key: api.KeyLabel},
 	{Path: "spec.parent", Doc: "The parent of the pod, written by the loop that created the pod."},
 	{Path: "lifecycle", Doc: "The point of its lifecycle that the pod should reach."},
 	{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
-	{Path: "status.dropped", Doc: "Volumes that an edit removed from the spec, by name."},
-	{Path: "status.dropped.*", Key: api.KeyName},
+	{Path: "status.leases", Doc: "The leases of the pod's volumes, by the volume's identity."},
+	{Path: "status.leases.*", Key: api.KeyName},
 	{Path: "status.refused", Doc: "Why machines could not take the pod at its last placement, by machine."},
 	{Path: "status.refused.*", Key: api.KeyName},
 	{Path: "status.refusals", Doc: "Machines that refused the pod because of their own reservations, by machine."},
@@ -127,7 +122,7 @@ var podGroups = []api.Group{
 	{Path: "status.network", Doc: "The pod's network resources on its machine."},
 	{Path: "status.network.hostPorts", Doc: "The ports of the machine that are forwarded to the pod, by name."},
 	{Path: "status.network.hostPorts.*", Key: api.KeyName},
-	{Path: "status.volumes", Doc: "Where the pod's volumes are on its machine, by volume."},
+	{Path: "status.volumes", Doc: "The pod's volumes, by name."},
 	{Path: "status.volumes.*", Key: api.KeyName},
 	{Path: "status.containers", Doc: "The observed state of the containers, by name."},
 	{Path: "status.containers.*", Key: api.KeyName, Doc: "One container."},

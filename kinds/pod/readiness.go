@@ -17,7 +17,7 @@ func readiness() lifecycle.Loop {
 			Goal:     true,
 			Requires: []string{"running"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "status.running", "status.containers.*.exit", "probed"},
+			Reads:    []string{"status.machine", "status.running", "status.containers.*.exit", "status.containers.*.overDisk", "spec.containers.*.role", "probed", FieldTicket},
 			Outputs:  []string{"status.ready"},
 			Timeout:  10 * time.Minute, // without an answer to its probes
 			Patience: startTime,
@@ -46,6 +46,7 @@ type Probe struct {
 	HTTP      string // ":8080/ready"
 	TCP, GRPC uint16
 	Exec      []string
+	Image     string // see [Probe.With]
 	Period    time.Duration
 	Timeout   time.Duration
 	Failures  int64 // consecutive bad answers until it fails
@@ -59,7 +60,7 @@ func Probes(f api.Fields, container string) (list []Probe) {
 		at := api.Child(probes, name)
 		list = append(list, Probe{
 			Name: name, HTTP: f.String(at + ".http"), TCP: uint16(f.Int(at + ".tcp")), GRPC: uint16(f.Int(at + ".grpc")), Exec: f.Strings(at + ".exec"),
-			Period: f.Duration(at + ".period"), Timeout: f.Duration(at + ".timeout"), Failures: f.Int(at + ".failures"), Successes: f.Int(at + ".successes"),
+			Image: f.String(at + ".fromImage"), Period: f.Duration(at + ".period"), Timeout: f.Duration(at + ".timeout"), Failures: f.Int(at + ".failures"), Successes: f.Int(at + ".successes"),
 		})
 	}
 	return list

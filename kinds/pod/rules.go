@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/volume"
 )
 
 // Limits of the kernel, and limits that catch mistakes.
@@ -21,9 +22,12 @@ const (
 	minMemory = 4 << 20
 	// maxProcesses is the kernel's highest limit.
 	maxProcesses = 4 << 20
-	minGrace     = time.Second
-	minPeriod    = 100 * time.Millisecond // shorter periods would load the machine
-	maxGrace     = 24 * time.Hour
+	minDisk      = 1 << 20
+	// MinLogs is the lowest value of resources.logs.
+	MinLogs   = 256 << 10
+	minGrace  = time.Second
+	minPeriod = 100 * time.Millisecond // shorter periods would load the machine
+	maxGrace  = 24 * time.Hour
 )
 
 // CheckSpec reports problems that the table of pods can't express. It also checks templates.
@@ -35,8 +39,16 @@ func CheckSpec(f api.Fields, add api.Report) {
 	for _, name := range containers {
 		containerRules(f, api.Child("spec.containers", name), add)
 	}
+	for _, name := range f.Keys("spec.volumes") {
+		volume.Check(f, api.Child("spec.volumes", name), add)
+	}
+	if f.String("spec.onLoss") == LossReplace && HasVolumes(f) {
+		add("spec.onLoss", "a pod with volumes can't be replaced, since it would lack their data; write wait or failover")
+	}
 	portRules(f, containers, add)
 	networkRules(f, add)
+	hostRules(f, add)
+	roleRules(f, containers, add)
 	if s := f.String("spec.stop.signal"); s != "" && !signals[s] {
 		add("spec.stop.signal", "%q is not a signal; write its name, as in SIGTERM or SIGINT", s)
 	}
@@ -77,19 +89,20 @@ func containerRules(f api.Fields, at string, add api.Report) {
 	}
 	resourceRules(f, at+".resources", add)
 	useRules(f, at, add)
+	isolationRules(f, at, add)
 	mountRules(f, at+".mounts", add)
 }
 
 // probeRules checks a probe, which must use exactly one method.
 func probeRules(f api.Fields, at string, add api.Report) {
 	var ways []string
-	for _, way := range []string{"http", "tcp", "grpc", "exec"} {
+	for _, way := range []string{"http", "tcp", "grpc", "exec", "fromImage"} {
 		if f.Has(at + "." + way) {
 			ways = append(ways, way)
 		}
 	}
 	if len(ways) != 1 {
-		add(at, "a probe has exactly one of http, tcp, grpc and exec, not %d", len(ways))
+		add(at, "a probe has exactly one of http, tcp, grpc, exec and fromImage, not %d", len(ways))
 	}
 	if _, _, err := ParseHTTPProbe(f.String(at + ".http")); f.Has(at+".http") && err != nil {
 		add(at+".http", "%v", err)
@@ -118,6 +131,12 @@ func ParseHTTPProbe(s string) (port uint16, path string, err error) {
 
 func resourceRules(f api.Fields, at string, add api.Report) {
 	add.IntRange(f, at+".processes", 1, maxProcesses)
+	if f.Has(at+".disk") && f.Bytes(at+".disk") < minDisk {
+		add(at+".disk", "the minimum is %s", api.FormatBytes(minDisk))
+	}
+	if f.Has(at+".logs") && f.Bytes(at+".logs") < MinLogs {
+		add(at+".logs", "the minimum is %s", api.FormatBytes(MinLogs))
+	}
 	if n := f.CPU(at + ".cpu"); f.Has(at+".cpu") && n < minCPU {
 		add(at+".cpu", "%s is too little; the minimum is %s", api.FormatCPU(n), api.FormatCPU(minCPU))
 	}
@@ -126,14 +145,24 @@ func resourceRules(f api.Fields, at string, add api.Report) {
 	}
 }
 
-// mountRules checks that each mount names a volume of the pod, and that no two mounts have the same
+// mountRules checks that each mount has one source, and that no two mounts have the same
 // path.
 func mountRules(f api.Fields, at string, add api.Report) {
 	volumes := f.Keys("spec.volumes")
 	taken := map[string]string{}
 	for _, name := range f.Keys(at) {
 		mount := api.Child(at, name)
-		if !slices.Contains(volumes, name) && sourceOf(f, mount) == "" {
+		sources := slices.DeleteFunc([]string{"volume", "machine", "config", "secret", "tmpfs"}, func(s string) bool { return !f.Has(mount + "." + s) })
+		switch err := api.CheckName(f.String(mount + ".volume")); {
+		case f.Has(mount+".volume") && strings.Contains(f.String(mount+".file"), "/"):
+			add(mount+".file", "a single file of a volume can't be in a subdirectory")
+		case len(sources) > 1 && (len(sources) > 2 || sources[0] != "volume" || sourceOf(f, mount) == ""):
+			add(mount, "a mount has either a %s or a %s", sources[0], sources[1])
+		case f.Has(mount+".volume") && err != nil:
+			add(mount+".volume", "%v", err)
+		case f.Has(mount+".machine") && !path.IsAbs(f.String(mount+".machine")):
+			add(mount+".machine", "%q is not an absolute path", f.String(mount+".machine"))
+		case len(sources) == 0 && !slices.Contains(volumes, name):
 			add(mount, "the pod has no volume %q; add it to spec.volumes%s", name, api.DidYouMean(name, volumes))
 		}
 		where := f.String(mount + ".path")

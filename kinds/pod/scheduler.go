@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,12 @@ import (
 	"starling.dev/starling/sched"
 )
 
+// Fields by which a parent or a person chooses the machine.
+const (
+	FieldMachine = "spec.parent.machine"
+	FieldPrefer  = "lifecycle.machine"
+)
+
 // scheduler chooses a pod's machine.
 func scheduler() lifecycle.Loop {
 	return lifecycle.Loop{
@@ -20,13 +27,12 @@ func scheduler() lifecycle.Loop {
 			Name:  "schedule",
 			Where: lifecycle.OnExecutor,
 			Reads: []string{
-				"spec.containers.*.resources", "spec.containers.*.hostPorts", "spec.require", "spec.runtime", "spec.volumes",
-				"spec.parent.object", "spec.parent.id", "spec.parent.slot", "status.refusals", "machine.standing",
+				"spec.containers.*.resources", "spec.containers.*.hostPorts", "spec.require", "spec.runtime", "home", "finished",
+				"spec.parent.object", "spec.parent.id", "spec.parent.slot", FieldMachine, FieldPrefer, "spec.spread", "status.refusals", "machine.standing",
 			},
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members"},
-			Outputs:  []string{"status.machine", "status.refused", "status.dropped"},
-			Lasting:  "status.dropped",
+			Outputs:  []string{"status.machine", "status.refused"},
 			Timeout:  5 * time.Second,
 			Decide:   schedule,
 		}},
@@ -35,12 +41,25 @@ func scheduler() lifecycle.Loop {
 
 // schedule places a pod. A pod stays on its machine as long as it fits there.
 func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	need := needOf(v, in)
-	out := followVolumes(v, in, &need)
-	machines := candidates(v, in, need.Ports)
-	if in.Fields.String("machine.standing") == StandingDrained && need.Data == stays(in) {
-		ignoreDrain(&need, machines)
+	need, out := needOf(v, in), lifecycle.Outputs{}
+	if stays := stays(in); stays != "" {
+		out["status.machine"] = api.Str(stays)
 	}
+	switch {
+	case in.Fields.Has("finished"):
+		return out, nil
+	case in.Fields.Has("home.missing"):
+		return nil, &lifecycle.Error{Code: api.VolumeMissing, Message: in.Fields.String("home.missing"), Wait: true, Outputs: out}
+	case in.Fields.Has("home.machine"):
+		if need.Data = cmp.Or(in.Fields.String("home.machine"), stays(in)); need.Data == "" {
+			return nil, &lifecycle.Error{Code: api.VolumesElsewhere, Message: "its volumes are not on one machine yet", Wait: true, Outputs: out}
+		}
+	}
+	machines := candidates(v, []api.Key{in.Key}, in.Fields.String("spec.runtime"), need.Ports)
+	if only := in.Fields.String(FieldMachine); only != "" {
+		machines = slices.DeleteFunc(machines, func(m sched.Machine) bool { return m.Name != only })
+	}
+	ignoreStanding(&need, machines, stays(in))
 	p := sched.Place(need, machines)
 	if p.Machine != "" {
 		out["status.machine"] = api.Str(p.Machine)
@@ -49,18 +68,16 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 	for _, r := range p.Refusals {
 		out[api.Join("status", "refused", r.Machine)] = api.Str(r.Reason)
 	}
-	if stays := stays(in); stays != "" {
-		out["status.machine"] = api.Str(stays)
-	}
 	code, message := verdict(need, machines, p.Refusals)
 	return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: out}
 }
 
-// ignoreDrain lets a pod keep the drained machine that has its volumes. A blocked pod would not start after a reboot.
-func ignoreDrain(need *sched.Need, machines []sched.Machine) {
-	if i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == need.Data }); i >= 0 && need.Refused[need.Data] == StandingDrained {
-		machines[i].Standing, need.Previous = "ready", need.Data
-		delete(need.Refused, need.Data)
+// ignoreStanding lets a pod run on the machine that has its volumes, even if that is drained or seems silent.
+func ignoreStanding(need *sched.Need, machines []sched.Machine, previous string) {
+	if i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == need.Data }); i >= 0 {
+		if machines[i].Standing, need.Previous = "ready", previous; need.Refused[need.Data] == StandingDrained {
+			delete(need.Refused, need.Data)
+		}
 	}
 }
 
@@ -78,7 +95,7 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 	need := sched.Need{
 		ID: in.ID, CPU: r.CPU, Memory: r.Memory, Ports: hostNumbers(in.Fields),
 		Require: in.Fields.Map("spec.require"), Refused: map[string]string{},
-		Previous: in.Previous.String("status.machine"),
+		Previous: in.Previous.String("status.machine"), Prefer: in.Fields.String(FieldPrefer), Spread: in.Fields.String("spec.spread"),
 	}
 	if need.Parent = in.Fields.String("spec.parent.id"); need.Parent != "" {
 		need.Slot = int(in.Fields.Int("spec.parent.slot"))
@@ -95,61 +112,23 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 	return need
 }
 
-// followVolumes binds a pod to the machine that has the data of a volume in its spec. A person can let
-// the pod continue without that data by removing the machine, by choosing spec.onLoss if the machine
-// is silent, or by renaming the volumes. It returns status.dropped, by which a rollback finds the data.
-func followVolumes(v lifecycle.View, in lifecycle.Inputs, need *sched.Need) lifecycle.Outputs {
-	out := lifecycle.Outputs{}
-	keeper, ok := v.(Keeper)
-	if !ok {
-		return out
-	}
-	machine, volumes, dropped := keeper.VolumesOf(in.Key)
-	homes := map[string]string{}
-	for _, name := range volumes {
-		homes[name] = machine
-	}
-	maps.Copy(homes, dropped)
-	maps.Copy(homes, in.Previous.Map("status.dropped"))
-	named := in.Fields.Keys("spec.volumes")
-	for _, name := range slices.Sorted(maps.Keys(homes)) {
-		home, wanted := homes[name], slices.Contains(named, name)
-		if v.Member(home).Removed || wanted && in.Fields.String("machine.standing") == StandingSilent {
-			continue
-		}
-		if !wanted || home != machine {
-			out[api.Child("status.dropped", name)] = api.Str(home)
-		}
-		switch {
-		case !wanted:
-		case need.Data == "":
-			need.Data = home
-		case need.Data != home:
-			need.Refused[need.Data] = fmt.Sprintf("lacks the volume %s, which is on %s", name, home)
-		}
-	}
-	for _, name := range named {
-		if homes[name] == "" && need.Data != "" && need.Data != machine {
-			out[api.Child("status.dropped", name)] = api.Str(need.Data) // or it would seem to be on the machine that the pod leaves
-		}
-	}
-	return out
-}
-
 // candidates describes every machine of the cluster, as seen from here. It skips machines that were
-// removed, since their objects may remain.
-func candidates(v lifecycle.View, in lifecycle.Inputs, ports []uint16) []sched.Machine {
+// removed, since their objects may remain. The reservations of the given pods count as free.
+func candidates(v lifecycle.View, pods []api.Key, runtime string, ports []uint16) []sched.Machine {
 	var machines []sched.Machine
-	pod := in.Key
+	pod := pods[0]
 	siblings := v.Siblings(pod)
 	for _, o := range v.Objects("Machine") {
 		if v.Member(o.Key.Name).Removed {
 			continue
 		}
 		used := v.Reserved(o.Key.Name, pod)
+		for _, other := range pods[1:] {
+			used = used.Add(v.Reserved(o.Key.Name, other)).Sub(v.Reserved(o.Key.Name, api.Key{}))
+		}
 		status := o.Select("status.capacity.cpu", "status.capacity.memory", "status.ready", "status.fault", "status.runtimes")
 		m := sched.Machine{
-			Name: o.Key.Name, Labels: o.Fields.Map("spec.labels"), Standing: standingOf(v, o), Fault: faultOf(status, in.Fields.String("spec.runtime")),
+			Name: o.Key.Name, Labels: o.Fields.Map("spec.labels"), Standing: standingOf(v, o), Fault: faultOf(status, runtime),
 			CPU:    status.CPU("status.capacity.cpu") - o.Fields.CPU("spec.reserve.cpu"),
 			Memory: status.Bytes("status.capacity.memory") - o.Fields.Bytes("spec.reserve.memory"),
 			Pods:   v.Placed(o.Key.Name, pod), Siblings: siblings[o.Key.Name],
@@ -189,8 +168,8 @@ func verdict(need sched.Need, machines []sched.Machine, refusals []sched.Refusal
 	if len(machines) == 0 {
 		return api.NoMachineFits, "the cluster has no machines yet"
 	}
-	if i := slices.IndexFunc(refusals, func(r sched.Refusal) bool { return r.Machine == need.Data }); i >= 0 {
-		return api.VolumesStay, fmt.Sprintf("its volumes are on %s and can't move to another machine; %s %s", need.Data, need.Data, refusals[i].Reason)
+	if need.Data != "" {
+		return api.VolumesElsewhere, fmt.Sprintf("its volumes are on %s; %s", need.Data, refusalOf(need.Data, refusals))
 	}
 	for _, k := range slices.Sorted(maps.Keys(need.Require)) {
 		want := need.Require[k]
@@ -204,6 +183,14 @@ func verdict(need sched.Need, machines []sched.Machine, refusals []sched.Refusal
 		why = append(why, r.Machine+" "+r.Reason)
 	}
 	return api.NoMachineFits, "no machine fits: " + strings.Join(why, "; ")
+}
+
+// refusalOf returns the reason why one machine does not fit.
+func refusalOf(machine string, refusals []sched.Refusal) string {
+	if i := slices.IndexFunc(refusals, func(r sched.Refusal) bool { return r.Machine == machine }); i >= 0 {
+		return machine + " " + refusals[i].Reason
+	}
+	return machine + " does not belong to the cluster"
 }
 
 // missingLabel returns the message for a label that no machine has, with the nearest existing one.

@@ -85,7 +85,7 @@ func usesOf(f api.Fields, container string) (list []use) {
 	for _, name := range f.Keys(at + ".mounts") {
 		mount := api.Child(at+".mounts", name)
 		if u := (use{source: sourceOf(f, mount), name: f.String(mount + ".file"), mount: name}); u.source != "" {
-			u.live = u.name == "" && onChange(f, container) != ChangeRestart
+			u.live = u.name == "" && onChange(f, container) != ChangeRestart && !f.Has(mount+".volume")
 			list = append(list, u)
 		}
 	}
@@ -215,12 +215,12 @@ func useRules(f api.Fields, at string, add api.Report) {
 		mount := api.Child(at+".mounts", name)
 		u := use{source: sourceOf(f, mount)}
 		switch err := api.CheckName(u.key("").Name); {
-		case f.Has(mount+".config") && f.Has(mount+".secret"):
-			add(mount, "a mount has either a config or a secret")
 		case u.source != "" && err != nil:
 			add(mount, "%v", err)
 		case u.source == "" && f.Has(mount+".file"):
 			add(mount+".file", "only a mount of a config or secret can name a file")
+		case u.source == "" && f.Has(mount+".unpack"):
+			add(mount+".unpack", "only a config or secret can be unpacked")
 		}
 	}
 }

@@ -1,79 +1,287 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/lifecycle"
-
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched"
 )
 
-// VolumesKept is how long the volumes of a deleted pod are kept on its machine.
-const VolumesKept = 24 * time.Hour
-
-// Keeper is the part of the core's view that knows where volumes are.
-type Keeper interface {
-	// VolumesOf returns the machine that has the data of a pod's volumes, and the names of the
-	// volumes. They belong to the pod itself or to an earlier pod with the same [VolumeOwner]. The
-	// machine is "" if there are no volumes. dropped is that pod's status.dropped.
-	VolumesOf(pod api.Key) (machine string, volumes []string, dropped map[string]string)
-}
-
-// VolumeOwner returns the owner of a pod's volumes. It outlives the pod: a pod that is deleted and
-// created again has the same owner, even if its deployment was created again as well.
-func VolumeOwner(pod api.Key, f api.Fields) string {
-	id := f.String("spec.parent.id")
-	if id == "" {
-		return pod.String()
+// HasVolumes reports whether a pod's spec declares or mounts a volume.
+func HasVolumes(f api.Fields) bool {
+	for path := range f {
+		if api.Below(path, "spec.volumes") || strings.HasSuffix(path, ".volume") && strings.Contains(path, ".mounts.") {
+			return true
+		}
 	}
-	return f.String("spec.parent.object") + "/" + strings.Replace(pod.Name, "-"+id[:min(len(id), 6)]+"-", "-", 1)
+	return false
 }
 
-// volume creates the directories of the pod's volumes on its machine.
-func volume() lifecycle.Loop {
+// ownVolume returns the key of a volume in a pod's spec.volumes. It leaves out the identity of the pod's parent, so
+// that a parent that is created again finds its data.
+func ownVolume(pod api.Key, f api.Fields, name string) api.Key {
+	if id := f.String("spec.parent.id"); id != "" {
+		if i := strings.LastIndex(pod.Name, "-"+id[:min(len(id), 6)]+"-"); i >= 0 {
+			pod.Name = pod.Name[:i] + pod.Name[i+1+min(len(id), 6):]
+		}
+	}
+	if name = pod.Name + "-" + name; len(name) > 63 {
+		name = name[:54] + "-" + config.Version(name)[:8]
+	}
+	return volume.Key(pod.Namespace, name)
+}
+
+// Volumes returns the volumes of a pod. Those that it declares have fields.
+func Volumes(pod api.Key, f api.Fields) (list []lifecycle.Need) {
+	if !HasVolumes(f) {
+		return nil
+	}
+	for _, name := range f.Keys("spec.volumes") {
+		spec := api.Fields{volume.FieldOwner: api.Str(cmp.Or(f.String("spec.parent.object"), pod.String()))}
+		own := f.Sub(api.Child("spec.volumes", name))
+		if own.Int("copies") > 0 && f.String("spec.onLoss") == LossFailover {
+			spec["spec.onLoss"] = f["spec.onLoss"]
+		}
+		if own.Int("copies") > 0 && f.Has("spec.grace") {
+			spec["spec.grace"] = f["spec.grace"]
+		}
+		for path, value := range own { // the order has no effect
+			spec["spec."+path] = value
+		}
+		list = append(list, lifecycle.Need{Key: ownVolume(pod, f, name), Fields: spec, Slot: int(f.Int("spec.parent.slot"))})
+	}
+	for _, path := range f.Paths() {
+		if strings.HasSuffix(path, ".volume") && strings.Contains(path, ".mounts.") {
+			list = append(list, lifecycle.Need{Key: volume.Key(pod.Namespace, f.String(path))})
+		}
+	}
+	return list
+}
+
+// Mounted returns the volumes of a pod's running containers. After an edit, the spec may name others.
+func Mounted(o *lifecycle.Object) (list []lifecycle.Need) {
+	for _, name := range o.Results["container"].Outputs.Strings("status.mounted") {
+		list = append(list, lifecycle.Need{Key: volume.Key(o.Key.Namespace, name)})
+	}
+	return list
+}
+
+// deriveVolumes adds the machine that the pod's volumes call for, below "home.", and their state, below "volumes.".
+func deriveVolumes(o *lifecycle.Object, v lifecycle.Cluster, f api.Fields) {
+	if Finished(o, v) {
+		f["home.machine"], _ = o.Field("status.machine")
+		f["finished"] = "true"
+		return
+	}
+	var machines, chosen []string
+	for _, need := range Volumes(o.Key, o.Fields) {
+		other, ok := v.Object(need.Key)
+		if !ok || other.Deleted {
+			f["home.missing"] = api.Str(fmt.Sprintf("it uses %s, which does not exist", need.Key))
+			return
+		}
+		if owner := other.Fields[volume.FieldOwner]; need.Fields != nil && owner != need.Fields[volume.FieldOwner] {
+			f["home.missing"] = api.Str(fmt.Sprintf("it declares %s, which belongs to %s", need.Key, cmp.Or(text(owner), "nobody")))
+			return
+		}
+		s, at := volume.In(v, other), api.Child("volumes", need.Key.Name)
+		if machines = append(machines, s.Destination()); s.Request.From != "" && s.Claim.Machine != "" {
+			chosen = append(chosen, s.Destination())
+		}
+		if f[at+".version"] = api.Str(s.Version()); s.Held() {
+			f[at+".machine"] = api.Str(s.Claim.Machine)
+		}
+		if o.Results["storage"].Phase != lifecycle.PhaseDone {
+			if old := leavingUser(v, need.Key, s.Claim.Machine); old != nil && old.ID != o.ID {
+				f[at+".leaving"] = api.Str(old.Key.String())
+			}
+		}
+		if s.Claim.Leased {
+			f[api.Child("leases", s.ID)] = api.Int(s.Claim.Fence)
+		}
+	}
+	if machines = slices.Compact(machines); len(machines) > 1 {
+		machines = append(chosen, "") // a new home that a person chose needs the pod to leave the old one
+	}
+	f["home.machine"] = api.Str(machines[0])
+}
+
+// leavingUser returns a deleted pod that still runs with a volume, or nil. A new pod waits for it, because it
+// may be the same database under another name.
+func leavingUser(v lifecycle.Cluster, key api.Key, machine string) *lifecycle.Object {
+	for _, o := range v.Users(key) {
+		if r := o.Results["container"]; r.Executor != machine || r.Phase == lifecycle.PhaseUndone || !r.Outputs.Has("status.mounted") {
+			continue
+		}
+		name := o.Fields.String("spec.parent.object")
+		parent, ok := v.Object(api.Key{Kind: "Deployment", Namespace: key.Namespace, Name: name[strings.LastIndex(name, "/")+1:]})
+		if o.Deleted || ok && parent.Deleted && parent.ID == o.Fields.String("spec.parent.id") {
+			return o
+		}
+	}
+	return nil
+}
+
+// storage waits until the pod's machine holds its volumes.
+func storage() lifecycle.Loop {
 	return lifecycle.Loop{
 		Name: LoopVolume,
 		Steps: []lifecycle.Step{{
-			Name:     "storage",
-			Requires: []string{"admit"},
-			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "spec.volumes", "spec.parent.object", "spec.parent.id"},
-			Outputs:  []string{"status.volumes"},
-			Timeout:  time.Minute,
-			Do:       host.Do(mount),
-			Undo:     host.Undo(unmount),
-			Expect:   mounted,
+			Name:      "storage",
+			Requires:  []string{"admit"},
+			AfterUndo: true,
+			Where:     lifecycle.OnMachine,
+			Reads:     []string{"status.machine", "volumes", "leases", "finished"},
+			Outputs:   []string{"status.volumes", "status.leases"},
+			Timeout:   time.Minute,
+			Decide:    awaitVolumes,
+			Expect:    versions,
 		}},
 	}
 }
 
-func mount(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	out := lifecycle.Outputs{}
-	owner := VolumeOwner(in.Key, in.Fields)
-	for _, name := range in.Fields.Keys("spec.volumes") {
-		path, err := h.Volumes().Ensure(ctx, host.VolumeDir{PodID: in.ID, Owner: owner, Name: name})
-		if err != nil {
-			return nil, fmt.Errorf("create volume %s on %s: %w", name, in.Machine, err)
+func awaitVolumes(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	for _, name := range in.Fields.Keys("volumes") {
+		if in.Fields[api.Child("volumes", name)+".machine"] != in.Fields["status.machine"] {
+			return in.Previous, &lifecycle.Pending{Message: fmt.Sprintf("%s is not on %s yet", volume.Key(in.Key.Namespace, name), in.Fields.String("status.machine"))}
 		}
-		out["status.volumes."+name] = api.Str(path)
+		if old := in.Fields.String(api.Child("volumes", name) + ".leaving"); old != "" {
+			return in.Previous, &lifecycle.Pending{Message: fmt.Sprintf("%s is being deleted, and still uses %s", old, volume.Key(in.Key.Namespace, name))}
+		}
 	}
-	return out, nil
+	return versions(in), nil
 }
 
-// mounted returns the expected outputs of mount. The path of a new volume is not known in advance.
-func mounted(in lifecycle.Inputs) lifecycle.Outputs {
+// versions returns the versions and leases of the pod's volumes.
+func versions(in lifecycle.Inputs) lifecycle.Outputs {
+	if in.Fields.Has("finished") { // other outputs would run the containers again
+		return in.Previous
+	}
 	out := lifecycle.Outputs{}
-	for _, name := range in.Fields.Keys("spec.volumes") {
-		at := api.Child("status.volumes", name)
-		out[at] = in.Previous[at]
+	for _, name := range in.Fields.Keys("volumes") {
+		out[api.Child("status.volumes", name)] = in.Fields[api.Child("volumes", name)+".version"]
+	}
+	for id, fence := range in.Fields.Sub("leases") { // the order has no effect
+		out["status.leases."+id] = fence
 	}
 	return out
 }
 
-func unmount(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
-	return h.Volumes().Release(ctx, in.ID)
+// addVolumes adds the mounts of volumes and of the machine's directories to the containers. It returns the
+// directories of the volumes.
+func addVolumes(ctx context.Context, h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (dirs []string, err error) {
+	f := in.Fields
+	for i := range specs {
+		mounts := api.Child("spec.containers", specs[i].Name) + ".mounts"
+		for _, name := range f.Keys(mounts) {
+			at := api.Child(mounts, name)
+			if sourceOf(f, at) != "" && !f.Has(at+".volume") || f.Has(at+".tmpfs") {
+				continue
+			}
+			m := host.Mount{Source: f.String(at + ".machine"), Target: f.String(at + ".path"), ReadOnly: f.Bool(at + ".readonly")}
+			if key := ownVolume(in.Key, f, name); m.Source == "" {
+				key.Name = cmp.Or(f.String(at+".volume"), key.Name)
+				if m.Source, err = h.Volumes().Use(ctx, in.ID, key, f.String(api.Child("status.volumes", key.Name))); err != nil {
+					return nil, fmt.Errorf("mount %s: %w", key, err)
+				}
+				dirs, m.FromImage = append(dirs, m.Source), f[at+".fromImage"] != "false"
+			}
+			specs[i].Mounts = append(specs[i].Mounts, m)
+		}
+		sortMounts(specs[i].Mounts)
+	}
+	return dirs, nil
+}
+
+// Pods implements [volume.Pods].
+type Pods struct{}
+
+// Users implements [volume.Pods].
+func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {
+	for _, o := range c.Users(key) {
+		if o.Key.Kind == table.Name && !Finished(o, c) {
+			list = append(list, c.Cached(o, func() any { return asUser(o) }).(volume.User))
+		}
+	}
+	return list
+}
+
+func asUser(o *lifecycle.Object) volume.User {
+	u := volume.User{Pod: o, Stuck: startedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
+	u.Demand = fmt.Sprint(o.Deleted, Reservation(o.Fields), o.Fields.Map("spec.require"), o.Fields["spec.runtime"])
+	if r := o.Results["schedule"]; r.Phase == lifecycle.PhaseFailed {
+		u.Demand += fmt.Sprintf("%x", r.Reads)
+	}
+	if r := o.Results["container"]; r.Phase != lifecycle.PhaseUndone {
+		u.Runs, u.Unguarded = r.Executor, r.Outputs.Bool("status.running") && !r.Outputs.Has("status.fence")
+	}
+	values := mayUse(o.Fields)
+	for step, applies := range map[string]bool{"schedule": true, "image": true, "objects": len(Required(o.Fields)) > 0, "values": values, "data": values} { // the order has no effect
+		if r := o.Results[step]; applies && u.Runs != "" && r.Phase == lifecycle.PhaseFailed && r.Code != api.VolumesElsewhere {
+			u.Stuck = true
+		}
+	}
+	for _, need := range Volumes(o.Key, o.Fields) {
+		u.Volumes = append(u.Volumes, need.Key)
+	}
+	images := o.Results["image"].Outputs
+	for _, name := range images.Keys("status.images") {
+		ref, _, _ := strings.Cut(strings.ReplaceAll(images.String("status.resolved."+name), "@", " "), " ")
+		u.Images = append(u.Images, ref+"@"+images.String("status.images."+name))
+	}
+	return u
+}
+
+// Fit implements [volume.Pods].
+func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (machine, why string) {
+	need := sched.Need{ID: w.Seed, Parent: w.Seed, Data: w.Only, Previous: w.Home, Require: map[string]string{}, Refused: map[string]string{}}
+	keys, runtime := []api.Key{}, ""
+	for _, o := range pods {
+		r := Reservation(o.Fields)
+		need.CPU, need.Memory, need.Ports = need.CPU+r.CPU, need.Memory+r.Memory, append(need.Ports, hostNumbers(o.Fields)...)
+		need.Slot, keys, runtime = int(o.Fields.Int("spec.parent.slot")), append(keys, o.Key), cmp.Or(runtime, o.Fields.String("spec.runtime"))
+		need.Spread = o.Fields.String("spec.spread")
+		maps.Copy(need.Require, o.Fields.Map("spec.require"))
+	}
+	for _, machine := range w.Avoid {
+		need.Refused[machine] = "has the data already"
+	}
+	machines := candidates(v, append(keys, api.Key{}), runtime, need.Ports)
+	p := sched.Place(need, machines)
+	if p.Machine != "" {
+		return p.Machine, ""
+	}
+	if w.Only != "" {
+		return "", refusalOf(w.Only, p.Refusals)
+	}
+	_, why = verdict(need, machines, p.Refusals)
+	return "", why
+}
+
+// FirstHome returns the request that creates a volume: beside the user's other volumes, or on a machine that fits the
+// user, or else on the given one. The user has the spec of a pod, and needs are all its volumes.
+func FirstHome(c lifecycle.Cluster, user *lifecycle.Object, needs []lifecycle.Need, created lifecycle.Need, otherwise string) string {
+	pod, w := *user, volume.Wish{Seed: user.Key.String()}
+	if o, ok := c.Object(user.Key); ok && !o.Deleted {
+		w.Home = o.Status().String("status.machine")
+	}
+	pod.Fields = user.Fields.Clone()
+	pod.Fields["spec.parent.slot"] = api.Int(created.Slot)
+	machine, _ := Pods{}.Fit(c, []*lifecycle.Object{&pod}, w)
+	for _, n := range needs {
+		if o, ok := c.Object(n.Key); ok && !o.Deleted && (n.Slot == created.Slot || n.Fields == nil) && c.Belongs(volume.Of(o).Home()) {
+			machine = volume.Of(o).Home()
+		}
+	}
+	return volume.State{}.Ask(volume.Request{Machine: cmp.Or(machine, otherwise), From: host.FromEmpty})
 }

@@ -19,6 +19,9 @@ const (
 	MaxLength = 1024
 )
 
+// MaxValue is the maximum size of a value in bytes.
+const MaxValue = 8 << 20
+
 // Key returns the key of a secret.
 func Key(namespace, name string) api.Key {
 	return api.Key{Kind: table.Name, Namespace: namespace, Name: name}

@@ -22,9 +22,9 @@ func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
 		Table: table,
 		Targets: []lifecycle.Target{
-			{Name: api.TargetReady, Goal: true, Requires: []string{"routes"}, Doc: "Every machine serves the site, and the services of its routes exist."},
+			{Name: api.TargetReady, Goal: true, Requires: []string{"routes", "certificate"}, Doc: "Every machine serves the site, it has its certificate, and the services of its routes exist."},
 		},
-		Loops:  []lifecycle.Loop{routes()},
+		Loops:  []lifecycle.Loop{sites()},
 		Derive: derive,
 		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
 			if source == secret.Key(source.Namespace, f.String("spec.tls.secret")) && changed("pem") {
@@ -35,8 +35,8 @@ func Kind() lifecycle.Kind {
 	}
 }
 
-// routes checks that a site gets the requests for its hosts, and that the ports to which it sends them exist.
-func routes() lifecycle.Loop {
+// sites checks that a site gets the requests for its hosts and that its ports exist, and orders its certificate.
+func sites() lifecycle.Loop {
 	return lifecycle.Loop{
 		Name: LoopSites,
 		Steps: []lifecycle.Step{{
@@ -46,7 +46,7 @@ func routes() lifecycle.Loop {
 			Consults: []string{"Deployment", "Service", "Site"},
 			Timeout:  5 * time.Second,
 			Decide:   checkRoutes,
-		}},
+		}, certificate()},
 	}
 }
 
@@ -72,11 +72,17 @@ func ends(f api.Fields) (list []end) {
 // list if there is neither a service nor a deployment of this name. Otherwise it is the key of that
 // object and its TCP ports. It also adds a field "taken.HOST" for each host of which another site gets
 // the requests, with the key of that site, and a field "uncertified" if its secret lacks the certificate.
+// With acme, the field "ordered" changes with the certificate.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	fields := api.Fields{}
 	if key := secret.Key(o.Key.Namespace, o.Fields.String("spec.tls.secret")); key.Name != "" {
 		if s, ok := v.Object(key); !ok || s.Deleted || !s.Fields.Has(CertificateField) {
 			fields["uncertified"] = api.Str(key.String())
+		}
+	}
+	if o.Fields.Has("spec.tls.acme.email") {
+		if s, ok := v.Object(Secret(o.Key, o.Fields)); ok && !s.Deleted && s.Fields.Has(CertificateField) {
+			fields["ordered"] = s.Fields[CertificateField]
 		}
 	}
 	for _, other := range v.Objects("Site") {

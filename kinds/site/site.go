@@ -7,14 +7,15 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/secret"
 )
 
-// LoopSites checks where the routes of sites lead.
+// LoopSites checks where the routes of sites lead, and orders their certificates.
 const LoopSites = "sites"
 
 // CertificateField is the field of a secret that holds a site's certificate and key.
-const CertificateField = secret.Values + ".pem"
+const CertificateField = secret.Values + "." + host.ValuePEM
 
 // Values of spec.routes.*.protocol.
 const (
@@ -37,11 +38,14 @@ var table = api.Table{
 		{Path: "spec.tls.secret", Type: api.TypeString,
 			Doc: "A secret of the same namespace. Its value pem holds the certificate, its chain and its key."},
 		{Path: "spec.tls.acme.email", Type: api.TypeString,
-			Doc: "The email address of an account with a certificate authority, which then issues the site's certificates. Each machine gets its own certificate for all hosts. The hosts must reach the machines on port 80. Setting this accepts the authority's terms."},
+			Doc: "The email address of an account with a certificate authority, which then issues the site's certificate. All machines share it, in the secret NAME-acme. The hosts must reach the machines on port 80. Setting this accepts the authority's terms."},
 		{Path: "spec.tls.acme.directory", Type: api.TypeString, Default: `"https://acme-v02.api.letsencrypt.org/directory"`,
 			Doc: "The certificate authority's directory URL (RFC 8555)."},
 		{Path: "spec.tls.acme.trust", Type: api.TypeString,
 			Doc: "The absolute path of a PEM file on every machine, with the root certificate that verifies the authority's server. By default, the system's roots."},
+
+		{Path: fieldExpires, Type: api.TypeTime, Owner: LoopSites,
+			Doc: "When the certificate from the authority expires. It is renewed after two thirds of its life."},
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
 			Doc: "The site's target."},
@@ -56,6 +60,7 @@ var table = api.Table{
 		{Path: "spec.routes.*.split.*", Key: api.KeyName},
 		{Path: "spec.tls", Doc: "The source of the site's certificate: a secret, or a certificate authority (acme). With it, HTTP requests are redirected to HTTPS; without it, the site has only HTTP."},
 		{Path: "spec.tls.acme", Doc: "An account with a certificate authority."},
+		{Path: "status", Doc: "The observed state, which loops write."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the site should reach."},
 	},
 	Moved: map[string]string{
@@ -69,6 +74,8 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	for _, h := range f.Strings("spec.hosts") {
 		if !isHostName(strings.TrimPrefix(h, "*.")) {
 			add("spec.hosts", "%q is not the name of a host; write it in lower case, as in shop.example.com or *.example.com", h)
+		} else if h[0] == '*' && f.Has("spec.tls.acme.email") {
+			add("spec.hosts", "acme can't get a certificate for the wildcard %q; list the hosts, or use tls: {secret: NAME}", h)
 		}
 	}
 	if !f.Has("spec.to") && len(f.Keys("spec.routes")) == 0 {

@@ -20,6 +20,7 @@ type Directory interface {
 	Synced() bool
 	Pod(k api.Key) (service.Pod, bool)
 	Named(namespace, name string) (service.Service, bool)
+	Services() []service.Service
 	Machine(name string) (service.Machine, bool)
 	Owner(a netip.Addr) (service.Owner, bool)
 }

@@ -8,7 +8,8 @@
 //	MACHINE.machine.cluster            the machine's address in the cluster
 //	the reverse of each of these addresses        its name (PTR)
 //
-// All names have IPv6 addresses only. While the copy is incomplete, the server answers for names
+// Names have IPv6 addresses only, except for pods that ask for aliases (alias.go).
+// While the copy is incomplete, the server answers for names
 // that it knows and returns SERVFAIL for others. It returns NXDOMAIN only for names that don't
 // exist.
 //

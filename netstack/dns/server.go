@@ -55,7 +55,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("configure names: %w", err)
 	}
 	return &Server{
-		cfg: cfg, zone: zone{cfg.Directory, cfg.Cluster}, dns64: translator,
+		cfg: cfg, zone: zone{directory: cfg.Directory, cluster: cfg.Cluster}, dns64: translator,
 		awaited: map[netip.Addr]int{}, ready: make(chan struct{}),
 	}, nil
 }
@@ -163,8 +163,15 @@ func (s *Server) respond(ctx context.Context, client netip.Addr, q *dns.Msg) *dn
 	case len(q.Question) != 1:
 		return new(dns.Msg).SetRcode(q, dns.RcodeFormatError)
 	}
-	if s.zone.ours(strings.ToLower(dns.Fqdn(q.Question[0].Name))) && q.Question[0].Qclass == dns.ClassINET {
-		return s.zone.answer(q)
+	z := s.zone
+	if o, ok := z.directory.Owner(client); ok && o.Pod != nil {
+		z.aliases = o.Pod.IPv4Names
+		if m := z.answerShort(q, o.Pod.Key.Namespace); m != nil {
+			return m
+		}
+	}
+	if z.ours(strings.ToLower(dns.Fqdn(q.Question[0].Name))) && q.Question[0].Qclass == dns.ClassINET {
+		return z.answer(q)
 	}
 	m, err := s.forward(ctx, client, q)
 	if err != nil {
@@ -204,8 +211,13 @@ func (s *Server) forward(ctx context.Context, client netip.Addr, q *dns.Msg) (*d
 	defer s.leave(client)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if o, ok := s.cfg.Directory.Owner(client); ok && o.Pod != nil && s.cfg.Translated(o.Pod.IPv4) {
-		return s.dns64.Resolve(ctx, q, dns64.Upstream(s.cfg.Upstream))
+	upstream := s.cfg.Upstream
+	o, _ := s.cfg.Directory.Owner(client)
+	if o.Pod != nil && len(o.Pod.Nameservers) > 0 {
+		upstream = upstreamAt(o.Pod.Nameservers, s.cfg.Port)
 	}
-	return s.cfg.Upstream(ctx, q)
+	if o.Pod != nil && s.cfg.Translated(o.Pod.IPv4) {
+		return s.dns64.Resolve(ctx, q, dns64.Upstream(upstream))
+	}
+	return upstream(ctx, q)
 }

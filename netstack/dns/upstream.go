@@ -46,11 +46,27 @@ func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 	if err != nil {
 		return nil, err
 	}
+	m, err := askInTurn(ctx, q, servers)
+	if err == nil {
+		f.cache.put(q, m)
+	}
+	return m, err
+}
+
+// upstreamAt returns an Upstream without a cache for the resolvers at some addresses.
+func upstreamAt(addresses []string, port uint16) Upstream {
+	var servers []string
+	for _, a := range addresses {
+		servers = append(servers, net.JoinHostPort(a, fmt.Sprint(port)))
+	}
+	return func(ctx context.Context, q *dns.Msg) (*dns.Msg, error) { return askInTurn(ctx, q, servers) }
+}
+
+func askInTurn(ctx context.Context, q *dns.Msg, servers []string) (*dns.Msg, error) {
 	var errs []error
 	for _, server := range servers {
 		m, err := exchange(ctx, q, server)
 		if err == nil && (m.Rcode == dns.RcodeSuccess || m.Rcode == dns.RcodeNameError) {
-			f.cache.put(q, m)
 			return m, nil
 		}
 		if err == nil {

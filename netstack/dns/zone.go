@@ -20,6 +20,7 @@ const ttl = 5
 type zone struct {
 	directory Directory
 	cluster   netip.Prefix
+	aliases   bool // the client gets IPv4 addresses for services
 }
 
 // found is the result of a lookup. It is empty if the name exists but has no records of the wanted
@@ -92,6 +93,8 @@ func (z zone) find(name string, q dns.Question) (found, bool) {
 	switch {
 	case domain == "machine":
 		return z.findMachine(rest, q)
+	case domain == "alias" && z.aliases:
+		return z.findAlias(rest, q)
 	case domain == "pod" && len(rest) <= 2:
 		return z.findPod(rest, q)
 	case domain == "svc" && len(rest) <= 4:
@@ -126,12 +129,12 @@ func (z zone) findService(labels []string, q dns.Question) (found, bool) {
 		return found{}, true
 	}
 	n := len(labels)
-	s, ok := z.directory.Named(labels[n-1], labels[n-2])
+	s, ok := z.directory.Named(labels[n-1], strings.ReplaceAll(labels[n-2], "_", "-")) // as Compose files write names
 	switch {
 	case !ok:
 		return found{}, false
 	case n == 2:
-		return found{records: shuffled(serviceAddresses(s, q))}, true
+		return found{records: z.serviceRecords(s, q)}, true
 	}
 	if slot, ok := strings.CutPrefix(labels[n-3], s.Name+"-"); ok && s.PodNames != "" && n == 3 {
 		return z.findPod([]string{s.PodNames + slot, s.Namespace}, q)
@@ -221,3 +224,23 @@ func header(name string, kind uint16) dns.RR_Header {
 
 func serviceName(k api.Key) string { return k.Name + "." + k.Namespace + ".svc." + root }
 func podName(k api.Key) string     { return k.Name + "." + k.Namespace + ".pod." + root }
+
+// answerShort answers a query for the address of a bare name such as "web", if the namespace has that service.
+// Otherwise it returns nil. Some programs, such as nginx, ignore the search list.
+func (z zone) answerShort(q *dns.Msg, namespace string) *dns.Msg {
+	asked := q.Question[0]
+	if dns.CountLabel(asked.Name) != 1 || asked.Qtype != dns.TypeA && asked.Qtype != dns.TypeAAAA {
+		return nil
+	}
+	long := q.Copy()
+	long.Question[0].Name += namespace + ".svc." + root
+	m := z.answer(long)
+	if m.Rcode != dns.RcodeSuccess {
+		return nil
+	}
+	for _, record := range m.Answer {
+		record.Header().Name = asked.Name
+	}
+	m.Question, m.Ns = q.Question, nil
+	return m
+}

@@ -75,7 +75,7 @@ func MakeNamespace(path string) (fd int, made bool, err error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return fd, false, err
 	}
-	if err := inMachineMounts(func() error { return makeNamespaceDir(filepath.Dir(path)) }); err != nil {
+	if err := InMachineMounts(func() error { return makeNamespaceDir(filepath.Dir(path)) }); err != nil {
 		return -1, false, fmt.Errorf("make the directory of network namespaces: %w", err)
 	}
 	f, err := os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o444)
@@ -83,7 +83,7 @@ func MakeNamespace(path string) (fd int, made bool, err error) {
 		return -1, false, fmt.Errorf("make network namespace: %w", err)
 	}
 	f.Close()
-	err = inMachineMounts(func() error {
+	err = InMachineMounts(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			return err
 		}
@@ -115,9 +115,9 @@ func makeNamespaceDir(dir string) error {
 	return errors.Join(unix.Mount(dir, dir, "none", unix.MS_BIND|unix.MS_REC, ""), share())
 }
 
-// inMachineMounts is onThread in the mount namespace that a sandboxed service names in its environment.
+// InMachineMounts is onThread in the mount namespace that a sandboxed service names in its environment.
 // Mounts in the service's own would be hidden from containerd, and end with the peer.
-func inMachineMounts(f func() error) error {
+func InMachineMounts(f func() error) error {
 	path := os.Getenv("STARLING_MOUNT_NAMESPACE")
 	if path == "" {
 		return onThread(f)
@@ -145,7 +145,7 @@ func inMachineMounts(f func() error) error {
 // without a name. It is no error if the namespace does not exist.
 func RemoveNamespace(path string) error {
 	for {
-		err := inMachineMounts(func() error { return unix.Unmount(path, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW) })
+		err := InMachineMounts(func() error { return unix.Unmount(path, unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW) })
 		if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOENT) {
 			break // nothing is mounted there any more
 		}

@@ -19,6 +19,10 @@ type Pod struct {
 	Ports   map[string]uint16 // of all containers, by name
 	IPv4    string            // its IPv4 mode
 	Parent  string            // the object that it is a child of, or ""
+	// IPv4Names reports whether the pod gets IPv4 aliases for services.
+	IPv4Names bool
+	// Nameservers holds the addresses that replace the machine's resolvers.
+	Nameservers []string
 	// Serving reports whether the pod is ready and is not about to stop.
 	Serving bool
 }

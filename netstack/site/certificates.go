@@ -2,8 +2,9 @@ package site
 
 import (
 	"crypto/tls"
-	"errors"
 	"fmt"
+	"net/http"
+	"regexp"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -44,13 +45,23 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	if !ok || !site.TLS.On() {
 		return nil, fmt.Errorf("no site with a certificate has the host %q", host)
 	}
-	if site.TLS.Secret != "" {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.given[site.Key].valid, nil // without one, the handshake fails
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.given[site.Key].valid, nil // without one, the handshake fails
+}
+
+var challengePath = regexp.MustCompile(`^/\.well-known/acme-challenge/([\w-]+)$`)
+
+// challenge answers the HTTP challenge of a certificate authority (RFC 8555, section 8.3), and reports whether the
+// request was one. The answer is valid only for the account with the thumbprint, so any token can have it.
+func (t TLS) challenge(w http.ResponseWriter, r *http.Request) bool {
+	if t.Thumbprint == "" {
+		return false
 	}
-	if s.acme == nil {
-		return nil, errors.New("this machine can't store certificates")
+	token := challengePath.FindStringSubmatch(r.URL.Path)
+	if token != nil {
+		w.Header().Set("Content-Type", "text/plain")
+		fmt.Fprintf(w, "%s.%s", token[1], t.Thumbprint)
 	}
-	return s.acme.certificate(hello, site.TLS.ACME)
+	return token != nil
 }

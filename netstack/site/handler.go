@@ -19,9 +19,6 @@ import (
 type handler struct {
 	table     atomic.Pointer[table]
 	endpoints Endpoints
-	// challenge answers the challenges of certificate authorities, and reports whether it has
-	// written an answer.
-	challenge func(http.ResponseWriter, *http.Request) bool
 	proxy     *httputil.ReverseProxy
 	// leaving makes each answer the last one of its connection.
 	leaving atomic.Bool
@@ -31,7 +28,7 @@ type handler struct {
 }
 
 func newHandler(endpoints Endpoints, log *slog.Logger) *handler {
-	h := &handler{endpoints: endpoints, challenge: func(http.ResponseWriter, *http.Request) bool { return false }}
+	h := &handler{endpoints: endpoints}
 	h.table.Store(newTable(nil))
 	h.proxy = &httputil.ReverseProxy{
 		Transport: newPods(), FlushInterval: -1,
@@ -84,13 +81,13 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if h.leaving.Load() && r.Header.Get("Upgrade") == "" {
 		w.Header().Set("Connection", "close")
 	}
-	if r.TLS == nil && h.challenge(w, r) {
-		return
-	}
 	host := hostOf(r)
 	s, ok := h.table.Load().site(host)
 	if !ok {
 		http.Error(w, fmt.Sprintf("starling: no site has the host %q", host), http.StatusNotFound)
+		return
+	}
+	if s.TLS.challenge(w, r) {
 		return
 	}
 	if s.TLS.On() && r.TLS == nil {

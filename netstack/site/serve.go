@@ -22,7 +22,6 @@ import (
 // Settings configure the server in a [Process].
 type Settings struct {
 	HTTP, HTTPS netip.AddrPort
-	Storage     string // directory for certificates by ACME
 	Socket      string // as in Config
 }
 
@@ -45,12 +44,10 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 		return fmt.Errorf("read the addresses for sites: %w", err)
 	}
 	var pods atomic.Pointer[Endpoints]
-	var others atomic.Pointer[[]netip.Addr]
 	changed := make(chan struct{}, 1)
 	s, err := New(Config{
-		HTTP: cfg.HTTP, HTTPS: cfg.HTTPS, Storage: cfg.Storage, Socket: cfg.Socket, Log: log,
+		HTTP: cfg.HTTP, HTTPS: cfg.HTTPS, Socket: cfg.Socket, Log: log,
 		Endpoints: func(k api.Key, port string) []netip.AddrPort { return (*pods.Load())(k, port) },
-		Others:    func() []netip.Addr { return *others.Load() },
 		Changed: func() {
 			wake.Signal(changed)
 		},
@@ -74,7 +71,6 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 			}
 			endpoints := state.endpoints()
 			pods.Store(&endpoints)
-			others.Store(&state.Others)
 			s.Set(state.Sites)
 		}
 	}()

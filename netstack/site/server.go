@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
-	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -33,12 +32,6 @@ type Config struct {
 	Endpoints   Endpoints      // Required.
 	// Socket is the Unix socket at which a server passes its listeners to the next one. Required.
 	Socket string
-	// Storage is the directory for certificates by ACME. If it is empty, no site gets one.
-	// Optional.
-	Storage string
-	// Others returns the addresses of the other machines, which a certificate authority may ask
-	// instead of this one. Optional.
-	Others func() []netip.Addr
 	// Changed is called when the result of Failed or Failures may have changed. It must not block.
 	// Optional.
 	Changed func()
@@ -49,7 +42,6 @@ type Config struct {
 type Server struct {
 	cfg     Config
 	handler *handler
-	acme    *authority    // nil without Storage
 	nudged  chan struct{} // holds one signal: the sites have changed
 	// conns and requests limit all clients together.
 	conns, requests *lobby.Lobby
@@ -68,23 +60,15 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Changed == nil {
 		cfg.Changed = func() {}
 	}
-	s := &Server{
+	return &Server{
 		cfg: cfg, handler: newHandler(cfg.Endpoints, cfg.Log),
 		nudged: make(chan struct{}, 1), conns: lobby.New(maxConns), requests: lobby.New(maxRequests),
-	}
-	if cfg.Storage != "" {
-		s.acme = newAuthority(cfg)
-		s.handler.challenge = s.acme.challenge
-	}
-	return s, nil
+	}, nil
 }
 
 // Set sets the sites to serve. Open requests continue.
 func (s *Server) Set(sites []Site) {
 	s.handler.table.Store(newTable(sites))
-	if s.acme != nil {
-		s.acme.set(sites)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sites, s.given = sites, s.given.update(sites)
@@ -98,12 +82,9 @@ func (s *Server) Failed() error {
 	return s.failed
 }
 
-// Failures returns the hosts and sites without a certificate, with the reasons.
+// Failures returns the sites without a certificate, with the reasons.
 func (s *Server) Failures() map[string]string {
 	all := map[string]string{}
-	if s.acme != nil {
-		maps.Copy(all, s.acme.failures())
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for site, c := range s.given {
@@ -155,13 +136,6 @@ func (s *Server) serve(ctx context.Context) error {
 		return err
 	}
 	s.fail(nil)
-	if s.acme != nil {
-		s.mu.Lock()
-		sites := s.sites
-		s.mu.Unlock()
-		s.acme.begin(ctx, sites)
-		defer s.acme.end()
-	}
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)

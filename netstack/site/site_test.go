@@ -297,6 +297,16 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
+func TestChallengesAreAnsweredOnlyDuringAnOrder(t *testing.T) {
+	for _, c := range []struct{ thumbprint, token, want string }{{"me", "a-B_1", "a-B_1.me"}, {"me", "<script>", ""}, {"", "a", ""}} {
+		w := httptest.NewRecorder()
+		answered := TLS{Thumbprint: c.thumbprint}.challenge(w, httptest.NewRequest("GET", "/.well-known/acme-challenge/"+c.token, nil))
+		if answered != (c.want != "") || w.Body.String() != c.want {
+			t.Errorf("%+v: got %v, %q", c, answered, w.Body)
+		}
+	}
+}
+
 // TestCertificateFromSecret shows that a site with a certificate uses HTTP/2 over TLS, redirects
 // HTTP to HTTPS, and uses a new certificate when it changes. Pods get the protocol of the
 // route.

@@ -11,8 +11,6 @@ type State struct {
 	Sites []Site
 	// Pods lists the pods of the services in the sites' routes.
 	Pods []Pods
-	// Others lists the other machines, which a certificate authority may ask instead of this one.
-	Others []netip.Addr
 }
 
 // Pods lists the addresses at which the pods of a service accept connections for one of its ports.
@@ -39,7 +37,7 @@ func (s State) endpoints() Endpoints {
 type Report struct {
 	// Failed says why the ports are not served although there are sites. It is empty if they are.
 	Failed string
-	// Failures lists the hosts without a certificate, with the reasons.
+	// Failures lists the sites without a certificate, with the reasons.
 	Failures map[string]string
 	// Requests counts the requests for pods since the process started, and Errors those with a status of 500 or more.
 	Requests, Errors int64

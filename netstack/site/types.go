@@ -37,19 +37,12 @@ type Backend struct {
 type TLS struct {
 	// Secret names the secret with the certificate. PEM is the certificate and its key, or empty if they are missing.
 	Secret, PEM string
-	// ACME gets the certificate from a certificate authority.
-	ACME ACME
-}
-
-// ACME is an account with a certificate authority (RFC 8555).
-type ACME struct {
-	Email     string // empty disables ACME
-	Directory string // URL
-	Trust     string // file with the root certificate of an authority that is not publicly trusted; optional
+	// Thumbprint identifies the ACME account that is ordering a certificate, if any.
+	Thumbprint string
 }
 
 // On reports whether the site uses HTTPS.
-func (t TLS) On() bool { return t.Secret != "" || t.ACME.Email != "" }
+func (t TLS) On() bool { return t.Secret != "" }
 
 // Endpoints returns the current addresses of a service's pods for one of its ports.
 type Endpoints func(service api.Key, port string) []netip.AddrPort

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -18,11 +19,14 @@ import (
 type Dir string
 
 // Of returns the directory of the peer with a containerd namespace.
-func Of(namespace string) Dir {
+func Of(namespace string) Dir { return Dir(Memory() + "/" + namespace + "-data") }
+
+// Memory returns the directory of a tmpfs.
+func Memory() string {
 	if inMemory("/run") {
-		return Dir("/run/" + namespace + "-data")
+		return "/run"
 	}
-	return Dir("/dev/shm/" + namespace + "-data")
+	return "/dev/shm"
 }
 
 func inMemory(path string) bool {
@@ -55,24 +59,42 @@ func (d Dir) Write(id host.DataID, c host.Content) error {
 	}
 	env, err := json.Marshal(c.Env)
 	temp := filepath.Join(d.path(id), "new")
-	err = cmp.Or(err, os.MkdirAll(d.path(id), 0o700), replace(d.EnvFile(id), temp, string(env)))
+	err = cmp.Or(err, os.MkdirAll(d.path(id), 0o700), replace(d.EnvFile(id), temp, string(env), 0o644))
 	for mount, files := range c.Mounts {
-		dir := d.MountDir(id, mount)
-		err = cmp.Or(err, os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o755))
-		for name, content := range files {
-			err = cmp.Or(err, replace(filepath.Join(dir, filepath.Base(name)), temp, content))
-		}
-		err = cmp.Or(err, d.removeOthers(dir, func(name string) bool { _, ok := files[name]; return ok }))
+		err = cmp.Or(err, d.writeDir(d.MountDir(id, mount), "", temp, files, c.Executable[mount]))
 	}
 	return err
 }
 
+// writeDir makes dir hold exactly the files whose names have the prefix.
+func (d Dir) writeDir(dir, prefix, temp string, files map[string]string, executable []string) error {
+	err := cmp.Or(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o755))
+	written := map[string]bool{}
+	for name, content := range files {
+		rest, ok := strings.CutPrefix(name, prefix)
+		first, _, nested := strings.Cut(rest, "/")
+		if !ok || written[first] || !filepath.IsLocal(first) {
+			continue
+		}
+		written[first] = true
+		switch at := filepath.Join(dir, first); {
+		case nested:
+			err = cmp.Or(err, d.writeDir(at, prefix+first+"/", temp, files, executable))
+		case slices.Contains(executable, name):
+			err = cmp.Or(err, replace(at, temp, content, 0o755))
+		default:
+			err = cmp.Or(err, replace(at, temp, content, 0o644))
+		}
+	}
+	return cmp.Or(err, d.removeOthers(dir, func(name string) bool { return written[name] }))
+}
+
 // replace atomically replaces a file if its content differs. Any user of a container can read the file.
-func replace(file, temp, content string) error {
+func replace(file, temp, content string, mode os.FileMode) error {
 	if old, err := os.ReadFile(file); err == nil && string(old) == content {
 		return nil
 	}
-	if err := cmp.Or(os.WriteFile(temp, []byte(content), 0o644), os.Chmod(temp, 0o644)); err != nil {
+	if err := cmp.Or(os.WriteFile(temp, []byte(content), 0o644), os.Chmod(temp, mode)); err != nil {
 		return err
 	}
 	return os.Rename(temp, file)

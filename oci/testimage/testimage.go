@@ -32,6 +32,8 @@ type Options struct {
 	Env []string
 	// Files maps the absolute paths of further files to their content.
 	Files map[string]string
+	// Config holds further settings of the image.
+	Config v1.Config
 	// Architecture is the architecture in the image's configuration. The default is this
 	// machine's.
 	Architecture string
@@ -110,6 +112,7 @@ func config(o Options, image v1.Image) *v1.ConfigFile {
 	if file.Architecture == "" {
 		file.Architecture = runtime.GOARCH
 	}
+	file.Config = o.Config
 	file.Config.Entrypoint = []string{program(o)}
 	file.Config.Cmd = o.Cmd
 	file.Config.Env = append([]string{"PATH=/bin"}, o.Env...)

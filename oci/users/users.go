@@ -15,18 +15,22 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/oci/seed"
 	"starling.dev/starling/oci/tree"
 )
 
 // With applies the image's configuration and the user of the spec. Both look up users in
 // the image's files. containerd would open whatever has the name of such a file, in any
 // layer. If that is a pipe, it would wait forever, and opening a device may have any effect. So it
-// gets the files of a mount, after a check.
+// gets the files of a mount, after a check. The same mount serves to fill new volumes.
 func With(image containerd.Image, spec host.ContainerSpec) oci.SpecOpts {
 	options := []oci.SpecOpts{oci.WithImageConfigArgs(image, spec.Args)}
 	if spec.User != "" {
 		user, _, _ := strings.Cut(spec.User, ":")
 		options = append(options, oci.WithUser(spec.User), oci.WithAdditionalGIDs(user))
+	}
+	if groups := spec.Isolation.Groups; len(groups) > 0 {
+		options = append(options, oci.WithAppendAdditionalGroups(groups...))
 	}
 	return func(ctx context.Context, client oci.Client, c *containers.Container, s *oci.Spec) error {
 		mounts, err := client.SnapshotService(c.Snapshotter).Mounts(ctx, c.SnapshotKey)
@@ -41,7 +45,17 @@ func With(image containerd.Image, spec host.ContainerSpec) oci.SpecOpts {
 			mounted.Snapshotter, mounted.SnapshotKey, s.Root.Path = "", "", dir
 			err := oci.Compose(options...)(ctx, client, &mounted, s)
 			s.Root.Path = usual
-			return err
+			if errors.Is(err, oci.ErrNoUsersFound) || errors.Is(err, oci.ErrNoGroupsFound) || errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("image %s does not list the container's user or group in /etc/passwd and /etc/group; write numbers, such as user: \"1000:1000\"", spec.Image)
+			} else if err != nil {
+				return err
+			}
+			for _, m := range spec.Mounts {
+				if err := seed.Fill(m, dir, int(s.Process.User.UID), int(s.Process.User.GID)); err != nil {
+					return fmt.Errorf("fill the volume at %s: %w", m.Target, err)
+				}
+			}
+			return nil
 		})
 	}
 }

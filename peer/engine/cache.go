@@ -21,7 +21,9 @@ type warm struct {
 	mark    *crdt.Object // of the folded object that snap was made from
 	machine string       // that it is placed on, "" if undecided
 	own     bool         // this machine wrote one of its results
+	creator string
 	memo    lifecycle.Memo
+	value   any           // see view.Cached
 	invalid []api.Problem // of a merge that is therefore not in effect
 	used    bool          // since it was last considered for eviction
 }
@@ -52,7 +54,7 @@ func (e *table) cache(t *tracked) bool {
 	}
 	t.warm = e.snapshot(t, o, t.warm)
 	e.standing(t.warm)
-	t.warm.used = true
+	t.warm.used, t.warm.creator = true, o.Creator()
 	if !t.evictable && (e.evicts(t.ref.Kind) || e.departed(t)) {
 		t.evictable = true
 		e.evictable = append(e.evictable, t)

@@ -90,6 +90,10 @@ func (e *world) recompose(name string) {
 		}
 		if t.kind = e.kinds[name]; !t.unseen {
 			e.mark(t.ref)
+			if o, ok := e.Live(t.ref); ok && len(o.Heads()) > 1 { // its merge may have become valid or invalid
+				t.warm = nil
+				e.Changed(t.ref)
+			}
 		}
 	}
 	e.sortQueue()

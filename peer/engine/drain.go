@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// awaitPods keeps a machine from being drained while pods run there, since it may be switched off
+// awaitPods keeps a machine from being drained while pods or volumes are there, since it may be switched off
 // afterwards. The machine waits for the pod with the worst verdict. It does not wait for pods that
 // have finished.
 func (e *judge) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
@@ -18,14 +18,17 @@ func (e *judge) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 	var verdict lifecycle.State
 	count := 0
 	for _, pod := range e.placed.sorted(t.ref.Name) {
+		if pod.left {
+			pod.verdict = "" // no timer wakes it here when a step times out
+		}
 		v := e.verdictOf(pod)
 		if pod.life == 0 || v == lifecycle.Converged && pod.kind.Down(e.goal(pod)) || podkind.Finished(pod.snap(), &view{e: e}) {
 			continue // it runs nothing and only keeps its place
 		}
-		if v == lifecycle.Converged && hasVolumes(pod) {
-			v = lifecycle.Blocked
+		if pod.kind.Table.HasContainers {
+			count++
 		}
-		if count++; order[v] > order[verdict] {
+		if order[v] > order[verdict] {
 			worst, verdict = pod, v
 		}
 	}
@@ -40,18 +43,15 @@ func (e *judge) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 		if s := &eval.Steps[i]; s.Step == eval.Goal {
 			s.State, s.For, s.Machine = lifecycle.StateWaiting, api.Key(worst.ref).String(), t.ref.Name
 			s.Message = fmt.Sprintf("%d pods still run there", count)
-			if count == 1 {
+			switch count {
+			case 0:
+				s.Message = "volumes are still there"
+			case 1:
 				s.Message = "one pod still runs there"
-			}
-			if e.verdictOf(worst) == lifecycle.Converged && hasVolumes(worst) {
-				s.State, s.Code = lifecycle.StateBlocked, api.VolumesStay
-				s.Message += fmt.Sprintf("; the volumes of %s can't move to another machine", s.For)
 			}
 		}
 	}
 }
-
-func hasVolumes(pod *tracked) bool { return len(pod.snap().Results[storageStep].Outputs) > 0 }
 
 // lessPlaced marks a machine that is being drained, after a pod has left it or has a new verdict.
 func (e *world) lessPlaced(machine string) {

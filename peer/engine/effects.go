@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -8,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/voters"
@@ -32,6 +33,8 @@ type effect struct {
 	// Back means that an undo began while the incarnation did not have its name. If it gets the
 	// name back, it is unknown how much is left.
 	Back bool `json:",omitempty"`
+	// Nonce tells the effect from an earlier one that was undone, if it needs a ticket.
+	Nonce uint64 `json:",omitempty"`
 }
 
 func newEffects(t *turn.Turn, l *voters.Leases) *effects {
@@ -61,22 +64,11 @@ func (f *effects) put(id, step string, ef effect) {
 func (f *effects) note(ref crdt.Ref, id, step string, in lifecycle.Inputs) {
 	in.Previous = nil
 	ef := effect{Ref: ref, Inputs: in}
+	if in.Fields.Has(pod.FieldTicket) {
+		ef.Nonce = cmp.Or(f.byID[id][step].Nonce, f.turn.Random.Uint64())
+	}
 	f.lease(id, step, ef)
 	f.keep(id, step, ef)
-}
-
-// containerStep is the step that starts a pod's containers, which may need a lease.
-const containerStep = "container"
-
-// lease acquires or releases the lease of a pod whose containers run here or are about to.
-func (f *effects) lease(id, step string, ef effect) {
-	switch {
-	case step != containerStep:
-	case ef.Inputs.Fields.String("spec.onLoss") == podkind.LossFailover:
-		f.leases.Want(id, ef.Ref)
-	default:
-		f.leases.Drop(id)
-	}
 }
 
 // keep records an effect in memory and on disk.
@@ -102,9 +94,7 @@ func (f *effects) forget(id, step string) {
 			delete(f.lives, ef.Ref)
 		}
 	}
-	if step == containerStep {
-		f.leases.Drop(id)
-	}
+	f.lease(id, step, effect{})
 	f.turn.Save(effectKey(id, step), nil)
 }
 
@@ -166,9 +156,6 @@ func (e *runner) undoStray(t *tracked, id, name string) {
 	e.launch(&action{
 		id: e.lastID, t: t, objectID: id, step: &step, undo: true, stray: true, inputs: ef.Inputs, started: e.turn.Now,
 	})
-	if len(e.effects.byID[id]) == 1 {
-		e.strike(id)
-	}
 }
 
 // strayDue reports whether the backoff of a failed clean-up is over.

@@ -20,7 +20,7 @@ func (e *Engine) Finished(o *crdt.Object) bool {
 // Collectable implements [replica.Lifecycles].
 func (e *Engine) Collectable(o *crdt.Object) bool {
 	t := e.objects[o.Ref()]
-	return t != nil && !t.kind.Graph.Parental() && e.Finished(o) && !e.effects.any(ShortID(o)) && !e.locatesVolumes(o)
+	return t != nil && !t.kind.Graph.Parental() && e.Finished(o) && !e.effects.any(ShortID(o))
 }
 
 // Ended implements [replica.Lifecycles]. Only children are collected.

@@ -170,7 +170,7 @@ func (e *Engine) nextTry(t *tracked) time.Time {
 	var next time.Time
 	for _, s := range e.eval.Steps {
 		try := t.tries[s.Step]
-		if s.State != lifecycle.StateBlocked || try == nil || s.Machine != e.turn.Self.Name {
+		if s.State != lifecycle.StateBlocked || s.Result.Phase != lifecycle.PhaseFailed || try == nil || s.Machine != e.turn.Self.Name {
 			continue
 		}
 		if try.woken {

@@ -1,14 +1,15 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/turn"
@@ -28,6 +29,7 @@ type action struct {
 	stray    bool
 	canceled bool
 	reported bool
+	again    bool // it may have missed a change
 	reads    [32]byte
 	inputs   lifecycle.Inputs
 	started  time.Time
@@ -58,22 +60,12 @@ func (e *Engine) run(t *tracked, snap *lifecycle.Object, run lifecycle.Run, v *v
 	case run.Step.Manage != nil:
 		e.manage(t, run, v)
 	case run.Undo && run.Step.Undo == nil: // it made nothing outside, so only its outputs are dropped
-		e.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads, Outputs: lasting(run.Step, snap)})
+		e.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads})
 	case run.Step.Decide != nil:
 		e.decide(t, snap, run, v)
 	default:
 		e.act(t, run.Step, run)
 	}
-}
-
-// lasting returns the outputs that remain when a step is undone.
-func lasting(step *lifecycle.Step, o *lifecycle.Object) (out map[string]string) {
-	for path, value := range o.Results[step.Name].Outputs { // the order has no effect
-		if step.Lasting != "" && api.Below(path, step.Lasting) {
-			put(&out, path, value)
-		}
-	}
-	return out
 }
 
 // decide makes a decision inside the core. It hashes the reads with the step's own outputs in
@@ -196,9 +188,10 @@ func (e *runner) appendTo(o *crdt.Object, t *tracked, step string, reg crdt.Regi
 	if reg.Attempt == 0 {
 		reg.Attempt = o.NextAttempt(step)
 	}
-	e.entries.note(t.ref, t.kind.Graph.StepOwner(step), e.turn.Now)
+	loop, _, _ := strings.Cut(cmp.Or(t.kind.Graph.StepOwner(step), step), ":")
+	e.entries.note(t.ref, loop, e.turn.Now)
 	e.Record(crdt.Change{
-		Object: t.ref, Incarnation: o.ID(), Author: api.LoopAuthor + t.kind.Graph.StepOwner(step),
+		Object: t.ref, Incarnation: o.ID(), Author: api.LoopAuthor + loop,
 		Ops: []crdt.Op{{Kind: crdt.OpResult, Path: step, Register: &reg}},
 	})
 }
@@ -216,6 +209,8 @@ func (e *runner) act(t *tracked, step *lifecycle.Step, run lifecycle.Run) {
 		id: e.lastID, t: t, objectID: t.snap().ID, step: step, undo: run.Undo, stray: run.Stray,
 		reads: run.Reads, inputs: run.Inputs, started: e.turn.Now,
 	}
+	old := t.snap().Results[step.Name]
+	a.inputs.Now, a.inputs.Done = e.turn.Now, old.Phase == lifecycle.PhaseDone && old.Reads == run.Reads
 	if run.Undo {
 		a.inputs = e.effects.inputs(t.snap().ID, step.Name, run.Inputs)
 	} else if step.Undo != nil {
@@ -225,7 +220,7 @@ func (e *runner) act(t *tracked, step *lifecycle.Step, run lifecycle.Run) {
 }
 
 func (e *runner) launch(a *action) {
-	if a.step.Every > 0 && !a.undo {
+	if a.step.Repeats() && !a.undo {
 		put(&a.t.looked, a.step.Name, e.turn.Now)
 	}
 	put(&a.t.running, a.step.Name, a)
@@ -280,13 +275,29 @@ func (e *Engine) actionDone(d ActionDone) {
 	case a.undo:
 		e.undone(a, d.Err, same)
 	case !same || (a.canceled && d.Err != nil):
+		delete(t.adopted, a.step.Name) // it may have had an effect, so the earlier result needs a check
 	default:
 		e.finish(a, d)
-		put(&t.adopted, a.step.Name, resultOf(t.snap(), a.step.Name))
+		if !a.again {
+			put(&t.adopted, a.step.Name, resultOf(t.snap(), a.step.Name))
+		}
+	}
+}
+
+// writeOwn moves the outputs that are kept for each machine to a register of this machine.
+func (e *runner) writeOwn(t *tracked, step *lifecycle.Step, out lifecycle.Outputs) {
+	own, name := maps.Clone(out), api.LoopStep(t.kind.Graph.StepOwner(step.Name), e.turn.Self.Name)
+	maps.DeleteFunc(own, func(path, _ string) bool { return !api.Below(path, step.Own) })
+	maps.DeleteFunc(out, func(path, _ string) bool { return own.Has(path) })
+	if len(own) > 0 {
+		e.write(t, &lifecycle.Step{Name: name}, crdt.Register{Phase: crdt.PhaseDone, Outputs: own})
 	}
 }
 
 func (e *Engine) finish(a *action, d ActionDone) {
+	if a.step.Own != "" {
+		e.writeOwn(a.t, a.step, d.Outputs)
+	}
 	if a.step.Where == lifecycle.OnMachine && a.t.machine() != e.turn.Self.Name {
 		return // the object has moved; what was made here is undone
 	}
@@ -314,6 +325,9 @@ func (e *runner) undone(a *action, err error, same bool) {
 	if err == nil {
 		e.effects.forget(a.objectID, a.step.Name)
 		delete(a.t.adopted, a.step.Name)
+		if !same && !e.effects.any(a.objectID) {
+			e.strike(a.objectID)
+		}
 		if same && !a.stray {
 			e.write(a.t, a.step, crdt.Register{Phase: crdt.PhaseUndone, Reads: a.reads, Started: a.started.UnixMilli()})
 		} else {
@@ -372,22 +386,10 @@ func (e *Engine) again(a Again) {
 	if !ok || t.snap() == nil || (a.ID != "" && t.snap().ID != a.ID) {
 		return
 	}
+	if running, ok := t.running[a.Step]; ok {
+		running.again = true
+	}
 	delete(t.adopted, a.Step)
 	delete(t.tries, a.Step) // it may not be blocked any more
 	e.mark(t.ref)
-}
-
-// Tell implements [voters.Pods].
-func (e *Engine) Tell(l host.Lease) { e.turn.Out.Leases = append(e.turn.Out.Leases, l) }
-
-// Granted implements [voters.Pods]. It retries the blocked steps of a pod that waited for its lease.
-func (e *Engine) Granted(ref crdt.Ref) {
-	t, ok := e.objects[ref]
-	if !ok {
-		return
-	}
-	for _, try := range t.tries {
-		try.woken, try.next = true, e.turn.Now
-	}
-	e.mark(ref)
 }

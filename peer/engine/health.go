@@ -55,7 +55,7 @@ func (v *view) Health(id, container string) (podkind.Health, bool) {
 func (q Queries) Here() []*lifecycle.Object {
 	var list []*lifecycle.Object
 	for _, t := range q.e.placed.sorted(q.e.turn.Self.Name) {
-		if o := t.shown(); o != nil {
+		if o := t.shown(); o != nil && t.kind.Table.HasContainers {
 			list = append(list, o)
 		}
 	}

@@ -1,9 +1,10 @@
 package engine
 
 import (
-	"container/heap"
 	"slices"
 	"time"
+
+	"starling.dev/starling/internal/queue"
 )
 
 // index maps topics to objects.
@@ -42,45 +43,25 @@ func sortTracked(list []*tracked) {
 
 // wakeQueue orders the times at which objects must be evaluated. An outdated time only causes a
 // needless evaluation.
-type wakeQueue struct{ h wakeHeap }
+type wakeQueue struct{ queue.Queue[*tracked] }
 
-type wake struct {
-	at int64 // nanoseconds since 1970
-	t  *tracked
-}
-
-func (q *wakeQueue) add(at time.Time, t *tracked) { heap.Push(&q.h, wake{at.UnixNano(), t}) }
+func (q *wakeQueue) add(at time.Time, t *tracked) { q.Add(time.Duration(at.UnixNano()), t) }
 
 func (q *wakeQueue) next() time.Time {
-	if len(q.h) == 0 {
+	if q.Len() == 0 {
 		return time.Time{}
 	}
-	return time.Unix(0, q.h[0].at).UTC()
+	return time.Unix(0, int64(q.First())).UTC()
 }
 
 // due removes and returns the objects that are due.
-func (q *wakeQueue) due(now time.Time) []*tracked {
-	var list []*tracked
-	for len(q.h) > 0 && q.h[0].at <= now.UnixNano() {
-		list = append(list, heap.Pop(&q.h).(wake).t)
+func (q *wakeQueue) due(now time.Time) (list []*tracked) {
+	for {
+		_, t, ok := q.Next(time.Duration(now.UnixNano()))
+		if !ok {
+			sortTracked(list)
+			return list
+		}
+		list = append(list, t)
 	}
-	return list
-}
-
-type wakeHeap []wake
-
-func (h wakeHeap) Len() int { return len(h) }
-func (h wakeHeap) Less(i, j int) bool {
-	if h[i].at != h[j].at {
-		return h[i].at < h[j].at
-	}
-	return compareRefs(h[i].t.ref, h[j].t.ref) < 0
-}
-func (h wakeHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *wakeHeap) Push(x any)   { *h = append(*h, x.(wake)) }
-func (h *wakeHeap) Pop() any {
-	old := *h
-	last := old[len(old)-1]
-	*h = old[:len(old)-1]
-	return last
 }

@@ -64,7 +64,7 @@ func (e *runner) hold(t *tracked) {
 // tighten reduces an object's reservation to what it uses, once it has converged.
 func (e *runner) tighten(t *tracked) {
 	old, ok := e.held.byID[t.snap().ID]
-	if !ok || t.kind.Reserve == nil || t.verdict != lifecycle.Converged || t.gone {
+	if !ok || t.kind.Reserve == nil || t.verdict != lifecycle.Converged || t.gone || len(t.running) > 0 {
 		return
 	}
 	if r := t.kind.Reserve(t.snap().Fields); !r.Equal(old) && t.machine() == e.turn.Self.Name {

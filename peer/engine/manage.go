@@ -58,17 +58,16 @@ func (e *table) childrenOf(key api.Key, id, loop string) []*tracked {
 			list = append(list, t)
 		}
 	}
+	e.limit = max(e.limit, len(list)*5/4) // each evaluation of the parent reads them all
 	return list
 }
 
 // madeBy returns the loop that made an object, or the author if a person made it.
 func (e *table) madeBy(t *tracked) string {
-	o, ok := e.replica.State().Object(t.ref)
-	if !ok {
+	if t.life == 0 {
 		return ""
 	}
-	loop, _ := strings.CutPrefix(o.Creator(), api.LoopAuthor)
-	return loop
+	return strings.TrimPrefix(t.cached().creator, api.LoopAuthor)
 }
 
 // Children returns the states of the children that a loop made for an object. All peers with the
@@ -98,7 +97,7 @@ func (e *judge) childState(t *tracked, v *view) lifecycle.ChildState {
 	}
 	running, _ := eval.Step(api.TargetRunning)
 	ready, _ := eval.Step(readyStep)
-	s := lifecycle.ChildState{Object: snap, Settled: running.State == lifecycle.StateDone && eval.Silent == ""}
+	s := lifecycle.ChildState{Object: snap, Trouble: eval.Trouble(), Settled: running.State == lifecycle.StateDone && eval.Silent == ""}
 	s.Ready = s.Settled && ready.State == lifecycle.StateDone && snap.Results[readyStep].Outputs.Bool("status.ready")
 	s.Available = podkind.Serving(snap, t.kind.Graph) && eval.Silent == "" && !e.changing(t, &eval)
 	return s
@@ -209,6 +208,9 @@ func (e *family) writeChild(t *tracked, step *lifecycle.Step, child lifecycle.Ch
 		return false, &lifecycle.Error{Code: fault.Code, Message: fmt.Sprintf("loop %s asks for child %d, which is too large: %s", t.kind.Graph.StepOwner(step.Name), child.Slot, fault.Message)}
 	}
 	e.Record(ch)
+	if o := e.objects[ref].snap(); o != nil && !child.Delete {
+		e.declare(t, o, t.kind.Graph.StepOwner(step.Name))
+	}
 	return true, nil
 }
 

@@ -22,7 +22,7 @@ type starter struct {
 // noteOf returns the engine's current facts about an object, without decoding it.
 func (e *starter) noteOf(t *tracked) note.Note {
 	_, moved := e.moved[t.ref]
-	return note.Note{Life: t.life, Gone: t.gone, Moved: moved, Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
+	return note.Note{Life: t.life, Gone: t.gone, Moved: moved || t.needs != nil, Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
 }
 
 // facts computes the correct note of an object from its folded state.
@@ -32,7 +32,7 @@ func (e *starter) facts(t *tracked) note.Note {
 	if !ok {
 		return n
 	}
-	n.Life, n.Moved = lifeOf(o), e.routed(t) != [4]string{}
+	n.Life, n.Moved = lifeOf(o), e.routed(t) != [4]string{} || t.needs != nil
 	n.Placed, n.Reserved = e.placement(t)
 	n.Parent = t.snap().Fields.String(FieldParent)
 	return n

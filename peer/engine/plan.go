@@ -1,6 +1,10 @@
 package engine
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
@@ -52,6 +56,32 @@ func (v *planView) Object(key api.Key) (*lifecycle.Object, bool) {
 		return o, true
 	}
 	return v.view.Object(key)
+}
+
+func (v *planView) Cluster() lifecycle.Cluster { return v }
+
+func (v *planView) Follow(key api.Key) (*lifecycle.Object, bool) { return v.Object(key) }
+
+func (v *planView) Objects(kind string) []*lifecycle.Object {
+	list := slices.Clone(v.view.Objects(kind))
+	for i, o := range list {
+		list[i] = cmp.Or(v.together[o.Key], o)
+	}
+	return list
+}
+
+// Users gives a child the spec of its parent, if that changes.
+func (v *planView) Users(key api.Key) []*lifecycle.Object {
+	list := v.view.Users(key)
+	for i, o := range list {
+		parent, _ := v.e.refOf(o.Fields.String(FieldParent))
+		if next := cmp.Or(v.together[o.Key], v.together[api.Key(parent)]); next != nil {
+			changed := *o
+			changed.Fields, list[i] = next.Fields.Clone(), &changed
+			maps.Copy(changed.Fields, o.Select(FieldParent, registry.FieldParentID, parentSlot))
+		}
+	}
+	return list
 }
 
 // Standing returns the state of another object. One that is created together with this one exists then.

@@ -108,11 +108,13 @@ func (q Queries) Holds(id string, steps ...string) bool {
 	return slices.ContainsFunc(steps, func(step string) bool { return q.e.effects.has(id, step) })
 }
 
-// Placed returns the objects that are placed on this machine, sorted.
+// Placed returns the pods that are placed on this machine, sorted.
 func (q Queries) Placed() []api.Key {
 	var keys []api.Key
 	for _, t := range q.e.placed.sorted(q.e.turn.Self.Name) {
-		keys = append(keys, api.Key(t.ref))
+		if t.kind.Table.HasContainers {
+			keys = append(keys, api.Key(t.ref))
+		}
 	}
 	return keys
 }
@@ -131,7 +133,7 @@ func (e *Engine) Len() int { return len(e.objects) }
 // Usage returns the total reservation of the objects on a machine, and their number.
 func (e *Engine) Usage(machine string) (total lifecycle.Reservation, objects int) {
 	for t := range e.placed[machine] {
-		if t.life != 0 && !t.gone {
+		if t.life != 0 && !t.gone && t.kind.Table.HasContainers {
 			objects++
 		}
 	}
@@ -142,7 +144,7 @@ func (e *Engine) Usage(machine string) (total lifecycle.Reservation, objects int
 func (e *Engine) Count(figures map[string]int64) {
 	figures["objects"], figures["actions"], figures["effects"] = int64(len(e.objects)), int64(len(e.actions)), int64(len(e.effects.byID))
 	figures["promised"] = e.held.total.CPU // in thousandths
-	figures["waiting_wakes"], figures["unseen"], figures["queued"] = int64(len(e.wakes.h)), int64(len(e.start.unseen)), int64(len(e.Due()))
+	figures["waiting_wakes"], figures["unseen"], figures["queued"] = int64(e.wakes.Len()), int64(len(e.start.unseen)), int64(len(e.Due()))
 }
 
 // Folded returns an object as it follows from another folded state, or false for an unknown name.

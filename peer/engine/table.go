@@ -27,6 +27,8 @@ type table struct {
 	usage   map[string]lifecycle.Reservation // machine name -> total of their reservations
 	// children maps the key of a parent to its children, for all its incarnations.
 	children index
+	// users maps the topic of an object to those that need it.
+	users index
 	// evictable lists the cached objects that may be evicted, oldest first. limit is their number.
 	evictable []*tracked
 	limit     int
@@ -41,7 +43,7 @@ func newTable(cfg Config, t *turn.Turn, log *replica.Replica, silence *voters.Si
 	return &table{
 		agenda: newAgenda(), catalog: newCatalog(cfg.Kinds), turn: t, replica: log, silence: silence, limit: cfg.Warm,
 		objects: map[crdt.Ref]*tracked{}, lists: map[string][]*lifecycle.Object{}, names: crdt.NewNames(maxNames),
-		placed: index{}, usage: map[string]lifecycle.Reservation{}, children: index{}, feed: feed{base: cfg.Seed >> 2},
+		placed: index{}, usage: map[string]lifecycle.Reservation{}, children: index{}, users: index{}, feed: feed{base: cfg.Seed >> 2},
 	}
 }
 
@@ -61,6 +63,7 @@ type tracked struct {
 	executor  string          // as of era
 	era       uint64
 	topics    []string
+	needs     []string // its topics in table.users
 	asks      []string // machines about which it needs the voters' answers
 	placed    string
 	reserved  lifecycle.Reservation
@@ -88,7 +91,7 @@ type try struct {
 // member returns this peer's view of a machine.
 func (e *table) member(name string) lifecycle.Member {
 	if name == e.turn.Self.Name {
-		return lifecycle.Member{Alive: true}
+		return lifecycle.Member{Alive: true, Voter: e.silence.IsVoter(e.turn.Self.ID)}
 	}
 	id, ok := e.turn.Trust.IDOf(name)
 	if !ok {
@@ -96,10 +99,10 @@ func (e *table) member(name string) lifecycle.Member {
 	}
 	r := e.turn.Members.Get(id, e.turn.Now)
 	if r.Alive {
-		return lifecycle.Member{Alive: true, Since: r.Since}
+		return lifecycle.Member{Alive: true, Since: r.Since, Voter: e.silence.IsVoter(id)}
 	}
 	silent, _, _ := e.silence.Silent(id)
-	return lifecycle.Member{Since: r.Since, Silent: silent}
+	return lifecycle.Member{Since: r.Since, Silent: silent, Voter: e.silence.IsVoter(id)}
 }
 
 // Live returns the object, or false if it is being deleted: its name is free then.

@@ -21,6 +21,8 @@ type view struct {
 
 var _ lifecycle.Cluster = (*view)(nil)
 
+func (v *view) Cluster() lifecycle.Cluster { return v }
+
 func (v *view) Now() time.Time { return v.e.turn.Now }
 
 func (v *view) Random() uint64 { return v.e.turn.Random.Uint64() }
@@ -51,6 +53,24 @@ func (v *view) Object(key api.Key) (*lifecycle.Object, bool) {
 		return nil, false
 	}
 	return t.snap(), true
+}
+
+func (v *view) Follow(key api.Key) (*lifecycle.Object, bool) {
+	if v.topics = append(v.topics, objectTopic(crdt.Ref(key))); key.Name == "" {
+		v.topics = append(v.topics, kindTopic(key.Kind))
+	}
+	return v.Object(key)
+}
+
+func (v *view) Cached(o *lifecycle.Object, compute func() any) any {
+	t := v.e.objects[crdt.Ref(o.Key)]
+	if t == nil || t.snap() != o {
+		return compute()
+	}
+	if t.warm.value == nil {
+		t.warm.value = compute()
+	}
+	return t.warm.value
 }
 
 func (v *view) Reserved(machine string, except api.Key) lifecycle.Reservation {

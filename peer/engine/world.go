@@ -1,7 +1,10 @@
 package engine
 
 import (
+	"slices"
+
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -75,6 +78,9 @@ func (e *world) refresh(t *tracked) {
 	} else {
 		e.relate(t)
 	}
+	if !same || !slices.EqualFunc(pod.Mounted(old.snap), pod.Mounted(t.snap()), func(a, b lifecycle.Need) bool { return a.Key == b.Key }) {
+		e.indexNeeds(t)
+	}
 }
 
 // account updates the placement and reservation of an object.
@@ -117,11 +123,11 @@ func (e *world) ClusterChanged() {
 	e.sortQueue()
 }
 
-// markUnsettled marks every object that has not converged, since its executor may have changed. It
-// skips objects that were left to others, unless this peer executes them now.
+// markUnsettled marks every object that has not converged or has steps to repeat, since its executor may have
+// changed. It skips objects that were left to others, unless this peer executes them now.
 func (e *world) markUnsettled() {
 	for ref, t := range e.objects {
-		if t.life == 0 || t.unseen || t.verdict == lifecycle.Converged || t.left && !e.executes(t) {
+		if t.life == 0 || t.unseen || !t.left && t.verdict == lifecycle.Converged && !t.kind.Graph.RepeatsOnExecutor() || t.left && !e.executes(t) {
 			continue
 		}
 		e.mark(ref)

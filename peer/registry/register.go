@@ -167,7 +167,7 @@ func (r *Registration) checkChildren(n lifecycle.NodeDescription) string {
 }
 
 // derived lists the roots of fields that are computed from other objects.
-var derived = []string{"machine", "cluster", "children", "scaling", "probed", "routed"}
+var derived = []string{"machine", "cluster", "children", "scaling", "probed", "awaited", "routed"}
 
 func (r *Registration) checkReads(kind, step string, reads, consults []string) string {
 	for _, path := range reads {

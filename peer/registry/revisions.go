@@ -22,6 +22,9 @@ func (k *Compiled) Revisions(o, before *crdt.Object, last lifecycle.Revisions) l
 	return k.Continue(lifecycle.Revisions{}, nil, o.Revs()...)
 }
 
+// maxOlder limits how many failed revisions in a row a rollout can go back over.
+const maxOlder = 8
+
 // Continue returns the revisions after further entries of a history. Before these, the object had the given fields.
 // Edits that were made concurrently count in the order of the history, as if each had replaced the
 // one before it.
@@ -38,6 +41,9 @@ func (k *Compiled) Continue(r lifecycle.Revisions, fields api.Fields, revs ...cr
 		changes := func(op crdt.Op) bool { return fields[op.Path] != op.Value && rollout.Covers(op.Path) }
 		if slices.ContainsFunc(rev.Ops, changes) {
 			if r.Everywhere {
+				if r.Previous > 0 {
+					r.Older = append([]lifecycle.Revision{{Number: r.Previous, Fields: r.Before}}, r.Older[:min(len(r.Older), maxOlder-1)]...)
+				}
 				r.Previous, r.Before = r.Newest, fields.Clone()
 			}
 			r.Newest, r.Everywhere = rev.Number, false

@@ -20,23 +20,25 @@ const LeaseLength = 15 * time.Second
 const maxLease = 4 * LeaseLength
 
 // Leases holds a lease from the voters for each leased pod whose containers this machine runs or is
-// about to start. All its times are readings of the boot-time clock, which includes suspend and
-// never jumps.
+// about to start, and for each volume that can fail over. All its times are readings of the boot-time
+// clock, which includes suspend and never jumps.
 //
 // Two machines never hold the same lease at once. The holder measures from before its request, and
 // stops after nine tenths of the duration. Another machine takes the lease only if the register has
 // not changed for eleven tenths of the duration, measured from after it was read. Clocks need not
 // agree, but must run at the same speed within a tenth.
 type Leases struct {
-	voting *Voting
-	pods   Pods
-	all    map[string]*lease
+	voting    *Voting
+	holders   Holders
+	all       map[string]*lease
+	followers map[string]follower
 }
 
-// Pods is told about the leases.
-type Pods interface {
-	// Granted is called when this machine has taken or renewed the lease of a pod.
-	Granted(pod crdt.Ref)
+// Holders is told about the leases.
+type Holders interface {
+	// Granted is called when this machine has taken or renewed a lease. unknown means that its fencing number
+	// is above the known one.
+	Granted(holder crdt.Ref, unknown bool)
 	// Tell reports the state of a lease to the host, once this turn is durable.
 	Tell(l host.Lease)
 }
@@ -49,13 +51,18 @@ type lease struct {
 	until time.Duration
 	fence uint64
 	held  bool
+	// ending means that the holder is about to go on without the lease.
+	ending bool
+	// known is the fencing number of the last holder whose work this machine knows.
+	known uint64
 	// other is the value of the register while another machine has the lease, and read the time
 	// when that value was first seen.
-	other []byte
-	read  time.Duration
-	why   string
-	next  time.Time
-	busy  bool
+	other  []byte
+	read   time.Duration
+	why    string
+	next   time.Time
+	busy   bool
+	ticket *ticket // nil for an ordinary lease
 }
 
 // grant is the value of a lease's register.
@@ -81,8 +88,8 @@ func decodeGrant(raw []byte) (grant, error) {
 }
 
 // NewLeases returns an empty set of leases from the given voters.
-func NewLeases(v *Voting, pods Pods) *Leases {
-	return &Leases{voting: v, pods: pods, all: map[string]*lease{}}
+func NewLeases(v *Voting, holders Holders) *Leases {
+	return &Leases{voting: v, holders: holders, followers: map[string]follower{}, all: map[string]*lease{}}
 }
 
 // over reports whether every lease that was taken or renewed by the given reading of the boot-time
@@ -94,17 +101,34 @@ func (v *Voting) over(at time.Duration) bool {
 func leaseKey(id string) string { return "lease/" + id }
 
 // Want begins to acquire the lease of a pod, given by its identity and name, unless that has begun.
-func (l *Leases) Want(id string, pod crdt.Ref) {
+// If a holder above the known fencing number has released the lease, its successor gets the time to take it.
+func (l *Leases) Want(id string, pod crdt.Ref, known uint64) {
 	if l.all[id] == nil {
 		l.all[id] = &lease{ref: pod, id: id, next: l.voting.clock.Now, why: "no voter was asked yet"}
 	}
+	l.all[id].known = known
+}
+
+// Confirm asks for a wanted lease again when its holder is about to go on without it. A machine that was just cut off
+// still has the lease, but the others would not learn of its decision.
+func (l *Leases) Confirm(id string, ending bool) {
+	s := l.all[id]
+	if ending && !s.ending {
+		s.held, s.next = false, l.voting.clock.Now
+		l.tell(s)
+	}
+	s.ending = ending
 }
 
 // Drop releases the lease of a pod that is gone from here or no longer needs one.
 func (l *Leases) Drop(id string) {
-	if l.all[id] != nil {
-		delete(l.all, id)
-		l.release(id)
+	if s := l.all[id]; s != nil {
+		if delete(l.all, id); s.ticket == nil {
+			l.release(id)
+		}
+		if _, follows := l.followers[id]; !follows {
+			l.holders.Tell(host.Lease{ID: id})
+		}
 	}
 }
 
@@ -139,7 +163,10 @@ func (l *Leases) ask(s *lease) {
 		s.next = l.voting.clock.Now.Add(time.Second)
 		return
 	}
-	s.busy = true
+	if s.busy = true; s.ticket != nil {
+		l.askTicket(s)
+		return
+	}
 	began := l.voting.clock.Boot
 	l.voting.change(leaseKey(s.id), func(present []byte) ([]byte, error) { return l.next(s, present) },
 		func(a *attempt) { l.answered(s, a.round, began) })
@@ -151,7 +178,7 @@ func (l *Leases) next(s *lease, present []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the lease of %s: %w", s.ref, err)
 	}
-	if !g.Holder.IsZero() && g.Holder != l.voting.self && !l.ended(s, present, g) {
+	if (!g.Holder.IsZero() || g.Fence > s.known) && g.Holder != l.voting.self && !l.ended(s, present, g) {
 		return present, nil
 	}
 	if g.Holder != l.voting.self {
@@ -194,7 +221,7 @@ func (l *Leases) answered(s *lease, r *quorum.Round, began time.Duration) {
 	case g.Holder == l.voting.self:
 		s.held, s.fence, s.until, s.other = true, g.Fence, began+g.Length-g.Length/10, nil
 		s.next = l.voting.clock.Now.Add(LeaseLength / 3)
-		l.pods.Granted(s.ref)
+		l.holders.Granted(s.ref, s.fence > s.known)
 	default:
 		l.wait(s, r.Value(), g)
 	}
@@ -204,18 +231,26 @@ func (l *Leases) answered(s *lease, r *quorum.Round, began time.Duration) {
 // wait schedules the next attempt while another machine has the lease.
 func (l *Leases) wait(s *lease, value []byte, g grant) {
 	s.held = false
+	first := s.other == nil
 	if !bytes.Equal(value, s.other) {
 		s.other, s.read = bytes.Clone(value), l.voting.clock.Boot
 	}
 	s.why = fmt.Sprintf("%s holds the lease, and the pod can't start elsewhere until it expires", l.voting.trust.NameOf(g.Holder))
+	if g.Holder.IsZero() {
+		s.why = "another machine has had the lease, and may have newer data"
+	}
 	left := s.read + g.Length + g.Length/10 - l.voting.clock.Boot
+	if first {
+		left = 0 // the holder may be releasing it
+	}
 	s.next = l.voting.clock.Now.Add(min(max(left, LeaseLength/30), LeaseLength/3))
 }
 
 // tell reports the state of the lease to the guard and to the step, through the driver.
 func (l *Leases) tell(s *lease) {
-	g := host.Lease{PodID: s.id, Held: s.held && l.voting.clock.Boot < s.until, Fence: s.fence, Until: s.until, Why: s.why}
-	l.pods.Tell(g)
+	g := host.Lease{ID: s.id, Held: s.held && l.voting.clock.Boot < s.until, Fence: s.fence, Until: s.until, Why: s.why, Taken: s.ticket != nil && s.ticket.taken}
+	l.holders.Tell(g)
+	l.tellFollowers(s)
 }
 
 // NextWake returns the time of the next attempt.

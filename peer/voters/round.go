@@ -56,7 +56,7 @@ func (v *Voting) receiveAnswered(from crdt.MachineID, m wire.Answered) {
 }
 
 func (v *Voting) take(a *attempt, from crdt.MachineID, m wire.Answered) {
-	if a.key == votersKey && m.Reply.OK && !v.credible(a, from, m) {
+	if v.outvoted(from) || a.key == votersKey && m.Reply.OK && !v.credible(a, from, m) {
 		return
 	}
 	if a.round.Take(from, m.Reply) {
@@ -66,6 +66,12 @@ func (v *Voting) take(a *attempt, from crdt.MachineID, m wire.Answered) {
 	if a.round.State() != quorum.Asking {
 		v.end(a)
 	}
+}
+
+// outvoted reports whether a machine is the removed one of two voters. One vote decides then, so it must be the other's.
+func (v *Voting) outvoted(m crdt.MachineID) bool {
+	seats, removed := v.set.Seats, v.trust.Known.WasRemoved
+	return len(seats) == 2 && removed(m) && removed(seats[0].Machine) != removed(seats[1].Machine)
 }
 
 // credible reports whether a voter's reply about the next voter set is valid. A set that it claims

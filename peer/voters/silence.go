@@ -44,6 +44,9 @@ func (s *Silence) about(id crdt.MachineID) *inquiry {
 	return s.inquiries[id]
 }
 
+// IsVoter reports whether a machine is a voter.
+func (s *Silence) IsVoter(id crdt.MachineID) bool { return s.voting.Lists(id) }
+
 // Forget drops the votes about a machine, since its liveness has changed, as seen from here.
 func (s *Silence) Forget(id crdt.MachineID) { clear(s.about(id).votes) }
 

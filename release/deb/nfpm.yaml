@@ -9,7 +9,7 @@ description: |-
   containers on a cluster of peers
   Every machine runs the same program, peer. There is no server and no leader.
 depends: ["containerd (>= 1.6~) | containerd.io", runc, nftables, iproute2, conntrack, ca-certificates]
-recommends: [openssh-client]
+recommends: [openssh-client, restic, xfsprogs]
 contents:
   - {src: starling/peer, dst: /usr/bin/peer}
   - {src: starling/starling.service, dst: /lib/systemd/system/starling.service}

@@ -75,8 +75,6 @@ const (
 	StarlingLoadImageProcedure = "/starling.v1.Starling/LoadImage"
 	// StarlingImagesProcedure is the fully-qualified name of the Starling's Images RPC.
 	StarlingImagesProcedure = "/starling.v1.Starling/Images"
-	// StarlingExportImageProcedure is the fully-qualified name of the Starling's ExportImage RPC.
-	StarlingExportImageProcedure = "/starling.v1.Starling/ExportImage"
 	// StarlingRemoveImagesProcedure is the fully-qualified name of the Starling's RemoveImages RPC.
 	StarlingRemoveImagesProcedure = "/starling.v1.Starling/RemoveImages"
 	// StarlingTopProcedure is the fully-qualified name of the Starling's Top RPC.
@@ -109,6 +107,14 @@ const (
 	StarlingCheckSecretProcedure = "/starling.v1.Starling/CheckSecret"
 	// StarlingExportSecretProcedure is the fully-qualified name of the Starling's ExportSecret RPC.
 	StarlingExportSecretProcedure = "/starling.v1.Starling/ExportSecret"
+	// StarlingVolumesProcedure is the fully-qualified name of the Starling's Volumes RPC.
+	StarlingVolumesProcedure = "/starling.v1.Starling/Volumes"
+	// StarlingSendVolumeProcedure is the fully-qualified name of the Starling's SendVolume RPC.
+	StarlingSendVolumeProcedure = "/starling.v1.Starling/SendVolume"
+	// StarlingBackupsProcedure is the fully-qualified name of the Starling's Backups RPC.
+	StarlingBackupsProcedure = "/starling.v1.Starling/Backups"
+	// StarlingDiscardDataProcedure is the fully-qualified name of the Starling's DiscardData RPC.
+	StarlingDiscardDataProcedure = "/starling.v1.Starling/DiscardData"
 	// StarlingDebugProcedure is the fully-qualified name of the Starling's Debug RPC.
 	StarlingDebugProcedure = "/starling.v1.Starling/Debug"
 )
@@ -144,9 +150,6 @@ type StarlingClient interface {
 	ResetQuorum(context.Context, *v1.ResetQuorumRequest) (*v1.ResetQuorumResponse, error)
 	LoadImage(context.Context) (*connect.ClientStreamForClientSimple[v1.Chunk, v1.ImagesResponse], error)
 	Images(context.Context, *v1.ImagesRequest) (*v1.ImagesResponse, error)
-	// ExportImage sends an image that this machine holds, as an archive: so an image
-	// comes into the cluster once. The error is NotFound where it isn't held.
-	ExportImage(context.Context, *v1.ExportImageRequest) (*connect.ServerStreamForClient[v1.Chunk], error)
 	// RemoveImages takes images away from the machine that is asked: the named ones, unless
 	// something needs them; without names, all that nothing needs and nobody loaded.
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
@@ -183,6 +186,14 @@ type StarlingClient interface {
 	CheckSecret(context.Context, *v1.CheckSecretRequest) (*v1.CheckSecretResponse, error)
 	// ExportSecret sends values of a secret to another member.
 	ExportSecret(context.Context, *v1.ExportSecretRequest) (*v1.ExportSecretResponse, error)
+	// Volumes lists the data on the disks of all reachable machines.
+	Volumes(context.Context, *v1.VolumesRequest) (*v1.VolumesResponse, error)
+	// SendVolume carries the changes of a volume from its home to another member.
+	SendVolume(context.Context) (*connect.BidiStreamForClientSimple[v1.Chunk, v1.Chunk], error)
+	// Backups lists the backups of a volume, and verifies or fetches them on request.
+	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
+	// DiscardData deletes data that was set aside.
+	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -312,12 +323,6 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Images")),
 			connect.WithClientOptions(opts...),
 		),
-		exportImage: connect.NewClient[v1.ExportImageRequest, v1.Chunk](
-			httpClient,
-			baseURL+StarlingExportImageProcedure,
-			connect.WithSchema(starlingMethods.ByName("ExportImage")),
-			connect.WithClientOptions(opts...),
-		),
 		removeImages: connect.NewClient[v1.RemoveImagesRequest, v1.ImagesResponse](
 			httpClient,
 			baseURL+StarlingRemoveImagesProcedure,
@@ -414,6 +419,30 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("ExportSecret")),
 			connect.WithClientOptions(opts...),
 		),
+		volumes: connect.NewClient[v1.VolumesRequest, v1.VolumesResponse](
+			httpClient,
+			baseURL+StarlingVolumesProcedure,
+			connect.WithSchema(starlingMethods.ByName("Volumes")),
+			connect.WithClientOptions(opts...),
+		),
+		sendVolume: connect.NewClient[v1.Chunk, v1.Chunk](
+			httpClient,
+			baseURL+StarlingSendVolumeProcedure,
+			connect.WithSchema(starlingMethods.ByName("SendVolume")),
+			connect.WithClientOptions(opts...),
+		),
+		backups: connect.NewClient[v1.BackupsRequest, v1.BackupsResponse](
+			httpClient,
+			baseURL+StarlingBackupsProcedure,
+			connect.WithSchema(starlingMethods.ByName("Backups")),
+			connect.WithClientOptions(opts...),
+		),
+		discardData: connect.NewClient[v1.VolumeData, v1.DiscardDataResponse](
+			httpClient,
+			baseURL+StarlingDiscardDataProcedure,
+			connect.WithSchema(starlingMethods.ByName("DiscardData")),
+			connect.WithClientOptions(opts...),
+		),
 		debug: connect.NewClient[v1.DebugRequest, v1.DebugResponse](
 			httpClient,
 			baseURL+StarlingDebugProcedure,
@@ -444,7 +473,6 @@ type starlingClient struct {
 	resetQuorum   *connect.Client[v1.ResetQuorumRequest, v1.ResetQuorumResponse]
 	loadImage     *connect.Client[v1.Chunk, v1.ImagesResponse]
 	images        *connect.Client[v1.ImagesRequest, v1.ImagesResponse]
-	exportImage   *connect.Client[v1.ExportImageRequest, v1.Chunk]
 	removeImages  *connect.Client[v1.RemoveImagesRequest, v1.ImagesResponse]
 	top           *connect.Client[v1.TopRequest, v1.TopResponse]
 	tunnels       *connect.Client[v1.TunnelsRequest, v1.TunnelsResponse]
@@ -461,6 +489,10 @@ type starlingClient struct {
 	reveal        *connect.Client[v1.RevealRequest, v1.RevealResponse]
 	checkSecret   *connect.Client[v1.CheckSecretRequest, v1.CheckSecretResponse]
 	exportSecret  *connect.Client[v1.ExportSecretRequest, v1.ExportSecretResponse]
+	volumes       *connect.Client[v1.VolumesRequest, v1.VolumesResponse]
+	sendVolume    *connect.Client[v1.Chunk, v1.Chunk]
+	backups       *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
+	discardData   *connect.Client[v1.VolumeData, v1.DiscardDataResponse]
 	debug         *connect.Client[v1.DebugRequest, v1.DebugResponse]
 }
 
@@ -607,11 +639,6 @@ func (c *starlingClient) Images(ctx context.Context, req *v1.ImagesRequest) (*v1
 	return nil, err
 }
 
-// ExportImage calls starling.v1.Starling.ExportImage.
-func (c *starlingClient) ExportImage(ctx context.Context, req *v1.ExportImageRequest) (*connect.ServerStreamForClient[v1.Chunk], error) {
-	return c.exportImage.CallServerStream(ctx, connect.NewRequest(req))
-}
-
 // RemoveImages calls starling.v1.Starling.RemoveImages.
 func (c *starlingClient) RemoveImages(ctx context.Context, req *v1.RemoveImagesRequest) (*v1.ImagesResponse, error) {
 	response, err := c.removeImages.CallUnary(ctx, connect.NewRequest(req))
@@ -740,6 +767,38 @@ func (c *starlingClient) ExportSecret(ctx context.Context, req *v1.ExportSecretR
 	return nil, err
 }
 
+// Volumes calls starling.v1.Starling.Volumes.
+func (c *starlingClient) Volumes(ctx context.Context, req *v1.VolumesRequest) (*v1.VolumesResponse, error) {
+	response, err := c.volumes.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SendVolume calls starling.v1.Starling.SendVolume.
+func (c *starlingClient) SendVolume(ctx context.Context) (*connect.BidiStreamForClientSimple[v1.Chunk, v1.Chunk], error) {
+	return c.sendVolume.CallBidiStreamSimple(ctx)
+}
+
+// Backups calls starling.v1.Starling.Backups.
+func (c *starlingClient) Backups(ctx context.Context, req *v1.BackupsRequest) (*v1.BackupsResponse, error) {
+	response, err := c.backups.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// DiscardData calls starling.v1.Starling.DiscardData.
+func (c *starlingClient) DiscardData(ctx context.Context, req *v1.VolumeData) (*v1.DiscardDataResponse, error) {
+	response, err := c.discardData.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Debug calls starling.v1.Starling.Debug.
 func (c *starlingClient) Debug(ctx context.Context, req *v1.DebugRequest) (*v1.DebugResponse, error) {
 	response, err := c.debug.CallUnary(ctx, connect.NewRequest(req))
@@ -780,9 +839,6 @@ type StarlingHandler interface {
 	ResetQuorum(context.Context, *v1.ResetQuorumRequest) (*v1.ResetQuorumResponse, error)
 	LoadImage(context.Context, *connect.ClientStream[v1.Chunk]) (*v1.ImagesResponse, error)
 	Images(context.Context, *v1.ImagesRequest) (*v1.ImagesResponse, error)
-	// ExportImage sends an image that this machine holds, as an archive: so an image
-	// comes into the cluster once. The error is NotFound where it isn't held.
-	ExportImage(context.Context, *v1.ExportImageRequest, *connect.ServerStream[v1.Chunk]) error
 	// RemoveImages takes images away from the machine that is asked: the named ones, unless
 	// something needs them; without names, all that nothing needs and nobody loaded.
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
@@ -819,6 +875,14 @@ type StarlingHandler interface {
 	CheckSecret(context.Context, *v1.CheckSecretRequest) (*v1.CheckSecretResponse, error)
 	// ExportSecret sends values of a secret to another member.
 	ExportSecret(context.Context, *v1.ExportSecretRequest) (*v1.ExportSecretResponse, error)
+	// Volumes lists the data on the disks of all reachable machines.
+	Volumes(context.Context, *v1.VolumesRequest) (*v1.VolumesResponse, error)
+	// SendVolume carries the changes of a volume from its home to another member.
+	SendVolume(context.Context, *connect.BidiStream[v1.Chunk, v1.Chunk]) error
+	// Backups lists the backups of a volume, and verifies or fetches them on request.
+	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
+	// DiscardData deletes data that was set aside.
+	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -944,12 +1008,6 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Images")),
 		connect.WithHandlerOptions(opts...),
 	)
-	starlingExportImageHandler := connect.NewServerStreamHandlerSimple(
-		StarlingExportImageProcedure,
-		svc.ExportImage,
-		connect.WithSchema(starlingMethods.ByName("ExportImage")),
-		connect.WithHandlerOptions(opts...),
-	)
 	starlingRemoveImagesHandler := connect.NewUnaryHandlerSimple(
 		StarlingRemoveImagesProcedure,
 		svc.RemoveImages,
@@ -1046,6 +1104,30 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("ExportSecret")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingVolumesHandler := connect.NewUnaryHandlerSimple(
+		StarlingVolumesProcedure,
+		svc.Volumes,
+		connect.WithSchema(starlingMethods.ByName("Volumes")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingSendVolumeHandler := connect.NewBidiStreamHandler(
+		StarlingSendVolumeProcedure,
+		svc.SendVolume,
+		connect.WithSchema(starlingMethods.ByName("SendVolume")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingBackupsHandler := connect.NewUnaryHandlerSimple(
+		StarlingBackupsProcedure,
+		svc.Backups,
+		connect.WithSchema(starlingMethods.ByName("Backups")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingDiscardDataHandler := connect.NewUnaryHandlerSimple(
+		StarlingDiscardDataProcedure,
+		svc.DiscardData,
+		connect.WithSchema(starlingMethods.ByName("DiscardData")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingDebugHandler := connect.NewUnaryHandlerSimple(
 		StarlingDebugProcedure,
 		svc.Debug,
@@ -1092,8 +1174,6 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingLoadImageHandler.ServeHTTP(w, r)
 		case StarlingImagesProcedure:
 			starlingImagesHandler.ServeHTTP(w, r)
-		case StarlingExportImageProcedure:
-			starlingExportImageHandler.ServeHTTP(w, r)
 		case StarlingRemoveImagesProcedure:
 			starlingRemoveImagesHandler.ServeHTTP(w, r)
 		case StarlingTopProcedure:
@@ -1126,6 +1206,14 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingCheckSecretHandler.ServeHTTP(w, r)
 		case StarlingExportSecretProcedure:
 			starlingExportSecretHandler.ServeHTTP(w, r)
+		case StarlingVolumesProcedure:
+			starlingVolumesHandler.ServeHTTP(w, r)
+		case StarlingSendVolumeProcedure:
+			starlingSendVolumeHandler.ServeHTTP(w, r)
+		case StarlingBackupsProcedure:
+			starlingBackupsHandler.ServeHTTP(w, r)
+		case StarlingDiscardDataProcedure:
+			starlingDiscardDataHandler.ServeHTTP(w, r)
 		case StarlingDebugProcedure:
 			starlingDebugHandler.ServeHTTP(w, r)
 		default:
@@ -1213,10 +1301,6 @@ func (UnimplementedStarlingHandler) Images(context.Context, *v1.ImagesRequest) (
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Images is not implemented"))
 }
 
-func (UnimplementedStarlingHandler) ExportImage(context.Context, *v1.ExportImageRequest, *connect.ServerStream[v1.Chunk]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ExportImage is not implemented"))
-}
-
 func (UnimplementedStarlingHandler) RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.RemoveImages is not implemented"))
 }
@@ -1279,6 +1363,22 @@ func (UnimplementedStarlingHandler) CheckSecret(context.Context, *v1.CheckSecret
 
 func (UnimplementedStarlingHandler) ExportSecret(context.Context, *v1.ExportSecretRequest) (*v1.ExportSecretResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ExportSecret is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Volumes(context.Context, *v1.VolumesRequest) (*v1.VolumesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Volumes is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) SendVolume(context.Context, *connect.BidiStream[v1.Chunk, v1.Chunk]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.SendVolume is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Backups is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.DiscardData is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error) {

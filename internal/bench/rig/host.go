@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/volumes/volumetest"
 )
 
 // idleHost completes all actions at once, so that only the peer's own work is measured.
@@ -20,7 +21,7 @@ func newHost(address string) *idleHost {
 func (h *idleHost) Images() host.Images         { return images{} }
 func (h *idleHost) Containers() host.Containers { return containers{} }
 func (h *idleHost) Network() host.Network       { return network{} }
-func (h *idleHost) Volumes() host.Volumes       { return volumes{} }
+func (h *idleHost) Volumes() host.Volumes       { return &volumetest.Disk{} }
 func (h *idleHost) Facts() host.Facts           { return h }
 
 func (h *idleHost) Probe(context.Context) (host.MachineFacts, error) { return h.facts, nil }
@@ -56,10 +57,3 @@ func (network) Attach(_ context.Context, p host.PodNetwork) (string, error) {
 }
 func (network) Detach(context.Context, string) error         { return nil }
 func (network) Routes(context.Context, host.RoutePlan) error { return nil }
-
-type volumes struct{}
-
-func (volumes) Ensure(_ context.Context, v host.VolumeDir) (string, error) {
-	return "/volumes/" + v.PodID + "/" + v.Name, nil
-}
-func (volumes) Release(context.Context, string) error { return nil }

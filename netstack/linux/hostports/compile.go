@@ -24,6 +24,7 @@ const (
 	at4Map         = "at4"
 	balancersSet   = "balancers"
 	selfSet        = "self"
+	remoteSet      = "remote"
 )
 
 // compile converts the ports to nftables sets and rules.
@@ -33,21 +34,28 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 	self := nft.Set{Set: &nftables.Set{
 		Table: ourTable(), Name: selfSet, KeyType: nftables.MustConcatSetType(nftables.TypeIP6Addr, nftables.TypeIP6Addr),
 	}}
+	remote := nft.Set{Set: &nftables.Set{Table: ourTable(), Name: remoteSet, KeyType: nftables.TypeIP6Addr}}
 	pods := map[netip.Addr]bool{}
 	for _, p := range e.Ports {
 		for _, protocol := range []byte{unix.IPPROTO_TCP, unix.IPPROTO_UDP} {
 			to6.Elements = append(to6.Elements, toElement(protocol, p.Host, p.Pod, p.Port))
-			if p.IPv4.IsValid() {
+			if p.IPv4.IsValid() && p.Remote {
+				to4.Elements = append(to4.Elements, toElement(protocol, p.Host, p.IPv4, p.Host))
+			} else if p.IPv4.IsValid() {
 				to4.Elements = append(to4.Elements, toElement(protocol, p.Host, p.IPv4, p.Port))
 			}
 		}
 		if !pods[p.Pod] {
 			pods[p.Pod] = true
+			if p.Remote {
+				remote.Elements = append(remote.Elements, nftables.SetElement{Key: p.Pod.AsSlice()})
+			}
 			self.Elements = append(self.Elements, nftables.SetElement{Key: append(p.Pod.AsSlice(), p.Pod.AsSlice()...)})
 		}
 	}
 	rules := append(slices.Concat(lead(cfg, prerouting, hash), lead(cfg, output, hash)),
 		nft.Rule{Chain: postrouting, Comment: "a pod that connects to itself is answered by " + cfg.Source.String(), Exprs: answerForItself(cfg.Source)},
+		nft.Rule{Chain: postrouting, Comment: "pods of other machines answer through this one", Exprs: answerHere(cfg.Source)},
 		nft.Rule{Chain: input, Comment: "TCP to unused ports of a load balancer", Exprs: closed(unix.IPPROTO_TCP, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})},
 		nft.Rule{Chain: input, Comment: "UDP to unused ports of a load balancer", Exprs: closed(unix.IPPROTO_UDP, &expr.Reject{Type: unix.NFT_REJECT_ICMPX_UNREACH, Code: unix.NFT_REJECT_ICMPX_PORT_UNREACH})})
 	return nft.Content{
@@ -57,7 +65,7 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 			natChain(output, nftables.ChainHookOutput, priority),
 			natChain(postrouting, nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource),
 		},
-		Sets:  []nft.Set{to4, to6, at4(e.Fronts), balancers(e.Fronts), self},
+		Sets:  []nft.Set{to4, to6, at4(e.Fronts), balancers(e.Fronts), self, remote},
 		Rules: rules,
 	}
 }
@@ -139,7 +147,10 @@ func lead(cfg Config, chain, hash string) []nft.Rule {
 		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: nft.First, RegProtoMin: nft.Word2, Specified: true}})
 	fronts := slices.Concat(nft.Family(unix.NFPROTO_IPV4), isLocal(), lookUp(nft.LoadEntrance(), at4Map),
 		[]expr.Any{&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: nft.First, RegProtoMin: nft.Word2, Specified: true}})
+	translated := slices.Concat(nft.Family(unix.NFPROTO_IPV6), nft.Prefix(nft.Destination6, expr.CmpOpEq, netip.PrefixFrom(netstack.MachineStandIn, 128)),
+		lookUp(nft.LoadPort(nft.Word1), to6Map), v6[len(v6)-1:])
 	return []nft.Rule{
+		{Chain: chain, Comment: "translated IPv4 to a port of a pod", Exprs: translated},
 		{Chain: chain, Comment: "IPv4 to a port of a load balancer", Exprs: fronts},
 		{Chain: chain, Comment: "IPv6 to a port of a pod (ports " + hash + ")", Exprs: v6},
 		{Chain: chain, Comment: "IPv4 to a port of a pod", Exprs: v4},
@@ -163,4 +174,11 @@ func lookUp(key []expr.Any, name string) []expr.Any {
 // Otherwise the pod would send its answers directly to itself, without the reverse translation.
 func answerForItself(source netip.Addr) []expr.Any {
 	return slices.Concat(nft.Family(unix.NFPROTO_IPV6), nft.Between(selfSet), nft.SourceNAT(source))
+}
+
+// answerHere replaces the source of connections to published pods of other machines. This machine's own pods keep
+// their addresses.
+func answerHere(source netip.Addr) []expr.Any {
+	return slices.Concat(nft.Family(unix.NFPROTO_IPV6), nft.In6(nft.Destination6, remoteSet), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpNeq),
+		nft.Meta(expr.MetaKeyIIFNAME, expr.CmpOpNeq, []byte(netstack.PodLinkPrefix)...), nft.SourceNAT(source))
 }

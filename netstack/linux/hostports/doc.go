@@ -9,6 +9,7 @@
 //	map to6     protocol . port : the pod's IPv6 address . port
 //	set balancers   the IPv4 addresses of load balancers
 //	set self    address . address    each pod, as source and as destination
+//	set remote  published pods of other machines
 //	chain prerouting, output     dnat of packets to the machine's addresses
 //	chain postrouting            a pod that connects to itself is answered by the machine
 //	chain input                  refuses other ports of load balancers' addresses

@@ -1,0 +1,41 @@
+package text
+
+import (
+	"fmt"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+)
+
+// Volumes formats the data of volumes as a table. The directories are shown where people may look into them.
+func (s Style) Volumes(list []*apiv1.VolumeData) string {
+	rows, dirs := [][]string{{"VOLUME", "DATA", "ROLE", "GENERATION", "USED", "SIZE", "AS OF", ""}}, ""
+	for _, d := range list {
+		key, name, limit, age := client.KeyOf(d.GetKey()), d.GetMachine()+"/"+d.GetName(), none, none
+		if d.GetSize() > 0 {
+			limit = size(d.GetSize())
+		}
+		if d.GetTimeMs() > 0 {
+			age = s.ago(d.GetTimeMs())
+		}
+		rows = append(rows, []string{key.String(), name, d.GetRole(), fmt.Sprint(d.GetGeneration()), size(d.GetUsed()), limit, age, Sending(d)})
+		if d.GetRole() == "set aside" || d.GetRole() == "deleted" {
+			dirs += fmt.Sprintf("%s of %s is in %s\n", name, key, d.GetDir())
+		}
+	}
+	if len(list) == 0 {
+		return ""
+	}
+	if dirs != "" {
+		dirs = "\n" + dirs
+	}
+	return Table(rows) + dirs
+}
+
+// Sending describes the progress of a round, or returns "".
+func Sending(d *apiv1.VolumeData) string {
+	if d.GetSendingTo() == "" {
+		return ""
+	}
+	return fmt.Sprintf("sending to %s: %s of %s", d.GetSendingTo(), size(d.GetSent()), size(d.GetToSend()))
+}

@@ -1,0 +1,161 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/kinds/volume"
+)
+
+// Backup makes a backup now.
+func (v Volume) Backup(ctx context.Context) error {
+	s, err := v.state(ctx)
+	if err != nil {
+		return err
+	}
+	if !s.Fields.Has("spec.backup.to") {
+		return fmt.Errorf("the spec of %s does not say where backups go; see `peer explain volume.spec.backup`", s.Key)
+	}
+	request := s.Fields.Int(volume.FieldBackup) + 1
+	if err := v.write(ctx, "back up", v.patch(volume.FieldBackup, api.Int(request))); err != nil {
+		return err
+	}
+	if s, err = v.await(ctx, "backup", func(s state) bool { return s.Status.Int("status.backup.request") >= request }); err == nil {
+		v.Print(fmt.Sprintf("%s saved as %s in %s\n", s.Key, s.Status.String("status.backup.snapshot"), s.Status.String("status.backup.repository")))
+	}
+	return err
+}
+
+func (v Volume) backups(ctx context.Context, verify bool) ([]*apiv1.VolumeBackup, error) {
+	s, machine, err := v.worker(ctx)
+	if err != nil {
+		return nil, err
+	}
+	got, err := v.Peer.Backups(ctx, &apiv1.BackupsRequest{Key: v.Key, Machine: machine, Verify: verify})
+	if err == nil && len(got.GetBackups()) == 0 {
+		err = api.Errorf(api.NotFound, "%s has no backup yet; `peer volume backup` makes one", s.Key)
+	}
+	return got.GetBackups(), err
+}
+
+func timeOf(b *apiv1.VolumeBackup) time.Time {
+	return time.UnixMilli(b.GetTimeMs()).Truncate(time.Second)
+}
+
+// ListBackups prints the backups.
+func (v Volume) ListBackups(ctx context.Context) error {
+	list, err := v.backups(ctx, false)
+	rows := [][]string{{"BACKUP", "TIME", ""}}
+	for _, b := range list {
+		rows = append(rows, []string{b.GetId(), timeOf(b).Format(time.RFC3339), map[bool]string{true: "of an earlier volume of this name"}[b.GetEarlier()]})
+	}
+	if err == nil {
+		v.Print(text.Table(rows))
+	}
+	return err
+}
+
+// Verify reads all backups and checks them.
+func (v Volume) Verify(ctx context.Context) error {
+	list, err := v.backups(ctx, true)
+	if err == nil {
+		v.Print(fmt.Sprintf("the backups of %s are intact (%d)\n", client.KeyOf(v.Key), len(list)))
+	}
+	return err
+}
+
+// choose returns the backup with an ID, or the last one up to a time, or for "" the last one.
+func choose(list []*apiv1.VolumeBackup, at string) (*apiv1.VolumeBackup, error) {
+	var until time.Time
+	for layout, lasts := range map[string]time.Duration{time.DateTime + "Z07:00": time.Second, time.DateTime: time.Second, "2006-01-02 15:04": time.Minute, time.DateOnly: 24 * time.Hour} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(at, "T", " ", 1), time.Local); err == nil {
+			until = t.Add(lasts)
+		}
+	}
+	for _, b := range slices.Backward(list) {
+		if at == "" || b.GetId() == at || timeOf(b).Before(until) {
+			return b, nil
+		}
+	}
+	return nil, api.Errorf(api.NotFound, "--at %s: there is no such backup; give an ID, or a time from %s on", at, timeOf(list[0]).Format(time.DateTime))
+}
+
+// ambiguous fails if a volume that began empty has backups of its own, after those of an earlier volume. In a new
+// cluster, the last one is rarely what a person wants.
+func ambiguous(s state, list []*apiv1.VolumeBackup) error {
+	last := list[len(list)-1]
+	for _, b := range slices.Backward(list) {
+		if b.GetEarlier() && !last.GetEarlier() && s.Claim.Term <= 1 {
+			return fmt.Errorf("%s was created again, and backed up since; choose --at %s for the earlier volume's data of %s, or --at %s for its own",
+				s.Key, b.GetId(), timeOf(b).Format(time.RFC3339), last.GetId())
+		}
+	}
+	return nil
+}
+
+// Restore replaces the data with that of a backup, or creates a new volume with it.
+func (v Volume) Restore(ctx context.Context, at, as string) error {
+	list, err := v.backups(ctx, false)
+	if err != nil {
+		return err
+	}
+	b, err := choose(list, at)
+	s, failed := v.state(ctx)
+	if err = cmp.Or(err, failed); err == nil && at == "" {
+		err = ambiguous(s, list)
+	}
+	into := v
+	if err == nil && as != "" {
+		into, err = v.sibling(ctx, s, as)
+	}
+	if err != nil {
+		return err
+	}
+	r, err := v.fetch(ctx, b, into, as != "")
+	if err != nil && as != "" { // an empty volume must not pass for the backup
+		return errors.Join(err, v.write(context.WithoutCancel(ctx), "its restore failed", &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: into.Key}))
+	}
+	if err == nil {
+		err = into.replace(ctx, "restore backup "+b.GetId(), r)
+	}
+	if err == nil && as == "" {
+		v.Say("Its pods restart with the restored data. The earlier data was set aside; see `peer volume ls`.")
+	}
+	return err
+}
+
+// fetch sets the data of a backup aside for a volume, and returns the request to continue from it.
+func (v Volume) fetch(ctx context.Context, b *apiv1.VolumeBackup, into Volume, created bool) (volume.Request, error) {
+	_, err := into.await(ctx, volume.StepHold, func(s state) bool { return !created || s.Held() })
+	s, machine, failed := into.worker(ctx)
+	if err = cmp.Or(err, failed); err != nil {
+		return volume.Request{}, err
+	}
+	v.Say("fetching backup %s of %s on %s", b.GetId(), timeOf(b).Format(time.RFC3339), machine)
+	got, err := v.Peer.Backups(ctx, &apiv1.BackupsRequest{Key: v.Key, Machine: machine, Fetch: b.GetId(), Into: into.Key})
+	if err != nil && s.Size > 0 && strings.Contains(err.Error(), "no space left") {
+		err = fmt.Errorf("backup %s does not fit into %s; increase the size of %s, and restore again", b.GetId(), api.FormatBytes(s.Size), client.KeyOf(v.Key))
+	} else if err == nil && got.GetData() == "" {
+		err = fmt.Errorf("%s does not find the backup %s", machine, b.GetId())
+	}
+	return volume.Request{Machine: machine, From: got.GetData()}, err
+}
+
+// sibling creates an empty volume of the same size.
+func (v Volume) sibling(ctx context.Context, s state, name string) (Volume, error) {
+	v.Key = client.KeyTo(volume.Key(s.Key.Namespace, name))
+	edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: v.Key, MustNotExist: true}
+	if size, ok := s.Fields["spec.size"]; ok {
+		edit.Fields = api.Fields{"spec.size": size}
+	}
+	return v, v.write(ctx, "for a backup of "+s.Key.String(), edit)
+}

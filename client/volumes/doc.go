@@ -1,0 +1,2 @@
+// Package volumes implements the commands of `peer volume`.
+package volumes

@@ -1,0 +1,242 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/volume"
+)
+
+// Volume is a volume that a person works on. All fields are required.
+type Volume struct {
+	Peer   *client.Client
+	Key    *apiv1.Key
+	Author string
+	// Print prints results, and Say progress.
+	Print func(string)
+	Say   func(format string, args ...any)
+}
+
+// state is a volume with its steps.
+type state struct {
+	volume.State
+	steps []*apiv1.StepStatus
+	view  *apiv1.View
+}
+
+func (v Volume) state(ctx context.Context) (state, error) {
+	got, err := v.Peer.Status(ctx, &apiv1.StatusRequest{Key: v.Key})
+	one := append(got.GetObjects(), nil)[0]
+	o := one.GetObject()
+	return state{volume.Read(client.KeyOf(v.Key), o.GetId(), o.GetFields(), o.GetStatus()), one.GetSteps(), got.GetView()}, err
+}
+
+// lacksRoom reports whether the volume has never had data, because its reachable first home has no room for it.
+func (s state) lacksRoom() bool {
+	return s.Claim.Machine == "" && s.Request.From == host.FromEmpty && !slices.Contains(s.view.GetUnreachable(), s.Home()) &&
+		slices.ContainsFunc(s.steps, func(st *apiv1.StepStatus) bool { return st.GetCode() == api.DiskFull })
+}
+
+func (v Volume) patch(field, value string) *apiv1.Edit {
+	return &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: v.Key, Fields: api.Fields{field: value}}
+}
+
+func (v Volume) write(ctx context.Context, message string, e *apiv1.Edit) error {
+	_, err := v.Peer.Apply(ctx, &apiv1.ApplyRequest{Author: v.Author, Message: message, Edits: []*apiv1.Edit{e}})
+	return err
+}
+
+// await waits until the volume is done, and says every second what has changed. It fails when the given step does.
+func (v Volume) await(ctx context.Context, step string, done func(state) bool) (s state, err error) {
+	for i, said := 1, ""; ; i++ {
+		if s, err = v.state(ctx); err != nil || done(s) {
+			return s, err
+		}
+		for _, st := range s.steps {
+			if st.GetStep() == step && (st.GetState() == "blocked" || st.GetState() == "retrying") && st.GetCode() != api.NoMajority && st.GetCode() != api.EntriesSpent {
+				return s, api.Errorf(st.GetCode(), "%s: %s", s.Key, st.GetMessage())
+			}
+		}
+		if i%10 == 0 {
+			if now := Progress(ctx, v.Peer, v.Key); now != said && now != "" {
+				said = now
+				v.Say("%s", now)
+			}
+		}
+		if !wake.After(ctx, 100*time.Millisecond) {
+			return s, fmt.Errorf("the request continues without this command; see `peer why %s`", s.Key)
+		}
+	}
+}
+
+// Progress says what a volume or a machine is sending, or else what holds it up. It may return "".
+func Progress(ctx context.Context, peer *client.Client, key *apiv1.Key) string {
+	got, _ := peer.Volumes(ctx, &apiv1.VolumesRequest{}) // the caller notices errors by its own calls
+	for _, d := range got.GetData() {
+		if of := client.KeyOf(d.GetKey()); text.Sending(d) != "" && (of == client.KeyOf(key) || key.GetNamespace() == "" && d.GetMachine() == key.GetName()) {
+			return of.String() + ": " + text.Sending(d)
+		}
+	}
+	why, _ := peer.Why(ctx, &apiv1.WhyRequest{Key: key})
+	if chain := why.GetChain(); len(chain) > 0 {
+		last := chain[len(chain)-1].GetStep()
+		if last.GetCode() == api.MachineSilent {
+			return "waiting for a silent machine; see `peer why " + client.KeyOf(key).String() + "`"
+		}
+		for _, f := range why.GetBeside() {
+			if cause, _, _ := strings.Cut(f.GetSentence(), "; it will be retried"); strings.Contains(cause, ": send on ") && last.GetStep() == "vacate" {
+				return cause // another volume holds the move up
+			}
+		}
+		return last.GetMessage()
+	}
+	return ""
+}
+
+// moveEdit returns the edit that moves the volume to a machine.
+func (v Volume) moveEdit(ctx context.Context, machine string) (*apiv1.Edit, error) {
+	s, err := v.state(ctx)
+	if err == nil {
+		_, err = v.Peer.Status(ctx, &apiv1.StatusRequest{Key: &apiv1.Key{Kind: "Machine", Name: machine}})
+	}
+	if err == nil && s.Request.From != "" && !s.lacksRoom() {
+		err = fmt.Errorf("%s is being created or replaced; see `peer why %[1]s`", s.Key)
+	}
+	if err == nil && s.Home() == machine {
+		err = fmt.Errorf("%s is on %s already", s.Key, machine)
+	}
+	return v.patch(volume.FieldRequest, s.Ask(volume.Request{Machine: machine, From: s.Request.From})), err
+}
+
+// Move moves the volume and its pods to a machine, or only says what would move.
+func (v Volume) Move(ctx context.Context, machine string, planOnly bool) error {
+	edit, err := v.moveEdit(ctx, machine)
+	if err != nil {
+		return err
+	}
+	plan, err := v.Peer.Plan(ctx, &apiv1.ApplyRequest{Author: v.Author, Edits: []*apiv1.Edit{edit}})
+	if err != nil {
+		return err
+	}
+	for _, concern := range plan.GetObjects()[0].GetConcerns() {
+		v.Print(concern + "\n")
+	}
+	if planOnly {
+		return nil
+	}
+	if err := v.write(ctx, "move to "+machine, edit); err != nil {
+		return err
+	}
+	return v.arrived(ctx, "schedule", machine)
+}
+
+// arrived waits for the end of a request.
+func (v Volume) arrived(ctx context.Context, step, machine string) error {
+	s, err := v.await(ctx, step, func(s state) bool { return s.Request.Machine != machine && s.Held() })
+	if err == nil && s.Home() != machine {
+		return fmt.Errorf("%s is on %s, because the request was cancelled or overtaken", s.Key, s.Home())
+	}
+	if err == nil {
+		v.Print(fmt.Sprintf("%s is on %s, generation %d\n", s.Key, machine, s.Claim.Generation))
+	}
+	return err
+}
+
+// Cancel ends a pending request.
+func (v Volume) Cancel(ctx context.Context) error {
+	s, err := v.state(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Request.Machine == "" || s.Claim.Machine == "" {
+		return fmt.Errorf("nobody has asked to move %s; `peer machine resume` ends the moves of a drain", s.Key)
+	}
+	v.Say("cancelling the move of %s to %s", s.Key, s.Request.Machine)
+	return v.write(ctx, "cancel the move", &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: v.Key, Unset: []string{volume.FieldRequest}})
+}
+
+// worker returns the volume's home if that is reachable, or else the machine that answers.
+func (v Volume) worker(ctx context.Context) (state, string, error) {
+	s, err := v.state(ctx)
+	if home := s.Status.String("status.machine"); home != "" && !slices.Contains(s.view.GetUnreachable(), home) {
+		return s, home, err
+	}
+	return s, s.view.GetMachine(), err
+}
+
+// find returns the data with a name such as m2/1.
+func (v Volume) find(ctx context.Context, name string) (*apiv1.VolumeData, error) {
+	got, err := v.Peer.Volumes(ctx, &apiv1.VolumesRequest{})
+	for _, d := range got.GetData() {
+		if client.KeyOf(d.GetKey()) == client.KeyOf(v.Key) && d.GetMachine()+"/"+d.GetName() == name {
+			return d, nil
+		}
+	}
+	return nil, cmp.Or[error](err, api.Errorf(api.NotFound, "no reachable machine has the data %q of %s; `peer volume ls` lists it, as in m2/1", name, client.KeyOf(v.Key)))
+}
+
+// Recover lets the volume continue from other data, or from "empty".
+func (v Volume) Recover(ctx context.Context, data string) error {
+	_, machine, err := v.worker(ctx)
+	r := volume.Request{Machine: machine, From: data}
+	if err == nil && data != host.FromEmpty {
+		var d *apiv1.VolumeData
+		if d, err = v.find(ctx, data); d.GetRole() == "partial" {
+			return fmt.Errorf("%s is incomplete; choose a copy, or data that was set aside", data)
+		}
+		r = volume.Request{Machine: d.GetMachine(), From: d.GetName()}
+	}
+	if err != nil {
+		return err
+	}
+	return v.replace(ctx, "continue from "+data, r)
+}
+
+func (v Volume) replace(ctx context.Context, message string, r volume.Request) error {
+	s, err := v.state(ctx)
+	if err == nil {
+		err = v.write(ctx, message, v.patch(volume.FieldRequest, s.Ask(r)))
+	}
+	if err != nil {
+		return err
+	}
+	return v.arrived(ctx, volume.StepHold, r.Machine)
+}
+
+// Discard deletes data that was set aside.
+func (v Volume) Discard(ctx context.Context, data string) error {
+	d, err := v.find(ctx, data)
+	if err == nil {
+		_, err = v.Peer.DiscardData(ctx, d)
+	}
+	if err == nil {
+		v.Print(fmt.Sprintf("%s of %s deleted\n", data, client.KeyOf(v.Key)))
+	}
+	return err
+}
+
+// LeftBehind returns the data on a machine that no drain moves, and that may exist nowhere else.
+func LeftBehind(ctx context.Context, peer *client.Client, machine string) ([]*apiv1.VolumeData, error) {
+	got, err := peer.Volumes(ctx, &apiv1.VolumesRequest{})
+	return onlyOn(machine, got.GetData()), err
+}
+
+func onlyOn(machine string, all []*apiv1.VolumeData) []*apiv1.VolumeData {
+	return slices.DeleteFunc(slices.Clone(all), func(d *apiv1.VolumeData) bool {
+		home := func(o *apiv1.VolumeData) bool {
+			return o.GetRole() == "home" && client.KeyOf(o.GetKey()) == client.KeyOf(d.GetKey())
+		}
+		last := d.GetRole() == "copy" && !slices.ContainsFunc(all, home)
+		return d.GetMachine() != machine || d.GetRole() != "set aside" && d.GetRole() != "deleted" && !last
+	})
+}

@@ -1,0 +1,85 @@
+package workloads
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/pod"
+)
+
+// Balance moves pods to machines or zones that have at least two fewer of their siblings, one at a time. So a ready
+// sibling remains during each move. Pods with volumes and those of jobs stay.
+func (s Session) Balance(ctx context.Context, planOnly bool) error {
+	pods, err := s.Peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod"})
+	machines, failed := s.Peer.Machines(ctx, &apiv1.MachinesRequest{})
+	movable := slices.DeleteFunc(pods.GetObjects(), func(p *apiv1.Object) bool {
+		f := api.Fields(p.GetFields())
+		return !f.Has("spec.parent.id") || f.Has(pod.FieldTicket) || pod.HasVolumes(f) || p.GetPhase() != api.TargetReady
+	})
+	moved := false
+	for _, p := range movable {
+		for _, to := range emptier(p, movable, machines.GetMachines()) {
+			req := s.patch("balance", p.GetKey(), api.Fields{pod.FieldPrefer: api.Str(to)})
+			if plan, err := s.Peer.Plan(ctx, req); err != nil || plan.GetObjects()[0].GetToMachine() != to {
+				continue // it does not fit there
+			}
+			fmt.Fprintf(s.Out, "%s moves from %s to %s\n", client.KeyOf(p.GetKey()), machineOf(p), to)
+			if p.Status["status.machine"], moved = api.Str(to), true; planOnly {
+				break
+			}
+			if err := s.move(ctx, p.GetKey(), req); err != nil {
+				return err
+			}
+			break
+		}
+	}
+	if err = cmp.Or(err, failed); err == nil && !moved {
+		s.Say("No pod needs to move.")
+	}
+	return err
+}
+
+func machineOf(p *apiv1.Object) string { return api.Fields(p.GetStatus()).String("status.machine") }
+
+// emptier returns the machines on which a pod would be better spread, best first.
+func emptier(p *apiv1.Object, pods []*apiv1.Object, machines []*apiv1.MachineInfo) (names []string) {
+	zone, inZone, on := map[string]string{}, map[string]int{}, map[string]int{}
+	for _, m := range machines {
+		names, zone[m.GetName()] = append(names, m.GetName()), m.GetLabels()[api.Fields(p.GetFields()).String("spec.spread")]
+	}
+	for _, o := range pods {
+		if o != p && o.GetFields()["spec.parent.id"] == p.GetFields()["spec.parent.id"] {
+			on[machineOf(o)]++
+			inZone[zone[machineOf(o)]]++
+		}
+	}
+	order := func(a, b string) int { return cmp.Or(inZone[zone[a]]-inZone[zone[b]], on[a]-on[b]) }
+	slices.SortStableFunc(names, order)
+	return slices.DeleteFunc(names, func(name string) bool { return order(name, machineOf(p)) >= 0 })
+}
+
+// moveTime limits how long a moved pod may take to be ready.
+const moveTime = 10 * time.Minute
+
+func (s Session) move(ctx context.Context, key *apiv1.Key, req *apiv1.ApplyRequest) (err error) {
+	if _, err := s.Peer.Apply(ctx, req); err != nil {
+		return err
+	}
+	defer func() {
+		_, failed := s.Peer.Apply(context.WithoutCancel(ctx), s.patch("balanced", key, nil, pod.FieldPrefer))
+		err = cmp.Or(err, failed)
+	}()
+	for end := time.Now().Add(moveTime); time.Now().Before(end) && wake.After(ctx, poll); {
+		if o, err := s.get(ctx, key); err != nil || o.GetVerdict() == "converged" {
+			return err
+		}
+	}
+	return fmt.Errorf("%s is not ready, so no further pod was moved; see `peer why %[1]s`", client.KeyOf(key))
+}

@@ -1,0 +1,2 @@
+// Package workloads implements the commands that run a job and that spread pods.
+package workloads

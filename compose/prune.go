@@ -1,0 +1,86 @@
+package compose
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/volume"
+)
+
+// Cluster reads objects.
+type Cluster interface {
+	Get(context.Context, *apiv1.GetRequest) (*apiv1.GetResponse, error)
+}
+
+// The config that lists the objects which came from the files, and its field. Others in the namespace are never pruned.
+const inventory, inventoryField = "compose-objects", "spec.values.objects"
+
+// IsInventory reports whether an object lists the objects of a project.
+func IsInventory(key api.Key) bool { return key == config.Key(key.Namespace, inventory) }
+
+// holdsData reports whether an object stays until a person deletes it by name.
+func holdsData(key api.Key) bool { return secret.Is(key) || key == volume.Key(key.Namespace, key.Name) }
+
+// Track adds the project's inventory to its objects. With prune, it returns the objects that have left the files, for
+// the caller to delete. Without, they stay in the inventory and get a note. Images that were not built stay as deployed.
+func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
+	own := config.Key(p.Namespace, inventory)
+	old, err := get(ctx, c, own)
+	if err != nil {
+		return nil, err
+	}
+	var lines []string
+	for _, key := range slices.DeleteFunc(p.Keys(), holdsData) {
+		lines = append(lines, key.Kind+"/"+key.Name)
+	}
+	for line := range strings.FieldsSeq(api.Fields(old.GetFields()).String(inventoryField)) {
+		key := api.Key{Namespace: p.Namespace}
+		if key.Kind, key.Name, _ = strings.Cut(line, "/"); p.Objects[key] != nil {
+			continue
+		}
+		switch o, err := get(ctx, c, key); {
+		case err != nil:
+			return nil, err
+		case o == nil:
+		case slices.Contains(p.dormant, key):
+			lines = append(lines, line)
+			p.note("%s is not selected, and stays as it is", key)
+		case prune:
+			gone, lines = append(gone, key), append(lines, line) // a rollback may bring it back
+		default:
+			lines = append(lines, line)
+			p.note("%s is no longer in the files; --prune deletes it", key)
+		}
+	}
+	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
+	return gone, p.keepImages(ctx, c)
+}
+
+// Applied returns the existing objects that came from any version of the files, except those that hold data and those
+// of the services that are left out.
+func (p *Project) Applied(ctx context.Context, c Cluster) ([]api.Key, error) {
+	empty := Project{Namespace: p.Namespace, Objects: map[api.Key]api.Fields{}}
+	keys, err := empty.Track(ctx, c, true)
+	if rest := slices.DeleteFunc(slices.Clone(keys), func(k api.Key) bool { return slices.Contains(p.spared, k) }); len(rest) < len(keys) {
+		return rest, err // the inventory stays with them
+	}
+	return append(keys, empty.Keys()...), err
+}
+
+// get returns an object, or nil if it doesn't exist.
+func get(ctx context.Context, c Cluster, key api.Key) (*apiv1.Object, error) {
+	got, err := c.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name})
+	if list := got.GetObjects(); len(list) > 0 && !list[0].GetDeleting() {
+		return list[0], nil
+	}
+	if client.Is(err, api.NotFound) {
+		return nil, nil
+	}
+	return nil, err
+}

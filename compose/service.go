@@ -1,0 +1,310 @@
+package compose
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/pod"
+)
+
+// app is the path of a service's container.
+const app = "spec.containers.app."
+
+// service converts one service. It moves settings from in to out.
+type service struct {
+	*conversion
+	place
+	in  types.ServiceConfig
+	out api.Fields
+	job bool
+}
+
+func (s *service) convert() {
+	s.job = s.isJob(s.in)
+	s.out = s.object(s.workload(s.in), s.path)
+	s.in.Deploy = cmp.Or(s.in.Deploy, &types.DeployConfig{})
+	s.program()
+	s.environment()
+	s.isolation()
+	s.resources()
+	s.logging()
+	s.health()
+	s.restarts()
+	s.dependencies()
+	s.replicas()
+	s.placement()
+	s.mounts()
+	s.network()
+	// These are for the loader, and for commands of Compose that run on a developer's computer.
+	s.in.Profiles, s.in.LabelFiles, s.in.Develop, s.in.Attach = nil, nil, nil, nil
+	s.rest("", s.in)
+}
+
+// set sets a field, unless the value is the zero value of its type.
+func (s *service) set(path, value string) {
+	if !slices.Contains([]string{`""`, "[]", "false", "0", api.Bytes(0), api.CPU(0)}, value) {
+		s.out[path] = value
+	}
+}
+
+// isJob reports whether a service is meant to end.
+func (p *conversion) isJob(s types.ServiceConfig) bool {
+	return p.awaited(s, types.ServiceConditionCompletedSuccessfully) || s.Deploy != nil && s.Deploy.Mode == "replicated-job" ||
+		s.Restart == types.RestartPolicyNo && !p.isServer(s)
+}
+
+func (p *conversion) isServer(s types.ServiceConfig) bool {
+	return len(s.Ports)+len(s.Expose) > 0 || s.HealthCheck != nil || p.awaited(s, types.ServiceConditionStarted) || p.awaited(s, types.ServiceConditionHealthy)
+}
+
+func (p *conversion) awaited(s types.ServiceConfig, condition string) bool {
+	for _, other := range p.source.Services {
+		if other.DependsOn[s.Name].Condition == condition {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *conversion) workload(s types.ServiceConfig) api.Key {
+	if p.isJob(s) {
+		return p.key("Job", s.Name)
+	}
+	return p.key("Deployment", s.Name)
+}
+
+func (s *service) program() {
+	in := &s.in
+	image := cmp.Or(take(&in.Image), "localhost/"+s.Namespace+"-"+nameOf(in.Name)+":latest")
+	s.build(image)
+	s.set(app+"image", api.Str(image))
+	if in.Entrypoint != nil && strings.Join(in.Entrypoint, "") == "" { // it removes the image's
+		in.Entrypoint = take(&in.Command)
+	}
+	s.set(app+"command", api.List(s.plain("entrypoint", take(&in.Entrypoint)...)...))
+	s.set(app+"args", api.List(s.plain("command", take(&in.Command)...)...))
+	s.set(app+"workdir", api.Str(take(&in.WorkingDir)))
+	s.set(app+"user", api.Str(strings.Trim(take(&in.User), ":")))
+	s.set(app+"groups", api.List(take(&in.GroupAdd)...))
+	if runtime := in.Runtime; accept(&in.Runtime, "crun", "kata", "runc", "runsc", "youki") {
+		s.set("spec.runtime", api.Str(runtime))
+	}
+	if accept(&in.PullPolicy, types.PullPolicyAlways) {
+		s.set(app+"refresh", api.Time(time.Now()))
+	}
+	accept(&in.PullPolicy, types.PullPolicyMissing, types.PullPolicyIfNotPresent)
+	s.set(app+"reaper", api.Bool(value(take(&in.Init))))
+	if take(&in.StdinOpen) {
+		s.set(app+"stdin", api.Str(host.StdinOpen))
+	}
+	if take(&in.Tty) {
+		s.set(app+"stdin", api.Str(host.StdinTerminal))
+	}
+}
+
+func (s *service) isolation() {
+	in := &s.in
+	s.set(app+"security.add", strings.ReplaceAll(strings.ToUpper(api.List(take(&in.CapAdd)...)), "CAP_", ""))
+	s.set(app+"security.drop", strings.ReplaceAll(strings.ToUpper(api.List(take(&in.CapDrop)...)), "CAP_", ""))
+	s.set(app+"security.privileged", api.Bool(take(&in.Privileged)))
+	s.set(app+"security.readonly", api.Bool(take(&in.ReadOnly)))
+	for _, option := range take(&in.SecurityOpt) {
+		switch strings.Replace(option, "=", ":", 1) {
+		case "no-new-privileges", "no-new-privileges:true", "apparmor:unconfined", "label:disable": // the defaults
+		case "no-new-privileges:false":
+			s.set(app+"security.setuid", "true")
+		case "seccomp:unconfined":
+			s.set(app+"security.anySyscall", "true")
+		default:
+			s.omit("security_opt", "%s has no counterpart", option)
+		}
+	}
+	accept(&in.Ipc, "private", "shareable") // the service that shares it gets the report
+	accept(&in.UserNSMode, "host")
+	accept(&in.Isolation, "default")
+	var devices, shared []string
+	for _, d := range take(&in.Devices) {
+		devices = append(devices, d.Source+":"+cmp.Or(d.Target, d.Source)+":"+cmp.Or(d.Permissions, "rwm"))
+	}
+	if accept(&in.NetworkMode, "host") {
+		shared = append(shared, "network")
+		in.Ports, in.Expose = nil, nil // Compose ignores them, too
+	}
+	if accept(&in.Pid, "host") {
+		shared = append(shared, "pid")
+	}
+	s.set(app+"devices", api.List(devices...))
+	s.set("spec.host", api.List(shared...))
+	for name, value := range take(&in.Sysctls) {
+		if strings.HasSuffix(name, ".disable_ipv6") && value != "0" {
+			s.omit("sysctls."+name, "pods reach each other over IPv6")
+			continue
+		}
+		s.set(api.Child("spec.sysctls", name), api.Str(value))
+	}
+	for name, l := range take(&in.Ulimits) {
+		s.set(api.Child(app+"ulimits", name), api.Str(fmt.Sprintf("%d:%d", cmp.Or(l.Single, l.Soft), cmp.Or(l.Single, l.Hard))))
+	}
+}
+
+func (s *service) resources() {
+	in, all := &s.in, s.in.Deploy.Resources
+	limits, reserved := cmp.Or(all.Limits, &types.Resource{}), cmp.Or(all.Reservations, &types.Resource{})
+	cpu, memory := cmp.Or(float32(take(&limits.NanoCPUs)), take(&in.CPUS)), cmp.Or(take(&limits.MemoryBytes), take(&in.MemLimit))
+	if cpu == 0 && in.CPUQuota > 0 {
+		cpu = float32(take(&in.CPUQuota)) / float32(cmp.Or(take(&in.CPUPeriod), 100_000))
+	}
+	s.set(app+"resources.cpu", api.CPU(int64(math.Round(float64(cpu)*1000))))
+	s.set(app+"resources.memory", api.Bytes(int64(memory)))
+	processes := cmp.Or(take(&limits.Pids), take(&in.PidsLimit))
+	if processes < 0 {
+		processes = 4 << 20 // the kernel's highest limit
+	}
+	s.set(app+"resources.processes", api.Int(processes))
+	if disk := new(types.UnitBytes); disk.DecodeMapstructure(in.StorageOpt["size"]) == nil {
+		s.set(app+"resources.disk", api.Bytes(int64(*disk)))
+		delete(in.StorageOpt, "size")
+	}
+	// A limit is reserved as a whole, which covers a reservation.
+	if cpu > 0 {
+		reserved.NanoCPUs = 0
+	}
+	if memory > 0 {
+		reserved.MemoryBytes, in.MemReservation = 0, 0
+	}
+	accept(&in.MemSwapLimit, memory)
+}
+
+func (s *service) logging() {
+	l := s.in.Logging
+	if l != nil && accept(&l.Driver, "none") {
+		s.set(app+"resources.logs", api.Bytes(pod.MinLogs))
+		s.omit("logging.driver", "the last %s of the output are kept", api.FormatBytes(pod.MinLogs))
+	}
+	var size types.UnitBytes
+	if l == nil || !accept(&l.Driver, "", "json-file", "local") || size.DecodeMapstructure(l.Options["max-size"]) != nil {
+		return
+	}
+	files, _ := strconv.ParseInt(l.Options["max-file"], 10, 64)
+	s.set(app+"resources.logs", api.Bytes(max(int64(size)*max(files, 1), pod.MinLogs)))
+	delete(l.Options, "max-size")
+	delete(l.Options, "max-file")
+}
+
+// value returns a setting, or the zero value if it is not set.
+func value[T any](setting *T) T { return *cmp.Or(setting, new(T)) }
+
+func (s *service) health() {
+	const at = app + "probes.readiness."
+	h := take(&s.in.HealthCheck)
+	if h == nil && !s.job {
+		s.set(at+"fromImage", api.Str(pod.ImageCheck))
+	}
+	if h == nil || h.Disable || len(h.Test) > 0 && h.Test[0] == "NONE" {
+		return
+	}
+	p := pod.Probe{Image: pod.ImageCheck}.With(host.Healthcheck{
+		Test: s.plain("healthcheck", h.Test...), Retries: int64(value(h.Retries)),
+		Interval: time.Duration(value(h.Interval)), Timeout: time.Duration(value(h.Timeout)), StartPeriod: time.Duration(value(h.StartPeriod)),
+	})
+	if s.set(at+"exec", api.List(p.Exec...)); len(p.Exec) == 0 {
+		s.set(at+"fromImage", api.Str(pod.ImageCommand))
+	}
+	s.set(at+"period", api.Duration(p.Period)) // the first probes follow sooner anyway, which start_interval asks for
+	s.set(at+"timeout", api.Duration(p.Timeout))
+	s.set(at+"failures", api.Int(p.Failures))
+}
+
+func (s *service) restarts() {
+	in := &s.in
+	policy, times, limited := strings.Cut(take(&in.Restart), ":")
+	if p := in.Deploy.RestartPolicy; p != nil {
+		policy = cmp.Or(take(&p.Condition), policy)
+	}
+	retries, _ := strconv.Atoi(times)
+	switch never := policy == types.RestartPolicyNo || policy == "none"; {
+	case s.job && policy != "" && !never:
+		const most = 10
+		s.set("spec.retries", api.Int(min(cmp.Or(retries, most), most)))
+	case s.job:
+	case never:
+		s.set("spec.restart", api.Str(host.RestartNever))
+	case policy == types.RestartPolicyOnFailure || policy == "" && !s.isServer(s.source.Services[in.Name]):
+		if s.set("spec.restart", api.Str(host.RestartOnFailure)); limited {
+			s.omit("restart", "the number of restarts has no limit")
+		}
+	}
+	if signal := strings.ToUpper(take(&in.StopSignal)); signal != "" {
+		s.set("spec.stop.signal", api.Str("SIG"+strings.TrimPrefix(signal, "SIG")))
+	}
+	if grace := take(&in.StopGracePeriod); grace != nil {
+		s.out["spec.stop.grace"] = api.Duration(time.Duration(*grace))
+	}
+}
+
+func (s *service) dependencies() {
+	var keys []string
+	for name, on := range take(&s.in.DependsOn) {
+		other, ok := s.source.Services[name]
+		if !ok {
+			continue // it is optional, and its profile is off
+		}
+		keys = append(keys, s.workload(other).String())
+		linked := slices.ContainsFunc(s.in.Links, func(l string) bool { return strings.HasPrefix(l+":", name+":") })
+		if on.Restart && !linked { // the loader sets it for links
+			s.omit("depends_on."+name+".restart", "the service keeps running when %s restarts", name)
+		}
+	}
+	s.set("spec.dependsOn", api.List(unique(keys)...))
+}
+
+func (s *service) replicas() {
+	d, n := s.in.Deploy, s.in.GetScale()
+	s.in.Scale, d.Replicas = nil, nil
+	accept(&d.Mode, "replicated", "replicated-job")
+	accept(&d.EndpointMode, "dnsrr")
+	switch {
+	case s.job:
+		s.out["spec.completions"], s.out["spec.parallel"] = api.Int(n), api.Int(n)
+		return
+	case accept(&d.Mode, "global"):
+		s.out["spec.perMachine"] = "true"
+		return
+	case n != 1:
+		s.out["spec.replicas"] = api.Int(n)
+	default: // programs expect to reach themselves by the service's name, ready or not
+		s.set("spec.hostname", api.Str(s.in.Name))
+	}
+	update, atOnce := cmp.Or(d.UpdateConfig, &types.UpdateConfig{}), 1
+	if p := take(&update.Parallelism); p != nil {
+		atOnce = cmp.Or(int(*p), n, 1)
+	}
+	accept(&update.FailureAction, "rollback")
+	if take(&update.Order) == "start-first" {
+		s.out["spec.surge"] = api.Int(atOnce)
+	} else {
+		s.out["spec.surge"], s.out["spec.unavailable"] = "0", api.Int(atOnce)
+	}
+}
+
+var labelConstraint = regexp.MustCompile(`^node\.labels\.([^\s=]+)\s*==\s*(.+)$`)
+
+func (s *service) placement() {
+	for _, c := range take(&s.in.Deploy.Placement.Constraints) {
+		if m := labelConstraint.FindStringSubmatch(c); m != nil {
+			s.set(api.Child("spec.require", m[1]), api.Str(m[2]))
+		} else {
+			s.omit("deploy.placement.constraints", "%s is not of the form node.labels.NAME == VALUE", c)
+		}
+	}
+}

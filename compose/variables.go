@@ -1,0 +1,162 @@
+package compose
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/template"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
+)
+
+// variablesSecret is the name of the secret with the project's passwords.
+const variablesSecret = "variables"
+
+// minReplaced is the length from which a password is also replaced inside longer values, such as URLs. A shorter one,
+// such as postgres, may mean something else there.
+const minReplaced = 12
+
+var (
+	secretName = regexp.MustCompile(`(?i)(password|passwd|secret|(^|_)(pass|key|key_base))$`)
+	reference  = regexp.MustCompile(`\$\{secret/` + variablesSecret + `:([^}]+)\}`)
+)
+
+func referenceTo(name string) string { return "${secret/" + variablesSecret + ":" + name + "}" }
+
+// variables replaces ${NAME} while the files are loaded.
+type variables struct {
+	project *Project
+	ask     func(string) (string, error)
+	failed  error             // of ask
+	given   map[string]string // for variables without a value: an answer, or a reference to a generated value
+	secrets map[string]string // the values of variables that are named like secrets
+	// absolute holds the paths that were written as absolute ones. After loading, all paths are.
+	absolute map[string]bool
+}
+
+func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
+	out, err := template.SubstituteWithOptions(text, func(name string) (string, bool) {
+		value, ok := lookUp(name)
+		if value != "" && secretName.MatchString(name) {
+			v.secrets[name] = value
+		}
+		if optional := regexp.MustCompile(`\{` + regexp.QuoteMeta(name) + `:?[-+]`); ok || optional.MatchString(text) {
+			return value, ok
+		}
+		// The parser also evaluates the B of ${A:-${B}} if A has a value.
+		marked, failed := template.SubstituteWithOptions(text, func(other string) (string, bool) {
+			if other == name {
+				return "\x00", true
+			}
+			return lookUp(other)
+		}, template.WithoutLogging)
+		if failed == nil && !strings.Contains(marked, "\x00") {
+			return "", false
+		}
+		value = v.supply(name)
+		return value, value != ""
+	}, template.WithoutLogging)
+	source, _, _ := strings.Cut(out, ":")
+	if home, _ := os.UserHomeDir(); strings.HasPrefix(source, "~") {
+		source = home + source[1:]
+	}
+	if filepath.IsAbs(source) && !strings.Contains(text, "PWD") {
+		v.absolute[filepath.Clean(source)] = true
+	}
+	return out, cmp.Or(v.failed, err)
+}
+
+// supply returns the value for a variable that has none.
+func (v *variables) supply(name string) string {
+	switch _, known := v.given[name]; {
+	case known || v.failed != nil:
+	case secretName.MatchString(name):
+		v.given[name] = referenceTo(name)
+	case v.ask != nil:
+		v.given[name], v.failed = v.ask(name)
+		v.project.note("set %s in .env, so that you aren't asked again", name)
+	default:
+		v.given[name] = ""
+		v.project.note("%s is not set, and so is empty; set it in .env", name)
+	}
+	return v.given[name]
+}
+
+// empty returns a line for each variable without a value, since that may be the cause of an error.
+func (v *variables) empty() (lines string) {
+	for _, name := range slices.Sorted(maps.Keys(v.given)) {
+		if v.given[name] == "" {
+			lines += "\nnote: " + name + " is not set"
+		}
+	}
+	return lines
+}
+
+// conceal replaces the values of secret variables in a text with references.
+func (v *variables) conceal(text string) string {
+	var pairs []string
+	for _, ref := range reference.FindAllString(text, -1) {
+		pairs = append(pairs, ref, ref)
+	}
+	longestFirst := func(a, b string) int { return cmp.Or(len(v.secrets[b])-len(v.secrets[a]), strings.Compare(a, b)) }
+	for _, name := range slices.SortedFunc(maps.Keys(v.secrets), longestFirst) {
+		if value := v.secrets[name]; len(value) >= minReplaced && !strings.Contains(text, "$"+value) {
+			pairs = append(pairs, value, referenceTo(name))
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
+}
+
+func (p *conversion) passwords() api.Fields {
+	return p.object(secret.Key(p.Namespace, variablesSecret), "the variables")
+}
+
+// store adds a secret variable to the project's secret.
+func (p *conversion) store(name, value string) {
+	if value != "" {
+		p.passwords()[api.Child(secret.Values, name)] = api.Str(value)
+		return
+	}
+	p.passwords()[api.Child(secret.Generate, name)] = api.Int(32)
+	p.note("%s is not set, so it is generated once; see `peer secret reveal %s/%s %[1]s`", name, p.Namespace, variablesSecret)
+}
+
+// environment converts the container's variables. Passwords go into the project's secret.
+func (s *service) environment() {
+	take(&s.in.EnvFiles) // the loader has read them
+	for name, value := range take(&s.in.Environment) {
+		if value == nil { // as in Compose, the container doesn't get it
+			continue
+		}
+		text := s.vars.conceal(*value)
+		for _, m := range reference.FindAllStringSubmatch(text, -1) {
+			s.store(m[1], s.vars.secrets[m[1]])
+		}
+		s.out[api.Child(app+"env", name)] = api.Str(text)
+	}
+	for _, name := range pod.PlainPasswords(s.out) {
+		at, stored := api.Child(app+"env", name), s.in.Name+"."+name
+		s.store(stored, s.out.String(at))
+		s.out[at] = api.Str(referenceTo(stored))
+	}
+}
+
+// plain checks the words of a setting that can't refer to a secret.
+func (s *service) plain(field string, words ...string) []string {
+	text := strings.Join(words, " ")
+	if m := reference.FindStringSubmatch(text); m != nil {
+		s.refuse(field, "%s is not set, and a generated value works only in `environment`; set it in .env", m[1])
+		return nil
+	}
+	if m := reference.FindStringSubmatch(s.vars.conceal(text)); m != nil {
+		s.note("%s.%s contains the value of %s, which the history keeps in clear text", s.path, field, m[1])
+	}
+	return words
+}

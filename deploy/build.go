@@ -1,0 +1,197 @@
+package deploy
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distribution/reference"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/compose"
+	"starling.dev/starling/kinds"
+)
+
+// Session is one run of `peer deploy`. All fields but Builder are required.
+type Session struct {
+	Peer   *client.Client
+	Author string
+	// Builder is docker, podman or buildah. The default is the first that works.
+	Builder string
+	// Timeout is how long a rollout may make no progress.
+	Timeout time.Duration
+	// Log gets the builder's output, Say progress, and Applied the result of each write.
+	Log     io.Writer
+	Say     func(format string, args ...any)
+	Applied func(*apiv1.ApplyResponse)
+}
+
+var builders = []string{"docker", "podman", "buildah"}
+
+// builder returns the program that builds images.
+func (s Session) builder(ctx context.Context) (string, error) {
+	if s.Builder != "" && !slices.Contains(builders, s.Builder) {
+		return "", fmt.Errorf("%q is not a builder; use docker, podman or buildah", s.Builder)
+	}
+	var problems []error
+	for _, name := range builders {
+		if _, err := exec.LookPath(name); err != nil || s.Builder != "" && s.Builder != name {
+			continue
+		}
+		_, err := exec.CommandContext(ctx, name, "images", "--quiet").Output()
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+			problems = append(problems, fmt.Errorf("%s does not work: %s", name, bytes.TrimSpace(exit.Stderr)))
+			continue
+		}
+		return name, err
+	}
+	return "", cmp.Or(errors.Join(problems...), fmt.Errorf("this computer can't build images; install %s", cmp.Or(s.Builder, "docker, podman or buildah")))
+}
+
+// architecture returns that of the peer's machine.
+func (s Session) architecture(ctx context.Context) (string, error) {
+	got, err := s.Peer.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	for _, m := range got.GetObjects() {
+		if m.GetKey().GetName() == got.GetView().GetMachine() {
+			return api.Fields(m.GetStatus()).String("status.architecture"), nil
+		}
+	}
+	return "", err
+}
+
+// Build builds an image and pushes it. It returns the image's name with its digest.
+func (s Session) Build(ctx context.Context, b compose.Build) (string, error) {
+	ref, _, err := s.build(ctx, b)
+	return ref, err
+}
+
+func (s Session) build(ctx context.Context, b compose.Build) (ref string, config *v1.ConfigFile, err error) {
+	named, err := reference.ParseDockerRef(b.Image)
+	tag, ok := named.(reference.NamedTagged)
+	if err != nil || !ok {
+		return "", nil, fmt.Errorf("an image can't be built as %q; write NAME:TAG", b.Image)
+	}
+	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "peer-deploy-") // /tmp is often in memory
+	if err != nil {
+		return "", nil, err
+	}
+	defer os.RemoveAll(dir)
+	archive := filepath.Join(dir, "image.tar")
+	if err := s.run(ctx, b, tag.String(), archive); err != nil {
+		return "", nil, err
+	}
+	image, err := tarball.ImageFromPath(archive, nil)
+	if err == nil {
+		config, err = image.ConfigFile()
+	}
+	if err != nil {
+		return "", nil, fmt.Errorf("read the image %s: %w", b.Image, err)
+	}
+	digest, err := s.push(ctx, tag, image, config.RootFS.DiffIDs)
+	if err != nil {
+		return "", nil, fmt.Errorf("send %s: %w", b.Image, err)
+	}
+	return b.Image + "@" + digest.String(), config, nil
+}
+
+// run builds an image, and saves it as an archive.
+func (s Session) run(ctx context.Context, b compose.Build, tag, archive string) error {
+	architecture, unreachable := s.architecture(ctx)
+	builder, err := s.builder(ctx)
+	if err := cmp.Or(unreachable, err); err != nil {
+		return err
+	}
+	build, save := append([]string{"build", "--tag=" + tag}, b.Flags...), []string{"save", "--output=" + archive, tag}
+	if builder != "docker" {
+		build = append(build, "--layers", "--format=docker") // the other format drops HEALTHCHECK
+		save = []string{"push", "--quiet", tag, "docker-archive:" + archive}
+	}
+	if architecture != "" && architecture != runtime.GOARCH {
+		build = append(build, "--platform=linux/"+architecture)
+	}
+	if b.Dockerfile != "" {
+		build = append(build, "--file=-")
+	}
+	s.Say("building %s with %s", b.Image, builder)
+	for _, args := range [][]string{append(build, b.Context), save} {
+		cmd := exec.CommandContext(ctx, builder, args...)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), s.Log, s.Log
+		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
+		if err := cmd.Run(); err != nil {
+			return fmt.Errorf("`%s %s` failed for %s, so nothing was deployed: %w", builder, args[0], b.Image, err)
+		}
+	}
+	return nil
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// Dockerfile builds a directory, and returns the edit that makes a deployment run the image.
+func (s Session) Dockerfile(ctx context.Context, dir, name string) ([]*apiv1.Edit, error) {
+	dir, err := filepath.Abs(dir)
+	files := []string{filepath.Join(dir, "Dockerfile"), filepath.Join(dir, "Containerfile")}
+	files = slices.DeleteFunc(files, func(file string) bool { _, err := os.Stat(file); return err != nil })
+	if err != nil || len(files) == 0 {
+		return nil, fmt.Errorf("found no compose.yaml or Dockerfile in %s; name another directory, or a file with -f", dir)
+	}
+	name = cmp.Or(name, strings.Trim(notInName.ReplaceAllString(strings.ToLower(filepath.Base(dir)), "-"), "-"))
+	key, err := kinds.Catalog().ParseKey("deployment/" + name)
+	if err != nil {
+		return nil, fmt.Errorf("%w; choose a name with --name", err)
+	}
+	old, err := s.state(ctx, client.KeyTo(key))
+	if err != nil {
+		return nil, err
+	}
+	container := "app"
+	if have := api.Fields(old.GetObject().GetFields()).Keys("spec.containers"); len(have) == 1 {
+		container = have[0]
+	} else if len(have) > 1 && !slices.Contains(have, container) {
+		return nil, fmt.Errorf("%s has several containers; call the one that gets the image app", key)
+	}
+	ref, config, err := s.build(ctx, compose.Build{Image: "localhost/" + name + ":latest", Context: dir, Flags: []string{"--file=" + files[0]}})
+	if err != nil {
+		return nil, err
+	}
+	edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: client.KeyTo(key), Fields: api.Fields{}}
+	if old == nil {
+		edit.Kind, edit.MustNotExist, edit.Fields = apiv1.EditKind_EDIT_KIND_APPLY, true, s.expose(key, config.Config.ExposedPorts)
+	}
+	probed, exposed := old.GetObject().GetFields()["spec.containers."+container+".probes.readiness.tcp"], config.Config.ExposedPorts
+	if _, ok := exposed[probed+"/tcp"]; !ok && probed != "" && len(exposed) > 0 {
+		s.Say("warning: pods are ready when port %s answers, but the image does not expose it; if the port has moved, `peer edit %s`", probed, key)
+	}
+	edit.Fields["spec.containers."+container+".image"] = api.Str(ref)
+	return []*apiv1.Edit{edit}, nil
+}
+
+// expose returns the fields for the TCP ports of an image. A single port also tells when a pod is ready.
+func (s Session) expose(key api.Key, exposed map[string]struct{}) api.Fields {
+	f, last := api.Fields{}, int64(0)
+	for text := range exposed {
+		if port, err := strconv.ParseInt(strings.TrimSuffix(text, "/tcp"), 10, 64); err == nil {
+			f[fmt.Sprint("spec.containers.app.ports.tcp-", port)], last = api.Int(port), port
+		}
+	}
+	if len(f) == 1 {
+		f["spec.containers.app.probes.readiness.tcp"] = api.Int(last)
+		s.Say("note: `peer forward %s 8080:%d` reaches it from here, and a Site publishes it; see `peer explain site`", key, last)
+	}
+	return f
+}

@@ -1,0 +1,124 @@
+package deploy
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/distribution/reference"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+	"github.com/klauspost/compress/zstd"
+
+	"starling.dev/starling/client"
+)
+
+// push sends the parts of an image that the peer lacks, and returns its digest. Layers are compressed for the
+// transfer only. So their digests are known beforehand, and a layer that the peer has is never read.
+func (s Session) push(ctx context.Context, tag reference.NamedTagged, image v1.Image, layers []v1.Hash) (digest v1.Hash, err error) {
+	r := repository{Session: s, url: "http://peer/v2/" + tag.Name()}
+	manifest := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Layers: make([]v1.Descriptor, len(layers))}
+	s.Say("sending %s", reference.FamiliarString(tag))
+	for i, id := range layers {
+		layer, err := image.LayerByDiffID(id)
+		if err != nil {
+			return digest, err
+		}
+		if manifest.Layers[i], err = r.blob(ctx, types.OCIUncompressedLayer, id, layer.Uncompressed); err != nil {
+			return digest, err
+		}
+	}
+	s.Say("sent %d of %d layers", r.sent, len(layers))
+	config, err := image.RawConfigFile()
+	if err != nil {
+		return digest, err
+	}
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(config)), nil }
+	if manifest.Config, err = r.blob(ctx, types.OCIConfigJSON, hash(config), open); err != nil {
+		return digest, err
+	}
+	raw, err := json.Marshal(manifest)
+	if err == nil {
+		_, err = r.call(ctx, http.MethodPut, "/manifests/"+tag.Tag(), bytes.NewReader(raw))
+	}
+	return hash(raw), err
+}
+
+func hash(b []byte) v1.Hash {
+	return v1.Hash{Algorithm: "sha256", Hex: fmt.Sprintf("%x", sha256.Sum256(b))}
+}
+
+// repository is a repository in the peer's registry. It counts the blobs that it sends.
+type repository struct {
+	Session
+	url  string
+	sent int
+}
+
+// blob sends a blob, unless the peer has it.
+func (r *repository) blob(ctx context.Context, kind types.MediaType, digest v1.Hash, open func() (io.ReadCloser, error)) (d v1.Descriptor, err error) {
+	d = v1.Descriptor{MediaType: kind, Digest: digest}
+	if d.Size, err = r.call(ctx, http.MethodHead, "/blobs/"+digest.String(), nil); err == nil {
+		return d, nil
+	}
+	content, err := open()
+	if err != nil {
+		return d, err
+	}
+	defer content.Close()
+	body, pipe := io.Pipe()
+	packer, err := zstd.NewWriter(pipe, zstd.WithEncoderLevel(zstd.SpeedFastest))
+	if err != nil {
+		return d, err
+	}
+	size := make(chan int64, 1)
+	go func() {
+		n, err := io.Copy(packer, content)
+		pipe.CloseWithError(cmp.Or(err, packer.Close()))
+		size <- n
+	}()
+	_, err = r.call(ctx, http.MethodPost, "/blobs/uploads/?digest="+digest.String(), body)
+	body.Close()
+	d.Size = <-size
+	r.sent++
+	return d, err
+}
+
+// call makes a request, and returns the length of the answer. The body of a POST is compressed.
+func (r *repository) call(ctx context.Context, method, path string, body io.Reader) (int64, error) {
+	request, err := http.NewRequestWithContext(ctx, method, r.url+path, body)
+	if err != nil {
+		return 0, err
+	}
+	if method == http.MethodPost {
+		request.Header.Set("Content-Encoding", "zstd")
+	}
+	answer, err := r.Peer.RoundTrip(request)
+	if err != nil {
+		return 0, err
+	}
+	defer answer.Body.Close()
+	if warning, ok := strings.CutPrefix(answer.Header.Get("Warning"), "299 - "); ok {
+		r.Say("warning: %s", strings.Trim(warning, `"`))
+	}
+	if answer.StatusCode/100 == 2 {
+		return answer.ContentLength, nil
+	}
+	var refusal struct{ Errors [1]struct{ Message string } }
+	_ = json.NewDecoder(answer.Body).Decode(&refusal) // the status will do
+	return 0, errors.New(cmp.Or(refusal.Errors[0].Message, answer.Status))
+}
+
+// PassImages has other machines keep the images that were loaded or pushed to the peer's machine.
+func PassImages(ctx context.Context, peer *client.Client) error {
+	r := repository{Session: Session{Peer: peer}, url: "http://peer/v2/all"}
+	_, err := r.call(ctx, http.MethodPost, "/copies/", nil)
+	return err
+}

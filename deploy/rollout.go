@@ -1,0 +1,136 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/compose"
+	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
+)
+
+// state returns an object, or nil if it doesn't exist.
+func (s Session) state(ctx context.Context, key *apiv1.Key) (*apiv1.ObjectState, error) {
+	got, err := s.Peer.Status(ctx, &apiv1.StatusRequest{Key: key})
+	if list := got.GetObjects(); len(list) > 0 && !list[0].GetObject().GetDeleting() {
+		return list[0], nil
+	}
+	if client.Is(err, api.NotFound) {
+		return nil, nil
+	}
+	return nil, err
+}
+
+// RollOut applies the edits, and waits until their workloads run. If one fails, it restores the objects that it has
+// changed or deleted. New objects stay, so that a person can inspect them.
+func (s Session) RollOut(ctx context.Context, note string, edits []*apiv1.Edit) error {
+	before := map[api.Key]*apiv1.Object{}
+	var workloads []*apiv1.Key
+	for _, e := range edits {
+		old, err := s.state(ctx, e.GetKey())
+		if err != nil {
+			return err
+		}
+		if before[client.KeyOf(e.GetKey())] = old.GetObject(); hasPods(e.GetFields()) && !runsLater(e.GetFields()) {
+			workloads = append(workloads, e.GetKey())
+		}
+	}
+	w := s.watch(ctx, workloads)
+	done, err := s.Peer.Apply(ctx, &apiv1.ApplyRequest{Edits: edits, Message: cmp.Or(note, "deploy"), Author: s.Author})
+	if err != nil {
+		return err
+	}
+	s.Applied(done)
+	if err := s.rerun(ctx, done, before); err != nil {
+		return err
+	}
+	failed, err := w.follow(ctx)
+	if err != nil {
+		s.Say("the rollout goes on; `peer status` shows it")
+		return err
+	}
+	if failed == "" {
+		s.Say("deployed")
+		return nil
+	}
+	s.Say("%s", failed)
+	return s.goBack(ctx, done, before)
+}
+
+// rerun starts the failed jobs that have not changed. Their old failure would undo a rollout that removes its cause.
+func (s Session) rerun(ctx context.Context, done *apiv1.ApplyResponse, before map[api.Key]*apiv1.Object) error {
+	for _, o := range done.GetOutcomes() {
+		key := client.KeyOf(o.GetKey())
+		spec, status := api.Fields(before[key].GetFields()), api.Fields(before[key].GetStatus())
+		if !hasPods(spec) || o.GetResult() != "unchanged" || runsLater(spec) || status.String("status.last") != job.Failed {
+			continue
+		}
+		s.Say("%s has failed before, and runs again", key)
+		run := max(spec.Int(job.FieldRun), status.Int("status.seen.run")) + 1
+		edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: o.GetKey(), Fields: api.Fields{job.FieldRun: api.Int(run)}}
+		if _, err := s.Peer.Apply(ctx, &apiv1.ApplyRequest{Edits: []*apiv1.Edit{edit}, Message: "run", Author: s.Author}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runsLater reports whether a spec is of a job that a rollout does not start.
+func runsLater(f api.Fields) bool { return f.Has("spec.schedule") || f.Bool("spec.manual") }
+
+func hasPods(f api.Fields) bool { return len(f.Keys("spec.containers")) > 0 }
+
+// mayHaveConverted reports whether a workload runs with volumes, or is a job that has succeeded. An older migration
+// would fail on the newer schema.
+func mayHaveConverted(o *apiv1.Object) bool {
+	succeeded := api.Fields(o.GetStatus()).String("status.last") == job.Succeeded
+	return o.GetVerdict() == "converged" && !runsLater(o.GetFields()) && (succeeded || pod.HasVolumes(o.GetFields()))
+}
+
+// goBack restores the objects, and returns the error of the whole rollout.
+func (s Session) goBack(ctx context.Context, done *apiv1.ApplyResponse, before map[api.Key]*apiv1.Object) error {
+	request := &apiv1.RollbackRequest{ChangeSet: done.GetChangeSet(), Message: "go back after a failed deploy", Author: s.Author}
+	var workloads []*apiv1.Key
+	except := ""
+	for _, o := range done.GetOutcomes() {
+		key := client.KeyOf(o.GetKey())
+		switch now, err := s.state(ctx, o.GetKey()); {
+		case err != nil:
+			return err
+		case before[key] == nil, volume.Is(key), compose.IsInventory(key):
+			continue
+		case o.GetResult() == "unchanged":
+		case now != nil && now.GetObject().GetRev() != o.GetRev():
+			s.Say("%s stays, because someone has changed it since", key)
+			continue
+		case mayHaveConverted(now.GetObject()):
+			s.Say("%s stays, because its new version has run and may have converted data; `peer rollback %[1]s` goes back", key)
+			except = cmp.Or(except, ", except for") + " " + key.String()
+		default:
+			request.Only = append(request.Only, o.GetKey())
+		}
+		if hasPods(before[key].GetFields()) && before[key].GetVerdict() == "converged" {
+			workloads = append(workloads, o.GetKey())
+		}
+	}
+	if len(request.Only) == 0 {
+		return errors.New("the rollout failed, and there is no earlier version to go back to; the new objects stay")
+	}
+	s.Say("going back")
+	w := s.watch(ctx, workloads)
+	back, err := s.Peer.Rollback(ctx, request)
+	if err != nil {
+		return fmt.Errorf("the rollout failed, and so did going back: %w", client.AsError(err))
+	}
+	s.Applied(back)
+	if failed, err := w.follow(ctx); err != nil || failed != "" {
+		return cmp.Or(err, fmt.Errorf("the rollout failed, and so does the version before: %s", failed))
+	}
+	return errors.New("the rollout failed, and the version before is back" + except)
+}

@@ -1,0 +1,176 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/internal/wake"
+)
+
+const (
+	poll = 250 * time.Millisecond
+	// steady is how long all pods have to stay ready. A program without a probe is ready even if it soon exits.
+	steady = 3 * time.Second
+	// attempts is the number of consecutive failures after which a pod is broken.
+	attempts = 3
+	// neighbours is how long a pod may be broken while other workloads start. Many programs exit until their database answers.
+	neighbours = time.Minute
+	// outage is how long the peer may be unreachable.
+	outage = 30 * time.Second
+)
+
+// watcher follows the pods of some workloads.
+type watcher struct {
+	Session
+	workloads []*apiv1.Key
+	old       map[string]bool   // pods with their revisions before the rollout
+	said      map[string]string // the last line about each pod and transfer
+	reached   map[string]bool   // earlier states and lines, which are no news
+	progress  time.Time
+}
+
+// watch notes the state before a rollout.
+func (s Session) watch(ctx context.Context, workloads []*apiv1.Key) *watcher {
+	w := &watcher{Session: s, workloads: workloads, old: map[string]bool{}, said: map[string]string{}, reached: map[string]bool{}}
+	_, pods, _ := w.read(ctx) // the next call reports the error
+	for _, p := range pods {
+		w.old[revision(p)], w.said[revision(p)] = true, describe(p)
+	}
+	return w
+}
+
+func revision(p *apiv1.ObjectState) string { return p.GetObject().GetId() + p.GetObject().GetRev() }
+
+// read returns the workloads that exist, and their pods.
+func (w *watcher) read(ctx context.Context) (workloads, pods []*apiv1.ObjectState, err error) {
+	ids, namespaces := map[string]bool{}, map[string]bool{}
+	for _, key := range w.workloads {
+		if state, err := w.state(ctx, key); err != nil {
+			return nil, nil, err
+		} else if state != nil {
+			workloads, ids[state.GetObject().GetId()], namespaces[key.GetNamespace()] = append(workloads, state), true, true
+		}
+	}
+	for namespace := range namespaces {
+		got, err := w.Peer.Status(ctx, &apiv1.StatusRequest{Key: &apiv1.Key{Kind: "Pod", Namespace: namespace}})
+		if err != nil {
+			return nil, nil, err
+		}
+		pods = append(pods, slices.DeleteFunc(got.GetObjects(), func(p *apiv1.ObjectState) bool {
+			return !ids[p.GetObject().GetId()] && !ids[client.ParentID(p.GetObject())]
+		})...)
+	}
+	return workloads, pods, nil
+}
+
+// follow prints each step until the workloads are steady. If they fail, it returns the reason.
+func (w *watcher) follow(ctx context.Context) (failed string, err error) {
+	w.progress = time.Now()
+	for unsteady, heard, round := w.progress, w.progress, 1; wake.After(ctx, poll); round++ {
+		workloads, pods, err := w.read(ctx)
+		switch {
+		case err != nil && time.Since(heard) < outage:
+			continue
+		case err != nil:
+			return "", err
+		case len(workloads) < len(w.workloads):
+			return "", errors.New("someone has deleted a part of the rollout")
+		}
+		heard = time.Now()
+		for _, p := range pods {
+			if w.report(revision(p), describe(p), p.GetObject().GetPhase()) {
+				unsteady = heard
+			}
+		}
+		if round%4 == 0 {
+			for _, i := range w.Peer.Arriving(ctx, pods) {
+				w.report(i.GetMachine()+i.GetName(), text.Transfer(i), text.Transfer(i))
+			}
+		}
+		late := slices.DeleteFunc(workloads, func(s *apiv1.ObjectState) bool { ok, _ := client.Holds(s, "converged"); return ok })
+		if len(late) > 0 {
+			unsteady = heard
+			if failed := w.judge(ctx, late, pods); failed != "" {
+				return failed, ctx.Err()
+			}
+		} else if heard.Sub(unsteady) > steady {
+			return "", nil
+		}
+	}
+	return "", ctx.Err()
+}
+
+// report prints a line if it has changed, and reports whether it has.
+func (w *watcher) report(subject, line, state string) bool {
+	if !w.reached[subject+state] {
+		w.reached[subject+state], w.progress = true, time.Now()
+	}
+	if w.said[subject] == line {
+		return false
+	}
+	w.said[subject] = line
+	first, _, _ := strings.Cut(line, "; its last lines")
+	if w.reached[first] {
+		line = first
+	}
+	w.reached[first] = true
+	w.Say("  %s", strings.ReplaceAll(line, "\n", "\n    | "))
+	return true
+}
+
+// judge returns the reason to give up on unfinished workloads, or "".
+func (w *watcher) judge(ctx context.Context, late, pods []*apiv1.ObjectState) string {
+	changed := map[string]bool{} // workloads whose pods are starting
+	for _, p := range pods {
+		if !w.old[revision(p)] || p.GetObject().GetVerdict() != "converged" {
+			changed[cmp.Or(client.ParentID(p.GetObject()), p.GetObject().GetId())] = true
+		}
+	}
+	for _, p := range pods {
+		if s := trouble(p); s.GetFailures() >= attempts && s.GetStep() == "container" && !w.old[revision(p)] &&
+			(len(changed) == 1 || time.Since(w.progress) > neighbours) {
+			return fmt.Sprintf("%s keeps failing: %s", client.KeyOf(p.GetObject().GetKey()), s.GetMessage())
+		}
+	}
+	for _, s := range late {
+		if _, err := client.Holds(s, "converged"); err != nil {
+			return err.Error()
+		}
+	}
+	if time.Since(w.progress) < w.Timeout {
+		return ""
+	}
+	why, _ := w.Peer.Why(ctx, &apiv1.WhyRequest{Key: late[0].GetObject().GetKey()})
+	return strings.TrimSpace(fmt.Sprintf("no progress for %s: %s\n%s", api.FormatDuration(w.Timeout), why.GetSentence(), why.GetFix()))
+}
+
+// trouble returns a step that has failed, or nil.
+func trouble(p *apiv1.ObjectState) *apiv1.StepStatus {
+	for _, s := range p.GetSteps() {
+		if s.GetState() == "retrying" || s.GetState() == "blocked" {
+			return s
+		}
+	}
+	return nil
+}
+
+func describe(p *apiv1.ObjectState) string {
+	o := p.GetObject()
+	line := client.KeyOf(o.GetKey()).String()
+	if machine := api.Fields(o.GetStatus()).String("status.machine"); machine != "" {
+		line += " on " + machine
+	}
+	return line + ": " + cmp.Or(trouble(p).GetMessage(), activities[o.GetPhase()], o.GetPhase())
+}
+
+// activities has words for the phases that are names of steps.
+var activities = map[string]string{"image": "getting its image", "container": "starting", "progressing": "preparing"}

@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"cmp"
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// A Compose file runs: services find each other at undeclared ports, get their files and passwords, and are pruned.
+func TestComposeFile(t *testing.T) {
+	c, dir := need(t), t.TempDir()
+	c.remove(t, "volume/cafe/own-txt", "volume/cafe/own-db", "secret/cafe/variables", "secret/cafe/site-zip", "secret/cafe/own-db-zip")
+	write := func(name, content string) string {
+		name = filepath.Join(dir, name)
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	const back = `
+name: cafe
+services:
+  back_end: {image: &hello "` + helloImage + `", command: [--listen, "0.0.0.0:8080"], restart: always}
+`
+	write("conf/sub/a.txt", "nested")
+	write("own.txt", "writable")
+	picture := make([]byte, 2<<20)
+	rand.Read(picture)
+	write("site/img/a.png", string(picture))
+	write("own.db", "\x00\xff")
+	file := write("compose.yaml", back+`
+  check: {image: *hello, command: [--get, "http://back_end:8080/"], depends_on: [back_end], restart: on-failure, init: true}
+  web:
+    image: *hello
+    tty: true
+    user: nobody
+    environment: {GREETING: "${WEB_PASSWORD}"}
+    ports: ["18083:8080"]
+    volumes: ["./conf:/conf:ro", "./own.txt:/own.txt", "./site:/site:ro", "./own.db:/own.db"]
+    depends_on: {check: {condition: service_completed_successfully}}
+`)
+	c.must(t, 1, "apply", "-f", file)
+	defer c.must(t, 1, "delete", "-f", file)
+	want := strings.TrimSpace(c.must(t, 1, "secret", "reveal", "cafe/variables", "WEB_PASSWORD")) + " from web\n"
+	until(t, "web answers", func() bool { return fetchFrom(c, 2, "http://127.0.0.1:18083") == want })
+	web := regexp.MustCompile(`web-\w+-0`).FindString(c.must(t, 1, "get", "pods", "-n", "cafe"))
+	for path, content := range map[string]string{"/conf/sub/a.txt": "nested", "/own.txt": "writable", "/site/img/a.png": string(picture), "/own.db": "\x00\xff"} {
+		to := filepath.Join(t.TempDir(), "copy")
+		c.must(t, 1, "cp", "pod/cafe/"+web+":"+path, to)
+		if got, _ := os.ReadFile(to); string(got) != content {
+			t.Errorf("%s has %.20q, want %.20q", path, got, content)
+		}
+	}
+	says(t, c.must(t, 1, "exec", "pod/cafe/"+web, "--", "/dev/init", "reaper", "", "/bin/hello", "--get=http://localhost:8080/"), "from web")
+	c.must(t, 1, "plan", "-f", file) // nothing would change
+
+	write("compose.yaml", back)
+	says(t, c.ask(t, 1, "", "apply", "-f", file).String(), "deployment/cafe/web is no longer in the files")
+	c.must(t, 1, "apply", "-f", file, "--prune")
+	c.awaitGone(t, 1, "deployment/cafe/web")
+	c.must(t, 1, "get", "volume/cafe/own-txt")
+}

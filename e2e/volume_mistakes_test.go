@@ -1,0 +1,47 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// The commands notice the mistakes that would cost data, or leave a volume stuck.
+func TestMistakesWithVolumes(t *testing.T) {
+	c, dir := need(t).another(t, shared.peer, 2)
+	c.boot(t)
+	backup := ", backup: {secret: backup, to: " + t.TempDir() + "}"
+	plan := func(spec string) string { return c.ask(t, 1, spec, "plan", "-f", "-").String() }
+	c.apply(t, 1, "alice", keeper("db", "size: 30Mi"+backup))
+	pid := c.awaitReady(t, 1, "db").number("containers.app.pid")
+	writeFile(t, fmt.Sprintf("/proc/%d/root/data/rows", pid), []byte(strings.Repeat("x", 25<<20)))
+	c.must(t, 1, "volume", "backup", "db-data")
+
+	says(t, plan(keeper("db", "type: directory")), "keeps its limit of 30Mi")
+	says(t, plan(strings.ReplaceAll(keeper("db", "size: 30Mi"), "data:", "files:")), "files does not get the data of data")
+	says(t, c.apply(t, 1, "alice", keeper("db", "size: 1Mi"+backup)).String(), "can't write with a size of 1Mi")
+	refuses(t, c.ask(t, 1, "", "volume", "restore", "db-data", "--as=old", "--at=2100-01-01T00:00"), "does not fit into 1Mi")
+	c.awaitGone(t, 1, "volume/old")
+
+	c.moveTo(t, "db-data", "m2")
+	first := c.data(t, 1, "db-data", "home")
+	c.must(t, 1, "delete", "db", "volume/db-data")
+	c.awaitGone(t, 1, "volume/db-data")
+	c.apply(t, 1, "alice", keeper("db", "size: 30Mi"+backup))
+	c.must(t, 1, "volume", "backup", "db-data")
+	refuses(t, c.ask(t, 1, "", "volume", "restore", "db-data"), "was created again")
+
+	c.apply(t, 1, "alice", "{kind: Volume, name: huge, spec: {size: 1000Ti}}")
+	until(t, "why suggests a move", func() bool {
+		return strings.Contains(c.ask(t, 1, "", "why", "volume/huge").String(), "peer volume move")
+	})
+	other := map[string]string{"m1": "m2", "m2": "m1"}[c.current(t, 1, "volume/huge").status("machine")]
+	until(t, "the move is accepted", func() bool { return c.ask(t, 1, "", "volume", "move", "huge", other, "--plan").code == 0 })
+	c.must(t, 1, "delete", "volume/huge")
+
+	refuses(t, c.program(t, "", "leave", "--purge", "--scope=unused", "--data="+dir+"/2/data", "--listen-socket="+c.lab.Socket(2)), first.GetDir(), "would erase")
+	if _, err := os.Stat(first.GetDir() + "/rows"); err != nil {
+		t.Error(err)
+	}
+}

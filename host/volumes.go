@@ -1,0 +1,134 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"starling.dev/starling/api"
+)
+
+// Volumes keeps the data of volumes on a machine's disk. All methods are idempotent.
+type Volumes interface {
+	VolumeHome
+	VolumeCare
+}
+
+// VolumeHome decides who may write to a volume.
+type VolumeHome interface {
+	// Hold makes the data ready for pods, and returns the newest claim that the disk knows. That may name
+	// another machine.
+	Hold(context.Context, Volume, Hold) (Claim, error)
+	// Close keeps pods from using the volume until the next Hold. It fails while one does.
+	Close(ctx context.Context, volume api.Key, id string) error
+	// Use returns the directory of a volume, which then stays on this machine. It fails unless the machine holds
+	// exactly this version; see [Claim.Version].
+	Use(ctx context.Context, podID string, volume api.Key, version string) (dir string, err error)
+	// Release ends the pod's use of all directories except the given ones.
+	Release(podID string, keep []string) error
+}
+
+// VolumeCare works on the volumes that a machine holds.
+type VolumeCare interface {
+	// Limit applies the volume's size. It fails if the volume is full.
+	Limit(context.Context, Volume) error
+	// Send brings another machine's copy up to date, and returns the newest claim.
+	Send(context.Context, Volume, Send) (Claim, error)
+	// Backup saves the data, and returns the ID of the snapshot.
+	Backup(context.Context, Volume, Backup) (snapshot string, err error)
+}
+
+// Volume describes a volume as the log has it.
+type Volume struct {
+	Key   api.Key
+	ID    string
+	Size  int64 // bytes; 0 means no limit
+	Claim Claim
+	// Live means that copies and backups read the files while pods change them.
+	Live bool
+}
+
+// Claim says which machine is the home of a volume. The newest claim counts. The zero value names no home.
+type Claim struct {
+	Machine string
+	// Fence is the highest fencing number of the volume's lease.
+	Fence int64
+	// Term increases when the volume continues from other data, and Generation also when it moves.
+	Term, Generation int64
+	// Change orders the claims of one generation.
+	Change int64
+	// Round is the number of the last round of a move, until the new home has confirmed it.
+	Round int64
+	// Leased means that pods run only while the home has the volume's lease.
+	Leased bool
+	// Note tells people from which data the generation began, unless that was the latest.
+	Note string
+}
+
+// Compare orders claims from old to new.
+func (c Claim) Compare(d Claim) int {
+	return cmp.Or(cmp.Compare(c.Fence, d.Fence), cmp.Compare(c.Term, d.Term), cmp.Compare(c.Generation, d.Generation),
+		cmp.Compare(c.Machine, d.Machine), cmp.Compare(c.Change, d.Change))
+}
+
+// Version identifies the data that a claim of a volume stands for. It is empty for the zero claim.
+func (c Claim) Version(volumeID string) string {
+	if c.Machine == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d.%d@%s", volumeID, c.Term, c.Generation, c.Machine)
+}
+
+// Values of Hold.From, beside the names of data.
+const (
+	FromEmpty   = "empty"
+	FromCopy    = "copy"
+	FromDeleted = "deleted:" // followed by the ID of an earlier volume of this name
+)
+
+// Hold holds the arguments of [VolumeHome.Hold].
+type Hold struct {
+	Machine string // this one
+	// From names data on this machine that replaces the volume's. Optional.
+	From string
+	// Silent is since when the old home has been silent, in a failover.
+	Silent time.Time
+	// MaxLoss is how much older than that the copy may be.
+	MaxLoss time.Duration
+	// Fence is the fencing number of the volume's lease, or 0 if it needs none.
+	Fence int64
+}
+
+// Purpose is the reason why data is sent.
+type Purpose int
+
+// The purposes.
+const (
+	// SendCopy leaves a consistent copy.
+	SendCopy Purpose = iota
+	// SendAhead only saves time in the last round. The copy is unusable until then.
+	SendAhead
+	// SendLast makes the receiver the home. It fails if a pod uses the volume meanwhile.
+	SendLast
+)
+
+// Send holds the arguments of [VolumeCare.Send].
+type Send struct {
+	To      string
+	Purpose Purpose
+	// Images are pulled by the receiver, so that pods start there at once.
+	Images []string
+	// Pods are the IDs of the pods that will move too. If it is not nil, no other pod may use the volume.
+	Pods []string
+}
+
+// Backup holds the arguments of [VolumeCare.Backup].
+type Backup struct {
+	Repository string
+	Secret     api.Key
+	// Keep holds the numbers of snapshots to keep, by period: "daily". If it is empty, all are kept.
+	Keep map[string]int64
+	// Create permits creating the repository. With OpenOnly, no snapshot is made.
+	Create, OpenOnly bool
+}

@@ -1,0 +1,153 @@
+package deployment
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+// A new revision is on trial until all pods have run it for a while. If it fails meanwhile, the pods return to
+// the last revision that passed. The spec stays as people wrote it.
+
+const (
+	defaultPatience = 2 * time.Minute
+	// probation is how long the trial lasts after all pods were ready.
+	probation = time.Minute
+	// crashes is the number of consecutive exits that end a trial at once.
+	crashes = 3
+	// proof is how long a container without probes has to run before the rollout goes on. It is ready from its start.
+	proof = time.Second
+	// young is the derived field that is set during that time.
+	young = "revisions.young"
+)
+
+// patience returns how long a pod of a new revision may fail, or 0 if there is no limit.
+func patience(f api.Fields) time.Duration {
+	if f.Has("spec.rollback") || pod.HasVolumes(f) {
+		return f.Duration("spec.rollback")
+	}
+	return defaultPatience
+}
+
+// fallback returns the revision of the pods that don't run the newest one, and whether a trial can go back.
+func fallback(o *lifecycle.Object) (r lifecycle.Revision, possible bool) {
+	status := o.Results["pods"].Outputs
+	good, previous := passed(status, int64(o.Revisions.Newest)), lifecycle.Revision{Number: o.Revisions.Previous, Fields: o.Revisions.Before}
+	known := append([]lifecycle.Revision{previous}, o.Revisions.Older...)
+	i := slices.IndexFunc(known, func(r lifecycle.Revision) bool { return good > 0 && int64(r.Number) == good })
+	if i > 0 && status.Int("status.trial.rejected") > good {
+		previous = known[i]
+	}
+	if t := status.Sub("status.trial"); t.Has("proven") && status.Int("status.newest") == int64(o.Revisions.Newest) {
+		return previous, t.Has("passedPins") && t["passedPins"] != t["pins"] && cmp.Or(o.Fields[FieldPercent], "100") == "100"
+	}
+	return previous, i >= 0
+}
+
+// passed returns the last revision before the newest one that all pods have run.
+func passed(status api.Fields, newest int64) int64 {
+	if last := status.Int("status.newest"); last < newest && proven(status.Sub("status.trial")) {
+		return last
+	}
+	return status.Int("status.trial.passed")
+}
+
+func succeeded(trial api.Fields) bool { return trial.Has("complete") && !trial.Has("failure") }
+
+// proven reports whether all pods have run the revision of a trial, with these values or earlier ones.
+func proven(trial api.Fields) bool { return succeeded(trial) || trial.Has("proven") }
+
+// deriveTrouble adds the failure of a pod, unless another revision would have it as well.
+func deriveTrouble(c lifecycle.ChildState, at string, f api.Fields) {
+	s := c.Trouble
+	if !slices.Contains([]string{"", api.ObjectNotUp, api.NoMajority, api.EntriesSpent, api.RuntimeUnavailable}, s.Code) {
+		line, _, _ := strings.Cut(s.Message, "; its last lines")
+		f[at+".trouble"], f[at+".crashes"] = api.Str(fmt.Sprintf("%s: %.300s", c.Object.Key, line)), api.Bool(s.Step == "container" && s.Result.Failures >= crashes)
+	}
+}
+
+func deriveYoung(children []lifecycle.ChildState, v lifecycle.Cluster, f api.Fields) {
+	for _, c := range children {
+		status := c.Object.Results["container"].Outputs
+		for _, name := range status.Keys("status.containers") {
+			started := status.Time(api.Child("status.containers", name) + ".started")
+			if c.Ready && v.Now().Sub(started).Abs() < proof && !slices.ContainsFunc(pod.Probes(c.Object.Fields, name), tests) {
+				f[young] = "true"
+				v.WakeAt(started.Add(proof))
+			}
+		}
+	}
+}
+
+// tests reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
+func tests(p pod.Probe) bool { return p.Name != "liveness" && p.Image == "" }
+
+// everywhere reports whether all pods run the newest revision, except those that belong to silent machines.
+func (d *deployment) everywhere() bool {
+	silent := int(d.in.Fields.Int("machines.silent"))
+	good := slices.DeleteFunc(slices.Clone(d.slots), func(s slot) bool { return !s.serving || !d.running[s.index] || s.template != d.newest })
+	return d.unfinished(false) == nil || silent > 0 && len(good) >= max(len(d.want)-silent, 1)
+}
+
+// current returns the trial so far, or a new one if the revision or its configs have changed.
+func (d *deployment) current() api.Fields {
+	f, t := d.in.Fields, d.in.Previous.Sub("status.trial")
+	id, pins := api.Str(fmt.Sprint(f["revisions.newest"], "-", d.newest, "-", f.Int(FieldRetry))), configPins(f)
+	same := d.in.Previous["status.newest"] == f["revisions.newest"]
+	if last := t; t["id"] != id && (!same || t.Has("failure") || t.Has("pins") && t["pins"] != pins) {
+		t = api.Fields{"rejected": api.Int(t.Int("rejected")), "passed": api.Int(passed(d.in.Previous, f.Int("revisions.newest"))), "passedPins": t["passedPins"]}
+		if succeeded(last) {
+			t["passedPins"] = last["pins"]
+		}
+		if same && proven(last) {
+			t["proven"] = "true"
+		}
+	}
+	if f.Int(FieldPercent) < 100 && d.unfinished(false) == nil {
+		delete(t, "passedPins") // the current values work, although the trial may never end
+	}
+	t["id"], t["pins"] = id, pins
+	maps.DeleteFunc(t, func(_, value string) bool { return value == "" })
+	return t
+}
+
+// try returns the fields below status.trial.
+func (d *deployment) try(now time.Time) api.Fields {
+	f, t := d.in.Fields, d.current()
+	deadline := t.Time("deadline")
+	if delete(t, "deadline"); t.Has("failure") {
+		return t
+	}
+	if !t.Has("complete") && f.Int(FieldPercent) == 100 && len(d.want) > 0 && d.everywhere() {
+		t["complete"] = api.Time(now)
+	}
+	over := t.Has("complete") && now.Sub(t.Time("complete")).Abs() > probation && deadline.IsZero()
+	if over || !f.Has("revisions.trial") || f.Bool(FieldPaused) || !slices.Contains(d.want, d.newest) {
+		return t
+	}
+	for _, s := range d.slots {
+		p, slot := f.Sub(fmt.Sprint("children.", s.index)), api.Int(s.index)
+		watched := !deadline.IsZero() && t["slot"] == slot
+		switch {
+		case s.template != d.newest || s.leaving || s.serving && d.running[s.index]:
+		case p.Bool("crashes"), p.Has("trouble") && watched && !now.Before(deadline):
+			delete(t, "deadline")
+			if t["failure"] = p["trouble"]; !t.Has("proven") {
+				t["rejected"] = f["revisions.newest"]
+			}
+			return t
+		case watched:
+			t["deadline"] = api.Time(deadline)
+		case p.Has("trouble") && !t.Has("deadline"):
+			t["deadline"], t["slot"] = api.Time(now.Add(patience(f))), slot
+		}
+	}
+	return t
+}

@@ -1,0 +1,23 @@
+package job
+
+import (
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/lifecycle"
+)
+
+// Canceling a queue ends more runs than are kept.
+func TestRunWaitsForThePodOfAnOldRun(t *testing.T) {
+	d := &decision{pods: map[string][]string{}, in: lifecycle.Inputs{ID: "abcdef", Fields: api.Fields{"children.run0-0.state": api.Str(podLeaving)}}}
+	d.load()
+	for n := range int64(keptRuns + 1) {
+		d.runs = append(d.runs, &run{name: Requested(n), state: Failed})
+	}
+	d.proceed()
+	next := &run{name: "next", state: Queued}
+	d.runs = append(d.runs, next)
+	if d.proceed(); next.state != Queued {
+		t.Errorf("the next run has begun: it is %s", next.state)
+	}
+}

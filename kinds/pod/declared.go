@@ -1,0 +1,76 @@
+package pod
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/lifecycle"
+)
+
+// Values of spec.containers.*.probes.*.fromImage.
+const (
+	ImageCheck   = "check"
+	ImageCommand = "command"
+)
+
+// With returns the probe, completed by a health check if it asks for one. Exec stays empty if the check has no command.
+func (p Probe) With(h host.Healthcheck) Probe {
+	if p.Image != "" && len(h.Test) > 1 {
+		if p.Exec = h.Test[1:]; h.Test[0] == "CMD-SHELL" {
+			p.Exec = append([]string{"/bin/sh", "-c"}, p.Exec...)
+		}
+	}
+	if p.Image == ImageCheck {
+		p.Period, p.Timeout = max(cmp.Or(h.Interval, 30*time.Second), minPeriod), max(cmp.Or(h.Timeout, 30*time.Second), minPeriod)
+		p.Failures = cmp.Or(h.Retries, 3) + int64((h.StartPeriod+p.Period-1)/p.Period)
+	}
+	return p
+}
+
+// unmounted returns some of the volumes of a container's image that have no mount at, above or below them.
+func unmounted(ctx context.Context, h host.Host, f api.Fields, s host.ContainerStatus) []string {
+	inspector, ok := h.(host.Inspector)
+	if !ok {
+		return nil
+	}
+	d, _ := inspector.Declared(ctx, s.ID) // a warning must not fail a running container
+	mounts := api.Child("spec.containers", s.Name) + ".mounts"
+	list := slices.DeleteFunc(slices.Sorted(maps.Keys(d.Volumes)), func(volume string) bool {
+		return len(volume) > 256 || slices.ContainsFunc(f.Keys(mounts), func(name string) bool {
+			at := api.Child(mounts, name)
+			v, m := path.Join("/", volume)+"/", path.Clean(f.String(at+".path"))+"/"
+			return strings.HasPrefix(v, m) || strings.HasPrefix(m, v) && sourceOf(f, at) == ""
+		})
+	})
+	return list[:min(len(list), 16)]
+}
+
+// Notices returns the problems that hold up no step, for the containers of a pod or of a parent's pods.
+func Notices(of *lifecycle.Object, pods []*lifecycle.Object) (list []string) {
+	for _, o := range pods {
+		if o.ID != of.ID && o.Fields.String("spec.parent.id") != of.ID {
+			continue
+		}
+		status := o.Results["container"].Outputs
+		for _, name := range status.Keys("status.containers") {
+			at := api.Child("status.containers", name)
+			if paths := status.Strings(at + ".unmounted"); len(paths) > 0 {
+				list = append(list, fmt.Sprintf("the image of container %s keeps data in %q, which is lost at each restart; save it with `peer cp`, and mount a volume there", name, paths))
+			}
+			if status.Bool(at+".overDisk") && o.Fields.Has(FieldTicket) {
+				_, message := exitReason(status, name)
+				list = append(list, message)
+			}
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}

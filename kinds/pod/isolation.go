@@ -1,0 +1,218 @@
+package pod
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
+)
+
+var isolationFields = []api.Field{
+	{Path: "spec.containers.*.security.add", Type: api.TypeStrings,
+		Doc: "Further capabilities, as in [NET_ADMIN], or [ALL]. By default, root has CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, NET_BIND_SERVICE, SETFCAP, SETGID, SETPCAP, SETUID and SYS_CHROOT."},
+	{Path: "spec.containers.*.security.drop", Type: api.TypeStrings,
+		Doc: "Capabilities to take away, or [ALL] for all that add doesn't name."},
+	{Path: "spec.containers.*.security.readonly", Type: api.TypeBool, Computed: "false",
+		Doc: "Whether the image's files are read-only. /run is a tmpfs then."},
+	{Path: "spec.containers.*.security.setuid", Type: api.TypeBool, Computed: "false",
+		Doc: "Whether programs such as sudo can gain privileges."},
+	{Path: "spec.containers.*.security.anySyscall", Type: api.TypeBool, Computed: "false",
+		Doc: "Turns off the filter of system calls (seccomp)."},
+	{Path: "spec.containers.*.security.privileged", Type: api.TypeBool, Computed: "false",
+		Doc: "Gives the container all capabilities, devices and system calls. It can then take over its machine, and so the cluster."},
+	{Path: "spec.containers.*.reaper", Type: api.TypeBool, Computed: "false",
+		Doc: "Runs the program under a first process that passes signals on and collects orphans. Its memory counts as the container's."},
+	{Path: "spec.containers.*.stdin", Type: api.TypeString, Enum: []string{host.StdinOpen, host.StdinTerminal},
+		Doc: "Gives the program a standard input that never ends, or a terminal. It receives no input. It implies reaper."},
+	{Path: "spec.containers.*.groups", Type: api.TypeStrings,
+		Doc: "Further groups of the user, by name or number."},
+	{Path: "spec.containers.*.devices", Type: api.TypeStrings,
+		Doc: "Devices of the machine, or directories of them, as in [/dev/kvm, \"/dev/sdb:/dev/disk:r\"]. Choose the machine with spec.require."},
+	{Path: "spec.containers.*.ulimits.*", Type: api.TypeString,
+		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit."},
+	{Path: "spec.host", Type: api.TypeStrings,
+		Doc: "What the containers share with their machine: network, pid, or both. With network, they use the machine's addresses and name servers, and the cluster's names and Allows don't apply."},
+	{Path: "spec.sysctls.*", Type: api.TypeString,
+		Doc: "The value of one setting. A setting of the network that you remove keeps its value until the pod moves."},
+	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
+		Doc: "The host name in the containers. Other pods don't know it."},
+	{Path: "spec.extraHosts.*", Type: api.TypeStrings,
+		Doc: "The addresses of one name. The word machine stands for the IPv6 address of the pod's machine."},
+}
+
+var isolationGroups = []api.Group{
+	{Path: "spec.containers.*.security", Doc: "What the container may do. `peer plan` warns of settings that weaken its isolation."},
+	{Path: "spec.containers.*.ulimits", Doc: "Limits of each process, by name, as in nofile or memlock."},
+	{Path: "spec.containers.*.ulimits.*", Key: matching("limit", ulimitName, "write a name such as nofile, nproc or memlock")},
+	{Path: "spec.sysctls", Doc: "Settings of the kernel that apply to the pod alone, by name, as in net.core.somaxconn."},
+	{Path: "spec.sysctls.*", Key: matching("setting of a pod", sysctlName, "set it on the machine")},
+	{Path: "spec.extraHosts", Doc: "Further names in /etc/hosts."},
+	{Path: "spec.extraHosts.*", Key: hostKey},
+}
+
+var (
+	ulimitName = regexp.MustCompile(`^(as|core|cpu|data|fsize|locks|memlock|msgqueue|nice|nofile|nproc|rss|rtprio|rttime|sigpending|stack)$`)
+	sysctlName = regexp.MustCompile(`^(net\.|fs\.mqueue\.|kernel\.(msg|sem|shm))[\w.-]*$`)
+	hostKey    = matching("host name", regexp.MustCompile(`^\w[\w.-]{0,252}$`), "write letters, digits, dots and hyphens")
+	deviceForm = regexp.MustCompile(`^(/[^:]+)(?::(/[^:]+))?(?::([rwm]+))?$`)
+
+	capabilities = strings.Fields(`ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE
+		DAC_READ_SEARCH FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN
+		NET_BIND_SERVICE NET_BROADCAST NET_RAW PERFMON SETFCAP SETGID SETPCAP SETUID SYSLOG SYS_ADMIN SYS_BOOT SYS_CHROOT SYS_MODULE
+		SYS_NICE SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM`)
+)
+
+func matching(name string, pattern *regexp.Regexp, remedy string) api.KeyRule {
+	return api.KeyRule{Name: name, Check: func(key string) error {
+		if !pattern.MatchString(key) {
+			return fmt.Errorf("%q is not a %s; %s", key, name, remedy)
+		}
+		return nil
+	}}
+}
+
+func shares(f api.Fields, namespace string) bool {
+	return slices.Contains(f.Strings("spec.host"), namespace)
+}
+
+// hostRules checks the pod's names, and what it shares with its machine.
+func hostRules(f api.Fields, add api.Report) {
+	for _, name := range f.Strings("spec.host") {
+		if name != "network" && name != "pid" {
+			add("spec.host", "%q is unknown; write network or pid", name)
+		}
+	}
+	if name := f.String("spec.hostname"); f.Has("spec.hostname") && (hostKey.Check(name) != nil || len(name) > 64) {
+		add("spec.hostname", "%q is not a host name; write up to 64 letters, digits, dots and hyphens", name)
+	}
+	for _, name := range f.Keys("spec.extraHosts") {
+		at := api.Child("spec.extraHosts", name)
+		for _, address := range f.Strings(at) {
+			if _, err := netip.ParseAddr(address); err != nil && address != "machine" {
+				add(at, "%q is neither an IP address nor the word machine", address)
+			}
+		}
+	}
+	for _, address := range f.Strings("spec.network.nameservers") {
+		if _, err := netip.ParseAddr(address); err != nil {
+			add("spec.network.nameservers", "%q is not an IP address", address)
+		}
+	}
+	if !shares(f, "network") {
+		return
+	}
+	for _, at := range f.Paths() {
+		for _, own := range []string{"ports.*", "probes.*.http", "probes.*.tcp", "probes.*.grpc"} {
+			if api.Match("spec.containers.*."+own, at) {
+				add(at, "a pod in its machine's network has no ports of its own, and only exec probes")
+			}
+		}
+	}
+}
+
+// isolationRules checks the container at a path.
+func isolationRules(f api.Fields, at string, add api.Report) {
+	for _, list := range []string{at + ".security.add", at + ".security.drop"} {
+		for _, name := range f.Strings(list) {
+			if !slices.Contains(capabilities, name) {
+				add(list, "%q is not a capability, such as NET_ADMIN%s", name, api.DidYouMean(name, capabilities))
+			}
+		}
+	}
+	for _, d := range f.Strings(at + ".devices") {
+		if !deviceForm.MatchString(d) {
+			add(at+".devices", "%q is not a device; write it as in /dev/kvm or /dev/sdb:/dev/disk:r", d)
+		}
+	}
+	for _, name := range f.Keys(at + ".ulimits") {
+		if _, ok := parseUlimit(f.String(at + ".ulimits." + name)); !ok {
+			add(at+".ulimits."+name, "write a number, or a soft and a higher hard limit, as in 1024:65536")
+		}
+	}
+}
+
+func parseUlimit(text string) (limits [2]uint64, ok bool) {
+	soft, hard, _ := strings.Cut(text, ":")
+	for i, s := range []string{soft, cmp.Or(hard, soft)} {
+		n, err := strconv.ParseInt(s, 10, 64)
+		if err != nil || n < -1 {
+			return limits, false
+		}
+		limits[i] = uint64(n)
+	}
+	return limits, limits[0] <= limits[1]
+}
+
+func isolation(f api.Fields, container string) host.Isolation {
+	at := api.Child("spec.containers", container) + "."
+	i := host.Isolation{
+		Add: f.Strings(at + "security.add"), Drop: f.Strings(at + "security.drop"), Privileged: f.Bool(at + "security.privileged"),
+		AnySyscall: f.Bool(at + "security.anySyscall"), Setuid: f.Bool(at + "security.setuid"), ReadOnly: f.Bool(at + "security.readonly"),
+		HostNetwork: shares(f, "network"), HostPID: shares(f, "pid"), Groups: f.Strings(at + "groups"),
+		Reaper: f.Bool(at + "reaper"), Stdin: f.String(at + "stdin"),
+	}
+	for _, d := range f.Strings(at + "devices") {
+		if m := deviceForm.FindStringSubmatch(d); m != nil {
+			i.Devices = append(i.Devices, host.Device{Source: path.Clean(m[1]), Target: cmp.Or(m[2], m[1]), Access: cmp.Or(m[3], "rwm")})
+		}
+	}
+	for _, name := range f.Keys("spec.sysctls") {
+		put(&i.Sysctls, name, f.String(api.Child("spec.sysctls", name)))
+	}
+	for _, name := range f.Keys(at + "ulimits") {
+		limits, _ := parseUlimit(f.String(at + "ulimits." + name))
+		put(&i.Ulimits, name, limits)
+	}
+	for _, name := range f.Keys(at + "mounts") {
+		if mount := at + "mounts." + name; f.Has(mount + ".tmpfs") {
+			put(&i.Tmpfs, f.String(mount+".path"), f.Bytes(mount+".tmpfs"))
+		}
+	}
+	return i
+}
+
+// put sets a key of a map that is nil while it is empty.
+func put[V any](m *map[string]V, key string, value V) {
+	if *m == nil {
+		*m = map[string]V{}
+	}
+	(*m)[key] = value
+}
+
+// hostsFile returns the content of /etc/hosts, or "" for the default.
+func hostsFile(f api.Fields, machine netip.Addr) (text string) {
+	if name := f.String("spec.hostname"); name != "" && shares(f, "network") {
+		text = "127.0.1.1 " + name + "\n"
+	} else if name != "" {
+		text = fmt.Sprintln(netstack.SelfIPv4, name)
+	}
+	for _, name := range f.Keys("spec.extraHosts") {
+		for _, address := range f.Strings(api.Child("spec.extraHosts", name)) {
+			text += fmt.Sprintln(strings.Replace(address, "machine", machine.String(), 1), name)
+		}
+	}
+	if text == "" {
+		return ""
+	}
+	return "127.0.0.1 localhost\n::1 localhost\n" + text
+}
+
+// Weakened returns the settings of a spec that weaken the isolation of its containers.
+func Weakened(f api.Fields) (list []string) {
+	patterns := []string{"security.add", "security.setuid", "security.anySyscall", "security.privileged", "devices", "mounts.*.machine"}
+	for _, at := range f.Paths() {
+		weak := at == "spec.host" || slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
+		if weak && f[at] != "false" && f[at] != "[]" {
+			list = append(list, at+": "+f[at])
+		}
+	}
+	return list
+}

@@ -1,0 +1,93 @@
+// Package podset has the parts that all kinds share whose objects consist of pods.
+package podset
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+var table = pod.Kind().Table
+
+func inherited(path string, except []string) bool {
+	return api.Below(path, "spec") && !slices.ContainsFunc(append(except, api.ParentPath), func(e string) bool { return path == e || api.Below(path, e) })
+}
+
+// Fields returns the fields of a pod's spec, except those at or below some paths. Their defaults are filled in for the pods,
+// not for the parent.
+func Fields(except ...string) (fields []api.Field) {
+	for _, f := range table.Fields {
+		if f.Default != "" {
+			f.Default, f.Computed = "", strings.Trim(f.Default, `"`)
+		}
+		if inherited(f.Path, except) {
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
+// Groups returns the groups of [Fields].
+func Groups(except ...string) []api.Group {
+	return slices.DeleteFunc(slices.Clone(table.Groups), func(g api.Group) bool { return !inherited(g.Path, except) })
+}
+
+// Own lists the fields of a parent that its pods don't get.
+type Own []api.Field
+
+// Covers reports whether the field at a path is part of the spec of the pods.
+func (own Own) Covers(path string) bool {
+	return api.Below(path, "spec") && !slices.ContainsFunc(own, func(f api.Field) bool { return f.Path == path })
+}
+
+// Spec returns the fields that make up the spec of the pods.
+func (own Own) Spec(f api.Fields) api.Fields {
+	spec := api.Fields{}
+	for path, v := range f {
+		if own.Covers(path) {
+			spec[path] = v
+		}
+	}
+	return spec
+}
+
+var catalog = api.NewCatalog(nil, table)
+
+// Hash identifies a pod's spec. It includes the defaults, so that writing out a default changes nothing.
+func Hash(spec api.Fields) string {
+	effective := catalog.Effective(table.Name, spec)
+	h := sha256.New()
+	for _, path := range effective.Paths() {
+		if inherited(path, nil) || path == pod.FieldPins {
+			fmt.Fprintf(h, "%q=%s\n", path, effective[path])
+		}
+	}
+	return hex.EncodeToString(h.Sum(nil)[:6])
+}
+
+// Key returns the key of a pod. It derives from the parent's identity, so that every peer chooses the same one.
+func Key(parent api.Key, id, suffix string) api.Key {
+	if len(suffix) > 32 {
+		suffix = fmt.Sprintf("%.23s-%.4x", suffix, sha256.Sum256([]byte(suffix)))
+	}
+	room := 63 - len("-012345-") - max(len(suffix), len("9999"))
+	name := strings.TrimRight(parent.Name[:min(len(parent.Name), room)], "-")
+	return api.Key{Kind: table.Name, Namespace: parent.Namespace, Name: name + "-" + id[:6] + "-" + suffix}
+}
+
+// Alarm adds the field "alarm" once the time in an output of the parent has come. That runs the steps that read it.
+func Alarm(c lifecycle.Cluster, o *lifecycle.Object, output string, derived api.Fields) {
+	switch at := o.Select(output).Time(output); {
+	case at.IsZero():
+	case c.Now().Before(at):
+		c.WakeAt(at)
+	default:
+		derived["alarm"] = api.Time(at)
+	}
+}

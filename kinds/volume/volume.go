@@ -1,0 +1,191 @@
+package volume
+
+import (
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/schedule"
+)
+
+// The loops of a volume.
+const (
+	loopScheduler = "scheduler"
+	loopVolume    = "volume"
+	loopBackup    = "volume-backup"
+)
+
+// Fields that other packages use.
+const (
+	FieldOwner   = "spec.owner"
+	FieldRequest = "lifecycle.request"
+	FieldBackup  = "lifecycle.backup"
+)
+
+// Kept is how long the data of a deleted volume stays on its machines.
+const Kept = 24 * time.Hour
+
+const (
+	lossFailover = "failover"
+	defaultEvery = 5 * time.Minute
+	defaultGrace = 30 * time.Second
+)
+
+// Key returns the key of a volume.
+func Key(namespace, name string) api.Key {
+	return api.Key{Kind: "Volume", Namespace: namespace, Name: name}
+}
+
+// Is reports whether a key names a volume.
+func Is(key api.Key) bool { return key.Kind == "Volume" }
+
+var table = api.Table{
+	Name: "Volume", Plural: "volumes", Namespaced: true, OnMachine: true,
+	Aliases: []string{"persistentvolumeclaim", "pvc", "persistentvolume", "pv"},
+	Doc: "A Volume is a directory that outlives pods. Its data is on one machine, and the pods that mount it run there. " +
+		"It moves when that machine is drained, or no longer fits the pods. Each entry in a pod's spec.volumes becomes a Volume. " +
+		"Only `peer delete` deletes one, and `peer rollback` brings its data back for 24 hours.",
+	Fields:  slices.Concat(Fields("spec"), ownFields),
+	Groups:  slices.Concat(Groups("spec"), ownGroups),
+	Columns: []string{"status.machine", "status.generation", "spec.size", "status.backup.time"},
+	Rules:   func(_ *api.Catalog, f api.Fields, add api.Report) { Check(f, "spec", add) },
+}
+
+// Fields returns the fields that describe a volume, below a path.
+func Fields(at string) []api.Field {
+	return []api.Field{
+		{Path: at + ".size", Type: api.TypeBytes,
+			Doc: "How much the volume can hold. The space is reserved on the machine's disk, with an eighth and 320Mi more for snapshots and the file system."},
+		{Path: at + ".type", Type: api.TypeString, Enum: []string{"directory"},
+			Doc: "Declares a volume that has no other field. Without a size, a volume is a plain directory on the machine's disk."},
+		{Path: at + ".copies", Type: api.TypeInt, Computed: "0",
+			Doc: "How many other machines keep a recent copy; at most 3."},
+		{Path: at + ".every", Type: api.TypeDuration, Computed: "5m",
+			Doc: "The time between two updates of the copies."},
+		{Path: at + ".onLoss", Type: api.TypeString, Enum: []string{"wait", lossFailover}, Computed: "that of the pod, or wait",
+			Doc: "What happens when the machine is silent. With failover, the volume continues from a copy, without the writes since. Its pods then run only while their machine reaches a majority of the voters."},
+		{Path: at + ".grace", Type: api.TypeDuration, Computed: "that of the pod, or 30s",
+			Doc: "How long the machine may be silent before a failover begins."},
+		{Path: at + ".snapshot", Type: api.TypeBool, Computed: "true",
+			Doc: "Whether copies and backups show a single instant, as databases need it. The pods are paused while a snapshot is made. Unless the volume has a size or is on XFS or btrfs, a snapshot takes as much space as the data."},
+		{Path: at + ".backup.to", Type: api.TypeString,
+			Doc: "Where backups go: s3://HOST/BUCKET, s3+http://HOST/BUCKET, sftp://USER@HOST/PATH, or a directory that all machines have mounted. The volume gets the restic repository NAMESPACE.NAME there."},
+		{Path: at + ".backup.secret", Type: api.TypeString,
+			Doc: "The secret with the repository's password, which is generated if it is missing. S3 also needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and SFTP needs ssh-key and known-hosts."},
+		{Path: at + ".backup.schedule", Type: api.TypeString,
+			Doc: `When backups are made, in the format of cron: "0 3 * * *". A missed one is made as soon as possible. Without a schedule, only ` + "`peer volume backup` makes them."},
+		{Path: at + ".backup.timeZone", Type: api.TypeString, Computed: "UTC",
+			Doc: "The time zone of the schedule."},
+		{Path: at + ".backup.keep.*", Type: api.TypeInt,
+			Doc: "For how many of these periods the last backup is kept."},
+	}
+}
+
+// Groups returns the groups of [Fields].
+func Groups(at string) []api.Group {
+	return []api.Group{
+		{Path: at + ".backup", Doc: "Encrypted backups, which restic makes."},
+		{Path: at + ".backup.keep", Doc: "Which backups are kept beside those of the last 24 hours: " + strings.Join(periods, ", ") + ". By default, all."},
+		{Path: at + ".backup.keep.*", Key: api.KeyName},
+	}
+}
+
+var periods = []string{"last", "hourly", "daily", "weekly", "monthly", "yearly"}
+
+var ownFields = []api.Field{
+	{Path: FieldOwner, Type: api.TypeString,
+		Doc: "The object that declares the volume in its spec.volumes. While it does, edit that object instead."},
+	{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
+		Doc: "The volume's target."},
+	{Path: FieldRequest, Type: api.TypeStrings,
+		Doc: "A machine that should become the home, the version of the data for which that holds, and the data that replaces it, if any. `peer volume` writes it, and `peer apply` ignores it."},
+	{Path: FieldBackup, Type: api.TypeInt,
+		Doc: "A counter that `peer volume backup` increments. `peer apply` ignores it."},
+
+	{Path: "status.machine", Type: api.TypeString, Owner: loopScheduler, Doc: "The machine that has the data, or is taking over."},
+	{Path: "status.lost", Type: api.TypeString, Owner: loopScheduler, Doc: "The machine that had the data when it was removed from the cluster."},
+	{Path: "status.silent", Type: api.TypeTime, Owner: loopScheduler, Doc: "Since when the old home has been silent, during a failover."},
+	{Path: "status.tried", Type: api.TypeStrings, Owner: loopScheduler, Doc: "The machines whose copies were missing, damaged or too old, during a failover."},
+	{Path: "status.target", Type: api.TypeString, Owner: loopScheduler, Doc: "The machine that should have the data."},
+	{Path: "status.copies", Type: api.TypeStrings, Owner: loopScheduler, Doc: "The machines that should have a copy."},
+	{Path: "status.generation", Type: api.TypeInt, Owner: loopVolume, Doc: "A number that increases when the data moves or is replaced."},
+	{Path: "status.copied", Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that have the newest copy."},
+	{Path: fullForCopy, Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that had no room for a copy."},
+	{Path: fullForMove, Type: api.TypeStrings, Owner: loopVolume, Doc: "The machines that had no room for a move."},
+	{Path: "status.sent", Type: api.TypeStrings, Owner: loopVolume, Doc: "The target and the version of the data, once only the last round of a move remains."},
+	{Path: "status.claims.*.machine", Type: api.TypeString, Owner: loopVolume, Doc: "The home."},
+	{Path: "status.claims.*.fence", Type: api.TypeInt, Owner: loopVolume, Doc: "The highest fencing token of the volume's lease."},
+	{Path: "status.claims.*.term", Type: api.TypeInt, Owner: loopVolume, Doc: "A number that increases when the data is replaced."},
+	{Path: "status.claims.*.generation", Type: api.TypeInt, Owner: loopVolume, Doc: "The generation."},
+	{Path: "status.claims.*.change", Type: api.TypeInt, Owner: loopVolume, Doc: "The number of the claim within its generation."},
+	{Path: "status.claims.*.round", Type: api.TypeInt, Owner: loopVolume, Doc: "The last round of a move, until the new home has confirmed it."},
+	{Path: "status.claims.*.leased", Type: api.TypeBool, Owner: loopVolume, Doc: "Whether pods need the volume's lease."},
+	{Path: "status.claims.*.note", Type: api.TypeString, Owner: loopVolume, Doc: "From which data the generation began, unless that was the latest."},
+	{Path: "status.backup.repository", Type: api.TypeString, Owner: loopBackup, Doc: "The repository, as restic's option --repo takes it."},
+	{Path: "status.backup.opened", Type: api.TypeTime, Owner: loopBackup, Doc: "When the repository was first opened."},
+	{Path: "status.backup.time", Type: api.TypeTime, Owner: loopBackup, Doc: "When the last successful backup began."},
+	{Path: "status.backup.snapshot", Type: api.TypeString, Owner: loopBackup, Doc: "The ID of its snapshot."},
+	{Path: "status.backup.request", Type: api.TypeInt, Owner: loopBackup, Doc: "The value of lifecycle.backup at that time."},
+}
+
+var ownGroups = []api.Group{
+	{Path: "spec", Doc: "The desired state, which people write."},
+	{Path: "lifecycle", Doc: "Requests that commands make."},
+	{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
+	{Path: "status.claims", Doc: "The home as each machine's disk knows it, by machine. The newest claim counts."},
+	{Path: "status.claims.*", Key: api.KeyName, Doc: "One claim."},
+	{Path: "status.backup", Doc: "The last backup."},
+}
+
+// Check reports the problems of the volume below a path.
+func Check(f api.Fields, at string, add api.Report) {
+	if n := f.Bytes(at + ".size"); f.Has(at+".size") && (n < 1<<20 || n > 1<<50) {
+		add(at+".size", "%d bytes are not between 1Mi and 1024Ti; write the size with its unit, as in 20Gi", n)
+	}
+	add.IntRange(f, at+".copies", 0, 3)
+	add.DurationRange(f, at+".every", time.Second, 24*time.Hour)
+	add.DurationRange(f, at+".grace", time.Second, 24*time.Hour)
+	if f.Int(at+".copies") == 0 && f.String(at+".onLoss") == lossFailover {
+		add(at+".onLoss", "a failover needs a copy; add copies: 1")
+	}
+	if at += ".backup"; len(f.Keys(at)) == 0 {
+		return
+	}
+	if repository(f.String(at+".to"), api.Key{}) == "" {
+		add(at+".to", "write s3://HOST/BUCKET, s3+http://HOST/BUCKET, sftp://USER@HOST/PATH or an absolute path; credentials belong in the secret")
+	}
+	if api.CheckName(f.String(at+".secret")) != nil {
+		add(at+".secret", "name the secret for the repository's password, as in secret: backup")
+	}
+	schedule.Check(f, at, add)
+	for _, period := range f.Keys(at + ".keep") {
+		if add.IntRange(f, api.Child(at+".keep", period), 1, 100_000); !slices.Contains(periods, period) {
+			add(api.Child(at+".keep", period), "%q is not a period; the periods are %s", period, strings.Join(periods, ", "))
+		}
+	}
+}
+
+// repository returns restic's name for the repository of a volume, or "" if the target is invalid.
+func repository(to string, key api.Key) string {
+	name := key.Namespace + "." + key.Name
+	if path.IsAbs(to) {
+		return path.Join(to, name)
+	}
+	u, err := url.Parse(to)
+	if err != nil || u.Host == "" || u.Host[0] == '-' || len(u.Path) < 2 || strings.ContainsAny(to, " \t\"'\\%?#") {
+		return ""
+	}
+	_, password := u.User.Password()
+	switch dir := path.Join(u.Path, name); {
+	case u.Scheme == "s3" && u.User == nil:
+		return "s3:https://" + u.Host + dir
+	case u.Scheme == "s3+http" && u.User == nil:
+		return "s3:http://" + u.Host + dir
+	case u.Scheme == "sftp" && u.User.Username() != "" && !password:
+		return "sftp://" + u.User.Username() + "@" + u.Host + "/" + dir
+	}
+	return ""
+}

@@ -1,0 +1,171 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/linux"
+)
+
+// At is where the relay listens in a pod. No protocol is assigned to the port.
+var At = netip.MustParseAddrPort("[::1]:4")
+
+// at4 is where the relay listens for clients of aliases.
+var at4 = netip.MustParseAddrPort("127.0.0.1:4")
+
+// dockerNames is the address of Docker's name server, which many images have in their settings.
+var dockerNames = netip.MustParseAddrPort("127.0.0.11:53")
+
+const (
+	dialTime       = 20 * time.Second
+	maxConnections = 4096 // further ones wait
+	maxUnsent      = 64 << 10
+	pause          = 50 * time.Millisecond
+)
+
+// Serve relays connections in the network namespace at path until the context ends. Only one process serves a
+// namespace. The others wait for its end. resolv is the pod's resolv.conf.
+func Serve(ctx context.Context, path, resolv string) error {
+	fd, err := linux.OpenNamespace(path)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	if err := unix.Flock(fd, unix.LOCK_EX); err != nil {
+		return fmt.Errorf("wait for the pod's other relay: %w", err)
+	}
+	server, _, _ := strings.Cut(strings.TrimPrefix(resolv, "nameserver "), "\n")
+	p := pod{fd, net.JoinHostPort(server, "53"), new(sync.Mutex)}
+	var group errgroup.Group
+	for _, at := range []netip.AddrPort{At, at4} {
+		group.Go(func() error { return p.serveTCP(ctx, at) })
+		group.Go(func() error { return p.serveUDP(ctx, at) })
+	}
+	return group.Wait()
+}
+
+// pod is an open network namespace and its name server.
+type pod struct {
+	namespace int
+	server    string
+	inside    *sync.Mutex
+}
+
+// listen repeats a function until it succeeds, since a process may lose its lock before its sockets.
+func (p pod) listen(ctx context.Context, open func() error) bool {
+	for delay := time.Millisecond; p.within(open) != nil; delay *= 2 {
+		if !wake.After(ctx, delay) {
+			return false
+		}
+	}
+	return true
+}
+
+// within calls f in the namespace. That takes a thread, which counts against the limit of the peer's or containerd's
+// service. So the calls take turns, and f must not wait.
+func (p pod) within(f func() error) error {
+	p.inside.Lock()
+	defer p.inside.Unlock()
+	return linux.Within(p.namespace, f)
+}
+
+// dial connects from the namespace, and waits outside of it.
+func (p pod) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{Control: control(func(fd int) error { return p.within(func() error { return renew(fd) }) })}
+	return dialer.DialContext(ctx, network, address)
+}
+
+// renew replaces an unused socket with one of the thread's namespace.
+func renew(fd int) error {
+	family, _ := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DOMAIN) // Socket fails too
+	kind, _ := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TYPE)
+	inner, err := unix.Socket(family, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(inner)
+	return unix.Dup3(inner, fd, unix.O_CLOEXEC)
+}
+
+// reach connects to the target of an address: the pod's own program, its name server, or the service behind an alias.
+func (p pod) reach(network string, asked netip.AddrPort) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), dialTime)
+	defer cancel()
+	if netip.AddrPortFrom(asked.Addr().Unmap(), asked.Port()) == dockerNames {
+		return p.dial(ctx, network, p.server)
+	}
+	to := netstack.SelfIPv4
+	if a := asked.Addr().Unmap(); a.IsLoopback() {
+		return nil, errors.New("the relay would connect to itself")
+	} else if a.Is4() {
+		names := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) { return p.dial(ctx, network, p.server) }}
+		all, err := names.LookupNetIP(ctx, "ip6", netstack.AliasName(a))
+		if err != nil {
+			return nil, err
+		}
+		to = all[rand.N(len(all))]
+	}
+	return p.dial(ctx, network, netip.AddrPortFrom(to, asked.Port()).String())
+}
+
+func (p pod) serveTCP(ctx context.Context, at netip.AddrPort) error {
+	var l *net.TCPListener
+	if !p.listen(ctx, func() (err error) { l, err = net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at)); return err }) {
+		return nil
+	}
+	context.AfterFunc(ctx, func() { l.Close() })
+	var group errgroup.Group
+	group.SetLimit(maxConnections)
+	for {
+		switch client, err := l.AcceptTCP(); {
+		case errors.Is(err, net.ErrClosed):
+			return group.Wait()
+		case err != nil: // the process may be out of file descriptors
+			wake.After(ctx, pause)
+		default:
+			group.Go(func() error { p.connect(client); return nil })
+		}
+	}
+}
+
+func (p pod) connect(client *net.TCPConn) {
+	defer client.Close()
+	reached, err := p.reach("tcp", client.LocalAddr().(*net.TCPAddr).AddrPort())
+	if err != nil {
+		_ = client.SetLinger(0)
+		return
+	}
+	program := reached.(*net.TCPConn)
+	defer program.Close()
+	var group errgroup.Group
+	group.Go(func() error { return carry(program, client) })
+	if errors.Join(carry(client, program), group.Wait()) != nil {
+		_ = client.SetLinger(0)
+	}
+}
+
+// carry copies one direction and then ends it. After an error it also ends the other direction.
+func carry(to, from *net.TCPConn) error {
+	// No limit of the pod covers this memory. By default, the socket and the pipe of a splice would queue megabytes.
+	if raw, err := to.SyscallConn(); err == nil {
+		_ = option(unix.SOL_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)("", "", raw)
+	}
+	_, err := io.Copy(struct{ io.Writer }{to}, struct{ io.Reader }{from})
+	if _ = to.CloseWrite(); err != nil {
+		_ = to.SetReadDeadline(time.Now().Add(time.Second))
+	}
+	return err
+}

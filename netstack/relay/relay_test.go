@@ -1,0 +1,111 @@
+package relay
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"testing"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/linux/linuxtest"
+)
+
+func TestOnlyListenersOnAllOfIPv4AreRelayed(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("network namespaces need root")
+	}
+	path := filepath.Join(t.TempDir(), "pod")
+	fd, _, err := linux.MakeNamespace(path)
+	linuxtest.Check(t, err)
+	t.Cleanup(func() { unix.Close(fd); linuxtest.Check(t, linux.RemoveNamespace(path)) })
+	linuxtest.Check(t, linux.Within(fd, func() error {
+		lo, _ := netlink.LinkByName("lo")
+		address, _ := netlink.ParseAddr("fd00::1/128")
+		for at, network := range map[string]string{"0.0.0.0:80": "tcp4", "0.0.0.0:81": "tcp4", "[::]:81": "tcp6", "127.0.0.1:82": "tcp4", "[::]:53": "tcp"} {
+			_ = netlink.LinkSetUp(lo)
+			l, err := net.Listen(network, at)
+			if err != nil {
+				return err
+			}
+			t.Cleanup(func() { l.Close() })
+			go answer(l)
+		}
+		return netlink.AddrAdd(lo, address)
+	}))
+	linuxtest.Check(t, Steer(path, false, "lo"))
+	linuxtest.Check(t, Steer(path, true, "lo"))
+	go Serve(t.Context(), path, "nameserver fd00::1\n")
+	ask := func(at string) string {
+		var c net.Conn
+		if linux.Within(fd, func() (err error) { c, err = net.DialTimeout("tcp", at, 5*time.Second); return err }) != nil {
+			return "refused"
+		}
+		defer c.Close()
+		fmt.Fprint(c, "hello")
+		c.(*net.TCPConn).CloseWrite()
+		got, _ := io.ReadAll(c)
+		return cmp.Or(string(got), "refused") // the reset may come after the handshake
+	}
+	for i := 0; i < 500 && (ask("[fd00::1]:80") == "refused" || ask("127.0.0.11:53") == "refused"); i++ {
+		wake.After(t.Context(), 10*time.Millisecond)
+	}
+	for at, want := range map[string]string{
+		"[fd00::1]:80": "hello 192.0.0.6", "[fd00::1]:81": "hello fd00::1", "[fd00::1]:82": "refused", "[fd00::1]:83": "refused", "[::1]:80": "refused",
+		"127.0.0.11:53": "hello fd00::1", "127.0.0.1:53": "hello 127.0.0.1",
+		"240.0.0.1:80": "refused", // an alias never leads to the pod's own program
+	} {
+		if got := ask(at); got != want {
+			t.Errorf("%s: got %q, want %q", at, got, want)
+		}
+	}
+	t.Run("a stuck program costs little", func(t *testing.T) {
+		linuxtest.Check(t, linux.Within(fd, func() error { return overload(t) }))
+	})
+}
+
+// overload sends data and connections to a program that accepts none.
+func overload(t *testing.T) error {
+	stuck, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
+	defer unix.Close(stuck)
+	if err = cmp.Or(err, unix.Bind(stuck, &unix.SockaddrInet4{Port: 84}), unix.Listen(stuck, 0)); err != nil {
+		return err
+	}
+	threads := pprof.Lookup("threadcreate")
+	before := threads.Count()
+	for i := range 300 {
+		c, err := net.Dial("tcp", "[fd00::1]:84")
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		if i > 0 {
+			continue
+		}
+		c.(*net.TCPConn).SetWriteBuffer(64 << 10)
+		c.SetWriteDeadline(time.Now().Add(200 * time.Millisecond))
+		if n, _ := c.Write(make([]byte, 8<<20)); n > 3<<20 {
+			t.Errorf("%d bytes are queued", n)
+		}
+	}
+	if wake.After(t.Context(), 100*time.Millisecond); threads.Count() > before+150 {
+		t.Errorf("%d threads", threads.Count())
+	}
+	return nil
+}
+
+func answer(l net.Listener) {
+	for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+		got, _ := io.ReadAll(c)
+		fmt.Fprintf(c, "%s %s", got, c.RemoteAddr().(*net.TCPAddr).IP)
+		c.Close()
+	}
+}

@@ -1,0 +1,137 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	maxFlows  = 512 // a further one replaces the least recently used
+	idleTime  = 2 * time.Minute
+	udpHeader = 8
+)
+
+// ends identifies a flow by its client and the address that the client sends to.
+type ends struct{ client, asked netip.AddrPort }
+
+type flow struct {
+	net.Conn // to the program
+	used     time.Time
+}
+
+func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
+	config := net.ListenConfig{Control: option(unix.SOL_IPV6, unix.IPV6_RECVORIGDSTADDR, 1)}
+	if at.Addr().Is4() {
+		config.Control = option(unix.SOL_IP, unix.IP_RECVORIGDSTADDR, 1)
+	}
+	var l net.PacketConn
+	if !p.listen(ctx, func() (err error) { l, err = config.ListenPacket(ctx, "udp", at.String()); return err }) {
+		return nil
+	}
+	context.AfterFunc(ctx, func() { l.Close() })
+	flows, data, control := map[ends]*flow{}, make([]byte, 1<<16), make([]byte, 64)
+	var group sync.WaitGroup
+	defer group.Wait()
+	for {
+		n, m, _, client, err := l.(*net.UDPConn).ReadMsgUDPAddrPort(data, control)
+		if errors.Is(err, net.ErrClosed) {
+			for _, f := range flows {
+				f.Close()
+			}
+			return nil
+		} else if err != nil {
+			continue
+		}
+		e := ends{client, destinationIn(control[:m])}
+		if f := flows[e]; f != nil && f.send(e, data[:n]) {
+			continue
+		}
+		program, err := p.reach("udp", e.asked)
+		if err != nil {
+			continue
+		}
+		if delete(flows, e); len(flows) == maxFlows {
+			oldest := slices.MinFunc(slices.Collect(maps.Keys(flows)), func(a, b ends) int { return flows[a].used.Compare(flows[b].used) })
+			flows[oldest].Close()
+			delete(flows, oldest)
+		}
+		flows[e] = &flow{Conn: program}
+		flows[e].send(e, data[:n])
+		group.Go(func() { p.answer(e, program) })
+	}
+}
+
+// send passes a datagram to the program, and reports whether the flow still works.
+func (f *flow) send(e ends, data []byte) bool {
+	if f.used = time.Now(); e.asked.Addr().Is6() { // a silent service may have moved, so its flow expires
+		_ = f.SetReadDeadline(f.used.Add(idleTime))
+	}
+	_, err := f.Write(data)
+	if err != nil {
+		f.Close()
+	}
+	return err == nil
+}
+
+// answer passes the program's datagrams to the client. It uses a raw socket, since a socket for UDP would take the port
+// from the pod's programs.
+func (p pod) answer(e ends, program net.Conn) {
+	defer program.Close()
+	dialer := net.Dialer{LocalAddr: &net.IPAddr{IP: e.asked.Addr().AsSlice()}}
+	if e.asked.Addr().Is6() {
+		dialer.Control = option(unix.SOL_IPV6, unix.IPV6_CHECKSUM, 6) // its offset; IPv4 needs none
+	}
+	var client net.Conn
+	if p.within(func() (err error) { client, err = dialer.Dial("ip:17", e.client.Addr().String()); return err }) != nil {
+		return
+	}
+	defer client.Close()
+	_ = client.(*net.IPConn).SetReadBuffer(0) // nothing reads the copies that it gets
+	packet := make([]byte, 1<<16)
+	binary.BigEndian.PutUint16(packet, e.asked.Port())
+	binary.BigEndian.PutUint16(packet[2:], e.client.Port())
+	for program.SetReadDeadline(time.Now().Add(idleTime)) == nil {
+		n, err := program.Read(packet[udpHeader:])
+		if err != nil {
+			return
+		}
+		binary.BigEndian.PutUint16(packet[4:], uint16(udpHeader+n))
+		_, _ = client.Write(packet[:udpHeader+n]) // UDP may lose it
+	}
+}
+
+func option(level, name, value int) func(_, _ string, c syscall.RawConn) error {
+	return control(func(fd int) error { return unix.SetsockoptInt(fd, level, name, value) })
+}
+
+func control(prepare func(fd int) error) func(_, _ string, c syscall.RawConn) error {
+	return func(_, _ string, c syscall.RawConn) (err error) {
+		failed := c.Control(func(fd uintptr) { err = prepare(int(fd)) })
+		return cmp.Or(failed, err)
+	}
+}
+
+// destinationIn returns the address that a datagram was sent to, given its control messages.
+func destinationIn(control []byte) netip.AddrPort {
+	messages, _ := unix.ParseSocketControlMessage(control)
+	for _, m := range messages {
+		switch to, _ := unix.ParseOrigDstAddr(&m); to := to.(type) {
+		case *unix.SockaddrInet4:
+			return netip.AddrPortFrom(netip.AddrFrom4(to.Addr), uint16(to.Port))
+		case *unix.SockaddrInet6:
+			return netip.AddrPortFrom(netip.AddrFrom16(to.Addr), uint16(to.Port))
+		}
+	}
+	return netip.AddrPort{}
+}

@@ -1,0 +1,79 @@
+package imagestore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/containerd/containerd/v2/core/images"
+	"github.com/opencontainers/go-digest"
+)
+
+// secondCopy has another machine keep a pushed image. It reports false if there are others and none did.
+// Without a digest, a later version will do.
+func (s *Store) secondCopy(ctx context.Context, ref imageRef, d digest.Digest) bool {
+	ctx, cancel := context.WithTimeout(ctx, copyWithin)
+	defer cancel()
+	members := s.cfg.Members(ctx)
+	for _, m := range members {
+		answer, err := m.call(ctx, http.MethodPost, ref, "/copies/"+ref.suffix(), 0)
+		if err == nil && answer.Body.Close() == nil && (d == "" || answer.Header.Get(digestHeader) == d.String()) {
+			return true
+		}
+	}
+	return len(members) == 0
+}
+
+// keepCopy gets an image from the members. It keeps a tag like a loaded one, and a digest while a spec names it.
+func (r request) keepCopy() error {
+	ref, err := refOf(r.repository, r.id)
+	if err != nil {
+		return err
+	}
+	image, err := r.store.ensure(r.Context(), ref, false)
+	if err != nil {
+		return err
+	}
+	if r.w.Header().Set(digestHeader, image.Target().Digest.String()); ref.digest != "" {
+		return nil
+	}
+	kept := images.Image{Name: ref.name, Labels: map[string]string{labelLoaded: "yes"}}
+	_, err = r.store.client.ImageService().Update(r.Context(), kept, "labels."+labelLoaded)
+	return err
+}
+
+// passImages has other machines keep the images that no registry may have, before this machine leaves.
+func (r request) passImages() error {
+	return r.store.copyLoaded(r.Context(), func(imageRef) bool { return true })
+}
+
+// Replicate has another machine keep each needed image that no registry may have, if no reachable member has it.
+func (s *Store) Replicate(ctx context.Context, needed Needed) error {
+	names := needed.names()
+	return s.copyLoaded(s.in(ctx), func(ref imageRef) bool {
+		if names[ref.name] == nil {
+			return false
+		}
+		_, found := s.swarm(ctx, ref).newest(ctx, true)
+		return !found
+	})
+}
+
+// copyLoaded makes second copies of the selected images among those that were loaded or pushed.
+func (s *Store) copyLoaded(ctx context.Context, selected func(imageRef) bool) error {
+	held, err := s.client.ImageService().List(ctx)
+	loaded := map[string]bool{} // by repository
+	for _, image := range held {
+		if ref, err := parseRef(image.Name); err == nil && (ref.local() || image.Labels[labelLoaded] != "") {
+			loaded[ref.repository] = true
+		}
+	}
+	for _, image := range held {
+		ref, _ := parseRef(image.Name)
+		if _, unusable := s.held(ctx, ref); loaded[ref.repository] && unusable == nil && selected(ref) && !s.secondCopy(ctx, ref, "") {
+			err = errors.Join(err, fmt.Errorf("no other machine could take image %s", image.Name))
+		}
+	}
+	return err
+}

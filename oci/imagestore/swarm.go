@@ -1,0 +1,212 @@
+package imagestore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/containerd/containerd/v2/core/content"
+	"github.com/containerd/containerd/v2/core/remotes"
+	"github.com/containerd/errdefs"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+)
+
+const (
+	// askWithin bounds the wait for an answer that one can do without.
+	askWithin = 2 * time.Second
+	// stalled bounds the wait for any other answer, and for the next megabyte of a layer.
+	stalled = 30 * time.Second
+	// sinceHeader carries labelSince with a manifest.
+	sinceHeader = "Starling-Since"
+	// lastYear bounds a member's times, so that a later one can always be written.
+	lastYear = 9000
+)
+
+// Member is another machine.
+type Member struct {
+	Host   string
+	Client *http.Client
+}
+
+// call makes a request below the repository of an image. It fails unless the member reports success.
+func (m Member) call(ctx context.Context, method string, ref imageRef, path string, offset int64) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, "https://"+m.Host+"/v2/"+ref.repository+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	if offset > 0 {
+		r.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	}
+	answer, err := m.Client.Transport.RoundTrip(r) // follows no redirect
+	if err == nil && answer.StatusCode/100 != 2 {
+		return nil, errors.Join(errors.New(http.StatusText(answer.StatusCode)), answer.Body.Close())
+	}
+	return answer, err
+}
+
+// swarm gets one image from the members.
+type swarm struct {
+	ref     imageRef
+	members []Member
+	turns   chan struct{} // holds a token for each running transfer
+
+	mu    sync.Mutex
+	given map[Member]int64 // bytes that each member was asked for
+	late  map[Member]bool  // members that are no longer worth a wait
+}
+
+func (s *Store) swarm(ctx context.Context, ref imageRef) *swarm {
+	return &swarm{ref: ref, members: s.cfg.Members(ctx), turns: make(chan struct{}, layersAtOnce), given: map[Member]int64{}, late: map[Member]bool{}}
+}
+
+// ask puts a question to all members, and returns the successful answers. A patient call waits longer for the first one.
+func ask[T any](ctx context.Context, w *swarm, patient bool, question func(context.Context, Member) (T, error)) (list []T) {
+	ctx, cancel := context.WithTimeout(ctx, stalled)
+	defer cancel()
+	type answer struct {
+		from  Member
+		value T
+		err   error
+	}
+	answers, pending := make(chan answer, len(w.members)), slices.Clone(w.members)
+	for _, m := range w.members {
+		go func() {
+			value, err := question(ctx, m)
+			answers <- answer{m, value, err}
+		}()
+	}
+	for deadline := time.After(askWithin); len(pending) > 0 && (patient && len(list) == 0 || slices.ContainsFunc(pending, w.prompt)); {
+		select {
+		case a := <-answers:
+			if pending = slices.DeleteFunc(pending, func(m Member) bool { return m == a.from }); a.err == nil {
+				list = append(list, a.value)
+			}
+		case <-deadline:
+			w.mu.Lock()
+			for _, m := range pending {
+				w.late[m] = true
+			}
+			w.mu.Unlock()
+		}
+	}
+	return list
+}
+
+func (w *swarm) prompt(m Member) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !w.late[m]
+}
+
+// newest returns the latest version of the image that a member has.
+func (w *swarm) newest(ctx context.Context, patient bool) (v version, found bool) {
+	list := ask(ctx, w, patient, func(ctx context.Context, m Member) (v version, err error) {
+		answer, err := m.call(ctx, http.MethodGet, w.ref, "/manifests/"+w.ref.suffix(), 0)
+		if err != nil {
+			return v, err
+		}
+		defer answer.Body.Close()
+		if since, _ := time.Parse(time.RFC3339Nano, answer.Header.Get(sinceHeader)); since.Year() < lastYear {
+			v.since = since
+		}
+		_, v.target, err = readManifest(answer.Body, w.ref)
+		return v, err
+	})
+	if len(list) == 0 {
+		return v, false
+	}
+	return slices.MaxFunc(list, version.compare), true
+}
+
+// fetch stores one part of the image, unless it is here. If a member fails, the next one continues.
+func (w *swarm) fetch(ctx context.Context, store content.Store, part ocispec.Descriptor) error {
+	if err := part.Digest.Validate(); err != nil {
+		return err
+	}
+	if _, err := store.Info(ctx, part.Digest); err == nil {
+		return nil
+	}
+	w.turns <- struct{}{}
+	defer func() { <-w.turns }()
+	holders := ask(ctx, w, w.ref.local(), func(ctx context.Context, m Member) (Member, error) {
+		answer, err := m.call(ctx, http.MethodHead, w.ref, "/blobs/"+part.Digest.String(), 0)
+		if err != nil {
+			return m, err
+		}
+		return m, answer.Body.Close()
+	})
+	var failures []string
+	for len(holders) > 0 {
+		m := w.choose(holders, part.Size)
+		resumed, err := w.copy(ctx, store, m, part)
+		if err == nil || errdefs.IsAlreadyExists(err) {
+			return nil
+		}
+		// Wrong bytes are dropped. They may have come from the member before.
+		if errdefs.IsFailedPrecondition(err) && store.Abort(ctx, remotes.MakeRefKey(ctx, part)) == nil && resumed {
+			continue
+		}
+		failures = append(failures, fmt.Sprintf("%s: %v", m.Host, err))
+		holders = slices.DeleteFunc(holders, func(other Member) bool { return other == m })
+	}
+	if len(failures) > 0 {
+		_ = store.Abort(ctx, remotes.MakeRefKey(ctx, part)) // the registry must not continue from unchecked bytes
+	}
+	return errors.New(cmp.Or(strings.Join(failures, "; "), "no reachable machine has "+part.Digest.String()))
+}
+
+// choose returns the holder that has had the least work, and among those the one that answered first.
+func (w *swarm) choose(holders []Member, size int64) Member {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := slices.MinFunc(holders, func(a, b Member) int { return cmp.Compare(w.given[a], w.given[b]) })
+	w.given[m] += size
+	return m
+}
+
+// copy gets the rest of a part from one member. It reports whether the beginning was here already.
+func (w *swarm) copy(ctx context.Context, store content.Store, m Member, part ocispec.Descriptor) (resumed bool, err error) {
+	to, err := content.OpenWriter(ctx, store, content.WithRef(remotes.MakeRefKey(ctx, part)), content.WithDescriptor(part))
+	if err != nil {
+		return false, err
+	}
+	defer to.Close()
+	at, err := to.Status()
+	if err == nil && at.Offset < part.Size {
+		err = w.receive(ctx, to, m, part, at.Offset)
+	}
+	if err == nil {
+		err = to.Commit(ctx, part.Size, part.Digest)
+	}
+	return at.Offset > 0, err
+}
+
+func (w *swarm) receive(ctx context.Context, to io.Writer, m Member, part ocispec.Descriptor, offset int64) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := time.AfterFunc(stalled, func() { cancel(errors.New("the transfer has stalled")) })
+	defer watchdog.Stop()
+	answer, err := m.call(ctx, http.MethodGet, w.ref, "/blobs/"+part.Digest.String(), offset)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	for buf := make([]byte, min(chunk, part.Size)); offset < part.Size; offset += int64(len(buf)) {
+		buf = buf[:min(chunk, part.Size-offset)]
+		if _, err := io.ReadFull(answer.Body, buf); err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		if _, err := to.Write(buf); err != nil {
+			return err
+		}
+		watchdog.Reset(stalled)
+	}
+	return nil
+}

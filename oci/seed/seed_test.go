@@ -1,0 +1,67 @@
+package seed
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"starling.dev/starling/host"
+)
+
+func put(t *testing.T, dir string, files map[string]string) string {
+	t.Helper()
+	for name, content := range files {
+		name = filepath.Join(dir, name)
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func fills(t *testing.T, m host.Mount, image string, want map[string]string) {
+	t.Helper()
+	if err := Fill(m, image, os.Getuid(), os.Getgid()); err != nil {
+		t.Fatal(err)
+	}
+	for name, content := range want {
+		if got, _ := os.ReadFile(filepath.Join(m.Source, name)); string(got) != content {
+			t.Errorf("%s holds %q, want %q", name, got, content)
+		}
+	}
+}
+
+func TestImageIsCopiedOnceAndWhole(t *testing.T) {
+	image := put(t, t.TempDir(), map[string]string{"data/sub/a": "image"})
+	os.Symlink("/data", image+"/link")
+	os.Chown(image+"/data", 999, 999)
+	os.Chmod(image+"/data", 0o750)
+	m := host.Mount{Source: t.TempDir(), Target: "/link", FromImage: true}
+	fills(t, m, image, map[string]string{"sub/a": "image"})
+	if info, _ := os.Stat(m.Source); info.Mode().Perm() != 0o750 {
+		t.Errorf("the volume has mode %v", info.Mode())
+	}
+	put(t, m.Source, map[string]string{"sub/a": "im"})
+	fills(t, m, image, map[string]string{"sub/a": "im"})
+	os.Mkdir(filepath.Join(m.Source, unfinished), 0o700)
+	fills(t, m, image, map[string]string{"sub/a": "image"})
+}
+
+func TestOnlyChangedFilesAreCopiedAgain(t *testing.T) {
+	first := map[string]string{"same": "1", "sub/edited": "1", "gone": "1", "adopted": "1"}
+	m := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), first)}
+	fills(t, m, "", first)
+	put(t, m.Source, map[string]string{"same": "own", "adopted": "own"})
+	m.Files = put(t, t.TempDir(), map[string]string{"same": "1", "sub/edited": "2"})
+	fills(t, m, "", map[string]string{"same": "own", "sub/edited": "2", "gone": "", "adopted": "own"})
+}
+
+func TestLinksDoNotLeadOutside(t *testing.T) {
+	m, outside := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"sub/a": "1"})}, t.TempDir()
+	os.Symlink(outside, m.Source+"/sub")
+	err := Fill(m, "", os.Getuid(), os.Getgid())
+	if written, _ := os.ReadDir(outside); err == nil || len(written) > 0 {
+		t.Errorf("Fill wrote %v: %v", written, err)
+	}
+}

@@ -1,0 +1,73 @@
+package engine
+
+import (
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/registry"
+)
+
+// indexNeeds updates the index of the objects that need others.
+func (e *world) indexNeeds(t *tracked) {
+	for _, topic := range t.needs {
+		e.users.remove(topic, t)
+		e.wakeTopic(topic)
+	}
+	if t.needs = nil; t.life == 0 || t.kind.Needs == nil {
+		return
+	}
+	for _, need := range append(t.kind.Needs(api.Key(t.ref), t.snap().Fields), pod.Mounted(t.snap())...) {
+		topic := usersTopic(need.Key)
+		t.needs = append(t.needs, topic)
+		e.users.add(topic, t)
+		e.wakeTopic(topic)
+	}
+}
+
+func usersTopic(key api.Key) string { return "users/" + key.String() }
+
+func (v *view) Users(key api.Key) (list []*lifecycle.Object) {
+	v.topics = append(v.topics, usersTopic(key))
+	for _, t := range v.e.users.sorted(usersTopic(key)) {
+		if o, _ := v.Object(api.Key(t.ref)); !t.gone {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// Cluster returns a view of the cluster in which some objects are as given. It is valid until the next turn.
+func (q Queries) Cluster(together map[api.Key]*lifecycle.Object) lifecycle.Cluster {
+	return &planView{view: view{e: q.e.judge}, together: together}
+}
+
+// declare writes the volumes of a child that its parent does not declare, such as one that an autoscaler added.
+func (e *family) declare(parent *tracked, child *lifecycle.Object, loop string) {
+	kind := e.kindNamed(child.Key.Kind)
+	if kind.Needs == nil {
+		return
+	}
+	for _, need := range kind.Needs(child.Key, child.Fields) {
+		old, exists := e.Live(crdt.Ref(need.Key))
+		if need.Fields == nil || slices.Contains(parent.needs, usersTopic(need.Key)) || exists && old.Values()[volume.FieldOwner] != need.Fields[volume.FieldOwner] {
+			continue
+		}
+		ch := crdt.Change{Object: crdt.Ref(need.Key), Author: api.ProgramAuthor + loop}
+		if exists {
+			ch.Incarnation, ch.Parents, ch.Ops = old.ID(), old.Heads(), registry.Ops(api.EditsForApply(old.Values(), need.Fields))
+		} else {
+			need.Fields[volume.FieldRequest] = pod.FirstHome(&view{e: e.judge}, child, kind.Needs(child.Key, child.Fields), need, e.turn.Self.Name)
+			ch.Ops = append([]crdt.Op{{Kind: crdt.OpCreate}}, registry.Ops(api.Diff(nil, need.Fields))...)
+		}
+		if len(ch.Ops) > 0 {
+			e.Record(ch)
+		}
+	}
+}
+
+// Builtin returns a built-in kind, or the zero value.
+func (e *catalog) Builtin(kind string) registry.Compiled { return e.builtin[kind] }

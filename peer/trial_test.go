@@ -1,0 +1,58 @@
+package peer
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/lifecycle"
+)
+
+func TestABadConfigGoesBack(t *testing.T) {
+	const spec = `{kind: Config, name: c, spec: {values: {%s}}}
+---
+{kind: Deployment, name: web, spec: {surge: 0, unavailable: 1, rollback: 5s, containers: {app: {image: localhost/hello:%d, env: {A: "${config/c:a}"}}}}}`
+	c := newCluster(t, 1)
+	c.run(3 * time.Second)
+	for _, tt := range []struct {
+		values string
+		image  int
+		back   string
+	}{
+		{"a: one", 1, ""},
+		{"b: one", 1, "run revision 1 with the earlier values of config/c"},
+		{"a: two", 1, ""},
+		{"b: two", 2, "back at revision 1 with the earlier values of config/c"},
+		{"a: two", 2, ""},
+		{"b: two", 2, "run revision 2 with"},
+		{"b: two", 3, "back at revision 2 with"},
+	} {
+		c.mustApply(1, fmt.Sprintf(spec, tt.values, tt.image))
+		c.run(8 * time.Second)
+		r := c.deployment(1).Object.Results["pods"]
+		if !strings.Contains(r.Message, tt.back) || (r.Code == api.RolledBack) != (tt.back != "") || r.Outputs.Int("status.ready") != 1 {
+			t.Fatal(tt, r.Message, r.Outputs)
+		}
+	}
+}
+
+func TestAPodThatIsDownWaitsForItsMigration(t *testing.T) {
+	const web = "{kind: Deployment, name: web, spec: {%s containers: {app: {image: localhost/hello:%d}}}}\n"
+	c := withJob(t, "retries: 0", new(uint32))
+	c.run(time.Second)
+	c.cores[0].host.exit = nil
+	c.mustApply(1, fmt.Sprintf(web, "dependsOn: [job/j],", 1))
+	c.mustApply(1, fmt.Sprintf(web, "dependsOn: [job/j],", 2)+"---\n{kind: Job, name: j, spec: {containers: {app: {image: localhost/hello:2}}}}")
+	c.cores[0].host.failing = errors.New("not yet")
+	c.restart(c.cores[0].i)
+	if c.run(5 * time.Second); c.deployment(1).Object.Status().Int("status.updated") != 0 {
+		t.Fatal("the pod has changed before the job has succeeded")
+	}
+	c.cores[0].host.failing = nil
+	c.mustApply(1, fmt.Sprintf(web, "", 2))
+	c.run(10 * time.Second)
+	c.wantVerdict(1, lifecycle.Converged)
+}

@@ -1,0 +1,156 @@
+package peer
+
+import (
+	"maps"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds"
+	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/registry"
+)
+
+// declaration is a volume that an edited object needs.
+type declaration struct {
+	lifecycle.Need
+	user  *lifecycle.Object
+	needs []lifecycle.Need // all of the user
+	undo  bool
+}
+
+// withVolumes adds the edits of the volumes that the edited objects declare, and gives each new volume its first
+// home. So that is chosen once, and without a quorum.
+func (w *writes) withVolumes(edits []Edit) ([]Edit, *api.Error) {
+	list := w.declarations(edits)
+	if len(list) == 0 && !slices.ContainsFunc(edits, func(e Edit) bool { return volume.Is(e.Key) }) {
+		return edits, nil
+	}
+	edits, fault := w.declare(slices.Clone(edits), list)
+	created := map[api.Key]*lifecycle.Object{}
+	for i, e := range edits {
+		if !volume.Is(e.Key) || e.Kind != EditApply {
+			continue
+		}
+		f := e.Fields.Clone()
+		delete(f, volume.FieldRequest)
+		delete(f, volume.FieldBackup)
+		if _, exists := w.c.engine.Live(crdt.Ref(e.Key)); !exists {
+			f[volume.FieldRequest] = w.firstHome(e, list, created)
+			created[e.Key] = &lifecycle.Object{Key: e.Key, Fields: f}
+		}
+		edits[i].Fields = f
+	}
+	return edits, fault
+}
+
+// after returns the fields that an object has now, and those that an apply or a patch gives it.
+func (w *writes) after(e Edit) (now, then api.Fields) {
+	if o, ok := w.c.engine.Live(crdt.Ref(e.Key)); ok {
+		now = o.Values()
+	}
+	then = now.Clone()
+	registry.Apply(then, registry.Ops(editsOf(e, now)))
+	return now, then
+}
+
+func (w *writes) declarations(edits []Edit) (list []declaration) {
+	for _, e := range edits {
+		needs := w.c.engine.Builtin(e.Key.Kind).Needs
+		if needs == nil || e.Kind != EditPatch && (e.Kind != EditApply || !podkind.HasVolumes(e.Fields)) {
+			continue
+		}
+		if _, f := w.after(e); !f.Has(engine.FieldParent) {
+			all := needs(e.Key, f)
+			for _, need := range all {
+				list = append(list, declaration{need, &lifecycle.Object{Key: e.Key, Fields: f}, all, e.Undo})
+			}
+		}
+	}
+	return list
+}
+
+// declare makes the edits of declared volumes agree with their owners.
+func (w *writes) declare(edits []Edit, list []declaration) ([]Edit, *api.Error) {
+	if len(edits) > 1 { // undoing a change of the owner deletes no data
+		edits = slices.DeleteFunc(edits, func(e Edit) bool { return e.Undo && e.Kind == EditDelete && w.ownerOf(e.Key) != "" })
+	}
+	for _, e := range edits {
+		owner := w.ownerOf(e.Key)
+		if owner == "" || e.Kind == EditDelete || slices.ContainsFunc(edits, func(o Edit) bool { return o.Key.String() == owner }) {
+			continue
+		}
+		declares := slices.ContainsFunc(w.c.Cluster(nil).Users(e.Key), func(o *lifecycle.Object) bool { return !o.Deleted && o.Key.String() == owner })
+		if now, then := w.after(e); declares && !maps.Equal(now.Sub("spec"), then.Sub("spec")) {
+			return nil, api.Errorf(api.WrongOwner, "%s belongs to %s, which owns its spec; edit that object instead, with `peer edit %[2]s`", e.Key, owner)
+		}
+	}
+	for _, d := range list {
+		if d.Fields == nil {
+			continue
+		}
+		e := Edit{Kind: EditApply, Key: d.Key, Fields: d.Fields, Undo: d.undo}
+		now, then := w.after(e)
+		i := slices.IndexFunc(edits, func(o Edit) bool { return o.Key == d.Key })
+		if i >= 0 {
+			_, now = w.after(edits[i])
+		}
+		switch {
+		case now != nil && now[volume.FieldOwner] != d.Fields[volume.FieldOwner]:
+			return nil, api.Errorf(api.AlreadyExists, "%s declares %s, which exists and is not its own; rename it in spec.volumes, or mount it with volume: %s", d.user.Key, d.Key, d.Key.Name)
+		case i >= 0:
+			edits[i] = e
+		case !maps.Equal(now, then):
+			edits = append(edits, e)
+		}
+	}
+	return edits, nil
+}
+
+// ownerOf returns the owner of a volume, or "".
+func (w *writes) ownerOf(key api.Key) string {
+	if o := w.c.engine.Known(crdt.Ref(key)); volume.Is(key) && o != nil && !o.Deleted {
+		return o.Fields.String(volume.FieldOwner)
+	}
+	return ""
+}
+
+// firstHome returns the request that gives a new volume its data.
+func (w *writes) firstHome(e Edit, list []declaration, created map[api.Key]*lifecycle.Object) string {
+	if old := w.c.engine.Known(crdt.Ref(e.Key)); e.Undo && old != nil {
+		return volume.State{}.Ask(volume.Of(old).Revive())
+	}
+	d := declaration{user: &lifecycle.Object{Key: e.Key}}
+	if i := slices.IndexFunc(list, func(d declaration) bool { return d.Key == e.Key }); i >= 0 {
+		d = list[i]
+	}
+	return podkind.FirstHome(w.c.Cluster(created), d.user, d.needs, d.Need, w.c.turn.Self.Name)
+}
+
+// Move is a move of a volume that an edit would cause.
+type Move struct {
+	Volume   api.Key
+	From, To string
+	// Blocked is the reason why it can't move, or empty.
+	Blocked string
+}
+
+// moves returns the moves that the edit of an object would cause.
+func (c *Core) moves(edited api.Key, together map[api.Key]*lifecycle.Object) (list []Move) {
+	if !volume.Is(edited) && !kinds.Catalog().Table(edited.Kind).IsMachine && !podkind.HasVolumes(together[edited].Fields) {
+		return nil
+	}
+	now, then := c.Cluster(nil), c.Cluster(map[api.Key]*lifecycle.Object{edited: together[edited]})
+	for _, o := range c.Objects(volume.Key("", "").Kind) {
+		next, _ := then.Object(o.Key)
+		before, blocked := volume.Target(now, podkind.Pods{}, o)
+		m := Move{Volume: o.Key, From: volume.Of(o).Home()}
+		if m.To, m.Blocked = volume.Target(then, podkind.Pods{}, next); !next.Deleted && (m.To != before && m.To != m.From || blocked == "" && m.Blocked != "") {
+			list = append(list, m)
+		}
+	}
+	return list
+}

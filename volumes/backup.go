@@ -1,0 +1,120 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+
+	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/volumes/mirror"
+	"starling.dev/starling/volumes/record"
+	"starling.dev/starling/volumes/restic"
+)
+
+// Repository calls use with a volume's repository, once this machine's other work on it has ended.
+func (s *Store) Repository(ctx context.Context, key api.Key, b host.Backup, use func(restic.Repository) error) error {
+	n := s.name(key)
+	if err := n.repository.take(ctx); err != nil {
+		return err
+	}
+	defer n.repository.release()
+	secret, err := s.Secret(ctx, b.Secret)
+	if err != nil {
+		return err
+	}
+	r := restic.Repository{Name: b.Repository, Secret: secret, Cache: filepath.Join(s.Dir, "restic-cache")}
+	if err := r.Open(ctx, b.Create); err != nil {
+		return err
+	}
+	return use(r)
+}
+
+// sample is the percentage of a repository's data that is read back after each backup.
+const sample = 2
+
+// Backup implements host.Volumes. It never deletes the backups of an earlier volume of the same name.
+func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (id string, err error) {
+	err = s.Repository(ctx, v.Key, b, func(repo restic.Repository) error {
+		n := s.name(v.Key)
+		r, err := n.read()
+		d, failed := r.Held(v.Claim.Version(v.ID))
+		if err = cmp.Or(err, failed); err != nil || b.OpenOnly {
+			return err
+		}
+		save := func(dir string, _ []mirror.File) (err error) {
+			id, err = repo.Backup(ctx, dir, v.Claim.Machine, v.ID)
+			return err
+		}
+		if v.Live {
+			err = withoutLinks(n.disk(d).data(), func() error { return save(n.disk(d).data(), nil) })
+		} else {
+			err = s.snapshot(ctx, v, d, "backup", save)
+		}
+		if err == nil {
+			err = repo.Check(ctx, sample)
+		}
+		if err != nil {
+			return err
+		}
+		return repo.Forget(ctx, v.ID, b.Keep)
+	})
+	return id, err
+}
+
+// withoutLinks calls f on a thread for which the links and devices in a directory lead nowhere. Otherwise a pod could
+// replace a directory with a link at the right moment, and have restic save files of the machine.
+func withoutLinks(dir string, f func() error) error {
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread()            // so the thread ends with the goroutine
+		if unix.Gettid() == os.Getpid() { // except this one
+			defer runtime.UnlockOSThread()
+			done <- withoutLinks(dir, f)
+			return
+		}
+		err := unix.Unshare(unix.CLONE_NEWNS)
+		if err == nil {
+			err = unix.Mount("", "/", "", unix.MS_SLAVE|unix.MS_REC, "")
+		}
+		if err == nil {
+			err = cmp.Or(unix.Mount(dir, dir, "", unix.MS_BIND, ""), unix.Mount("", dir, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_NOSYMFOLLOW|unix.MS_NODEV, ""))
+		}
+		if err = os.NewSyscallError("mount the data for restic", err); err == nil {
+			err = f()
+		}
+		done <- err
+	}()
+	return <-done
+}
+
+// Restore sets the data of a backup aside for a volume, and returns its name.
+func (s *Store) Restore(ctx context.Context, v host.Volume, repo restic.Repository, snapshot restic.Snapshot) (string, error) {
+	n := s.name(v.Key)
+	if err := n.receiving.take(ctx); err != nil {
+		return "", err
+	}
+	defer n.receiving.release()
+	var d *record.Data
+	if err := n.update(v.Size, func(r *record.Record) error { d = r.Add("", record.Partial); return nil }); err != nil {
+		return "", err
+	}
+	k := n.disk(d)
+	err := cmp.Or(k.limit(v.Size, true), os.Remove(k.data()), repo.Restore(ctx, snapshot.ID, k.at("fs")))
+	if err == nil {
+		err = mirror.Sync(k.data())
+	}
+	if err != nil {
+		return "", errors.Join(err, n.discard(d.Name, func(*record.Data) bool { return true }))
+	}
+	return d.Name, n.update(0, func(r *record.Record) error {
+		d = r.Named(d.Name)
+		d.Role, d.Time = record.Aside, snapshot.Time
+		return nil
+	})
+}

@@ -1,0 +1,254 @@
+package mirror
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// Target is an existing directory that is made equal to one source, again and again. Nothing else may change it.
+type Target struct {
+	Dir string
+	// Room limits the content of the files and of a journal, unless it is 0.
+	Room int64
+	// stamps holds the source's stamps of the files whose content is here.
+	stamps map[string]Stamp
+}
+
+// update is one change of a target.
+type update struct {
+	dir     string
+	files   []File
+	old     map[string]File
+	changed []int // indexes of the files whose content may differ
+}
+
+func (u *update) at(f File) string { return filepath.Join(u.dir, f.Path) }
+
+// special reports whether a file is of a type that is skipped.
+func special(f File) bool {
+	return !slices.Contains([]uint32{unix.S_IFDIR, unix.S_IFREG, unix.S_IFLNK, unix.S_IFIFO}, f.kind())
+}
+
+// check refuses a list that would lead out of the directory.
+func check(files []File) error {
+	if len(files) == 0 || files[0].Path != "." || files[0].kind() != unix.S_IFDIR || files[0].Link != "" || files[0].Fresh {
+		return errors.New("the list of files has no root")
+	}
+	if len(files) > maxFiles() {
+		return errTooMany
+	}
+	seen := map[string]File{".": files[0]}
+	for _, f := range files[1:] {
+		_, twice := seen[f.Path]
+		badLink := f.Link != "" && f.kind() != unix.S_IFLNK && (f.kind() != unix.S_IFREG || !seen[f.Link].hasContent())
+		if twice || badLink || f.Size < 0 || !filepath.IsLocal(f.Path) || path.Clean(f.Path) != f.Path || seen[path.Dir(f.Path)].kind() != unix.S_IFDIR {
+			return fmt.Errorf("the list of files has an invalid entry, %q", f.Path)
+		}
+		seen[f.Path] = f
+	}
+	return nil
+}
+
+var errTooLarge = errors.New("the files need a larger size, since those that share blocks count separately in a copy")
+
+// plan compares the target with a list of files, and changes nothing.
+func (t *Target) plan(files []File) (*update, error) {
+	old, err := Scan(t.Dir)
+	if err = errors.Join(err, check(files)); err != nil {
+		return nil, err
+	}
+	u, fresh := &update{dir: t.Dir, files: slices.Clone(files), old: map[string]File{}}, map[string]bool{}
+	for _, f := range old {
+		u.old[f.Path] = f
+	}
+	var used int64
+	for i := range u.files {
+		f := &u.files[i]
+		if used += f.Used; t.Room > 0 && used > t.Room {
+			return nil, errTooLarge
+		} else if len(t.Dir)+1+len(f.Path) >= unix.PathMax {
+			return nil, tooDeep(f.Path)
+		}
+		was := u.old[f.Path]
+		f.Fresh = f.Fresh || was.kind() != f.kind() || was.Link != f.Link || fresh[path.Dir(f.Path)] || f.kind() == unix.S_IFREG && fresh[f.Link]
+		if fresh[f.Path] = f.Fresh; f.hasContent() && (f.Fresh || f.Stamp.Changed == 0 || t.stamps[f.Path] != f.Stamp) {
+			u.changed = append(u.changed, i)
+			delete(t.stamps, f.Path)
+		}
+	}
+	return u, nil
+}
+
+// shape removes and creates files, and sets their sizes.
+func (u *update) shape() error {
+	gone := maps.Clone(u.old)
+	for _, f := range u.files {
+		if !f.Fresh && !special(f) {
+			delete(gone, f.Path)
+		}
+	}
+	for _, f := range gone { // the order has no effect
+		if err := os.RemoveAll(u.at(f)); err != nil {
+			return err
+		}
+	}
+	for _, f := range u.files {
+		if err := u.create(f); err != nil {
+			return fmt.Errorf("create %s: %w", f.Path, err)
+		}
+	}
+	for _, i := range u.changed {
+		if err := u.punch(u.files[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (u *update) create(f File) (err error) {
+	switch {
+	case !f.Fresh || special(f):
+	case f.kind() == unix.S_IFDIR:
+		return os.Mkdir(u.at(f), 0o700)
+	case f.kind() == unix.S_IFLNK:
+		return os.Symlink(f.Link, u.at(f))
+	case f.Link != "":
+		return os.Link(filepath.Join(u.dir, f.Link), u.at(f))
+	default:
+		err = unix.Mknod(u.at(f), f.kind()|0o600, 0)
+	}
+	if err == nil && f.hasContent() && (f.Fresh || u.old[f.Path].Size != f.Size) {
+		err = os.Truncate(u.at(f), f.Size)
+	}
+	return err
+}
+
+// finish sets the attributes, and remembers the stamps.
+func (t *Target) finish(u *update) error {
+	stamps := map[string]Stamp{}
+	for i, f := range u.files {
+		was := u.old[f.Path]
+		_, written := slices.BinarySearch(u.changed, i)
+		same := was.Mode == f.Mode && was.UID == f.UID && was.GID == f.GID && was.Modified == f.Modified && maps.Equal(was.Attrs, f.Attrs)
+		if stamps[f.Path] = f.Stamp; special(f) || same && !written && !f.Fresh && f.kind() != unix.S_IFDIR {
+			continue
+		}
+		if err := setAttributes(u.at(f), f); err != nil {
+			return fmt.Errorf("set the attributes of %s: %w", f.Path, err)
+		}
+	}
+	t.stamps = stamps
+	return nil
+}
+
+func setAttributes(at string, f File) error {
+	errs := []error{os.Lchown(at, int(f.UID), int(f.GID))}
+	if f.kind() != unix.S_IFLNK {
+		old, err := attributes(at)
+		for name := range old {
+			errs = append(errs, unix.Lremovexattr(at, name))
+		}
+		for name, value := range f.Attrs {
+			if portable(name) {
+				errs = append(errs, unix.Lsetxattr(at, name, []byte(value), 0))
+			}
+		}
+		errs = append(errs, err, unix.Chmod(at, f.Mode&0o7777))
+	}
+	times := []unix.Timespec{{Nsec: unix.UTIME_OMIT}, unix.NsecToTimespec(f.Modified)}
+	return errors.Join(append(errs, unix.UtimesNanoAt(unix.AT_FDCWD, at, times, unix.AT_SYMLINK_NOFOLLOW))...)
+}
+
+// Clone makes the target equal to a directory of this machine, and returns the list of its files. They share their
+// blocks if the file system can do that. Nothing is synced.
+func (t *Target) Clone(ctx context.Context, dir string) ([]File, error) {
+	files, err := Scan(dir)
+	if err != nil {
+		return nil, err
+	}
+	u, err := t.plan(files)
+	if err == nil {
+		err = u.shape()
+	}
+	if err != nil {
+		return nil, err
+	}
+	buf := make([]byte, 2*segment)
+	for _, i := range u.changed {
+		if err := u.clone(ctx, dir, u.files[i], buf); vanished(err) {
+			u.files[i].Stamp, files[i].Stamp = Stamp{}, Stamp{}
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return files, t.finish(u)
+}
+
+func (u *update) clone(ctx context.Context, dir string, f File, buf []byte) error {
+	in, err := openContent(dir, f, true)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.OpenFile(u.at(f), os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+	if unix.IoctlFileClone(int(out.Fd()), int(in.Fd())) == nil {
+		return ctx.Err()
+	}
+	f.Holes = findHoles(dir, f)
+	err = u.punch(f)
+	for at, n := range f.segments() {
+		if err != nil {
+			break
+		}
+		is, was := buf[:n], buf[segment:][:n]
+		if err = errors.Join(ctx.Err(), readAt(in, is, at), readAt(out, was, at)); err == nil && !bytes.Equal(is, was) {
+			_, err = out.WriteAt(is, at)
+		}
+	}
+	return err
+}
+
+// readAt fills buf. Beyond the end of the file, it reads zeros.
+func readAt(f *os.File, buf []byte, at int64) error {
+	n, err := f.ReadAt(buf, at)
+	if clear(buf[n:]); err == io.EOF {
+		return nil
+	}
+	return err
+}
+
+// Shares reports whether files in a directory can share blocks.
+func Shares(dir string) bool {
+	var fds [2]int
+	for i := range fds {
+		var err error
+		if fds[i], err = unix.Open(dir, unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600); err != nil {
+			return false
+		}
+		defer unix.Close(fds[i])
+	}
+	return unix.IoctlFileClone(fds[0], fds[1]) == nil
+}
+
+// Sync makes all changes of a directory's file system durable.
+func Sync(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(d.Fd())), d.Close())
+}

@@ -1,0 +1,188 @@
+// Package restic runs the program restic, version 0.14 or later.
+//
+// Credentials reach it through its environment and through files in memory, never through arguments or a disk.
+package restic
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+	"unicode"
+
+	"golang.org/x/sys/unix"
+)
+
+// Password is the name of the secret's value that encrypts the repository.
+const Password = "password"
+
+// Repository is a restic repository.
+type Repository struct {
+	Name   string            // as for --repo
+	Secret map[string]string // the password and the credentials
+	Cache  string            // a directory
+}
+
+// Snapshot is one backup.
+type Snapshot struct {
+	ID   string `json:"short_id"`
+	Time time.Time
+	Tags []string
+}
+
+// openTime limits the first contact. restic itself retries for much longer.
+const openTime = 45 * time.Second
+
+// Open checks the credentials, and removes the locks of crashed runs. It may create the repository.
+func (r Repository) Open(ctx context.Context, create bool) error {
+	if _, err := os.Stat(filepath.Dir(r.Name)); err != nil && filepath.IsAbs(r.Name) {
+		return fmt.Errorf("%w; create or mount the directory for backups on each machine", err)
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, openTime, fmt.Errorf("no answer within %s", openTime))
+	defer cancel()
+	_, err := r.run(ctx, "", "unlock")
+	if err != nil && strings.Contains(err.Error(), "wrong password") {
+		return fmt.Errorf("%w; a repository keeps its first password, so set that again with `peer secret set`, or undo the change with `peer rollback`", err)
+	}
+	if err != nil && create {
+		if _, failed := r.run(ctx, "", "init"); failed == nil || !strings.Contains(failed.Error(), "already") { // it never replaces a repository
+			return failed
+		}
+	}
+	return err
+}
+
+// Snapshots lists the backups, oldest first.
+func (r Repository) Snapshots(ctx context.Context) (list []Snapshot, err error) {
+	out, err := r.run(ctx, "", "snapshots", "--json", "--no-lock")
+	if err == nil {
+		err = json.Unmarshal(out, &list)
+	}
+	slices.SortFunc(list, func(a, b Snapshot) int { return a.Time.Compare(b.Time) })
+	return list, err
+}
+
+// Backup saves a directory under its base name, and returns the snapshot's ID. It reads only the files that have
+// changed since the last backup of this path with the same source.
+func (r Repository) Backup(ctx context.Context, dir, source, tag string) (string, error) {
+	out, err := r.run(ctx, filepath.Dir(dir), "backup", "--json", "--quiet", "--ignore-inode", "--host="+source, "--tag="+tag, filepath.Base(dir))
+	var summary struct {
+		ID string `json:"snapshot_id"`
+	}
+	if out = bytes.TrimSpace(out); err == nil {
+		err = json.Unmarshal(out[bytes.LastIndexByte(out, '\n')+1:], &summary)
+	}
+	return summary.ID[:min(8, len(summary.ID))], err
+}
+
+// Forget deletes the backups with a tag that are older than a day, and not among those to keep. Without any
+// numbers, it keeps all.
+func (r Repository) Forget(ctx context.Context, tag string, keep map[string]int64) error {
+	if len(keep) == 0 {
+		return nil
+	}
+	args := []string{"forget", "--prune", "--tag=" + tag, "--group-by=tags", "--keep-within=24h"}
+	for period, n := range keep {
+		args = append(args, fmt.Sprintf("--keep-%s=%d", period, n))
+	}
+	_, err := r.run(ctx, "", args...)
+	return err
+}
+
+// Check verifies the structure of the repository, and a percentage of its data.
+func (r Repository) Check(ctx context.Context, percent int) error {
+	_, err := r.run(ctx, "", "check", fmt.Sprintf("--read-data-subset=%d%%", percent))
+	return err
+}
+
+// Restore writes the directory "data" of a snapshot into a directory, and verifies it.
+func (r Repository) Restore(ctx context.Context, snapshot, into string) error {
+	_, err := r.run(ctx, "", "restore", "--verify", "--no-lock", "--include=/data", "--target="+into, snapshot)
+	if info, missing := os.Lstat(filepath.Join(into, "data")); err == nil && (missing != nil || !info.IsDir()) {
+		return fmt.Errorf("the backup %s has no directory /data", snapshot)
+	}
+	return err
+}
+
+func (r Repository) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
+	if strings.HasPrefix(r.Name, "s3:") && (r.Secret["AWS_ACCESS_KEY_ID"] == "" || r.Secret["AWS_SECRET_ACCESS_KEY"] == "") { // restic would use the machine's
+		return nil, errors.New("the secret lacks AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY; set both with `peer secret set`")
+	}
+	if r.Secret[Password] == "" {
+		return nil, errors.New("the secret has no value " + Password)
+	}
+	options, files, err := r.ssh()
+	for _, f := range files {
+		defer f.Close()
+	}
+	if err = cmp.Or(err, os.MkdirAll(r.Cache, 0o700)); err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, "restic", slices.Concat([]string{"--repo=" + r.Name, "--cache-dir=" + r.Cache, "--cleanup-cache"}, options, args)...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "RESTIC_PASSWORD="+r.Secret[Password], "PWD="+dir)
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_DEFAULT_REGION"} {
+		cmd.Env = append(cmd.Env, name+"="+r.Secret[name])
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGINT} // at this signal, it removes its lock
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGINT) }, 5*time.Second
+	runtime.LockOSThread() // the signal comes when the thread ends
+	defer runtime.UnlockOSThread()
+	out, err := cmd.Output()
+	if errors.Is(err, exec.ErrNotFound) {
+		return nil, errors.New("restic is not installed on this machine; install the package restic")
+	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = cmp.Or(context.Cause(ctx), errors.New(cmp.Or(r.redact(string(exit.Stderr)), exit.Error())))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("repository %s: %w", r.Name, err)
+	}
+	return out, nil
+}
+
+// redact returns the beginning of a message on one line, without secrets.
+func (r Repository) redact(text string) string {
+	for value := range maps.Values(r.Secret) {
+		if len(value) >= 8 { // shorter ones occur by chance, which would reveal them
+			text = strings.ReplaceAll(text, value, "(secret)")
+		}
+	}
+	text, _, _ = strings.Cut(strings.ReplaceAll(text, "Fatal: ", ""), "Is there a repository")
+	return fmt.Sprintf("%.400s", strings.Join(strings.FieldsFunc(text, func(c rune) bool { return c == ' ' || !unicode.IsPrint(c) }), " "))
+}
+
+// ssh returns the options for a repository behind SFTP, and the files that they name.
+func (r Repository) ssh() (options []string, files []*os.File, err error) {
+	u, err := url.Parse(r.Name)
+	if err != nil || u.Scheme != "sftp" {
+		return nil, nil, nil
+	}
+	command := "ssh -F none -o BatchMode=yes -o IdentitiesOnly=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o ServerAliveInterval=30"
+	for option, name := range map[string]string{"IdentityFile": "ssh-key", "UserKnownHostsFile": "known-hosts"} {
+		if r.Secret[name] == "" {
+			return nil, files, errors.New("SFTP needs the values ssh-key and known-hosts in the secret")
+		}
+		fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
+		if err != nil {
+			return nil, files, err
+		}
+		f := os.NewFile(uintptr(fd), name)
+		files, command = append(files, f), fmt.Sprintf("%s -o %s=/proc/%d/fd/%d", command, option, os.Getpid(), fd)
+		if _, err := f.WriteString(r.Secret[name] + "\n"); err != nil || f.Chmod(0o600) != nil {
+			return nil, files, fmt.Errorf("pass %s to ssh: %w", name, err)
+		}
+	}
+	return []string{"-o", fmt.Sprintf("sftp.command=%s -p %s -l %s -s -- %s sftp", command, cmp.Or(u.Port(), "22"), u.User.Username(), u.Hostname())}, files, nil
+}

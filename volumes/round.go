@@ -1,0 +1,229 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"time"
+
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/volumes/mirror"
+	"starling.dev/starling/volumes/record"
+)
+
+// round announces the data that a home is about to send.
+type round struct {
+	Volume host.Volume
+	host.Send
+	Number int64
+	// Used is the space that the data takes, in bytes.
+	Used int64
+}
+
+// Progress describes a round in progress.
+type Progress struct {
+	To          string
+	Done, Total int64 // bytes
+}
+
+// Send implements host.Volumes.
+func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host.Claim, err error) {
+	n, round := s.name(v.Key), round{Volume: v, Send: send}
+	if err := n.sending.take(ctx); err != nil {
+		return c, err
+	}
+	defer n.sending.release()
+	var d *record.Data
+	err = n.update(0, func(r *record.Record) (err error) {
+		c = r.Claims[v.ID]
+		d, round.Number, err = r.Begin(v, send)
+		return err
+	})
+	if err == nil {
+		err = s.send(ctx, n, d, round)
+	}
+	if err != nil {
+		return c, fmt.Errorf("send the data to %s: %w", send.To, err)
+	}
+	if send.Purpose != host.SendLast {
+		return c, nil
+	}
+	var given host.Claim
+	err = n.update(0, func(r *record.Record) (err error) {
+		given, err = r.Give(v, round.Number, send.To, time.Now())
+		return cmp.Or(ctx.Err(), err)
+	})
+	if err != nil {
+		return c, err
+	}
+	return given, nil
+}
+
+func (s *Store) send(ctx context.Context, n *name, d *record.Data, round round) error {
+	round.Used = n.disk(d).usage()
+	defer n.progress.Store(nil)
+	return s.call(ctx, round, round.patience(), func(r io.Reader, w io.Writer) (err error) {
+		from := mirror.Source{Progress: func(done, total int64) { n.progress.Store(&Progress{round.To, done, total}) }}
+		if round.Purpose == host.SendCopy && !round.Volume.Live {
+			return s.snapshot(ctx, round.Volume, d, "copy", func(dir string, files []mirror.File) error {
+				from.Dir, from.Files = dir, files
+				return mirror.Send(r, w, from)
+			})
+		}
+		from.Dir, from.Live = n.disk(d).data(), true
+		if from.Files, err = mirror.Scan(from.Dir); err != nil {
+			return err
+		}
+		return mirror.Send(r, w, from)
+	})
+}
+
+// receive stores a round. transfer must call [mirror.Target.Receive].
+func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirror.Target, journal string) error) error {
+	n, v := s.name(round.Volume.Key), round.Volume
+	if err := n.receiving.take(ctx); err != nil {
+		return err
+	}
+	defer n.receiving.release()
+	d, to, err := n.accept(round)
+	if err != nil {
+		return err
+	}
+	k, began, journal := n.disk(d), time.Now(), ""
+	if d.Role == record.Copy {
+		journal = k.at("incoming")
+		defer os.Remove(journal)
+	}
+	if err := transfer(to, journal); err != nil {
+		return err
+	}
+	return n.update(0, func(r *record.Record) error {
+		if now, err := r.Accept(v, round.Number, round.Purpose); err != nil || now.Name != d.Name {
+			return errors.New("the copy was put to another use meanwhile")
+		}
+		if r.Complete(r.Named(d.Name), v, round.Number, round.Purpose, began); journal == "" {
+			return nil
+		}
+		if err := cmp.Or(os.Rename(journal, k.at("journal")), fsync.Dir(string(k))); err != nil {
+			return err
+		}
+		return to.Replay(k.at("journal"))
+	})
+}
+
+// accept prepares the data that a round changes.
+func (n *name) accept(round round) (d *record.Data, to *mirror.Target, err error) {
+	v, size := round.Volume, round.Volume.Size
+	if size > 0 {
+		size = max(size, round.Used)
+	}
+	err = n.update(size, func(r *record.Record) (err error) {
+		if old := r.Find(v.ID, record.Copy, record.Partial); old != nil && n.disk(old).unfit(size) {
+			old.Role = record.Aside
+		}
+		d, err = r.Accept(v, round.Number, round.Purpose)
+		if err == nil && n.disk(d).torn(size) {
+			d.Role = record.Partial
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	k := n.disk(d)
+	if to = n.target(k.data(), v.Claim.Version(v.ID)); size > 0 {
+		to.Room = lent(size)
+	}
+	if d.Role == record.Partial && os.Remove(k.at("journal")) == nil {
+		err = fsync.Dir(string(k))
+	}
+	if err = cmp.Or(err, k.open()); err == nil && !k.sized() {
+		err = k.room(round.Used - k.usage())
+	}
+	return d, to, cmp.Or(err, k.limit(size, true))
+}
+
+// torn reports whether a copy has a journal that can't be applied. Only a round without one repairs it.
+func (k disk) torn(size int64) bool {
+	return k.length("journal") > 0 && k.mount() == nil && k.limit(size, true) == nil && k.open() != nil
+}
+
+// unfit reports whether a copy is gone, or is of the wrong type for a size.
+func (k disk) unfit(size int64) bool {
+	_, err := os.Stat(k.data())
+	return k.sized() != (size > 0) || !k.sized() && errors.Is(err, fs.ErrNotExist)
+}
+
+// maxPause limits how long pods are paused for a snapshot.
+const maxPause = 10 * time.Second
+
+// snapshot calls use with a directory that has the data of one instant. Each purpose may have one at a time.
+func (s *Store) snapshot(ctx context.Context, v host.Volume, d *record.Data, purpose string, use func(dir string, files []mirror.File) error) (err error) {
+	n := s.name(v.Key)
+	k := n.disk(d)
+	dir, shares := k.at("fs/"+purpose+"/data"), mirror.Shares(k.at("fs"))
+	if _, err := os.Stat(dir); err != nil && !shares {
+		if err := k.room(k.usage()); err != nil {
+			return fmt.Errorf("make a snapshot: %w; see `peer explain volume.spec.snapshot`", err)
+		}
+	}
+	var to *mirror.Target
+	count := func(more int) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.snapshots, to = n.snapshots+more, n.target(dir, v.Claim.Version(v.ID))
+		_ = k.limit(v.Size, n.snapshots > 0) // the step limit reports errors
+	}
+	count(1)
+	defer func() {
+		if shares { // otherwise it saves most of the next one's work
+			err = cmp.Or(err, os.RemoveAll(dir))
+		}
+		count(-1)
+	}()
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	files, err := to.Clone(ctx, k.data())
+	if err == nil {
+		err = s.paused(ctx, n, d.Name, func(ctx context.Context) (err error) {
+			files, err = to.Clone(ctx, k.data())
+			return err
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("make a snapshot: %w", err)
+	}
+	return use(dir, files)
+}
+
+// paused calls do while the pods that use some data are paused.
+func (s *Store) paused(ctx context.Context, n *name, data string, do func(context.Context) error) (err error) {
+	s.pausing.Lock()
+	defer s.pausing.Unlock()
+	n.starting.Lock()
+	defer n.starting.Unlock()
+	r, err := n.read()
+	if r.Named(data) == nil || r.Named(data).Role != record.Home {
+		return cmp.Or(err, record.ErrNotHeld)
+	}
+	limited, cancel := context.WithTimeoutCause(ctx, maxPause, fmt.Errorf("it would pause the pods for more than %s; see `peer explain volume.spec.snapshot`", maxPause))
+	defer cancel()
+	for _, id := range r.Named(data).Users {
+		defer func() { err = errors.Join(err, s.Pause(ctx, id, false)) }()
+		if err := s.Pause(limited, id, true); err != nil {
+			return err
+		}
+	}
+	if err := do(limited); err != nil {
+		return cmp.Or(context.Cause(limited), err)
+	}
+	return nil
+}

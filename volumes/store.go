@@ -1,0 +1,255 @@
+package volumes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/volumes/mirror"
+	"starling.dev/starling/volumes/record"
+)
+
+// Dir is the store's directory within a peer's.
+const Dir = "volumes"
+
+// Store implements host.Volumes. The exported fields are required.
+type Store struct {
+	Dir string
+	// Known returns the log's view of a name, or the zero value if the log can't be read.
+	Known func(context.Context, api.Key) Known
+	// Dial calls SendVolume on another machine, which passes the call to [Store.Serve].
+	Dial func(ctx context.Context, machine string) (*Call, error)
+	// Pull makes an image available.
+	Pull func(ctx context.Context, image string) error
+	// Pause pauses or resumes the containers of a pod.
+	Pause func(ctx context.Context, podID string, paused bool) error
+	// Secret returns the values of a secret.
+	Secret func(context.Context, api.Key) (map[string]string, error)
+	Log    *slog.Logger
+
+	names   sync.Map   // of *name, by key
+	pausing sync.Mutex // held while pods are paused
+}
+
+// name is the directory of all volumes of one name. Its locks are listed in the order in which they are taken.
+type name struct {
+	dir string
+	// sending, receiving and repository each allow one operation at a time.
+	sending, receiving, repository turn
+	// starting keeps pods from starting to use the volume during a pause.
+	starting sync.Mutex
+	// mu guards the record, the file systems and the fields below.
+	mu        sync.Mutex
+	targets   map[string]target // by directory
+	snapshots int
+	progress  atomic.Pointer[Progress]
+}
+
+// turn is a lock whose wait ends with a context. Its capacity is 1.
+type turn chan struct{}
+
+func (t turn) take(ctx context.Context) error {
+	select {
+	case t <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t turn) release() { <-t }
+
+// target is a directory that mirrors one version of the data.
+type target struct {
+	*mirror.Target
+	version string
+}
+
+func (n *name) target(dir, version string) *mirror.Target {
+	if n.targets[dir].version != version {
+		n.targets[dir] = target{&mirror.Target{Dir: dir}, version}
+	}
+	return n.targets[dir].Target
+}
+
+func (s *Store) name(key api.Key) *name {
+	n, _ := s.names.LoadOrStore(key, &name{
+		dir:     filepath.Join(s.Dir, url.PathEscape(key.Namespace+"."+key.Name)),
+		sending: make(turn, 1), receiving: make(turn, 1), repository: make(turn, 1), targets: map[string]target{},
+	})
+	return n.(*name)
+}
+
+// keys returns the names that have a directory.
+func (s *Store) keys() (list []api.Key) {
+	entries, _ := os.ReadDir(s.Dir) // there may be none yet
+	for _, e := range entries {
+		if namespace, name, _ := strings.Cut(e.Name(), "."); e.IsDir() && api.CheckName(namespace) == nil && api.CheckName(name) == nil {
+			list = append(list, volume.Key(namespace, name))
+		}
+	}
+	return list
+}
+
+func (n *name) disk(d *record.Data) disk { return disk(filepath.Join(n.dir, d.Name)) }
+
+func (n *name) file() string { return filepath.Join(n.dir, "record.json") }
+
+// read returns the record of the data that exists. Directories that it does not know count as set aside.
+func (n *name) read() (*record.Record, error) {
+	r := &record.Record{}
+	raw, err := os.ReadFile(n.file())
+	if err == nil {
+		err = json.Unmarshal(raw, r)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return &record.Record{}, fmt.Errorf("read %s: %w; if it is damaged, remove it and use `peer volume recover`", n.file(), err)
+	}
+	entries, _ := os.ReadDir(n.dir)
+	for _, e := range entries {
+		if e.IsDir() && r.Named(e.Name()) == nil {
+			r.Data = append(r.Data, &record.Data{Name: e.Name(), Role: record.Aside})
+		}
+	}
+	return r, nil
+}
+
+// update changes the record durably, unless change fails. New data gets the given size.
+func (n *name) update(size int64, change func(*record.Record) error) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r, err := n.read()
+	if err != nil {
+		return err
+	}
+	old := slices.Clone(r.Data)
+	before, _ := json.MarshalIndent(r, "", "\t") // it is plain data
+	if err := change(r); err != nil {
+		return err
+	}
+	for _, d := range r.Data {
+		if slices.Contains(old, d) {
+			continue
+		}
+		if err := n.disk(d).create(size); err != nil {
+			return errors.Join(err, n.disk(d).remove())
+		}
+	}
+	after, err := json.MarshalIndent(r, "", "\t")
+	if err != nil || bytes.Equal(before, after) {
+		return err
+	}
+	return cmp.Or(os.MkdirAll(n.dir, 0o700), fsync.Replace(n.file(), after))
+}
+
+// Hold implements host.Volumes.
+func (s *Store) Hold(_ context.Context, v host.Volume, h host.Hold) (c host.Claim, err error) {
+	n := s.name(v.Key)
+	err = n.update(v.Size, func(r *record.Record) (err error) {
+		old := slices.Clone(r.Data)
+		c, err = r.Hold(v, h)
+		if d := r.Find(v.ID, record.Home); err == nil && slices.Contains(old, d) {
+			return n.disk(d).open()
+		}
+		return err
+	})
+	return c, err
+}
+
+// Close implements host.Volumes.
+func (s *Store) Close(ctx context.Context, key api.Key, id string) error {
+	live := cmp.Or(s.Known(ctx, key).Live, &volume.State{}).Volume
+	return s.name(key).update(0, func(r *record.Record) error { return r.Close(id, live) })
+}
+
+// Use implements host.Volumes.
+func (s *Store) Use(_ context.Context, podID string, key api.Key, version string) (dir string, err error) {
+	n := s.name(key)
+	n.starting.Lock()
+	defer n.starting.Unlock()
+	err = n.update(0, func(r *record.Record) error {
+		d, err := r.Use(podID, version)
+		if err != nil {
+			return err
+		}
+		dir = n.disk(d).data()
+		return n.disk(d).open()
+	})
+	return dir, err
+}
+
+// Release implements host.Volumes.
+func (s *Store) Release(podID string, keep []string) error {
+	return s.release(func(id, dir string) bool { return id == podID && !slices.Contains(keep, dir) })
+}
+
+// Sweep ends the uses by all pods that are not kept.
+func (s *Store) Sweep(kept func(podID string) bool) error {
+	return s.release(func(id, _ string) bool { return !kept(id) })
+}
+
+func (s *Store) release(ended func(podID, dir string) bool) (err error) {
+	for _, key := range s.keys() {
+		n, found := s.name(key), false
+		release := func(r *record.Record) error {
+			r.Release(func(id string, d *record.Data) bool {
+				over := ended(id, n.disk(d).data())
+				found = found || over
+				return over
+			})
+			return nil
+		}
+		if r, _ := n.read(); release(r) == nil && found { // a busy or damaged volume must not hold up other pods
+			err = errors.Join(err, n.update(0, release))
+		}
+	}
+	return err
+}
+
+// Limit implements host.Volumes.
+func (s *Store) Limit(_ context.Context, v host.Volume) error {
+	n := s.name(v.Key)
+	return n.update(0, func(r *record.Record) error {
+		d, err := r.Held(v.Claim.Version(v.ID))
+		if err != nil {
+			return err
+		}
+		k := n.disk(d)
+		if !k.sized() {
+			return errors.New("its directory was created without a size; it gets one when it is moved or restored")
+		}
+		if err := k.limit(v.Size, n.snapshots > 0); err != nil {
+			return err
+		}
+		if k.full(v.Size) {
+			return &lifecycle.Error{Code: api.VolumeFull, Message: fmt.Sprintf("it is full: its size is %s", api.FormatBytes(v.Size))}
+		}
+		return nil
+	})
+}
+
+// Unmount unmounts all file systems of the store in a directory.
+func Unmount(dir string) error {
+	images, err := filepath.Glob(filepath.Join(dir, "*", "*", "image"))
+	for _, image := range images {
+		err = errors.Join(err, disk(filepath.Dir(image)).unmount())
+	}
+	return err
+}

@@ -1,0 +1,214 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"iter"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/volumes/record"
+)
+
+// Known is the log's view of a name. The zero value says that it has never had a volume.
+type Known struct {
+	// Live is the volume that has the name, or nil.
+	Live *volume.State
+	Home crdt.MachineID
+	// Wanted means that this machine should have its data or a copy.
+	Wanted bool
+	// Deleted is the ID of the volume that had the name last, if none has it now.
+	Deleted string
+	// Spare means that the live volume is safe elsewhere, and needs no copy on this machine.
+	Spare bool
+}
+
+// deleted is shown as the role of a deleted volume's data.
+const deleted record.Role = "deleted"
+
+// role returns the role of data, as people see it.
+func (k Known) role(d *record.Data) record.Role {
+	switch {
+	case d.Role == record.Partial || d.Role == record.Aside:
+	case d.Volume == k.Deleted:
+		return deleted
+	case k.Deleted != "" || k.Live != nil && d.Volume != k.Live.ID:
+		return record.Aside
+	}
+	return d.Role
+}
+
+// spareKept is how long a copy stays that is no longer needed.
+const spareKept = 10 * time.Minute
+
+// keeps returns how long data is kept, or 0 if there is no limit.
+func (k Known) keeps(d *record.Data) time.Duration {
+	switch {
+	case len(d.Users) > 0 || d.Role == record.Aside:
+	case d.Role == record.Partial && (k.Live == nil || d.Volume != k.Live.ID):
+		return spareKept
+	case d.Volume == k.Deleted:
+		return volume.Kept
+	case k.Spare && d.Volume == k.Live.ID && d.Role != record.Home && d.Claim.Compare(k.Live.Claim) <= 0:
+		return spareKept
+	}
+	return 0
+}
+
+// Run calls Tidy every minute.
+func (s *Store) Run(ctx context.Context) error {
+	for wake.After(ctx, time.Minute) {
+		if err := s.Tidy(ctx, time.Minute); err != nil {
+			s.Log.Warn("can't remove old data of volumes", "error", err)
+		}
+	}
+	return nil
+}
+
+// Tidy sets aside the data that a volume has left behind, and deletes data that has been useless for long enough.
+// passed is the time since the last call.
+func (s *Store) Tidy(ctx context.Context, passed time.Duration) (err error) {
+	for _, key := range s.keys() {
+		n := s.name(key)
+		select {
+		case n.receiving <- struct{}{}:
+			err = errors.Join(err, n.tidy(passed, s.Known(ctx, key)))
+			n.receiving.release()
+		default:
+		}
+	}
+	return err
+}
+
+func (n *name) tidy(passed time.Duration, k Known) error {
+	var expired []string
+	err := n.update(0, func(r *record.Record) error {
+		if k.Live != nil {
+			r.Learn(k.Live.ID, k.Live.Claim)
+		}
+		for _, d := range r.Data {
+			if d.Unwanted += passed; k.keeps(d) == 0 {
+				d.Unwanted = 0
+			} else if d.Unwanted >= k.keeps(d) {
+				expired = append(expired, d.Name)
+			}
+			if d.Role == record.Aside && d.Volume != "" && len(d.Users) == 0 && n.disk(d).length("fs/reserve") > 0 {
+				_ = n.disk(d).trim() // it only saves space
+			}
+		}
+		return nil
+	})
+	for _, name := range expired {
+		err = errors.Join(err, n.discard(name, func(d *record.Data) bool { return k.keeps(d) > 0 }))
+	}
+	return err
+}
+
+// Discard deletes data that was set aside, or whose volume was deleted.
+func (s *Store) Discard(ctx context.Context, key api.Key, data string) error {
+	if !slices.Contains(s.keys(), key) {
+		return api.Errorf(api.NotFound, "this machine has no data of %s; see `peer volume ls`", key)
+	}
+	n := s.name(key)
+	if err := n.receiving.take(ctx); err != nil {
+		return err
+	}
+	defer n.receiving.release()
+	k := s.Known(ctx, key)
+	return cmp.Or(n.tidy(0, k), n.discard(data, func(d *record.Data) bool { return k.role(d) == record.Aside || k.role(d) == deleted }))
+}
+
+func (n *name) discard(name string, may func(*record.Data) bool) error {
+	var d *record.Data
+	err := n.update(0, func(r *record.Record) error {
+		if d = r.Named(name); d == nil || !may(d) || len(d.Users) > 0 {
+			return api.Errorf(api.Invalid, "%q is not data that was set aside, or a pod still uses it; see `peer volume ls`", name)
+		}
+		d.Role, d.Volume = record.Partial, "" // nothing uses it after a crash
+		return nil
+	})
+	if err == nil {
+		err = n.disk(d).remove()
+	}
+	if err != nil {
+		return err
+	}
+	return n.update(0, func(r *record.Record) error {
+		r.Data = slices.DeleteFunc(r.Data, func(d *record.Data) bool { return d.Name == name })
+		maps.DeleteFunc(n.targets, func(dir string, _ target) bool { return strings.HasPrefix(dir, n.disk(d).at("fs")) })
+		return nil
+	})
+}
+
+// Item describes data for people.
+type Item struct {
+	Key api.Key
+	record.Data
+	Dir        string
+	Used, Size int64 // bytes
+	Progress
+}
+
+// List returns all data, and makes it readable.
+func (s *Store) List(ctx context.Context) (list []Item) {
+	for _, key := range s.keys() {
+		n := s.name(key)
+		r, _ := n.read() // the volume's status has the error
+		known := s.Known(ctx, key)
+		if known.Live != nil {
+			r.Learn(known.Live.ID, known.Live.Claim)
+		}
+		for _, d := range r.Data {
+			k := n.disk(d)
+			if d.Role != record.Partial && n.mu.TryLock() {
+				_ = k.mount() // it is listed anyway
+				n.mu.Unlock()
+			}
+			item := Item{Key: key, Data: *d, Dir: k.data(), Used: k.usage()}
+			if item.Role = known.role(d); item.Role == record.Home && known.Live != nil {
+				item.Size, item.Progress = known.Live.Size, *cmp.Or(n.progress.Load(), &Progress{})
+			}
+			list = append(list, item)
+		}
+	}
+	return list
+}
+
+// usage returns the space that the data takes, in bytes. It skips files that it can't read.
+func (k disk) usage() (bytes int64) {
+	if k.device() != "" {
+		return k.used()
+	}
+	_ = filepath.Walk(k.data(), func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() {
+			s := info.Sys().(*syscall.Stat_t)
+			bytes += s.Blocks * 512 / max(int64(s.Nlink), 1)
+		}
+		return nil
+	})
+	return bytes
+}
+
+// Dirs returns the files and directories that take up the disk, with their volumes.
+func (s *Store) Dirs() iter.Seq2[api.Key, string] {
+	return func(yield func(api.Key, string) bool) {
+		for _, key := range s.keys() {
+			r, _ := s.name(key).read()
+			for _, d := range r.Data {
+				if k := s.name(key).disk(d); !yield(key, k.at(map[bool]string{true: "image", false: "fs"}[k.sized()])) {
+					return
+				}
+			}
+		}
+	}
+}
