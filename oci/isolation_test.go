@@ -83,3 +83,15 @@ func TestAnUnknownUserIsExplained(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestReadOnlyCoversTheMountsBelow(t *testing.T) {
+	f, dir := newFixture(t), t.TempDir()
+	run(t, "sh", "-c", "mkdir $0/sub && mount -t tmpfs tmpfs $0/sub", dir)
+	defer run(t, "umount", "-l", dir+"/sub")
+	spec := app()
+	spec.Mounts = []host.Mount{{Source: dir, Target: "/machine", ReadOnly: true}}
+	f.ensure(spec)
+	if out, _ := f.output("app", "/bin/probe", "cat", "/proc/mounts"); !strings.Contains(out, "/machine/sub tmpfs ro") {
+		t.Error(out)
+	}
+}

@@ -100,7 +100,7 @@ func (r *Runtime) etcMounts(pod host.PodSandbox, own []host.Mount) []specs.Mount
 func bind(source, target string, readOnly bool) specs.Mount {
 	options := []string{"rbind", "rprivate", "rw"}
 	if readOnly {
-		options[2] = "ro"
+		options = []string{"rbind", "rprivate", "ro", "rro"} // the latter covers the mounts below
 	}
 	return specs.Mount{Type: "bind", Source: source, Destination: target, Options: options}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -17,6 +16,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/oci/confine"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/oci/seed"
 	"starling.dev/starling/oci/users"
 )
 
@@ -82,7 +82,7 @@ func withEnvFile(file string) oci.SpecOpts {
 func ownMounts(spec host.ContainerSpec) []specs.Mount {
 	var mounts []specs.Mount
 	for _, m := range spec.Mounts {
-		mounts = append(mounts, bind(filepath.Join(m.Source, m.File), m.Target, m.ReadOnly))
+		mounts = append(mounts, bind(seed.Source(m), m.Target, m.ReadOnly))
 	}
 	return mounts
 }

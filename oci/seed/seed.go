@@ -63,10 +63,35 @@ func Fill(m host.Mount, image string, uid, gid int) error {
 	if err := v.copyFiles(os.DirFS(m.Files), uid, gid); err != nil || m.File == "" {
 		return err
 	}
-	if info, err := v.Lstat(m.File); err != nil || !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a regular file", m.File)
+	return v.link(m.File, Source(m))
+}
+
+// Source returns the path to mount once Fill has returned. For a single file it is a hard link outside of the volume,
+// where no container can replace it with a symbolic link.
+func Source(m host.Mount) string {
+	if m.File == "" {
+		return m.Source
 	}
-	return nil
+	return fmt.Sprintf("%s-%.8x", m.Source, sha256.Sum256([]byte(m.File)))
+}
+
+// link gives a regular file of the volume another name, atomically.
+func (v volume) link(name, to string) error {
+	f, err := v.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", name)
+	}
+	next := to + ".new"
+	_ = os.Remove(next)
+	defer os.Remove(next) // a rename leaves it if both names have one inode
+	if err := unix.Linkat(unix.AT_FDCWD, fmt.Sprint("/proc/self/fd/", f.Fd()), unix.AT_FDCWD, next, unix.AT_SYMLINK_FOLLOW); err != nil {
+		return fmt.Errorf("link %s: %w", name, err)
+	}
+	return os.Rename(next, to)
 }
 
 type volume struct {

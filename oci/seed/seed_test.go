@@ -65,3 +65,15 @@ func TestLinksDoNotLeadOutside(t *testing.T) {
 		t.Errorf("Fill wrote %v: %v", written, err)
 	}
 }
+
+func TestMountedFileCannotBecomeALink(t *testing.T) {
+	m := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"a": "1"}), File: "a"}
+	fills(t, m, "", nil)
+	os.WriteFile(Source(m), []byte("2"), 0o644)
+	fills(t, m, "", map[string]string{"a": "2"})
+	os.Remove(m.Source + "/a")
+	os.Symlink(put(t, t.TempDir(), map[string]string{"b": "outside"})+"/b", m.Source+"/a")
+	if got, _ := os.ReadFile(Source(m)); string(got) != "2" || Fill(m, "", os.Getuid(), os.Getgid()) == nil {
+		t.Errorf("the container would get %q", got)
+	}
+}
