@@ -8,7 +8,9 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 )
@@ -16,7 +18,8 @@ import (
 // Limits of the unpacked files of a mount, which are kept in memory.
 const (
 	MaxUnpacked = 32 << 20
-	MaxFiles    = 10_000
+	MaxFiles    = 10_000 // with their directories
+	maxDepth    = 40
 )
 
 // Pack returns files as a zip archive in base64. Equal files give equal text.
@@ -37,7 +40,7 @@ func Pack(files map[string]string, executable []string) string {
 
 // Unpack returns the files of archives such as those of [Pack].
 func Unpack(archives map[string]string) (files map[string]string, executable []string, err error) {
-	files, room := map[string]string{}, uint64(MaxUnpacked)
+	files, paths, room := map[string]string{}, map[string]bool{}, uint64(MaxUnpacked)
 	for _, name := range slices.Sorted(maps.Keys(archives)) {
 		var r *zip.Reader
 		raw, err := base64.StdEncoding.DecodeString(archives[name])
@@ -53,8 +56,13 @@ func Unpack(archives map[string]string) (files map[string]string, executable []s
 				continue
 			case !f.Mode().IsRegular() || !fs.ValidPath(f.Name):
 				return nil, nil, fmt.Errorf("%q in %s is not a regular file inside the archive", f.Name, name)
-			case f.UncompressedSize64 > room || len(files) == MaxFiles: // the reader enforces the size
+			case strings.Count(f.Name, "/") > maxDepth:
+				return nil, nil, fmt.Errorf("%s has more than %d levels of directories", name, maxDepth)
+			case f.UncompressedSize64 > room || len(paths) >= MaxFiles: // the reader enforces the size
 				return nil, nil, fmt.Errorf("%s has more than %s or %d files", name, api.FormatBytes(MaxUnpacked), MaxFiles)
+			}
+			for at := f.Name; at != "."; at = path.Dir(at) {
+				paths[at] = true
 			}
 			content, err := fs.ReadFile(r, f.Name)
 			if err != nil {

@@ -19,6 +19,7 @@ func TestHostileArchivesAreRefused(t *testing.T) {
 	for want, archive := range map[string]string{
 		"not a zip":          "text",
 		"inside the archive": Pack(map[string]string{"../a": ""}, nil),
+		"levels":             Pack(map[string]string{strings.Repeat("a/", 100) + "a": ""}, nil),
 		"more than 32Mi":     Pack(map[string]string{"a": "a", "b": strings.Repeat("b", MaxUnpacked)}, nil),
 	} {
 		if _, _, err := Unpack(map[string]string{"a": archive}); err == nil || !strings.Contains(err.Error(), want) {
