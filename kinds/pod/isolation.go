@@ -207,9 +207,10 @@ func hostsFile(f api.Fields, machine netip.Addr) (text string) {
 
 // Weakened returns the settings of a spec that weaken the isolation of its containers.
 func Weakened(f api.Fields) (list []string) {
-	patterns := []string{"security.add", "security.setuid", "security.anySyscall", "security.privileged", "devices", "mounts.*.machine"}
+	patterns := []string{"security.add", "security.setuid", "security.anySyscall", "security.privileged", "devices", "mounts.*.machine", "ulimits.rtprio"}
 	for _, at := range f.Paths() {
-		weak := at == "spec.host" || slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
+		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) ||
+			slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
 		if weak && f[at] != "false" && f[at] != "[]" {
 			list = append(list, at+": "+f[at])
 		}

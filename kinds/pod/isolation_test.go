@@ -22,8 +22,9 @@ func TestBadIsolationIsRefused(t *testing.T) {
 }
 
 func TestWeakenedIsolationIsNamed(t *testing.T) {
-	got := Weakened(api.Fields{"spec.host": `["pid"]`, "spec.containers.a.security.setuid": "false", "spec.containers.a.security.drop": `["ALL"]`})
-	if !slices.Equal(got, []string{`spec.host: ["pid"]`}) {
+	got := Weakened(api.Fields{"spec.host": `["pid"]`, "spec.containers.a.security.setuid": "false", "spec.containers.a.security.drop": `["ALL"]`,
+		"spec.network.interfaces.lan.attach": `"eth0"`})
+	if !slices.Equal(got, []string{`spec.host: ["pid"]`, `spec.network.interfaces.lan.attach: "eth0"`}) {
 		t.Errorf("got %q", got)
 	}
 }
