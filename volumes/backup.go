@@ -28,11 +28,18 @@ func (s *Store) Repository(ctx context.Context, key api.Key, b host.Backup, use 
 	if err != nil {
 		return err
 	}
-	r := restic.Repository{Name: b.Repository, Secret: secret, Cache: filepath.Join(s.Dir, "restic-cache")}
+	r := restic.Repository{Name: b.Repository, Secret: secret, SecretName: b.Secret.String(), Cache: filepath.Join(s.Dir, "restic-cache")}
 	if err := r.Open(ctx, b.Create); err != nil {
 		return err
 	}
 	return use(r)
+}
+
+// backedUp describes the last backup of a snapshot. All files of the next snapshot look new to restic, which would have to
+// read them.
+type backedUp struct {
+	repository, dir string
+	stamps          mirror.Stamps
 }
 
 // sample is the percentage of a repository's data that is read back after each backup.
@@ -47,8 +54,13 @@ func (s *Store) Backup(ctx context.Context, v host.Volume, b host.Backup) (id st
 		if err = cmp.Or(err, failed); err != nil || b.OpenOnly {
 			return err
 		}
-		save := func(dir string, _ []mirror.File) (err error) {
-			id, err = repo.Backup(ctx, dir, v.Claim.Machine, v.ID)
+		save := func(dir string, files []mirror.File) (err error) {
+			before, now := n.saved, backedUp{repo.Name, dir, mirror.StampsOf(files)}
+			byTime := !v.Live && before.repository == now.repository && before.dir == now.dir && now.stamps.Evident(before.stamps)
+			n.saved = backedUp{}
+			if id, err = repo.Backup(ctx, dir, v.Claim.Machine, v.ID, byTime); err == nil && !v.Live {
+				n.saved = now
+			}
 			return err
 		}
 		if v.Live {

@@ -53,6 +53,7 @@ type name struct {
 	dir string
 	// sending, receiving and repository each allow one operation at a time.
 	sending, receiving, repository turn
+	saved                          backedUp // guarded by repository
 	// starting keeps pods from starting to use the volume during a pause.
 	starting sync.Mutex
 	// mu guards the record, the file systems and the fields below.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zeebo/xxh3"
 	"golang.org/x/sys/unix"
 )
 
@@ -35,6 +36,30 @@ type File struct {
 type Stamp struct {
 	Inode   uint64
 	Changed int64
+}
+
+// Stamps holds the stamps of files, by a hash of their path, size and time of modification.
+type Stamps map[uint64]Stamp
+
+// StampsOf returns the stamps of the regular files in a list.
+func StampsOf(files []File) Stamps {
+	s := Stamps{}
+	for _, f := range files {
+		if f.kind() == unix.S_IFREG {
+			s[xxh3.HashString(fmt.Sprintln(f.Size, f.Modified, f.Path))] = f.Stamp
+		}
+	}
+	return s
+}
+
+// Evident reports whether all changes since an earlier list show in sizes or times of modification.
+func (s Stamps) Evident(before Stamps) bool {
+	for key, now := range s {
+		if old, ok := before[key]; ok && (old != now || old.Changed == 0) {
+			return false
+		}
+	}
+	return true
 }
 
 // settling is how long after a change another one may leave the same time, or a write may still be in progress.

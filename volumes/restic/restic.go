@@ -30,9 +30,10 @@ const Password = "password"
 
 // Repository is a restic repository.
 type Repository struct {
-	Name   string            // as for --repo
-	Secret map[string]string // the password and the credentials
-	Cache  string            // a directory
+	Name       string            // as for --repo
+	Secret     map[string]string // the password and the credentials
+	SecretName string            // for messages
+	Cache      string            // a directory
 }
 
 // Snapshot is one backup.
@@ -75,9 +76,10 @@ func (r Repository) Snapshots(ctx context.Context) (list []Snapshot, err error) 
 }
 
 // Backup saves a directory under its base name, and returns the snapshot's ID. It reads only the files that have
-// changed since the last backup of this path with the same source.
-func (r Repository) Backup(ctx context.Context, dir, source, tag string) (string, error) {
-	out, err := r.run(ctx, filepath.Dir(dir), "backup", "--json", "--quiet", "--ignore-inode", "--host="+source, "--tag="+tag, filepath.Base(dir))
+// changed since the last backup of this path with the same source. With byTime, the caller promises that each of those
+// has another size or time of modification. Without it, a file that was only copied counts as changed.
+func (r Repository) Backup(ctx context.Context, dir, source, tag string, byTime bool) (string, error) {
+	out, err := r.run(ctx, filepath.Dir(dir), "backup", "--json", "--quiet", fmt.Sprint("--ignore-inode=", byTime), "--host="+source, "--tag="+tag, filepath.Base(dir))
 	var summary struct {
 		ID string `json:"snapshot_id"`
 	}
@@ -118,10 +120,10 @@ func (r Repository) Restore(ctx context.Context, snapshot, into string) error {
 
 func (r Repository) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
 	if strings.HasPrefix(r.Name, "s3:") && (r.Secret["AWS_ACCESS_KEY_ID"] == "" || r.Secret["AWS_SECRET_ACCESS_KEY"] == "") { // restic would use the machine's
-		return nil, errors.New("the secret lacks AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY; set both with `peer secret set`")
+		return nil, fmt.Errorf("%s lacks AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY; set both with `peer secret set`", r.SecretName)
 	}
 	if r.Secret[Password] == "" {
-		return nil, errors.New("the secret has no value " + Password)
+		return nil, fmt.Errorf("%s has no value %s", r.SecretName, Password)
 	}
 	options, files, err := r.ssh()
 	for _, f := range files {
@@ -172,7 +174,7 @@ func (r Repository) ssh() (options []string, files []*os.File, err error) {
 	command := "ssh -F none -o BatchMode=yes -o IdentitiesOnly=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o ServerAliveInterval=30"
 	for option, name := range map[string]string{"IdentityFile": "ssh-key", "UserKnownHostsFile": "known-hosts"} {
 		if r.Secret[name] == "" {
-			return nil, files, errors.New("SFTP needs the values ssh-key and known-hosts in the secret")
+			return nil, files, fmt.Errorf("SFTP needs the values ssh-key and known-hosts in %s", r.SecretName)
 		}
 		fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
 		if err != nil {

@@ -76,7 +76,7 @@ func TestRemoteTargets(t *testing.T) {
 			r := Repository{Secret: map[string]string{Password: "open sesame"}, Cache: t.TempDir()}
 			r.Name = serve(t, r.Secret)
 			must(t, os.Mkdir(from, 0o700), os.WriteFile(from+"/rows", []byte("kept"), 0o600), r.Open(ctx, true))
-			id, err := r.Backup(ctx, from, "m1", "id")
+			id, err := r.Backup(ctx, from, "m1", "id", false)
 			must(t, err, r.Restore(ctx, id, into))
 			if got, err := os.ReadFile(into + "/data/rows"); string(got) != "kept" {
 				t.Errorf("restored %q, %v", got, err)
@@ -98,7 +98,7 @@ func TestChangedPagesAndDamage(t *testing.T) {
 	var packs []string
 	save := func() (stored int64) {
 		must(t, os.WriteFile(from+"/table", content, 0o600))
-		_, err := r.Backup(ctx, from, "m1", "id")
+		_, err := r.Backup(ctx, from, "m1", "id", false)
 		packs, _ = filepath.Glob(r.Name + "/data/*/*")
 		for _, pack := range packs {
 			info, _ := os.Stat(pack)
