@@ -52,6 +52,9 @@ func (s *service) build(image string) {
 	}
 	accept(&s.in.PullPolicy, types.PullPolicyBuild, types.PullPolicyNever)
 	b := Build{Image: image, Context: take(&in.Context), Dockerfile: take(&in.DockerfileInline)}
+	if strings.HasPrefix(b.Context, "-") {
+		s.refuse("build.context", "%s is neither a directory nor a URL", b.Context)
+	}
 	flag := func(name string, values ...string) {
 		for _, value := range s.plain("build", values...) {
 			if value != "" {

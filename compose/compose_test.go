@@ -35,12 +35,35 @@ func TestShop(t *testing.T) {
 
 func read(t *testing.T, services string, o Options) (*Project, error) {
 	dir := t.TempDir()
-	for name, content := range map[string]string{"compose.yaml": "services: {" + services + "}", "large": ""} {
+	for name, content := range map[string]string{"compose.yaml": "services: {" + services + "}", "large": "", "tls.key": "PRIVATE KEY-----", ".env.live": "A=b"} {
 		os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644)
 	}
 	os.Truncate(filepath.Join(dir, "large"), 33<<20)
+	os.Mkdir(filepath.Join(dir, "html"), 0o755)
+	os.Symlink("/etc/passwd", filepath.Join(dir, "html/link"))
 	o.Files, o.Name = []string{filepath.Join(dir, "compose.yaml")}, "p"
 	return Read(t.Context(), o)
+}
+
+func build(context.Context, Build) (string, error) { return "a@sha256:1", nil }
+
+func TestPrivateValuesAreSecretsOrGetANote(t *testing.T) {
+	p, err := read(t, `a: {image: a, configs: [tls], volumes: ["./.env.live:/e:ro", "./html/link:/l:ro"],
+  environment: {URL: "http://x/${API_TOKEN}"}, labels: {db: "${DB_PASSWORD}"}}}
+configs: {tls: {file: ./tls.key}`, Options{Environment: []string{"API_TOKEN=a-very-long-token", "DB_PASSWORD=a-very-long-password"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key, f := range p.Objects {
+		for _, value := range []string{"PRIVATE", "A=b", "long-token"} {
+			if key.Kind != "Secret" && strings.Contains(fmt.Sprint(f), value) {
+				t.Errorf("%s contains %s", key, value)
+			}
+		}
+	}
+	if notes := strings.Join(p.Notes, "\n"); !strings.Contains(notes, "leads to /etc/passwd") || !strings.Contains(notes, "labels.db contains") {
+		t.Error(notes)
+	}
 }
 
 func TestRefusals(t *testing.T) {
@@ -48,6 +71,9 @@ func TestRefusals(t *testing.T) {
 		`a: {image: a, volumes: ["/run/docker.sock:/s"]}`:                `--without a`,
 		`a: {image: a, volumes: ["./large:/b"]}`:                         `more than 32Mi`,
 		`a: {image: a, volumes: ["./x/y:/a", "./x-y:/b"]}`:               `would both become volume/p/x-y`,
+		`a: {image: a, volumes: ["./html:/b:ro"]}`:                       `link: path escapes`,
+		`a: {image: a, volumes: ['C:\data:/data']}`:                      `a path of Windows`,
+		`a: {build: "--volume=/://host"}`:                                `neither a directory nor a URL`,
 		`a: {image: a, command: ["${PASSWORD}"]}`:                        `services.a.command: PASSWORD is not set`,
 		`a: {image: "${IMAGE:?choose one}"}`:                             `choose one`,
 		`a: {image: "a:${TAG}"}`:                                         `TAG is not set`,
@@ -55,7 +81,7 @@ func TestRefusals(t *testing.T) {
 		`a: {image: a, cap_add: [FLY]}`:                                  `services.a, as deployment/p/a`,
 		`a: {image: a, ports: ["80:1"]}, b: {image: a, ports: ["80:1"]}`: `80 leads to port 1 of a`,
 	} {
-		if _, err := read(t, services, Options{}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := read(t, services, Options{Build: build}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", services, err, want)
 		}
 	}
@@ -109,7 +135,7 @@ func TestServicesThatAreLeftOutStay(t *testing.T) {
 
 func TestApplyKeepsTheDeployedImage(t *testing.T) {
 	const services = `a: {image: a, build: .}, b: {image: a}`
-	first, _ := cluster{}.plan(t, services, Options{Build: func(context.Context, Build) (string, error) { return "a@sha256:1", nil }})
+	first, _ := cluster{}.plan(t, services, Options{Build: build})
 	if p, _ := cluster(first.Objects).plan(t, services, Options{}); fmt.Sprint(p.Objects) != fmt.Sprint(first.Objects) {
 		t.Errorf("got %v, want %v", p.Objects, first.Objects)
 	}
@@ -122,5 +148,20 @@ func TestJobChangesWithItsFiles(t *testing.T) {
 	}
 	if first := job("1"); first != job("1") || first == job("2") {
 		t.Errorf("the job does not follow its files: %s", first)
+	}
+}
+
+func TestVolumeKeepsItsBackups(t *testing.T) {
+	key := api.Key{Kind: "Volume", Namespace: "p", Name: "data"}
+	c := cluster{key: {"spec.backup.to": `"/srv"`}}
+	if p, _ := c.plan(t, `a: {image: a, volumes: ["./data:/data"]}`, Options{}); !p.Objects[key].Has("spec.backup.to") {
+		t.Errorf("the volume would become %v", p.Objects[key])
+	}
+}
+
+func TestVolumeGetsItsName(t *testing.T) {
+	p, _ := cluster{}.plan(t, "a: {image: a, volumes: [db:/a, log:/b]}}\nvolumes: {db: {name: old_data}, log: {}", Options{})
+	if keys := fmt.Sprint(p.Keys()); !strings.Contains(keys, "volume/p/log volume/p/old-data") {
+		t.Error(keys)
 	}
 }

@@ -125,13 +125,15 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 		s.out["spec.volumes."+strings.TrimPrefix(at, app+"mounts.")+"type"] = api.Str("directory")
 	case bool(d.External):
 		s.out[at+"volume"] = api.Str(nameOf(d.Name))
+		s.note("volumes.%s is external, so %s must exist; projects can't share a volume", v.Source, volume.Key(s.Namespace, nameOf(d.Name)))
 	case d.DriverOpts["o"] == "bind" && path.IsAbs(d.DriverOpts["device"]):
 		s.mountMachine(at, d.DriverOpts["device"], v.ReadOnly)
 	case len(d.DriverOpts) > 0 || !accept(&d.Driver, "", "local"):
 		s.out[at+"volume"] = api.Str(nameOf(v.Source)) // avoids a second error
 		s.refuse("volumes", "the driver of %s has no counterpart; mount the storage on the machines, and write its absolute path", v.Source)
 	default:
-		s.out[at+"volume"], d.Name = s.declare(v.Source, "volumes."+v.Source), ""
+		name := strings.TrimPrefix(take(&d.Name), s.source.Name+"_") // the loader's default has this prefix
+		s.out[at+"volume"] = s.declare(name, "volumes."+v.Source)
 		place{s.conversion, "volumes"}.rest(v.Source, d)
 	}
 }
@@ -151,6 +153,9 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		s.refuseDocker("volumes")
 		return
 	}
+	if strings.Contains(source, `:\`) {
+		s.refuse("volumes", "%s is a path of Windows; write one that is relative to the file", v.Source)
+	}
 	if b := v.Bind; b != nil && (b.Recursive != "" || !accept(&b.Propagation, "", "rprivate")) {
 		s.omit("volumes.bind", "the mount at %s is recursive and private", v.Target)
 	}
@@ -160,7 +165,7 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		return
 	}
 	name, _ := filepath.Rel(s.source.WorkingDir, source)
-	found, err := readFiles(source)
+	found, err := s.read(source)
 	if err != nil {
 		s.refuse("volumes", "%s can't be stored in the cluster: %v; %s", name, err, elsewhere)
 	}
@@ -172,11 +177,7 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		s.out[at+"volume"], s.out[at+"fromImage"] = s.declare(name, name), "false"
 	}
 	if len(found.content) > 0 {
-		key := config.Key(s.Namespace, nameOf(name))
-		if found.private {
-			key = secret.Key(s.Namespace, key.Name)
-		}
-		s.mountFiles(at, key, name, found)
+		s.mountFiles(at, config.Key(s.Namespace, nameOf(name)), name, found)
 	}
 }
 
@@ -202,6 +203,9 @@ const filesLabel = "spec.labels.compose-files"
 
 // mountFiles stores files in a config or secret, and makes it the source of a mount.
 func (s *service) mountFiles(at string, key api.Key, origin string, f files) {
+	if f.private {
+		key = secret.Key(s.Namespace, key.Name)
+	}
 	if s.job && !secret.Is(key) { // the hash of a secret would help to guess it
 		s.out[filesLabel] = api.Str(config.Version(fmt.Sprintf("%s%q", s.out[filesLabel], f.content)))
 	}
@@ -237,7 +241,7 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 		key.Name = nameOf(d.Name)
 	case d.File != "":
 		var err error
-		if f, err = readFiles(d.File); err != nil || f.missing {
+		if f, err = s.read(d.File); err != nil || f.missing {
 			s.refuse(field, "read %s: %v", d.File, cmp.Or(err, fs.ErrNotExist))
 		}
 	case d.Environment != "" && secret.Is(key):
@@ -281,15 +285,34 @@ func (f files) needsArchive(key api.Key) bool {
 	return size > api.MaxSpec || len(f.content) > mostFiles
 }
 
+// read reads a file or directory. It notes one that a link puts outside of the project, since the files don't show that.
+func (s *service) read(source string) (files, error) {
+	real, err := filepath.EvalSymlinks(source)
+	if errors.Is(err, fs.ErrNotExist) {
+		return files{missing: true}, nil
+	} else if err != nil {
+		return files{}, err
+	}
+	project, _ := filepath.EvalSymlinks(s.source.WorkingDir)
+	if written, _ := filepath.Rel(s.source.WorkingDir, source); filepath.Join(project, written) != real {
+		s.note("%s leads to %s, which is stored in the cluster", written, real)
+	}
+	return readFiles(real)
+}
+
+// readFiles follows no link that leaves a directory. In Docker, such a link would lead to a file of the container.
 func readFiles(source string) (files, error) {
 	f, room := files{content: map[string]string{}}, int64(config.MaxUnpacked)
-	if info, err := os.Stat(source); errors.Is(err, fs.ErrNotExist) {
-		return files{missing: true}, nil
-	} else if err == nil && !info.IsDir() {
+	if info, err := os.Stat(source); err == nil && !info.IsDir() {
 		source, f.single = filepath.Split(source)
 	}
-	dir := os.DirFS(source)
-	err := fs.WalkDir(dir, cmp.Or(f.single, "."), func(name string, entry fs.DirEntry, walked error) error {
+	root, err := os.OpenRoot(source)
+	if err != nil {
+		return files{}, err
+	}
+	defer root.Close()
+	dir := root.FS()
+	err = fs.WalkDir(dir, cmp.Or(f.single, "."), func(name string, entry fs.DirEntry, walked error) error {
 		info, err := fs.Stat(dir, name)
 		if err := cmp.Or(walked, err); err != nil || entry.IsDir() || entry.Name() == ".gitkeep" {
 			return err
@@ -304,7 +327,7 @@ func readFiles(source string) (files, error) {
 		if f.content[name] = string(content); info.Mode()&0o100 != 0 {
 			f.executable = append(f.executable, name)
 		}
-		f.private = f.private || path.Ext(name) == ".env" || bytes.Contains(content, []byte("PRIVATE KEY-----"))
+		f.private = f.private || path.Ext(name) == ".env" || strings.HasPrefix(path.Base(name), ".env.") || bytes.Contains(content, []byte("PRIVATE KEY-----"))
 		return err
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -28,7 +29,8 @@ func IsInventory(key api.Key) bool { return key == config.Key(key.Namespace, inv
 func holdsData(key api.Key) bool { return secret.Is(key) || key == volume.Key(key.Namespace, key.Name) }
 
 // Track adds the project's inventory to its objects. With prune, it returns the objects that have left the files, for
-// the caller to delete. Without, they stay in the inventory and get a note. Images that were not built stay as deployed.
+// the caller to delete. Without, they stay in the inventory and get a note. Images that were not built stay as deployed,
+// and volumes keep their settings.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
@@ -59,7 +61,22 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		}
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
-	return gone, p.keepImages(ctx, c)
+	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c))
+}
+
+// keepVolumes leaves existing volumes as they are. Compose files can't express sizes, copies or backups, so they must
+// not remove them.
+func (p *Project) keepVolumes(ctx context.Context, c Cluster) error {
+	for _, key := range slices.DeleteFunc(p.Keys(), func(k api.Key) bool { return !volume.Is(k) }) {
+		old, err := get(ctx, c, key)
+		if err != nil {
+			return err
+		}
+		if f := api.Fields(old.GetFields()); old != nil && !f.Has(volume.FieldOwner) {
+			p.Objects[key] = f
+		}
+	}
+	return nil
 }
 
 // Applied returns the existing objects that came from any version of the files, except those that hold data and those

@@ -44,7 +44,7 @@ type variables struct {
 func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
 	out, err := template.SubstituteWithOptions(text, func(name string) (string, bool) {
 		value, ok := lookUp(name)
-		if value != "" && secretName.MatchString(name) {
+		if value != "" && (secretName.MatchString(name) || strings.HasSuffix(strings.ToUpper(name), "TOKEN")) { // a token can't be generated
 			v.secrets[name] = value
 		}
 		if optional := regexp.MustCompile(`\{` + regexp.QuoteMeta(name) + `:?[-+]`); ok || optional.MatchString(text) {
