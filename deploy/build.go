@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -129,7 +130,7 @@ func (s Session) run(ctx context.Context, b compose.Build, tag, archive string) 
 		build = append(build, "--file=-")
 	}
 	s.Say("building %s with %s", b.Image, builder)
-	for _, args := range [][]string{append(build, b.Context), save} {
+	for _, args := range [][]string{append(build, "--", b.Context), save} {
 		cmd := exec.CommandContext(ctx, builder, args...)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), s.Log, s.Log
 		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
@@ -142,6 +143,10 @@ func (s Session) run(ctx context.Context, b compose.Build, tag, archive string) 
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
+func nameOf(text string) string {
+	return strings.Trim(notInName.ReplaceAllString(strings.ToLower(text), "-"), "-")
+}
+
 // Dockerfile builds a directory, and returns the edit that makes a deployment run the image.
 func (s Session) Dockerfile(ctx context.Context, dir, name string) ([]*apiv1.Edit, error) {
 	dir, err := filepath.Abs(dir)
@@ -150,7 +155,7 @@ func (s Session) Dockerfile(ctx context.Context, dir, name string) ([]*apiv1.Edi
 	if err != nil || len(files) == 0 {
 		return nil, fmt.Errorf("found no compose.yaml or Dockerfile in %s; name another directory, or a file with -f", dir)
 	}
-	name = cmp.Or(name, strings.Trim(notInName.ReplaceAllString(strings.ToLower(filepath.Base(dir)), "-"), "-"))
+	name = cmp.Or(name, nameOf(filepath.Base(dir)))
 	key, err := kinds.Catalog().ParseKey("deployment/" + name)
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose a name with --name", err)
@@ -172,6 +177,11 @@ func (s Session) Dockerfile(ctx context.Context, dir, name string) ([]*apiv1.Edi
 	edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: client.KeyTo(key), Fields: api.Fields{}}
 	if old == nil {
 		edit.Kind, edit.MustNotExist, edit.Fields = apiv1.EditKind_EDIT_KIND_APPLY, true, s.expose(key, config.Config.ExposedPorts)
+		for _, path := range slices.Sorted(maps.Keys(config.Config.Volumes)) {
+			volume := cmp.Or(nameOf(path), "data")
+			edit.Fields["spec.volumes."+volume+".type"], edit.Fields["spec.containers.app.mounts."+volume+".path"] = api.Str("directory"), api.Str(path)
+			s.Say("note: each pod gets a volume for %s; see `peer explain volume`", path)
+		}
 	}
 	probed, exposed := old.GetObject().GetFields()["spec.containers."+container+".probes.readiness.tcp"], config.Config.ExposedPorts
 	if _, ok := exposed[probed+"/tcp"]; !ok && probed != "" && len(exposed) > 0 {

@@ -85,6 +85,16 @@ func TestDeployADockerfile(t *testing.T) {
 	}
 }
 
+func TestVolumeOfADockerfileIsKept(t *testing.T) {
+	c := need(t)
+	c.remove(t, "deployment/notes", "volume/notes-0-var-notes")
+	dir, write := c.workshop(t)
+	write("Dockerfile", dockerfile+"VOLUME /var/notes\n")
+	c.must(t, 1, "deploy", dir, "--builder", "podman", "--name", "notes")
+	c.must(t, 1, "cp", dir+"/Dockerfile", "deployment/notes:/var/notes/a")
+	readFile(t, c.data(t, 1, "notes-0-var-notes", "home").GetDir()+"/a")
+}
+
 func TestDeployAComposeFile(t *testing.T) {
 	c := need(t)
 	c.remove(t, "deployment/built/web", "deployment/built/worker", "job/built/check", "service/built/web", "service/built/worker", "service/built/check", "config/built/compose-objects")
