@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -198,4 +199,17 @@ func TestSecretThatWasCreatedTwice(t *testing.T) {
 	if got := map[string]bool{reveal(1, "password"): true, reveal(1, "password.other"): true}; len(got) != 2 || !maps.Equal(got, want) {
 		t.Errorf("the passwords were %v, and are %v", want, got)
 	}
+}
+
+// A database outlives the file that made it, and still needs its password.
+func TestGeneratedPasswordOutlivesItsFile(t *testing.T) {
+	c := need(t)
+	c.remove(t, "secret/lasting")
+	const spec = "{kind: Secret, name: lasting, spec: {generate: {password: 32}}}\n---\n{kind: Config, name: lasting, spec: {values: {a: b}}}"
+	set := regexp.MustCompile(`change set (\w+)`).FindStringSubmatch(c.apply(t, 1, "alice", spec).String())[1]
+	password := c.must(t, 1, "secret", "reveal", "lasting", "password")
+	says(t, c.ask(t, 1, "", "rollback", set).String(), "config/lasting deleted", "secret/lasting stays")
+	c.apply(t, 1, "alice", spec)
+	says(t, c.ask(t, 1, spec, "delete", "-f", "-").String(), "config/lasting deleted", "secret/lasting stays")
+	says(t, c.must(t, 1, "secret", "reveal", "lasting", "password"), password)
 }

@@ -73,7 +73,7 @@ func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1
 	out, store := &apiv1.BackupsResponse{}, s.cfg.Volumes
 	v, into := store.Known(ctx, keyOf(req.GetKey())).Live, store.Known(ctx, keyOf(req.GetInto())).Live
 	if v == nil || !v.Fields.Has("spec.backup.to") {
-		return nil, wire(api.Errorf(api.NotFound, "%s has no backups; see `peer explain volume.spec.backup`", keyOf(req.GetKey())))
+		return nil, wire(api.Errorf(api.NotFound, "the spec of %s does not say where backups go; see `peer explain volume.spec.backup`", keyOf(req.GetKey())))
 	}
 	return out, wire(store.Repository(ctx, v.Key, volume.Backup(v.Key, v.Fields), func(r restic.Repository) error {
 		list, err := r.Snapshots(ctx)

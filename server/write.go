@@ -238,10 +238,23 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	if err != nil {
 		return nil, err
 	}
-	for i := range edits {
-		edits[i].Undo = true
+	var rest []peer.Edit
+	var kept []string
+	for _, e := range edits {
+		if e.Undo = true; e.Kind == peer.EditDelete && secret.Is(e.Key) {
+			kept = append(kept, e.Key.String()+" stays, since its values could not be brought back; `peer delete` erases them")
+		} else {
+			rest = append(rest, e)
+		}
 	}
-	return s.write(ctx, req.GetAuthor(), message, edits, true)
+	if len(rest) == 0 {
+		return nil, wire(api.Errorf(api.Invalid, "%s", strings.Join(kept, "\n")))
+	}
+	out, err := s.write(ctx, req.GetAuthor(), message, rest, true)
+	if err == nil {
+		out.Warnings = append(out.Warnings, kept...)
+	}
+	return out, err
 }
 
 // undoOne returns the edit that restores an earlier revision of the object, and the revision's name. If to is empty, it

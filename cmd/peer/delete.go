@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds/secret"
 )
 
 func deleteCommand(c *cli) *cobra.Command {
@@ -50,7 +51,11 @@ func (c *cli) doomed(ctx context.Context, args []string, from sources) ([]api.Ke
 	}
 	specs, project, err := c.readSpecs(ctx, from)
 	for _, s := range specs {
-		keys = append(keys, s.Key)
+		if secret.Is(s.Key) && len(s.Fields.Keys(secret.Generate)) > 0 && len(specs) > 1 { // data may depend on its values
+			c.say("note: %s stays, since its generated values exist nowhere else; `peer delete %[1]s` erases them", s.Key)
+		} else {
+			keys = append(keys, s.Key)
+		}
 	}
 	if project == nil {
 		return keys, err
