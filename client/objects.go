@@ -38,16 +38,18 @@ func KeyOf(k *apiv1.Key) api.Key {
 	return api.Key{Kind: k.GetKind(), Namespace: k.GetNamespace(), Name: k.GetName()}
 }
 
+// PodsOf returns the pods of an object.
+func PodsOf(ctx context.Context, peer apiv1connect.StarlingClient, parent *apiv1.Key) ([]*apiv1.Object, error) {
+	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: parent.GetNamespace()})
+	owner := api.Str(KeyOf(parent).String())
+	return slices.DeleteFunc(got.GetObjects(), func(o *apiv1.Object) bool { return o.GetFields()["spec.parent.object"] != owner }), err
+}
+
 // PodOf returns one of an object's pods, if possible a ready one, and their number.
 func PodOf(ctx context.Context, peer apiv1connect.StarlingClient, parent *apiv1.Key) (pod *apiv1.Key, of int, err error) {
-	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: parent.GetNamespace()})
-	if err != nil {
-		return nil, 0, err
-	}
-	owner := api.Str(KeyOf(parent).String())
-	pods := slices.DeleteFunc(got.GetObjects(), func(o *apiv1.Object) bool { return o.GetFields()["spec.parent.object"] != owner })
+	pods, err := PodsOf(ctx, peer, parent)
 	if len(pods) == 0 {
-		return nil, 0, nil
+		return nil, 0, err
 	}
 	if pods[0].GetFields()["spec.parent.ticket"] != "" { // of a job, the latest is of interest
 		slices.SortStableFunc(pods, func(a, b *apiv1.Object) int { return cmp.Compare(b.GetCreatedMs(), a.GetCreatedMs()) })

@@ -86,7 +86,7 @@ func choose(list []*apiv1.VolumeBackup, at string) (*apiv1.VolumeBackup, error) 
 			return b, nil
 		}
 	}
-	return nil, api.Errorf(api.NotFound, "--at %s: there is no such backup; give an ID, or a time from %s on", at, timeOf(list[0]).Format(time.DateTime))
+	return nil, api.Errorf(api.NotFound, "--at %s: there is no such backup; give an ID, or a time such as %q, which is that of the first one", at, timeOf(list[0]).Format(time.DateTime))
 }
 
 // ambiguous fails if a volume that began empty has backups of its own, after those of an earlier volume. In a new

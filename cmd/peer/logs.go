@@ -2,40 +2,43 @@ package main
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 )
 
 func logsCommand(c *cli) *cobra.Command {
 	req := &apiv1.LogsRequest{}
 	var since string
-	var stamps bool
+	var stamps, all bool
 	cmd := &cobra.Command{
 		Use: "logs OBJ", Short: "Print the output of a container",
-		Long:              "Print the output of a container, on any machine of the cluster; for a deployment, of one of its pods.",
+		Long:              "Print the output of a container, on any machine of the cluster; for a deployment, of one of its pods, or with --all of each.",
 		Example:           "  peer logs web -f --tail 20\n  peer logs web --previous",
 		Args:              objectArgs(1, 1),
 		ValidArgsFunction: c.completeObject,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.Key, err = c.onePod(cmd.Context(), args); err != nil {
-				return err
-			}
 			if req.SinceMs, err = c.since(since); err != nil {
 				return err
 			}
-			lines, err := c.peer().Logs(cmd.Context(), req)
-			if err != nil {
+			if all {
+				return c.allLogs(cmd.Context(), args, req, stamps)
+			}
+			if req.Key, err = c.onePod(cmd.Context(), args); err != nil {
 				return err
 			}
-			defer lines.Close()
-			for lines.Receive() {
-				_, _ = io.WriteString(c.out, logLine(lines.Msg(), stamps)) // as the container wrote it, with its colors
-			}
-			return lines.Err()
+			return c.logs(cmd.Context(), req, func(l *apiv1.LogLine) {
+				_, _ = io.WriteString(c.out, logLine(l, stamps)) // as the container wrote it, with its colors
+			})
 		},
 	}
 	f := cmd.Flags()
@@ -45,7 +48,53 @@ func logsCommand(c *cli) *cobra.Command {
 	f.Int32Var(&req.Tail, "tail", 0, "only the last `N` lines")
 	f.StringVar(&since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
 	f.BoolVarP(&stamps, "timestamps", "t", false, "print the time before each line")
+	f.BoolVar(&all, "all", false, "print the output of all pods of a deployment or job, each line after its pod's name")
 	return cmd
+}
+
+func (c *cli) logs(ctx context.Context, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
+	lines, err := c.peer().Logs(ctx, req)
+	if err != nil {
+		return err
+	}
+	defer lines.Close()
+	for lines.Receive() {
+		each(lines.Msg())
+	}
+	return lines.Err()
+}
+
+// allLogs prints the output of an object's current pods. It fails only if all of them do.
+func (c *cli) allLogs(ctx context.Context, args []string, req *apiv1.LogsRequest, stamps bool) error {
+	key, err := c.oneObject(ctx, args)
+	if err != nil {
+		return err
+	}
+	pods, err := client.PodsOf(ctx, c.peer(), key)
+	var running sync.WaitGroup
+	var printing sync.Mutex
+	failed := 0
+	for _, pod := range pods {
+		own := proto.CloneOf(req)
+		own.Key = pod.GetKey()
+		running.Go(func() {
+			err := c.logs(ctx, own, func(l *apiv1.LogLine) {
+				printing.Lock()
+				defer printing.Unlock()
+				_, _ = io.WriteString(c.out, own.GetKey().GetName()+" | "+logLine(l, stamps))
+			})
+			printing.Lock()
+			defer printing.Unlock()
+			if err != nil && ctx.Err() == nil {
+				c.say("%s: %v", client.KeyOf(own.GetKey()), client.AsError(err))
+				failed++
+			}
+		})
+	}
+	if running.Wait(); failed == len(pods) {
+		return cmp.Or(err, fmt.Errorf("%s has no pod with such output", client.KeyOf(key)))
+	}
+	return ctx.Err()
 }
 
 func logLine(l *apiv1.LogLine, stamps bool) string {

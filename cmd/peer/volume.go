@@ -28,6 +28,9 @@ func volumeCommand(c *cli) *cobra.Command {
 				return err
 			}
 			got.Data = slices.DeleteFunc(got.Data, func(d *apiv1.VolumeData) bool { return deleted && d.GetRole() != "deleted" })
+			if len(got.GetView().GetUnreachable()) > 0 {
+				defer c.say("The data on unreachable machines is not listed; `peer get volumes` shows every home.")
+			}
 			return c.show(got, output, cmp.Or(c.style().Volumes(got.GetData()), "No reachable machine has such data.\n"))
 		},
 	}
