@@ -212,7 +212,7 @@ func (d *decision) judge(r *run) {
 			key := d.key(ticket(r, i, attempt))
 			r.state, r.exit, r.message = Failed, p.Int("exit"), fmt.Sprintf("%s exited with code %d; see `peer logs %[1]s`", key, p.Int("exit"))
 			if r.exit == pod.ExitUnknown {
-				r.message = key.String() + " may have been started on a machine that fell silent, and its result is unknown"
+				r.message = key.String() + " lost its machine, or its volume changed, so its result is unknown"
 			} else if r.exit == 255 {
 				r.message += "; a power cut of its machine gives that code too"
 			}

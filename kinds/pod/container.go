@@ -35,7 +35,7 @@ func container() lifecycle.Loop {
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
 			},
-			Outputs: []string{"status.containers", "status.running", "status.fence", "status.mounted"},
+			Outputs: []string{"status.containers", "status.running", "status.fence", "status.mounted", "status.setting"},
 			Timeout: 2 * time.Minute,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: time.Minute},
 			Do:      host.Do(start),
@@ -99,6 +99,9 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	out["status.running"] = api.Bool(running)
 	if fence != "" {
 		out["status.fence"] = fence
+	}
+	if in.Fields.Has(FieldTicket) {
+		out["status.setting"] = setting(in.Fields)
 	}
 	if allExited(in.Fields, out) {
 		dirs = nil

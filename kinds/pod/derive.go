@@ -2,9 +2,11 @@ package pod
 
 import (
 	"net/netip"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -100,6 +102,27 @@ func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) s
 	}
 	v.Ask(machine)
 	return StandingGood
+}
+
+// Abandoned reports whether a deleted pod no longer holds up a successor, although its silent machine has not confirmed
+// that it has stopped. That takes the pod's grace, or the departure of its volumes. A pod with a lease is never abandoned,
+// since its successor would get another lease.
+func Abandoned(o *lifecycle.Object, v lifecycle.Cluster) bool {
+	name, placed := o.Field("status.machine")
+	if !o.Deleted || !placed || v.Member(text(name)).Alive {
+		return false
+	}
+	if needs := Volumes(o.Key, o.Fields); len(needs) > 0 {
+		return !slices.ContainsFunc(needs, func(n lifecycle.Need) bool {
+			other, ok := v.Object(n.Key)
+			return !ok || volume.In(v, other).Claim.Machine == text(name)
+		})
+	}
+	if due := v.Member(text(name)).Since.Add(o.Fields.Duration("spec.grace")); v.Now().Before(due) {
+		v.WakeAt(due)
+		return false
+	}
+	return !WaitsForMachine(o.Fields) && o.Fields.String("spec.onLoss") != LossFailover
 }
 
 // startedOnce reports whether a pod has used its ticket, so that it could not start anywhere else.

@@ -201,6 +201,8 @@ var podFields = []api.Field{
 		Doc: "The paths that the image declares as a VOLUME, and that have no mount. Their files are lost when the container restarts."},
 	{Path: "status.mounted", Type: api.TypeStrings, Owner: LoopContainer,
 		Doc: "The volumes with which the containers were started."},
+	{Path: "status.setting", Type: api.TypeString, Owner: LoopContainer,
+		Doc: "A hash of the machine and the volumes with which a job's pod was started. The pod fails if they change."},
 	{Path: "status.fence", Type: api.TypeInt, Owner: LoopContainer,
 		Doc: "The fencing token of a leased pod. It increases each time another machine gets the lease. Containers read it from STARLING_FENCE."},
 	{Path: "status.running", Type: api.TypeBool, Owner: LoopContainer,

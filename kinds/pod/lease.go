@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -53,19 +54,29 @@ func Leases(status api.Fields) map[string]uint64 {
 // FieldTicket is the field by which a parent lets a pod start at most once.
 const FieldTicket = "spec.parent.ticket"
 
-// ExitUnknown is the exit code of the containers of a pod whose ticket another start has.
+// ExitUnknown is the exit code of the containers of a pod whose ticket another start has used.
 const ExitUnknown = -1
 
 // TicketID returns the ID of the lease that is a pod's ticket.
 func TicketID(podID string) string { return podID + "-ticket" }
 
-// redeem waits for the pod's ticket, if it needs one. It returns the outputs for a pod that must not start.
+// setting identifies the machine and the data with which a pod runs. If that changes, its containers would start again.
+func setting(reads api.Fields) string {
+	return api.Str(config.Version(fmt.Sprint(reads["status.machine"], reads.Sub("status.volumes"), reads.Sub("status.leases"))))
+}
+
+// redeem waits for the pod's ticket, if it needs one. It returns the outputs for a pod that must not start. The voters
+// forget old tickets, so a start that the log knows counts first.
 func redeem(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	leaser, ok := h.(host.Leaser)
 	if !ok || in.Done || !in.Fields.Has(FieldTicket) {
 		return nil, nil
 	}
-	if l, err := leaser.Leases().Await(ctx, TicketID(in.ID)); err != nil || !l.Taken {
+	if len(in.Previous) > 0 && in.Previous["status.setting"] != setting(in.Fields) {
+		if err := stop(ctx, h, in); err != nil || allExited(in.Fields, in.Previous) {
+			return in.Previous, err
+		}
+	} else if l, err := leaser.Leases().Await(ctx, TicketID(in.ID)); err != nil || !l.Taken {
 		return nil, err
 	}
 	out := lifecycle.Outputs{"status.running": "false"}

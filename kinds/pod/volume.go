@@ -223,7 +223,7 @@ func asUser(o *lifecycle.Object) volume.User {
 		u.Demand += fmt.Sprintf("%x", r.Reads)
 	}
 	if r := o.Results["container"]; r.Phase != lifecycle.PhaseUndone {
-		u.Runs, u.Unguarded = r.Executor, r.Outputs.Bool("status.running") && !r.Outputs.Has("status.fence")
+		u.Runs, u.Unguarded = r.Executor, r.Outputs.Has("status.mounted") && !r.Outputs.Has("status.fence")
 	}
 	values := mayUse(o.Fields)
 	for step, applies := range map[string]bool{"schedule": true, "image": true, "objects": len(Required(o.Fields)) > 0, "values": values, "data": values} { // the order has no effect

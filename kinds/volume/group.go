@@ -137,14 +137,15 @@ func (g *group) successor() Request {
 		return s.Request
 	}
 	home := g.c.Member(stay.Machine)
-	if !s.Claim.Leased || !g.lasted(home, cmp.Or(s.Fields.Duration("spec.grace"), defaultGrace)) {
+	due := func(v State) bool { return g.lasted(home, cmp.Or(v.Fields.Duration("spec.grace"), defaultGrace)) }
+	if !s.Claim.Leased || !due(s) {
 		return stay
 	}
 	begun := s.Status.Has("status.silent") && s.Status.String("status.machine") != stay.Machine // the lease makes it safe from then on
 	if g.c.Ask(stay.Machine); !home.Silent && !home.Removed && !begun {
 		return stay
 	}
-	if slices.ContainsFunc(g.volumes, func(v State) bool { return v.Home() == stay.Machine && g.heir(v) == "" }) {
+	if slices.ContainsFunc(g.volumes, func(v State) bool { return v.Home() == stay.Machine && (g.heir(v) == "" || !due(v)) }) {
 		return stay // the pods could not run anyway
 	}
 	if slices.ContainsFunc(g.users, func(u User) bool { return u.Unguarded && u.Runs == stay.Machine }) {
