@@ -136,7 +136,7 @@ func volumeCauses() []cause {
 		}, {
 			name: "backup without keys", kind: "volume", spec: having(`type: directory, snapshot: false, backup: {to: "s3://s3.invalid/b", secret: why-keys}`),
 			stage: beside("secret/why-keys", "generate: {password: 8}"),
-			says:  `: backup on m\d: the secret lacks AWS_ACCESS_KEY_ID`, todo: "peer volume backup",
+			says:  `: backup on m\d: secret/why-keys lacks AWS_ACCESS_KEY_ID`, todo: "peer volume backup",
 		}, {
 			name: "backup without its directory", kind: "volume", spec: having(`type: directory, snapshot: false, backup: {to: /proc/nosuch, secret: why-dir}`),
 			stage: beside("secret/why-dir", "generate: {password: 8}"),
@@ -147,9 +147,11 @@ func volumeCauses() []cause {
 
 func siteCauses() []cause {
 	const service, acme = "select: {app: why-none}, ports: {http: {port: 80}}", `email: a@example.com, directory: "https://127.0.0.1:1/"`
+	taken := having(`hosts: [a.example], to: "why-a:80"`)
 	return []cause{
 		{
-			name: "host taken", kind: "site", spec: having(`hosts: [a.example], to: "why-a:80"`), stage: beside("site/why-first", `hosts: [a.example], to: "why-a:80"`),
+			name: "host taken", kind: "site", stage: func(t *testing.T, c *cluster) { c.remove(t, "site/why-first") },
+			spec: func(key string) string { return join(taken("site/why-first"), taken(key)) }, // a later apply would be refused
 			says: `: routes: requests for a.example go to site/why-first, which names this host, too`, todo: "Remove the host",
 		}, {
 			name: "certificate missing", kind: "site", spec: having(`hosts: [b.example], to: "why-b:80", tls: {secret: why-nosuch}`),

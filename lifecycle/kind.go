@@ -21,6 +21,8 @@ type Kind struct {
 	Uses func(spec api.Fields, source api.Key, changed func(name string) bool) []string
 	// Needs returns the volumes that an object with a spec needs. Optional.
 	Needs func(api.Key, api.Fields) []Need
+	// Exclusive is the path of a list whose entries no two objects of the kind may share. Optional.
+	Exclusive string
 	// Works reports whether an object is up for those that depend on it. By default, it has to have converged.
 	Works func(o *Object, converged bool) bool
 	// Rollout lets an object run two revisions at once. Optional.
@@ -42,6 +44,8 @@ type Rollout struct {
 	// Percent and Paused are the paths of the fields that say how far the newest revision is rolled
 	// out. The rest runs the previous revision.
 	Percent, Paused string
+	// Pace tells people how fast the children of an object with a spec change. It is nil if they never change.
+	Pace func(spec api.Fields) string
 }
 
 // MachineOf returns the machine that the object's steps run on, or "" if it has none. For an object that describes a

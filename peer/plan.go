@@ -1,10 +1,13 @@
 package peer
 
 import (
+	"fmt"
 	"maps"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/registry"
 )
@@ -56,9 +59,45 @@ func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
 		if p.Outcome.Result != "unchanged" {
 			p.Moves = c.moves(edit.Key, together)
 			p.Concerns = append(c.impact(next, edit), c.effectsOnUsers(edit.Key, p.Diff)...)
+			p.Concerns = append(p.Concerns, c.effectsOnChildren(next, ch, p.Diff, together)...)
 		}
 	}
 	return plans, nil
+}
+
+// effectsOnChildren describes the rollout of an edit, by the plan for one of the children.
+func (c *Core) effectsOnChildren(next preview, ch *change, diff []api.FieldDiff, together map[api.Key]*lifecycle.Object) (list []string) {
+	r := ch.kind.Rollout
+	if r == nil || r.Pace == nil || ch.goal != api.TargetReady || !slices.ContainsFunc(diff, func(d api.FieldDiff) bool { return r.Covers(d.Path) }) {
+		return nil
+	}
+	children := slices.DeleteFunc(c.Cluster(nil).Children(ch.before, ch.kind.Table.Parent), func(s lifecycle.ChildState) bool { return s.Object.Deleted })
+	if len(children) == 0 {
+		return nil
+	}
+	before := children[max(slices.IndexFunc(children, func(s lifecycle.ChildState) bool { return s.Ready }), 0)].Object
+	kind, after := next.Kinds[before.Key.Kind].Kind, *before
+	spec := before.Fields.Clone()
+	maps.DeleteFunc(spec, func(path, _ string) bool {
+		return r.Covers(path) && !api.Below(path, api.ParentPath) || path == podkind.FieldPins
+	})
+	for path, value := range ch.after.Fields { // the order has no effect
+		if r.Covers(path) {
+			spec[path] = value
+		}
+	}
+	after.Fields, after.Rev = kind.Effective(spec), after.Rev+1
+	steps, _ := c.engine.Plan(&kind, before, &after, c.engine.GoalOf(&kind, after.Fields), together)
+	effect := "keep running"
+	for _, s := range steps {
+		switch {
+		case s.Blocked != "":
+			list = append(list, "a changed pod would wait: "+s.Blocked)
+		case s.Step == "container" && s.Action != "stay":
+			effect = "restart"
+		}
+	}
+	return append(list, fmt.Sprintf("the containers of its pods (%d) %s; %s", len(children), effect, r.Pace(ch.after.Fields)))
 }
 
 // change is an object before and after an edit.

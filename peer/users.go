@@ -68,3 +68,28 @@ func (c *Core) rejectDeletionInUse(edits []Edit) *api.Error {
 	}
 	return nil
 }
+
+// rejectTakeover refuses to give an object an exclusive entry that another one has and keeps.
+func (w *writes) rejectTakeover(edits []Edit) *api.Error {
+	for _, e := range edits {
+		path := w.c.engine.Builtin(e.Key.Kind).Exclusive
+		if !e.Fields.Has(path) {
+			continue
+		}
+		now, then := w.after(e)
+		for _, o := range w.c.Objects(e.Key.Kind) {
+			kept := o.Fields
+			if i := slices.IndexFunc(edits, func(other Edit) bool { return other.Key == o.Key }); i >= 0 {
+				if _, kept = w.after(edits[i]); edits[i].Kind == EditDelete {
+					continue
+				}
+			}
+			for _, entry := range o.Fields.Strings(path) {
+				if !o.Deleted && slices.Contains(then.Strings(path), entry) && slices.Contains(kept.Strings(path), entry) && !slices.Contains(now.Strings(path), entry) {
+					return api.Errorf(api.AlreadyExists, "%s: %s is in %s of %s already; remove it there first", e.Key, entry, path, o.Key)
+				}
+			}
+		}
+	}
+	return nil
+}

@@ -268,3 +268,47 @@ func TestASilentMachineDoesNotProlongATrial(t *testing.T) {
 		t.Error(c.deployment(1).Object.Status())
 	}
 }
+
+func TestASiteCannotTakeTheHostOfAnother(t *testing.T) {
+	site := func(name, host string) string {
+		return fmt.Sprintf("---\n{kind: Site, name: %s, spec: {hosts: [%s], to: \"web:80\"}}\n", name, host)
+	}
+	c := newCluster(t, 1)
+	c.run(3 * time.Second)
+	c.mustApply(1, site("shop", "shop.example"))
+	if a := c.apply(1, site("aaa", "shop.example")); a.Err == nil || !strings.Contains(a.Err.Message, "site/shop") {
+		t.Errorf("got %v", a.Err)
+	}
+	c.mustApply(1, site("aaa", "shop.example")+site("shop", "old.example"))
+}
+
+func TestPlanOfADeploymentCoversItsPods(t *testing.T) {
+	const spec = `{kind: Deployment, name: web, spec: {replicas: 3, %s containers: {app: {image: localhost/hello:1, env: {A: "%s"}}}}}`
+	c := newCluster(t, 1)
+	c.run(3 * time.Second)
+	c.mustApply(1, fmt.Sprintf(spec, "", "a"))
+	c.run(10 * time.Second)
+	for want, text := range map[string]string{
+		"its pods (3) restart; 1 more may run": fmt.Sprintf(spec, "", "b"),
+		"its pods (3) keep running":            fmt.Sprintf(spec, "labels: {a: b},", "a"),
+		"secret/nosuch, which does not exist":  fmt.Sprintf(spec, "", "${secret/nosuch:a}"),
+	} {
+		if plans, err := c.cores[0].core.Plan("user:alice", c.edits(1, text)); err != nil || !strings.Contains(fmt.Sprint(plans[0].Concerns), want) {
+			t.Errorf("got %q, %v; want %q", plans[0].Concerns, err, want)
+		}
+	}
+}
+
+func TestADeploymentWhosePodHasCompletedIsUp(t *testing.T) {
+	for exit, up := range map[uint32]bool{0: true, 3: false} {
+		c := newCluster(t, 1)
+		c.cores[0].host.exit = &exit
+		c.run(3 * time.Second)
+		c.mustApply(1, "{kind: Deployment, name: setup, spec: {restart: never, containers: {app: {image: localhost/hello:1}}}}")
+		c.run(10 * time.Second)
+		c.mustApply(1, "{kind: Pod, name: web, spec: {restart: never, dependsOn: [deployment/setup], containers: {app: {image: localhost/hello:1}}}}")
+		if c.run(10 * time.Second); (c.starts() == 2) != up {
+			t.Errorf("after exit code %d, there were %d starts", exit, c.starts())
+		}
+	}
+}

@@ -20,7 +20,7 @@ func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
 		Table: table,
 		Targets: []lifecycle.Target{
-			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod runs its revision and is ready."},
+			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod runs its revision and is ready, or has completed."},
 			{Name: api.TargetStopped, Goal: true, Doc: "There are no pods."},
 		},
 		Loops:   []lifecycle.Loop{pods(), service.Address("spec.containers.*.ports", hasPorts)},
@@ -28,7 +28,7 @@ func Kind() lifecycle.Kind {
 		Uses:    pod.Effects,
 		Needs:   volumes,
 		Works:   works,
-		Rollout: &lifecycle.Rollout{Covers: own.Covers, Percent: FieldPercent, Paused: FieldPaused},
+		Rollout: &lifecycle.Rollout{Covers: own.Covers, Percent: FieldPercent, Paused: FieldPaused, Pace: pace},
 	}
 }
 
@@ -80,6 +80,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	deriveAwaited(o, v, fields)
 	machines := deriveMachines(o, v, fields)
 	children, templates := v.Children(o, LoopDeployment), map[string]bool{}
+	children = slices.DeleteFunc(children, func(c lifecycle.ChildState) bool { return pod.Abandoned(c.Object, v) })
 	for i, c := range children {
 		slot := int(c.Object.Fields.Int("spec.parent.slot"))
 		if o.Fields.Bool("spec.perMachine") || c.Object.Fields.Has(pod.FieldMachine) {
@@ -94,6 +95,9 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 		if fields.Has(awaited) && exempt(o, c) {
 			fields[at+".exempt"] = "true"
+		}
+		if _, code := pod.FailedExit(c.Object.Results["container"].Outputs); code == 0 && !c.Object.Deleted && pod.Finished(c.Object, v) {
+			fields[at+".completed"] = "true"
 		}
 		fields[at+".template"] = api.Str(podset.Hash(c.Object.Fields))
 		fields[at+".state"] = api.Str(c.String())
@@ -167,16 +171,7 @@ type deployment struct {
 // managePods decides which pods should exist, within the bounds of the rollout.
 func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
 	d := newDeployment(in)
-	b := bounds{
-		replicas: int(replicasOf(in.Fields)), surge: int(in.Fields.Int("spec.surge")),
-		unavailable: int(in.Fields.Int("spec.unavailable")),
-	}
-	if d.keepsData() { // an additional pod would begin with empty volumes, or be a second writer
-		b.surge, b.unavailable = 0, max(b.unavailable, 1)
-	}
-	if in.Fields.Bool("spec.perMachine") {
-		b.surge, b.unavailable = 0, max(b.unavailable, 1)+int(in.Fields.Int("machines.silent"))
-	}
+	b := boundsOf(in.Fields, d.keepsData())
 	paused, trial := in.Fields.Bool(FieldPaused), d.try(v.Now())
 	// Pods return only once the failure is recorded. It would vanish with them.
 	back := trial.Has("failure") && in.Fields.Bool("revisions.trial") && slices.Contains(d.want, d.newest)
@@ -356,14 +351,14 @@ func (d *deployment) wanted(s slot) string {
 }
 
 // unfinished returns what is missing, or nil if exactly the desired pods run. If the deployment is
-// paused, pods may run any revision.
+// paused, pods may run any revision. A pod that has completed has done its part.
 func (d *deployment) unfinished(paused bool) error {
 	good, beyond := 0, 0
 	for _, s := range d.slots {
 		switch {
 		case s.index >= len(d.want):
 			beyond++
-		case s.serving && d.running[s.index] && (paused || s.template == d.want[s.index]):
+		case (s.serving && d.running[s.index] || d.in.Fields.Bool(fmt.Sprint("children.", s.index, ".completed"))) && (paused || s.template == d.want[s.index]):
 			good++
 		}
 	}

@@ -2,7 +2,11 @@ package deployment
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
 )
 
 // slot is one pod of a deployment, as its executor sees it.
@@ -16,6 +20,28 @@ type slot struct {
 // bounds limit how many pods a rollout may add or take out of service.
 type bounds struct {
 	replicas, surge, unavailable int
+}
+
+func boundsOf(f api.Fields, keepsData bool) bounds {
+	b := bounds{replicas: int(replicasOf(f)), surge: int(f.Int("spec.surge")), unavailable: int(f.Int("spec.unavailable"))}
+	if keepsData || f.Bool("spec.perMachine") { // an additional pod would begin with empty volumes, or be a second writer
+		b.surge, b.unavailable = 0, max(b.unavailable, 1)+int(f.Int("machines.silent"))
+	}
+	return b
+}
+
+// pace implements [lifecycle.Rollout.Pace].
+func pace(f api.Fields) string {
+	b := boundsOf(f, pod.HasVolumes(f))
+	switch percent := f.Int(FieldPercent); {
+	case f.Bool(FieldPaused):
+		return "no pod changes while the rollout is paused"
+	case percent < 100:
+		return fmt.Sprintf("the rollout stops at %d%%", percent)
+	case b.surge == 0:
+		return fmt.Sprintf("%d at a time may be unavailable", b.unavailable)
+	}
+	return fmt.Sprintf("%d more may run meanwhile, and %d may be unavailable", b.surge, b.unavailable)
 }
 
 // move is one change: it removes the slot's pod, or sets the pod's template and creates the pod if

@@ -24,8 +24,9 @@ func Kind() lifecycle.Kind {
 		Targets: []lifecycle.Target{
 			{Name: api.TargetReady, Goal: true, Requires: []string{"routes", "certificate"}, Doc: "Every machine serves the site, it has its certificate, and the services of its routes exist."},
 		},
-		Loops:  []lifecycle.Loop{sites()},
-		Derive: derive,
+		Loops:     []lifecycle.Loop{sites()},
+		Exclusive: "spec.hosts",
+		Derive:    derive,
 		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
 			if source == secret.Key(source.Namespace, f.String("spec.tls.secret")) && changed("pem") {
 				return []string{"new connections get the new certificate"}
@@ -85,13 +86,17 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 			fields["ordered"] = s.Fields[CertificateField]
 		}
 	}
-	for _, other := range v.Objects("Site") {
+	hosts := func(o *lifecycle.Object) []string {
+		return v.Cached(o, func() any { return o.Fields.Strings("spec.hosts") }).([]string)
+	}
+	v.Follow(api.Key{Kind: table.Name})
+	for _, other := range v.Objects(table.Name) {
 		if other.Deleted || other.Key.Compare(o.Key) >= 0 {
 			continue
 		}
-		for _, h := range other.Fields.Strings("spec.hosts") {
-			if at := api.Child("taken", h); slices.Contains(o.Fields.Strings("spec.hosts"), h) && !fields.Has(at) {
-				fields[at] = api.Str(other.Key.String())
+		for _, h := range hosts(other) {
+			if slices.Contains(hosts(o), h) && !fields.Has(api.Child("taken", h)) {
+				fields[api.Child("taken", h)] = api.Str(other.Key.String())
 			}
 		}
 	}

@@ -1,0 +1,187 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes/record"
+)
+
+// scenario is a calm cluster in which a test causes the faults.
+type scenario struct {
+	*World
+	t   *testing.T
+	log *strings.Builder
+}
+
+const (
+	plain    = `containers: {app: {image: "localhost/hello:1"}}`
+	mounting = `containers: {app: {image: "localhost/hello:1", mounts: {data: {volume: data, path: /data}}}}`
+	waiting  = "{kind: Volume, name: data, spec: {copies: 1}}\n---\n"
+	failing  = "{kind: Volume, name: data, spec: {copies: 1, every: 10s, onLoss: failover}}\n---\n"
+)
+
+func newScenario(t *testing.T, machines int, specs string) scenario {
+	w, err := newWorld(Config{Seed: 7, Peers: machines, Duration: time.Minute, Calm: true}, hooks{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := scenario{w, t, &strings.Builder{}}
+	w.trace.out = s.log
+	for _, m := range w.machines {
+		m.start()
+	}
+	w.runFor(2 * warmUp)
+	s.apply(w.machines[0], specs)
+	return s
+}
+
+func (s scenario) write(at *machine, edits ...peer.Edit) {
+	s.people.ask(at, "edit", "user:alice", func(peer.Answer) {}, edits)
+	s.runFor(15 * time.Second)
+}
+
+func (s scenario) apply(at *machine, text string) {
+	specs, err := kinds.Catalog().ParseYAML("specs", []byte(text))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var edits []peer.Edit
+	for _, spec := range specs {
+		edits = append(edits, peer.Edit{Kind: peer.EditApply, Key: spec.Key, Fields: spec.Fields})
+	}
+	s.write(at, edits...)
+}
+
+func (s scenario) request(at *machine, r volume.Request) {
+	v := volumeOn(at)
+	s.write(at, peer.Edit{Kind: peer.EditPatch, Key: v.Key, Fields: api.Fields{volume.FieldRequest: v.Ask(r)}})
+}
+
+// hosts returns the machine of each running pod.
+func (s scenario) hosts() (list []*machine) {
+	for _, m := range s.machines {
+		for _, in := range m.host.pods {
+			if in.runs() {
+				list = append(list, m)
+			}
+		}
+	}
+	return list
+}
+
+func (s scenario) other(than *machine) *machine {
+	return s.running()[slices.IndexFunc(s.running(), func(m *machine) bool { return m != than })]
+}
+
+// want checks after a while how many pods run, and how often any has started.
+func (s scenario) want(running, starts int) {
+	s.t.Helper()
+	if s.runFor(3 * time.Minute); s.violation != nil {
+		s.t.Fatal(s.violation)
+	}
+	if n := strings.Count(s.log.String(), " runs app"); len(s.hosts()) != running || n != starts {
+		s.t.Errorf("%d pods run after %d starts; want %d and %d", len(s.hosts()), n, running, starts)
+	}
+}
+
+func TestJobDoesNotStartAgain(t *testing.T) {
+	for name, disturb := range map[string]func(scenario, *machine){
+		"its machine is removed": func(s scenario, m *machine) {
+			m.cutPower()
+			s.runFor(5 * time.Second)
+			s.removeAt(s.other(m), m, func() { m.gone, m.removed = true, true; s.check.damaged(m); s.net.changed() })
+		},
+		"the voters change": func(s scenario, m *machine) {
+			for range 2 {
+				s.join()
+				s.runFor(time.Minute)
+			}
+			m.cutPower()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScenario(t, 5, "{kind: Job, name: app, spec: {"+plain+"}}")
+			s.runFor(time.Minute)
+			disturb(s, s.hosts()[0])
+			s.want(0, 1)
+		})
+	}
+}
+
+func TestJobDoesNotStartOnRestoredData(t *testing.T) {
+	s := newScenario(t, 3, waiting+"{kind: Job, name: app, spec: {"+mounting+"}}")
+	m := s.hosts()[0]
+	s.request(m, volume.Request{Machine: m.name, From: m.host.volumes.Record(volumeOn(m).Key).Add("", record.Aside).Name})
+	s.want(0, 1)
+}
+
+func TestDeploymentStartsAgainWhileItsMachineIsDead(t *testing.T) {
+	for name, tt := range map[string]struct {
+		volume, fields string
+		running        int
+	}{
+		"no volume": {"", plain, 1}, "failover": {failing, mounting, 1}, "its volume waits": {waiting, mounting, 0},
+		"it waits": {"", "onLoss: wait, " + plain, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			spec := tt.volume + "{kind: Deployment, name: app, spec: {replicas: %d, " + tt.fields + "}}"
+			s := newScenario(t, 3, fmt.Sprintf(spec, 1))
+			m := s.hosts()[0]
+			m.cutPower()
+			s.apply(s.other(m), fmt.Sprintf(spec, 0))
+			s.apply(s.other(m), fmt.Sprintf(spec, 1))
+			s.want(tt.running, 1+tt.running)
+			m.start()
+			s.want(1, 2)
+		})
+	}
+}
+
+func TestRolloutPassesADeletedPodOfADeadMachine(t *testing.T) {
+	const spec = "{kind: Deployment, name: app, spec: {replicas: %d, hostname: %s, " + plain + "}}"
+	s := newScenario(t, 3, fmt.Sprintf(spec, 3, "old"))
+	last := s.machines[0].core.Objects("Pod")[2].Status().String("status.machine")
+	m := s.machines[last[1]-'1']
+	m.cutPower()
+	s.apply(s.other(m), fmt.Sprintf(spec, 2, "old"))
+	s.apply(s.other(m), fmt.Sprintf(spec, 2, "new"))
+	s.want(2, 4) // the surge pod is the fourth
+}
+
+// One of two containers has ended, and the other one writes without a guard.
+func TestNoFailoverFromAPartlyRunningPod(t *testing.T) {
+	const spec = `{kind: Pod, name: app, spec: {restart: on-failure, volumes: {data: {copies: 1, onLoss: %s}},
+  containers: {app: {image: "localhost/%s:1", mounts: {data: {path: /data}}}, setup: {image: "localhost/hello:1"}}}}`
+	s := newScenario(t, 3, fmt.Sprintf(spec, "wait", "hello"))
+	m := s.hosts()[0]
+	for _, in := range m.host.pods {
+		m.host.exit(in, in.containers["setup"], 0)
+	}
+	s.runFor(10 * time.Second)
+	s.apply(m, fmt.Sprintf(spec, "failover", "missing"))
+	s.net.block(map[int]bool{m.index: true}, false)
+	s.apply(s.other(m), fmt.Sprintf(spec, "failover", "hello"))
+	if s.runFor(3 * time.Minute); s.violation != nil {
+		t.Error(s.violation)
+	}
+}
+
+func TestVolumesOfAPodFailOverTogether(t *testing.T) {
+	s := newScenario(t, 3, failing+`{kind: Deployment, name: app, spec: {grace: 10m, volumes: {own: {copies: 1, onLoss: failover}},
+  containers: {app: {image: "localhost/hello:1", mounts: {data: {volume: data, path: /data}, own: {path: /own}}}}}}`)
+	m := s.hosts()[0]
+	m.cutPower()
+	s.runFor(2 * time.Minute)
+	m.start()
+	if s.want(1, 2); strings.Contains(s.log.String(), "continues from copy") {
+		t.Error("one volume went back to its copy, although the pod had to wait for the other one")
+	}
+}
