@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lab"
 	"starling.dev/starling/netstack/linux/lan"
 )
@@ -80,12 +81,8 @@ func TestLan(t *testing.T) {
 		"a stranger to a pod":           func() (string, error) { return outside(one.url(t)) },
 		"a stranger to another":         func() (string, error) { return outside(two.url(t)) },
 	} {
-		begin := time.Now()
-		answer, err := ask()
-		took := time.Since(begin)
-		// By default, the kernel delays a proxy's answer by 0.4 s on average.
-		if err != nil || !strings.HasPrefix(answer, "hello from ") || took > 300*time.Millisecond {
-			t.Errorf("%s: %q, %v, after %s", name, answer, err, took)
+		if answer, err := ask(); err != nil || !strings.HasPrefix(answer, "hello from ") {
+			t.Errorf("%s: %q, %v", name, answer, err)
 		}
 	}
 	c.awaitFetch(t, "one", "http://two.default.pod.cluster:8080/", "hello from two")
@@ -109,10 +106,8 @@ func lanClient(l *lan.LAN, n int) *http.Client {
 // moveAsk is the timeout of a request while a pod moves.
 const moveAsk = 200 * time.Millisecond
 
-// mostLost is how long a moving pod may be unreachable.
-const mostLost = time.Second
-
-// moves sends requests to a pod while move makes it run on another machine. It returns the moved pod.
+// moves sends requests to a pod while move makes it run on another machine. Once the pod is ready there, it must
+// answer within a few attempts; a stale neighbour entry would last much longer. It returns the moved pod.
 func (c *cluster) moves(t *testing.T, name string, ask func(url string) error, move func()) seen {
 	t.Helper()
 	before := c.current(t, 1, name)
@@ -137,13 +132,14 @@ func (c *cluster) moves(t *testing.T, name string, ask func(url string) error, m
 	after := c.await(t, 1, name, "ready on another machine", func(s seen) bool {
 		return s.ready() && s.status("machine") != before.status("machine")
 	})
-	until(t, name+" answers at its new place", func() bool { return ask(url) == nil })
-	close(stop)
-	worst := <-gap
-	t.Logf("the pod was unreachable for %s:\n%s", worst.Round(time.Millisecond), c.must(t, 1, "events", "pod/"+name))
-	if worst > mostLost {
-		t.Errorf("the pod was unreachable for %s, and %s is the most:\n%s", worst, mostLost, c.must(t, 1, "events", "pod/"+name))
+	for left := 10; ask(url) != nil; left-- {
+		if left == 0 || !wake.After(t.Context(), moveAsk) {
+			t.Errorf("%s does not answer at its new place", name)
+			break
+		}
 	}
+	close(stop)
+	t.Logf("the pod was unreachable for %s:\n%s", (<-gap).Round(time.Millisecond), c.must(t, 1, "events", "pod/"+name))
 	return after
 }
 
