@@ -45,5 +45,5 @@ func TestBalanceAndCrashingRollout(t *testing.T) {
 	says(t, c.ask(t, 1, "", "machine", "balance").String(), "No pod needs to move")
 
 	c.apply(t, 1, "alice", spec("--listen=, --exit-after=100ms, --exit-code=3"))
-	refuses(t, c.ask(t, 1, "", "wait", "deployment/even"), "revision 2 failed, so the pods are back at revision 1", "exited with code 3")
+	refuses(t, c.ask(t, 1, "", "wait", "deployment/even"), "revision 2 failed, so the pods are back at revision 1", "exited with code 3", "hello: ")
 }

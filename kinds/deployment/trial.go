@@ -68,8 +68,11 @@ func proven(trial api.Fields) bool { return succeeded(trial) || trial.Has("prove
 func deriveTrouble(c lifecycle.ChildState, at string, f api.Fields) {
 	s := c.Trouble
 	if !slices.Contains([]string{"", api.ObjectNotUp, api.NoMajority, api.EntriesSpent, api.RuntimeUnavailable}, s.Code) {
-		line, _, _ := strings.Cut(s.Message, "; its last lines")
-		f[at+".trouble"], f[at+".crashes"] = api.Str(fmt.Sprintf("%s: %.300s", c.Object.Key, line)), api.Bool(s.Step == "container" && s.Result.Failures >= crashes)
+		line, output, ok := strings.Cut(s.Message, "; its last lines:")
+		if line = fmt.Sprintf("%s: %.300s", c.Object.Key, line); ok { // the logs go with the pod
+			line += "; its last lines:" + strings.ToValidUTF8(output[max(len(output)-1000, 0):], "")
+		}
+		f[at+".trouble"], f[at+".crashes"] = api.Str(line), api.Bool(s.Step == "container" && s.Result.Failures >= crashes)
 	}
 }
 
