@@ -117,7 +117,7 @@ func loopCauses() []cause {
 	return []cause{
 		{
 			name: "step hanging", verdict: "progressing",
-			says: `: nfs:mount has been running on m\d for [\d.]+m?s, and may take until [\d:]+; (it usually takes [\d.]+m?s \(the median of \d+ runs\)|none of the latest runs succeeded)\n`,
+			says: `: nfs:mount has been running on m\d for [\d.]+m?s, and may take until [\d:]+(; it usually takes [\d.]+m?s \(the median of \d+ runs\)|; none of the latest runs succeeded)?\n`,
 			todo: "Check the program of loop nfs on m", step: "nfs:mount is running on m",
 		}, {
 			name: "step timed out",

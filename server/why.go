@@ -138,11 +138,10 @@ func silent(c *peer.Core, s engine.Seen) (sentence, fix string) {
 // hangs from a slow one.
 func running(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix string) {
 	sentence = fmt.Sprintf("%s: %s has been running on %s for %s, and may take until %s", s.Object.Key, st.Step, st.Machine, ago(st.Since), clock(st.Until))
-	switch usual := c.Timing(s.Object.Key.Kind, st.Step); {
-	case usual.Runs == usual.Failures:
-		sentence += "; none of the latest runs succeeded"
-	default:
+	if usual := c.Timing(s.Object.Key.Kind, st.Step); usual.Runs > usual.Failures {
 		sentence += fmt.Sprintf("; it usually takes %s (the median of %d runs)", took(usual.Worked.P50), usual.Runs)
+	} else if usual.Runs > 0 {
+		sentence += "; none of the latest runs succeeded"
 	}
 	if loop, _, custom := strings.Cut(st.Step, ":"); custom {
 		fix = fmt.Sprintf("Check the program of loop %s on %s and the resources that it waits for, or skip the step with %s.", loop, st.Machine, skip(s, st))
