@@ -166,7 +166,7 @@ var codes = []Code{
 	{VolumeLost, "The latest data of a volume is on no machine of the cluster.", "Mount its disk if that is missing. Otherwise continue from a backup with `peer volume restore`, or from other data with `peer volume recover`."},
 	{VolumeMissing, "A volume that the pod names does not exist.", "Create it with `peer apply`, or bring a deleted one back with `peer rollback`. For one in spec.volumes, apply the pod's or deployment's spec again."},
 	{VolumeUnplaced, "No machine fits the pods of a volume, so it can't move or get a copy.", "Add or resume a machine, or ask for less in the spec of the pods."},
-	{VolumesElsewhere, "The pod's volumes are on a machine that can't run it.", "They move by themselves if another machine fits; `peer volume ls` shows the progress."},
+	{VolumesElsewhere, "The pod's volumes are on a machine that can't run it.", "They move by themselves if their machine works and another one fits; `peer volume ls` shows the progress. If their machine is lost, use `peer volume restore` or `peer volume recover`."},
 	{WrongCluster, "The token or the peer belongs to another cluster.", "Use a token of the cluster at that address."},
 	{WrongOwner, "The field has another owner.", "Find the owner with `peer explain`, and edit a field that the owner reads."},
 }

@@ -88,6 +88,9 @@ func (v *evaluator) conclude() {
 	e.Gone = e.Goal == Deleted && e.Verdict == Converged && len(e.Run) == 0 && v.strays == 0
 }
 
+// FieldEnded is the derived field of an object that has done its work, and no longer depends on its machine.
+const FieldEnded = "ended"
+
 // silentMachine reports whether the object's steps run on a machine that does not answer. Nothing
 // recorded about them is certain then.
 func (v *evaluator) silentMachine() bool {
@@ -96,7 +99,7 @@ func (v *evaluator) silentMachine() bool {
 		return false
 	}
 	m := v.env.Member(machine)
-	if m.Alive {
+	if _, ended := v.o.Field(FieldEnded); m.Alive || ended {
 		return false
 	}
 	v.eval.Silent, v.eval.SilentSince = machine, m.Since

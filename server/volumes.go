@@ -132,7 +132,7 @@ func volumeFaults(c *peer.Core, seen engine.Seen) (faults []*apiv1.Fault) {
 // silentVolume says what happens to a volume whose machine is silent.
 func silentVolume(o *lifecycle.Object) (sentence, fix string) {
 	if v := volume.Of(o); v.Claim.Leased && v.Status.Has("status.copied") {
-		return "; it fails over after its grace, if a majority of the voters agrees and all volumes of its pods have a reachable copy", remedy(api.MachineSilent)
+		return "; it fails over after its grace, if a majority of the voters agrees, all volumes of its pods have a reachable copy, and another machine fits the pods", remedy(api.MachineSilent)
 	}
 	return "; its data is there", "Bring the machine back. If it is lost, continue from a copy with `peer volume recover`, or from a backup with `peer volume restore`."
 }

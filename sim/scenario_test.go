@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
@@ -183,5 +184,60 @@ func TestVolumesOfAPodFailOverTogether(t *testing.T) {
 	m.start()
 	if s.want(1, 2); strings.Contains(s.log.String(), "continues from copy") {
 		t.Error("one volume went back to its copy, although the pod had to wait for the other one")
+	}
+}
+
+func (s scenario) label(m *machine, value string) {
+	s.write(s.running()[0], peer.Edit{Kind: peer.EditPatch, Key: machineKey(m.name), Fields: api.Fields{"spec.labels.data": api.Str(value)}})
+}
+
+const choosy = `{kind: Deployment, name: app, spec: {require: {data: "yes"}, ` + mounting + "}}"
+
+func TestCopyFollowsTheLabelsOfItsPods(t *testing.T) {
+	s := newScenario(t, 3, failing)
+	first := volumeOn(s.machines[0]).Status.Strings("status.copied")[0]
+	for _, m := range s.machines {
+		s.label(m, map[bool]string{true: "yes", false: "no"}[m.name != first])
+	}
+	s.apply(s.machines[0], choosy)
+	if s.want(1, 1); slices.Contains(volumeOn(s.machines[0]).Status.Strings("status.copied"), first) {
+		t.Errorf("the copy is still on %s", first)
+	}
+}
+
+func TestFailoverWaitsForAMachineThatFits(t *testing.T) {
+	s := newScenario(t, 3, failing)
+	for _, m := range s.machines {
+		s.label(m, "yes")
+	}
+	s.apply(s.machines[0], choosy)
+	home := s.hosts()[0]
+	spare := s.machines[volumeOn(home).Status.Strings("status.copied")[0][1]-'1']
+	for _, m := range s.machines {
+		if m != home {
+			s.label(m, "no")
+		}
+	}
+	home.cutPower()
+	if s.want(0, 1); volumeOn(spare).Claim.Term != 1 {
+		t.Fatal("the volume failed over, although its pod could not follow")
+	}
+	third := s.machines[3-home.index-spare.index]
+	s.label(third, "yes")
+	if s.want(1, 2); !strings.Contains(volumeOn(third).Claim.Note, "seconds of writes") {
+		t.Errorf("after the failover and a move, the claim is %+v", volumeOn(third).Claim)
+	}
+}
+
+func TestCompletedPodNeedsNoMachine(t *testing.T) {
+	s := newScenario(t, 3, "{kind: Job, name: app, spec: {"+plain+"}}")
+	m := s.hosts()[0]
+	for _, in := range m.host.pods {
+		m.host.exit(in, in.containers["app"], 0)
+	}
+	s.runFor(10 * time.Second)
+	m.cutPower()
+	if s.want(0, 1); s.other(m).core.List("Pod")[0].Eval.Verdict != lifecycle.Converged {
+		t.Error(steps(s.other(m).core.List("Pod")[0].Eval))
 	}
 }

@@ -101,7 +101,7 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		out["status.fence"] = fence
 	}
 	if in.Fields.Has(FieldTicket) {
-		out["status.setting"] = setting(in.Fields)
+		out["status.setting"] = setting(h, in.Fields)
 	}
 	if allExited(in.Fields, out) {
 		dirs = nil

@@ -30,6 +30,9 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		return fields
 	}
 	fields["machine.standing"] = api.Str(machineStanding(o, machine, v))
+	if Finished(o, v) {
+		fields[lifecycle.FieldEnded] = "true"
+	}
 	deriveProbed(o, fields)
 	if pins, ok := o.Fields[FieldPins]; ok {
 		fields[derivedPins] = pins

@@ -61,18 +61,23 @@ const ExitUnknown = -1
 func TicketID(podID string) string { return podID + "-ticket" }
 
 // setting identifies the machine and the data with which a pod runs. If that changes, its containers would start again.
-func setting(reads api.Fields) string {
-	return api.Str(config.Version(fmt.Sprint(reads["status.machine"], reads.Sub("status.volumes"), reads.Sub("status.leases"))))
+// The prefix tells a machine from an earlier one of its name.
+func setting(h host.Host, reads api.Fields) string {
+	return api.Str(config.Version(fmt.Sprint(h.Facts().OwnPrefix(), reads.Sub("status.volumes"), reads.Sub("status.leases"))))
 }
 
 // redeem waits for the pod's ticket, if it needs one. It returns the outputs for a pod that must not start. The voters
 // forget old tickets, so a start that the log knows counts first.
 func redeem(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
-	leaser, ok := h.(host.Leaser)
-	if !ok || in.Done || !in.Fields.Has(FieldTicket) {
+	if !in.Fields.Has(FieldTicket) {
 		return nil, nil
 	}
-	if len(in.Previous) > 0 && in.Previous["status.setting"] != setting(in.Fields) {
+	leaser, ok := h.(host.Leaser)
+	changed := len(in.Previous) > 0 && in.Previous["status.setting"] != setting(h, in.Fields)
+	if !ok || in.Done && !changed {
+		return nil, nil
+	}
+	if changed {
 		if err := stop(ctx, h, in); err != nil || allExited(in.Fields, in.Previous) {
 			return in.Previous, err
 		}

@@ -49,3 +49,13 @@ func TestGuardEndsWithTheNeedForIt(t *testing.T) {
 }
 
 func (h guardedHost) Await(context.Context, string) (host.Lease, error) { return host.Lease{}, nil }
+
+// After a restore, a new machine may have the name of the one that started the pod.
+func TestJobDoesNotStartOnAnotherMachineOfTheSameName(t *testing.T) {
+	in := kindtest.Inputs(api.Fields{"spec.containers.app.image": `"x"`, FieldTicket: `"rev1-0"`})
+	in.Done, in.Previous = true, api.Fields{"status.running": "true", "status.setting": `"of the old machine"`}
+	out, err := start(context.Background(), guardedHost{kindtest.NewHost(), map[string]bool{}}, in)
+	if _, code := FailedExit(out); code != ExitUnknown {
+		t.Errorf("got %v, %v", out, err)
+	}
+}

@@ -26,6 +26,7 @@ type User struct {
 	// Placed is the pod's machine, and Runs the machine that has its containers.
 	Placed, Runs string
 	Images       []string
+	Require      map[string]string // labels
 	// Demand changes when the pod may fit other machines than before.
 	Demand string
 	// Stuck means that it runs, but could not start anywhere now.
@@ -151,7 +152,35 @@ func (g *group) successor() Request {
 	if slices.ContainsFunc(g.users, func(u User) bool { return u.Unguarded && u.Runs == stay.Machine }) {
 		return stay // it has not restarted since failover was turned on, so it may still write
 	}
+	if !begun && g.nowhere() != "" {
+		return stay
+	}
 	return Request{g.heir(s), host.FromCopy}
+}
+
+// nowhere returns the reason if the pods could not run after a failover, which would then lose writes for nothing.
+// A drained machine runs the pods of its volumes.
+func (g *group) nowhere() string {
+	g.c.Follow(api.Key{Kind: "Machine"})
+	g.c.Follow(api.Key{Kind: "Pod"})
+	if heir := g.heir(g.self); heir == "" || !g.usable(heir, 0) && g.suits(heir) {
+		return ""
+	}
+	_, why := g.fit(Wish{})
+	return why
+}
+
+// suits reports whether a machine has the labels that the pods require.
+func (g *group) suits(machine string) bool {
+	m, ok := g.c.Follow(api.Key{Kind: "Machine", Name: machine})
+	for _, u := range g.users {
+		for label, value := range u.Require { // the order has no effect
+			if ok && !u.Pod.Deleted && m.Fields.String(api.Child("spec.labels", label)) != value {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // heir returns the machine to which a volume can fail over, or "". If no copy was usable, the first one is retried.
@@ -222,7 +251,10 @@ func (g *group) target() (machine, why string) {
 func (g *group) choose() (machine, why string) {
 	home := g.self.Home()
 	if !g.c.Member(home).Alive {
-		return home, ""
+		if why = g.nowhere(); why != "" {
+			why = "it does not fail over, since " + why
+		}
+		return home, why
 	}
 	for _, preferred := range g.preferred() {
 		switch machine, why = g.fit(Wish{Only: preferred}); {
@@ -251,7 +283,7 @@ const sparePatience = 5 * time.Minute
 // spares returns the machines that can go on keeping copies.
 func (g *group) spares() (list []string) {
 	for _, machine := range slices.Concat(g.volumes[0].copies("status.copies"), g.self.copies("status.copies")) {
-		if machine != g.self.Home() && g.usable(machine, sparePatience) && !slices.Contains(list, machine) {
+		if machine != g.self.Home() && g.usable(machine, sparePatience) && g.suits(machine) && !slices.Contains(list, machine) {
 			list = append(list, machine)
 		}
 	}

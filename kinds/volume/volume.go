@@ -123,7 +123,7 @@ var ownFields = []api.Field{
 	{Path: "status.claims.*.change", Type: api.TypeInt, Owner: loopVolume, Doc: "The number of the claim within its generation."},
 	{Path: "status.claims.*.round", Type: api.TypeInt, Owner: loopVolume, Doc: "The last round of a move, until the new home has confirmed it."},
 	{Path: "status.claims.*.leased", Type: api.TypeBool, Owner: loopVolume, Doc: "Whether pods need the volume's lease."},
-	{Path: "status.claims.*.note", Type: api.TypeString, Owner: loopVolume, Doc: "From which data the generation began, unless that was the latest."},
+	{Path: "status.claims.*.note", Type: api.TypeString, Owner: loopVolume, Doc: "From which data the term began, unless that was the latest."},
 	{Path: "status.backup.repository", Type: api.TypeString, Owner: loopBackup, Doc: "The repository, as restic's option --repo takes it."},
 	{Path: "status.backup.opened", Type: api.TypeTime, Owner: loopBackup, Doc: "When the repository was first opened."},
 	{Path: "status.backup.time", Type: api.TypeTime, Owner: loopBackup, Doc: "When the last successful backup began."},

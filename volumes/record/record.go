@@ -147,7 +147,7 @@ func (r *Record) source(volume, from string) *Data {
 	})
 }
 
-// note tells people how a generation began.
+// note tells people how a term began.
 func note(old host.Claim, d *Data, h host.Hold) string {
 	at := d.Time.UTC().Format(time.RFC3339)
 	switch {
@@ -159,9 +159,9 @@ func note(old host.Claim, d *Data, h host.Hold) string {
 	case h.From == host.FromEmpty:
 		return "was emptied"
 	case d.Time.IsZero():
-		return "continues from data that was set aside"
+		return "was set back on request, to data that had been set aside"
 	}
-	return "continues from its data of " + at
+	return "was set back on request, to its data of " + at
 }
 
 func lost(format string, args ...any) error {

@@ -73,7 +73,7 @@ func (r *Record) Give(v host.Volume, round int64, to string, now time.Time) (hos
 		return host.Claim{}, ErrInUse
 	}
 	c := d.Claim
-	c.Machine, c.Generation, c.Change, c.Round, c.Note = to, c.Generation+1, 0, round, ""
+	c.Machine, c.Generation, c.Change, c.Round = to, c.Generation+1, 0, round
 	d.Role, d.Time = Copy, now
 	return r.Learn(v.ID, c), nil
 }
