@@ -66,7 +66,8 @@ func (s *service) inherit(from string) {
 		s.omit("volumes_from", "only the volumes that %s lists in the files are shared", from)
 	}
 	for _, v := range other.Volumes {
-		if v.ReadOnly = v.ReadOnly || mode == "ro"; v.Source == "" {
+		v.ReadOnly = v.ReadOnly || mode == "ro"
+		if v.Source == "" {
 			s.omit("volumes_from", "the volume at %s needs a name to be shared", v.Target)
 		} else if !slices.ContainsFunc(s.in.Volumes, func(own types.ServiceVolumeConfig) bool { return own.Target == v.Target }) {
 			s.in.Volumes = append(s.in.Volumes, v)
@@ -324,7 +325,8 @@ func readFiles(source string) (files, error) {
 			return fmt.Errorf("it has more than %s or %d files", api.FormatBytes(config.MaxUnpacked), config.MaxFiles)
 		}
 		content, err := fs.ReadFile(dir, name)
-		if f.content[name] = string(content); info.Mode()&0o100 != 0 {
+		f.content[name] = string(content)
+		if info.Mode()&0o100 != 0 {
 			f.executable = append(f.executable, name)
 		}
 		f.private = f.private || path.Ext(name) == ".env" || strings.HasPrefix(path.Base(name), ".env.") || bytes.Contains(content, []byte("PRIVATE KEY-----"))

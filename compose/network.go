@@ -105,7 +105,8 @@ func (s *service) names() []string {
 	in := &s.in
 	aliases := map[string][]string{"container_name": {take(&in.ContainerName)}}
 	hostname := take(&in.Hostname)
-	if s.set("spec.hostname", api.Str(hostname)); !strings.Contains(hostname, ".") {
+	s.set("spec.hostname", api.Str(hostname))
+	if !strings.Contains(hostname, ".") {
 		aliases["hostname"] = []string{hostname}
 	}
 	for name, n := range in.Networks {

@@ -43,7 +43,8 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	}
 	for line := range strings.FieldsSeq(api.Fields(old.GetFields()).String(inventoryField)) {
 		key := api.Key{Namespace: p.Namespace}
-		if key.Kind, key.Name, _ = strings.Cut(line, "/"); p.Objects[key] != nil {
+		key.Kind, key.Name, _ = strings.Cut(line, "/")
+		if p.Objects[key] != nil {
 			continue
 		}
 		switch o, err := get(ctx, c, key); {

@@ -217,7 +217,8 @@ func (s *service) health() {
 		Test: s.plain("healthcheck", h.Test...), Retries: int64(value(h.Retries)),
 		Interval: time.Duration(value(h.Interval)), Timeout: time.Duration(value(h.Timeout)), StartPeriod: time.Duration(value(h.StartPeriod)),
 	})
-	if s.set(at+"exec", api.List(p.Exec...)); len(p.Exec) == 0 {
+	s.set(at+"exec", api.List(p.Exec...))
+	if len(p.Exec) == 0 {
 		s.set(at+"fromImage", api.Str(pod.ImageCommand))
 	}
 	s.set(at+"period", api.Duration(p.Period)) // the first probes follow sooner anyway, which start_interval asks for
@@ -240,7 +241,8 @@ func (s *service) restarts() {
 	case never:
 		s.set("spec.restart", api.Str(host.RestartNever))
 	case policy == types.RestartPolicyOnFailure || policy == "" && !s.isServer(s.source.Services[in.Name]):
-		if s.set("spec.restart", api.Str(host.RestartOnFailure)); limited {
+		s.set("spec.restart", api.Str(host.RestartOnFailure))
+		if limited {
 			s.omit("restart", "the number of restarts has no limit")
 		}
 	}

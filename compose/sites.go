@@ -36,7 +36,8 @@ func (s *service) labels() {
 		}
 	}
 	for key, value := range all {
-		switch s.plain("labels."+key, value); {
+		s.plain("labels."+key, value)
+		switch {
 		case slices.Contains(used, key):
 		case strings.HasPrefix(key, "traefik.") || strings.HasPrefix(key, "caddy"):
 			s.omit("labels."+key, "only routes by host and path, without middleware, become a site; see `peer explain site`")

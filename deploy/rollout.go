@@ -37,7 +37,8 @@ func (s Session) RollOut(ctx context.Context, note string, edits []*apiv1.Edit) 
 		if err != nil {
 			return err
 		}
-		if before[client.KeyOf(e.GetKey())] = old.GetObject(); hasPods(e.GetFields()) && !runsLater(e.GetFields()) {
+		before[client.KeyOf(e.GetKey())] = old.GetObject()
+		if hasPods(e.GetFields()) && !runsLater(e.GetFields()) {
 			workloads = append(workloads, e.GetKey())
 		}
 	}

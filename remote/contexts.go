@@ -119,7 +119,8 @@ func (c *Contexts) Remove(name string) error {
 	if _, ok := c.Named[name]; !ok {
 		return unknown(name)
 	}
-	if delete(c.Named, name); c.Current == name {
+	delete(c.Named, name)
+	if c.Current == name {
 		c.Current = Local
 	}
 	return nil

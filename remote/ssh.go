@@ -134,7 +134,8 @@ func (c Context) Client(skipped func(error)) *client.Client {
 			i = (i + int(first.Load())) % len(c.Hosts)
 			conn, err := c.Hosts[i].dial(ctx, c.Cluster)
 			if err == nil {
-				if first.Store(int64(i)); errs != nil {
+				first.Store(int64(i))
+				if errs != nil {
 					skipped(fmt.Errorf("%w\nusing %s instead", errs, c.Hosts[i]))
 				}
 				return conn, nil

@@ -55,7 +55,8 @@ func (c *Cluster) Start(ctx context.Context, files []string) error {
 	if err != nil {
 		return err
 	}
-	if err = c.follow(ctx); ctx.Err() != nil {
+	err = c.follow(ctx)
+	if ctx.Err() != nil {
 		c.Say("The upgrade continues. See `peer upgrade status`, or stop it with `peer upgrade pause`.")
 	}
 	return err

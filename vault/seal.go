@@ -52,7 +52,8 @@ func random(length int64) string {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 	var value []byte
 	for b := make([]byte, 1); int64(len(value)) < min(length, secret.MaxLength); {
-		if rand.Read(b); int(b[0]%64) < len(alphabet) {
+		rand.Read(b)
+		if int(b[0]%64) < len(alphabet) {
 			value = append(value, alphabet[b[0]%64])
 		}
 	}

@@ -106,7 +106,8 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 		if now, err := r.Accept(v, round.Number, round.Purpose); err != nil || now.Name != d.Name {
 			return errors.New("the copy was put to another use meanwhile")
 		}
-		if r.Complete(r.Named(d.Name), v, round.Number, round.Purpose, began); journal == "" {
+		r.Complete(r.Named(d.Name), v, round.Number, round.Purpose, began)
+		if journal == "" {
 			return nil
 		}
 		if err := cmp.Or(os.Rename(journal, k.at("journal")), fsync.Dir(string(k))); err != nil {
@@ -138,7 +139,8 @@ func (n *name) accept(round round) (d *record.Data, to *mirror.Target, err error
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	k := n.disk(d)
-	if to = n.target(k.data(), v.Claim.Version(v.ID)); size > 0 {
+	to = n.target(k.data(), v.Claim.Version(v.ID))
+	if size > 0 {
 		to.Room = lent(size)
 	}
 	if d.Role == record.Partial && os.Remove(k.at("journal")) == nil {

@@ -97,7 +97,8 @@ func (n *name) tidy(passed time.Duration, k Known) error {
 			r.Learn(k.Live.ID, k.Live.Claim)
 		}
 		for _, d := range r.Data {
-			if d.Unwanted += passed; k.keeps(d) == 0 {
+			d.Unwanted += passed
+			if k.keeps(d) == 0 {
 				d.Unwanted = 0
 			} else if d.Unwanted >= k.keeps(d) {
 				expired = append(expired, d.Name)

@@ -141,7 +141,8 @@ func listenLoopback(port uint16) ([]net.Listener, error) {
 	if second, err := net.Listen("tcp", net.JoinHostPort("::1", chosen)); err == nil {
 		listeners = append(listeners, second)
 	} else if errors.Is(err, syscall.EADDRINUSE) { // clients of localhost would reach the other program
-		if first.Close(); port == 0 {
+		first.Close()
+		if port == 0 {
 			return listenLoopback(0)
 		}
 		return nil, fmt.Errorf("listen on port %d of this computer: %w", port, err)

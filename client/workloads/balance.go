@@ -31,7 +31,8 @@ func (s Session) Balance(ctx context.Context, planOnly bool) error {
 				continue // it does not fit there
 			}
 			fmt.Fprintf(s.Out, "%s moves from %s to %s\n", client.KeyOf(p.GetKey()), machineOf(p), to)
-			if p.Status["status.machine"], moved = api.Str(to), true; planOnly {
+			p.Status["status.machine"], moved = api.Str(to), true
+			if planOnly {
 				break
 			}
 			if err := s.move(ctx, p.GetKey(), req); err != nil {

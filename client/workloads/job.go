@@ -47,7 +47,8 @@ func (s Session) Run(ctx context.Context, key *apiv1.Key, follow bool) (exit int
 	if err != nil {
 		return 0, err
 	}
-	if s.Say("%s: %s was requested", client.KeyOf(key), job.Requested(n)); !follow {
+	s.Say("%s: %s was requested", client.KeyOf(key), job.Requested(n))
+	if !follow {
 		return 0, nil
 	}
 	for f := (follower{Session: s, printed: map[string]position{}}); wake.After(ctx, poll); {

@@ -41,7 +41,8 @@ func (s Session) Restart(ctx context.Context, key *apiv1.Key, applied func(*apiv
 		if err != nil {
 			return err
 		}
-		if applied(done); !single && p.GetVerdict() == "converged" {
+		applied(done)
+		if !single && p.GetVerdict() == "converged" {
 			if err := s.awaitSteady(ctx, p.GetKey()); err != nil {
 				return err
 			}

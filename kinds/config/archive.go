@@ -28,7 +28,8 @@ func Pack(files map[string]string, executable []string) string {
 	w := zip.NewWriter(&packed)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		header := &zip.FileHeader{Name: name, Method: zip.Deflate}
-		if header.SetMode(0o644); slices.Contains(executable, name) {
+		header.SetMode(0o644)
+		if slices.Contains(executable, name) {
 			header.SetMode(0o755)
 		}
 		f, _ := w.CreateHeader(header) // no path is too long, and a buffer never fails
@@ -68,7 +69,8 @@ func Unpack(archives map[string]string) (files map[string]string, executable []s
 			if err != nil {
 				return nil, nil, fmt.Errorf("unpack %s: %w", name, err)
 			}
-			if files[f.Name], room = string(content), room-f.UncompressedSize64; f.Mode()&0o100 != 0 {
+			files[f.Name], room = string(content), room-f.UncompressedSize64
+			if f.Mode()&0o100 != 0 {
 				executable = append(executable, f.Name)
 			}
 		}

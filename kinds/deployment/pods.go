@@ -128,7 +128,8 @@ func deriveMachines(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields)
 		if !v.Belongs(m.Key.Name) || m.Fields.String("lifecycle.target") == api.TargetDrained || slices.ContainsFunc(o.Fields.Keys("spec.require"), lacks) {
 			continue
 		}
-		if fields[fmt.Sprint("machines.", len(names))], names = api.Str(m.Key.Name), append(names, m.Key.Name); !v.Member(m.Key.Name).Alive {
+		fields[fmt.Sprint("machines.", len(names))], names = api.Str(m.Key.Name), append(names, m.Key.Name)
+		if !v.Member(m.Key.Name).Alive {
 			silent++
 		}
 	}

@@ -69,7 +69,8 @@ func deriveTrouble(c lifecycle.ChildState, at string, f api.Fields) {
 	s := c.Trouble
 	if !slices.Contains([]string{"", api.ObjectNotUp, api.NoMajority, api.EntriesSpent, api.RuntimeUnavailable}, s.Code) {
 		line, output, ok := strings.Cut(s.Message, "; its last lines:")
-		if line = fmt.Sprintf("%s: %.300s", c.Object.Key, line); ok { // the logs go with the pod
+		line = fmt.Sprintf("%s: %.300s", c.Object.Key, line)
+		if ok { // the logs go with the pod
 			line += "; its last lines:" + strings.ToValidUTF8(output[max(len(output)-1000, 0):], "")
 		}
 		f[at+".trouble"], f[at+".crashes"] = api.Str(line), api.Bool(s.Step == "container" && s.Result.Failures >= crashes)
@@ -125,7 +126,8 @@ func (d *deployment) current() api.Fields {
 func (d *deployment) try(now time.Time) api.Fields {
 	f, t := d.in.Fields, d.current()
 	deadline := t.Time("deadline")
-	if delete(t, "deadline"); t.Has("failure") {
+	delete(t, "deadline")
+	if t.Has("failure") {
 		return t
 	}
 	if !t.Has("complete") && f.Int(FieldPercent) == 100 && len(d.want) > 0 && d.everywhere() {
@@ -142,7 +144,8 @@ func (d *deployment) try(now time.Time) api.Fields {
 		case s.template != d.newest || s.leaving || s.serving && d.running[s.index]:
 		case p.Bool("crashes"), p.Has("trouble") && watched && !now.Before(deadline):
 			delete(t, "deadline")
-			if t["failure"] = p["trouble"]; !t.Has("proven") {
+			t["failure"] = p["trouble"]
+			if !t.Has("proven") {
 				t["rejected"] = f["revisions.newest"]
 			}
 			return t

@@ -150,7 +150,8 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	}
 	for _, child := range c.Children(o, loop) {
 		at, r := api.Child("children", child.Object.Fields.String(pod.FieldTicket)), child.Object.Results["container"]
-		switch f[at+".state"] = api.Str(podActive); {
+		f[at+".state"] = api.Str(podActive)
+		switch {
 		case child.Object.Deleted:
 			f[at+".state"] = api.Str(podLeaving)
 			if r.Executor == "" || r.Phase == lifecycle.PhaseUndone || !c.Member(r.Executor).Alive {

@@ -62,7 +62,8 @@ func manage(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecyc
 	d := &decision{in: in, now: v.Now().Truncate(time.Second), pods: map[string][]string{}, out: lifecycle.Outputs{}}
 	d.load()
 	for _, r := range d.runs {
-		if d.judge(r); r.open() && slices.Contains(in.Fields.Strings(FieldCancel), r.name) {
+		d.judge(r)
+		if r.open() && slices.Contains(in.Fields.Strings(FieldCancel), r.name) {
 			r.state, r.message = Failed, "the run was canceled"
 		}
 	}
@@ -122,7 +123,8 @@ func (d *decision) add(name string, replaces func(*run) bool) {
 	}
 	added := &run{name: name, state: Queued, number: 1}
 	for _, r := range d.runs {
-		if added.number = r.number + 1; r.open() && replaces(r) {
+		added.number = r.number + 1
+		if r.open() && replaces(r) {
 			r.state, r.message = Replaced, ""
 		}
 	}
@@ -158,7 +160,8 @@ func (d *decision) addScheduled() {
 	if f.Bool("spec.manual") || s.Next(d.now).IsZero() {
 		return
 	}
-	if d.out["status.seen.schedule"] = api.Str(f.String("spec.schedule") + " " + f.String("spec.timeZone")); seen.Has("status.skipped") {
+	d.out["status.seen.schedule"] = api.Str(f.String("spec.schedule") + " " + f.String("spec.timeZone"))
+	if seen.Has("status.skipped") {
 		d.out["status.skipped"] = seen["status.skipped"]
 	}
 	if seen["status.seen.schedule"] != d.out["status.seen.schedule"] || misdated(s, next, d.now) {
@@ -167,7 +170,8 @@ func (d *decision) addScheduled() {
 	if !next.After(d.now) {
 		due, overlap := s.Last(next, d.now), f.String("spec.overlap")
 		open := len(slices.DeleteFunc(slices.Clone(d.runs), func(r *run) bool { return !r.open() }))
-		if next = s.Next(due); f.String("spec.missed") == "skip" && d.now.Sub(due) > punctual || overlap == "skip" && open > 0 || open > maxQueued {
+		next = s.Next(due)
+		if f.String("spec.missed") == "skip" && d.now.Sub(due) > punctual || overlap == "skip" && open > 0 || open > maxQueued {
 			d.out["status.skipped"] = api.Time(due)
 		} else {
 			d.add(due.Format("20060102t1504"), func(*run) bool { return overlap == "replace" })
@@ -219,7 +223,8 @@ func (d *decision) judge(r *run) {
 			return
 		}
 	}
-	if r.message = fmt.Sprintf("%d of %d pods have succeeded", done, f.Int("spec.completions")); done == f.Int("spec.completions") {
+	r.message = fmt.Sprintf("%d of %d pods have succeeded", done, f.Int("spec.completions"))
+	if done == f.Int("spec.completions") {
 		r.state = Succeeded
 	} else if f.Has("spec.deadline") && d.reached(r.started.Add(f.Duration("spec.deadline"))) {
 		r.state, r.message = Failed, "it did not finish within its deadline of "+f.String("spec.deadline")
@@ -274,7 +279,8 @@ func (d *decision) key(ticket string) api.Key { return podset.Key(d.in.Key, d.in
 
 func (d *decision) write(r *run, index, attempt int64) {
 	spec, t := podSpec(d.in.Fields), ticket(r, index, attempt)
-	if spec[pod.FieldTicket] = api.Str(t); d.in.Fields.Has("pins") {
+	spec[pod.FieldTicket] = api.Str(t)
+	if d.in.Fields.Has("pins") {
 		spec[pod.FieldPins] = d.in.Fields["pins"]
 	}
 	for _, name := range spec.Keys("spec.containers") {
@@ -287,7 +293,8 @@ func (d *decision) write(r *run, index, attempt int64) {
 func (d *decision) report() (err error) {
 	for _, r := range d.runs {
 		at := api.Child("status.runs", r.name)
-		if d.out[at+".state"], d.out[at+".number"] = api.Str(r.state), api.Int(r.number); !r.started.IsZero() {
+		d.out[at+".state"], d.out[at+".number"] = api.Str(r.state), api.Int(r.number)
+		if !r.started.IsZero() {
 			d.out["status.last"], d.out[at+".started"], d.out[at+".message"] = api.Str(r.state), api.Time(r.started), api.Str(r.message)
 		}
 		switch _, pending := errors.AsType[*lifecycle.Pending](err); {

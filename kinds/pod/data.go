@@ -127,7 +127,8 @@ func provideOne(ctx context.Context, h host.Host, in lifecycle.Inputs, container
 		}
 		if u.mount != "" {
 			var executable []string
-			if content.Mounts[u.mount] = values[u]; in.Fields.Bool(u.field(container, "unpack")) {
+			content.Mounts[u.mount] = values[u]
+			if in.Fields.Bool(u.field(container, "unpack")) {
 				if content.Mounts[u.mount], executable, err = config.Unpack(values[u]); err != nil {
 					return api.Errorf(api.StepFailed, "%s: %v", u.source, err)
 				}
@@ -158,7 +159,8 @@ func addData(h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (used
 			continue
 		}
 		for _, u := range usesOf(in.Fields, c.Name) {
-			if used = append(used, id); u.mount == "" {
+			used = append(used, id)
+			if u.mount == "" {
 				c.EnvFile = provider.Data().EnvFile(id)
 				continue
 			}

@@ -24,7 +24,8 @@ const (
 // With returns the probe, completed by a health check if it asks for one. Exec stays empty if the check has no command.
 func (p Probe) With(h host.Healthcheck) Probe {
 	if p.Image != "" && len(h.Test) > 1 {
-		if p.Exec = h.Test[1:]; h.Test[0] == "CMD-SHELL" {
+		p.Exec = h.Test[1:]
+		if h.Test[0] == "CMD-SHELL" {
 			p.Exec = append([]string{"/bin/sh", "-c"}, p.Exec...)
 		}
 	}

@@ -75,7 +75,8 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 // ignoreStanding lets a pod run on the machine that has its volumes, even if that is drained or seems silent.
 func ignoreStanding(need *sched.Need, machines []sched.Machine, previous string) {
 	if i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == need.Data }); i >= 0 {
-		if machines[i].Standing, need.Previous = "ready", previous; need.Refused[need.Data] == StandingDrained {
+		machines[i].Standing, need.Previous = "ready", previous
+		if need.Refused[need.Data] == StandingDrained {
 			delete(need.Refused, need.Data)
 		}
 	}

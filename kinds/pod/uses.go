@@ -133,7 +133,8 @@ func Pins(namespace string, f api.Fields, v lifecycle.Cluster) string {
 			}
 		}
 	}
-	if slices.Sort(pins); !used {
+	slices.Sort(pins)
+	if !used {
 		return ""
 	}
 	return api.List(slices.Compact(pins)...)

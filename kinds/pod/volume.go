@@ -95,10 +95,12 @@ func deriveVolumes(o *lifecycle.Object, v lifecycle.Cluster, f api.Fields) {
 			return
 		}
 		s, at := volume.In(v, other), api.Child("volumes", need.Key.Name)
-		if machines = append(machines, s.Destination()); s.Request.From != "" && s.Claim.Machine != "" {
+		machines = append(machines, s.Destination())
+		if s.Request.From != "" && s.Claim.Machine != "" {
 			chosen = append(chosen, s.Destination())
 		}
-		if f[at+".version"] = api.Str(s.Version()); s.Held() {
+		f[at+".version"] = api.Str(s.Version())
+		if s.Held() {
 			f[at+".machine"] = api.Str(s.Claim.Machine)
 		}
 		if o.Results["storage"].Phase != lifecycle.PhaseDone {

@@ -94,7 +94,8 @@ func deriveBackup(c lifecycle.Cluster, s State, r lifecycle.Result, f api.Fields
 func backUp(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	b, out := Backup(in.Key, in.Fields), in.Previous.Clone()
 	asked := in.Fields.Int(FieldBackup) != out.Int("status.backup.request")
-	if b.Create = asked; out.String("status.backup.repository") != b.Repository {
+	b.Create = asked
+	if out.String("status.backup.repository") != b.Repository {
 		b.Create, out = true, lifecycle.Outputs{"status.backup.repository": api.Str(b.Repository), "status.backup.opened": api.Time(in.Now)}
 	}
 	due := State{Fields: in.Fields, Status: out}.Due()
@@ -104,7 +105,8 @@ func backUp(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Ou
 	if err != nil {
 		return nil, &lifecycle.Error{Code: api.BackupFailed, Message: err.Error()}
 	}
-	if out["status.backup.request"] = api.Int(in.Fields.Int(FieldBackup)); !b.OpenOnly {
+	out["status.backup.request"] = api.Int(in.Fields.Int(FieldBackup))
+	if !b.OpenOnly {
 		out["status.backup.time"], out["status.backup.snapshot"] = api.Time(in.Now), api.Str(snapshot)
 	}
 	return out, nil

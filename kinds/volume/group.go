@@ -99,7 +99,8 @@ func (g *group) derive() api.Fields {
 	causes = append(causes, g.full(fullForMove)...)
 	for _, u := range g.users {
 		causes, images = append(causes, u.Demand, fmt.Sprint(u.Stuck)), append(images, u.Images...)
-		if pods = append(pods, u.Pod.ID); u.Runs == s.Claim.Machine && slices.Contains(u.Volumes, s.Key) {
+		pods = append(pods, u.Pod.ID)
+		if u.Runs == s.Claim.Machine && slices.Contains(u.Volumes, s.Key) {
 			running = append(running, u.Pod.Key.String())
 		}
 	}
@@ -143,7 +144,8 @@ func (g *group) successor() Request {
 		return stay
 	}
 	begun := s.Status.Has("status.silent") && s.Status.String("status.machine") != stay.Machine // the lease makes it safe from then on
-	if g.c.Ask(stay.Machine); !home.Silent && !home.Removed && !begun {
+	g.c.Ask(stay.Machine)
+	if !home.Silent && !home.Removed && !begun {
 		return stay
 	}
 	if slices.ContainsFunc(g.volumes, func(v State) bool { return v.Home() == stay.Machine && (g.heir(v) == "" || !due(v)) }) {
@@ -187,7 +189,8 @@ func (g *group) suits(machine string) bool {
 func (g *group) heir(s State) (first string) {
 	for _, machine := range append(s.givers(), s.copies("status.copied")...) {
 		if s.Claim.Leased && leased(s.Fields) && g.c.Member(machine).Alive {
-			if first = cmp.Or(first, machine); !slices.Contains(s.tried, machine) {
+			first = cmp.Or(first, machine)
+			if !slices.Contains(s.tried, machine) {
 				return machine
 			}
 		}
@@ -228,7 +231,8 @@ func (g *group) fit(w Wish) (machine, why string) {
 			pods = append(pods, u.Pod)
 		}
 	}
-	if w.Seed = g.volumes[0].ID; g.isHome(w.Only) && (len(pods) == 0 || slices.ContainsFunc(g.users, func(u User) bool { return u.Placed == w.Only })) {
+	w.Seed = g.volumes[0].ID
+	if g.isHome(w.Only) && (len(pods) == 0 || slices.ContainsFunc(g.users, func(u User) bool { return u.Placed == w.Only })) {
 		w.Home = w.Only
 	}
 	return g.pods.Fit(g.c, pods, w)

@@ -20,7 +20,8 @@ func noteRoom(out lifecycle.Outputs, path, machine string, err error) {
 	if api.CodeOf(err) == api.DiskFull && !slices.Contains(list, machine) {
 		list = append(list, machine)
 	}
-	if out[path] = api.List(list...); len(list) == 0 {
+	out[path] = api.List(list...)
+	if len(list) == 0 {
 		delete(out, path)
 	}
 }

@@ -207,7 +207,8 @@ func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 	maps.Copy(out, in.Previous)
 	for _, machine := range in.Fields.Strings("status.copies") {
 		_, err := h.Volumes().Send(ctx, input(in), host.Send{To: machine})
-		if noteRoom(out, fullForCopy, machine, err); err != nil {
+		noteRoom(out, fullForCopy, machine, err)
+		if err != nil {
 			failed = append(failed, err.Error())
 		} else {
 			copied = append(copied, machine)
@@ -237,7 +238,8 @@ func sendAhead(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle
 	out := lifecycle.Outputs{fullForMove: api.List(in.Previous.Strings(fullForMove)...)}
 	for range roundsAhead {
 		_, err := h.Volumes().Send(ctx, v, s)
-		if noteRoom(out, fullForMove, s.To, err); err != nil {
+		noteRoom(out, fullForMove, s.To, err)
+		if err != nil {
 			code := api.StepFailed
 			if known, ok := errors.AsType[*api.Error](err); ok {
 				code = known.Code

@@ -162,7 +162,8 @@ func Check(f api.Fields, at string, add api.Report) {
 	}
 	schedule.Check(f, at, add)
 	for _, period := range f.Keys(at + ".keep") {
-		if add.IntRange(f, api.Child(at+".keep", period), 1, 100_000); !slices.Contains(periods, period) {
+		add.IntRange(f, api.Child(at+".keep", period), 1, 100_000)
+		if !slices.Contains(periods, period) {
 			add(api.Child(at+".keep", period), "%q is not a period; the periods are %s", period, strings.Join(periods, ", "))
 		}
 	}

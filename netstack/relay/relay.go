@@ -164,7 +164,8 @@ func carry(to, from *net.TCPConn) error {
 		_ = option(unix.SOL_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)("", "", raw)
 	}
 	_, err := io.Copy(struct{ io.Writer }{to}, struct{ io.Reader }{from})
-	if _ = to.CloseWrite(); err != nil {
+	_ = to.CloseWrite()
+	if err != nil {
 		_ = to.SetReadDeadline(time.Now().Add(time.Second))
 	}
 	return err

@@ -35,7 +35,8 @@ func Steer(path string, aliases bool, links ...string) error {
 			LinkIndex: loopback, Src: self.IP, Table: unix.RT_TABLE_LOCAL, Type: unix.RTN_LOCAL, Scope: netlink.SCOPE_HOST,
 			Dst: &net.IPNet{IP: netstack.Aliases.Addr().AsSlice(), Mask: net.CIDRMask(netstack.Aliases.Bits(), 32)},
 		}
-		if err = load(outgoing(), unix.ETH_P_IP, "lo"); !aliases {
+		err = load(outgoing(), unix.ETH_P_IP, "lo")
+		if !aliases {
 			_ = netlink.RouteDel(route) // it rarely exists
 		} else if err == nil {
 			err = netlink.RouteReplace(route)

@@ -61,7 +61,8 @@ func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
 		if err != nil {
 			continue
 		}
-		if delete(flows, e); len(flows) == maxFlows {
+		delete(flows, e)
+		if len(flows) == maxFlows {
 			oldest := slices.MinFunc(slices.Collect(maps.Keys(flows)), func(a, b ends) int { return flows[a].used.Compare(flows[b].used) })
 			flows[oldest].Close()
 			delete(flows, oldest)
@@ -74,7 +75,8 @@ func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
 
 // send passes a datagram to the program, and reports whether the flow still works.
 func (f *flow) send(e ends, data []byte) bool {
-	if f.used = time.Now(); e.asked.Addr().Is6() { // a silent service may have moved, so its flow expires
+	f.used = time.Now()
+	if e.asked.Addr().Is6() { // a silent service may have moved, so its flow expires
 		_ = f.SetReadDeadline(f.used.Add(idleTime))
 	}
 	_, err := f.Write(data)

@@ -54,7 +54,8 @@ func (d Dir) EnvFile(id host.DataID) string { return filepath.Join(d.path(id), "
 
 // Write implements host.Data.
 func (d Dir) Write(id host.DataID, c host.Content) error {
-	if _ = os.Mkdir(string(d), 0o700); !d.private() || !inMemory(string(d)) {
+	_ = os.Mkdir(string(d), 0o700)
+	if !d.private() || !inMemory(string(d)) {
 		return fmt.Errorf("%s must be a directory on a tmpfs that only root can enter; remove it", d)
 	}
 	env, err := json.Marshal(c.Env)

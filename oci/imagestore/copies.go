@@ -35,7 +35,8 @@ func (r request) keepCopy() error {
 	if err != nil {
 		return err
 	}
-	if r.w.Header().Set(digestHeader, image.Target().Digest.String()); ref.digest != "" {
+	r.w.Header().Set(digestHeader, image.Target().Digest.String())
+	if ref.digest != "" {
 		return nil
 	}
 	kept := images.Image{Name: ref.name, Labels: map[string]string{labelLoaded: "yes"}}

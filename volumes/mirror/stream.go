@@ -92,7 +92,8 @@ func Send(r io.Reader, w io.Writer, from Source) error {
 		if i < 0 || i >= len(s.Files) || !s.Files[i].hasContent() {
 			return errors.New("the receiver asks for an unknown file")
 		}
-		if s.seed, s.total = want.Seed, s.total+s.Files[i].Size; !want.Sparse {
+		s.seed, s.total = want.Seed, s.total+s.Files[i].Size
+		if !want.Sparse {
 			s.Files[i].Holes = nil
 		}
 		for _, h := range s.Files[i].Holes {
@@ -214,7 +215,8 @@ func (u *update) ask(ctx context.Context, w io.Writer) error {
 			}
 			err = out.Encode(hashes(buf[:n], seed))
 		}
-		if in.Close(); err != nil {
+		in.Close()
+		if err != nil {
 			return err
 		}
 	}

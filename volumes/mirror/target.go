@@ -81,7 +81,8 @@ func (t *Target) plan(files []File) (*update, error) {
 		}
 		was := u.old[f.Path]
 		f.Fresh = f.Fresh || was.kind() != f.kind() || was.Link != f.Link || fresh[path.Dir(f.Path)] || f.kind() == unix.S_IFREG && fresh[f.Link]
-		if fresh[f.Path] = f.Fresh; f.hasContent() && (f.Fresh || f.Stamp.Changed == 0 || t.stamps[f.Path] != f.Stamp) {
+		fresh[f.Path] = f.Fresh
+		if f.hasContent() && (f.Fresh || f.Stamp.Changed == 0 || t.stamps[f.Path] != f.Stamp) {
 			u.changed = append(u.changed, i)
 			delete(t.stamps, f.Path)
 		}
@@ -140,7 +141,8 @@ func (t *Target) finish(u *update) error {
 		was := u.old[f.Path]
 		_, written := slices.BinarySearch(u.changed, i)
 		same := was.Mode == f.Mode && was.UID == f.UID && was.GID == f.GID && was.Modified == f.Modified && maps.Equal(was.Attrs, f.Attrs)
-		if stamps[f.Path] = f.Stamp; special(f) || same && !written && !f.Fresh && f.kind() != unix.S_IFDIR {
+		stamps[f.Path] = f.Stamp
+		if special(f) || same && !written && !f.Fresh && f.kind() != unix.S_IFDIR {
 			continue
 		}
 		if err := setAttributes(u.at(f), f); err != nil {
@@ -225,7 +227,8 @@ func (u *update) clone(ctx context.Context, dir string, f File, buf []byte) erro
 // readAt fills buf. Beyond the end of the file, it reads zeros.
 func readAt(f *os.File, buf []byte, at int64) error {
 	n, err := f.ReadAt(buf, at)
-	if clear(buf[n:]); err == io.EOF {
+	clear(buf[n:])
+	if err == io.EOF {
 		return nil
 	}
 	return err

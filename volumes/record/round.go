@@ -25,7 +25,8 @@ func (r *Record) Begin(v host.Volume, s host.Send) (*Data, int64, error) {
 	if s.Purpose == host.SendLast && len(d.Users) > 0 {
 		return nil, 0, ErrInUse
 	}
-	if r.Round++; s.Purpose == host.SendLast {
+	r.Round++
+	if s.Purpose == host.SendLast {
 		d.Round = r.Round
 	}
 	return d, r.Round, nil
@@ -55,7 +56,8 @@ func (r *Record) Accept(v host.Volume, round int64, p host.Purpose) (*Data, erro
 // Complete records that all data of a round is on the disk. It was current at the given time.
 // Any other copy is set aside.
 func (r *Record) Complete(d *Data, v host.Volume, round int64, p host.Purpose, at time.Time) {
-	if d.Claim, d.Round, d.Time = v.Claim, round, at; p != host.SendAhead {
+	d.Claim, d.Round, d.Time = v.Claim, round, at
+	if p != host.SendAhead {
 		if old := r.Find(v.ID, Copy); old != nil {
 			old.Role = Aside
 		}

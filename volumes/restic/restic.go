@@ -83,7 +83,8 @@ func (r Repository) Backup(ctx context.Context, dir, source, tag string, byTime 
 	var summary struct {
 		ID string `json:"snapshot_id"`
 	}
-	if out = bytes.TrimSpace(out); err == nil {
+	out = bytes.TrimSpace(out)
+	if err == nil {
 		err = json.Unmarshal(out[bytes.LastIndexByte(out, '\n')+1:], &summary)
 	}
 	return summary.ID[:min(8, len(summary.ID))], err

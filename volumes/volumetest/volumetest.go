@@ -86,7 +86,8 @@ func (k *Disk) Hold(_ context.Context, v host.Volume, h host.Hold) (host.Claim, 
 	if k.Dirs[at] == nil {
 		k.Dirs[at] = &Content{}
 	}
-	if k.Dirs[at].History = (&History{v.ID, k.Dirs[at].Writes, c.Leased}); k.Began != nil {
+	k.Dirs[at].History = (&History{v.ID, k.Dirs[at].Writes, c.Leased})
+	if k.Began != nil {
 		k.Began(v, h.From)
 	}
 	return c, err
@@ -151,7 +152,8 @@ func (k *Disk) Send(_ context.Context, v host.Volume, s host.Send) (host.Claim, 
 	content := *k.Dirs[dir(v.Key, from)]
 	content.Torn = s.Purpose == host.SendAhead
 	other.Dirs[dir(v.Key, to)] = &content
-	if other.Record(v.Key).Complete(to, v, round, s.Purpose, time.Time{}); k.Sent != nil {
+	other.Record(v.Key).Complete(to, v, round, s.Purpose, time.Time{})
+	if k.Sent != nil {
 		k.Sent(s.Purpose)
 	}
 	if s.Purpose != host.SendLast {
