@@ -26,7 +26,7 @@ const inventory, inventoryField = "compose-objects", "spec.values.objects"
 func IsInventory(key api.Key) bool { return key == config.Key(key.Namespace, inventory) }
 
 // holdsData reports whether an object stays until a person deletes it by name.
-func holdsData(key api.Key) bool { return secret.Is(key) || key == volume.Key(key.Namespace, key.Name) }
+func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 
 // Track adds the project's inventory to its objects. With prune, it returns the objects that have left the files, for
 // the caller to delete. Without, they stay in the inventory and get a note. Images that were not built stay as deployed,

@@ -43,7 +43,7 @@ func (d *Daemon) knownVolume(ctx context.Context, key api.Key) volumes.Known {
 			k.Home, _ = c.IDOf(k.Live.Claim.Machine)
 			k.Wanted = k.Live.Wants(c.Self().Name)
 			hold, _ := seen.Eval.Step(volume.StepHold)
-			k.Spare = !k.Wanted && k.Live.Held() && hold.State == lifecycle.StateDone && seen.Eval.Silent == ""
+			k.Surplus = !k.Wanted && k.Live.Held() && hold.State == lifecycle.StateDone && seen.Eval.Silent == ""
 		}
 	})
 	if err != nil {

@@ -73,7 +73,7 @@ func (s Session) rerun(ctx context.Context, done *apiv1.ApplyResponse, before ma
 			continue
 		}
 		s.Say("%s has failed before, and runs again", key)
-		run := max(spec.Int(job.FieldRun), status.Int("status.seen.run")) + 1
+		run := job.NextRun(spec, status)
 		edit := &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: o.GetKey(), Fields: api.Fields{job.FieldRun: api.Int(run)}}
 		if _, err := s.Peer.Apply(ctx, &apiv1.ApplyRequest{Edits: []*apiv1.Edit{edit}, Message: "run", Author: s.Author}); err != nil {
 			return err

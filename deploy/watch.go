@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/pod"
 )
 
 const (
@@ -118,7 +119,7 @@ func (w *watcher) report(subject, line, state string) bool {
 		return false
 	}
 	w.said[subject] = line
-	first, _, _ := strings.Cut(line, "; its last lines")
+	first, _, _ := strings.Cut(line, pod.LastLines)
 	if w.reached[first] {
 		line = first
 	}

@@ -96,7 +96,7 @@ func reached(s engine.Seen) string {
 	if _, code := pod.FailedExit(s.Object.Results["container"].Outputs); code != 0 {
 		return fmt.Sprintf("ended with %d", code)
 	}
-	if s.Object.Results["runs"].Outputs.String("status.last") == job.Succeeded {
+	if job.Completed(s.Object) {
 		return "completed"
 	}
 	if s.Kind.Table.HasContainers && s.Eval.Goal != api.TargetStopped && s.Object.Status()["status.running"] == "false" {

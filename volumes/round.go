@@ -64,7 +64,7 @@ func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host
 	return given, nil
 }
 
-func (s *Store) send(ctx context.Context, n *name, d *record.Data, round round) error {
+func (s *Store) send(ctx context.Context, n *volumeDir, d *record.Data, round round) error {
 	round.Used = n.disk(d).usage()
 	defer n.progress.Store(nil)
 	return s.call(ctx, round, round.patience(), func(r io.Reader, w io.Writer) (err error) {
@@ -118,7 +118,7 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 }
 
 // accept prepares the data that a round changes.
-func (n *name) accept(round round) (d *record.Data, to *mirror.Target, err error) {
+func (n *volumeDir) accept(round round) (d *record.Data, to *mirror.Target, err error) {
 	v, size := round.Volume, round.Volume.Size
 	if size > 0 {
 		size = max(size, round.Used)
@@ -207,7 +207,7 @@ func (s *Store) snapshot(ctx context.Context, v host.Volume, d *record.Data, pur
 }
 
 // paused calls do while the pods that use some data are paused.
-func (s *Store) paused(ctx context.Context, n *name, data string, do func(context.Context) error) (err error) {
+func (s *Store) paused(ctx context.Context, n *volumeDir, data string, do func(context.Context) error) (err error) {
 	s.pausing.Lock()
 	defer s.pausing.Unlock()
 	n.starting.Lock()

@@ -44,15 +44,15 @@ type Store struct {
 	Secret func(context.Context, api.Key) (map[string]string, error)
 	Log    *slog.Logger
 
-	names   sync.Map   // of *name, by key
+	names   sync.Map   // of *volumeDir, by key
 	pausing sync.Mutex // held while pods are paused
 }
 
-// name is the directory of all volumes of one name. Its locks are listed in the order in which they are taken.
-type name struct {
+// volumeDir is the directory of all volumes of one name. Its locks are listed in the order in which they are taken.
+type volumeDir struct {
 	dir string
 	// sending, receiving and repository each allow one operation at a time.
-	sending, receiving, repository turn
+	sending, receiving, repository semaphore
 	saved                          backedUp // guarded by repository
 	// starting keeps pods from starting to use the volume during a pause.
 	starting sync.Mutex
@@ -63,19 +63,19 @@ type name struct {
 	progress  atomic.Pointer[Progress]
 }
 
-// turn is a lock whose wait ends with a context. Its capacity is 1.
-type turn chan struct{}
+// semaphore is a lock whose wait ends with a context. Its capacity is 1.
+type semaphore chan struct{}
 
-func (t turn) take(ctx context.Context) error {
+func (s semaphore) take(ctx context.Context) error {
 	select {
-	case t <- struct{}{}:
+	case s <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (t turn) release() { <-t }
+func (s semaphore) release() { <-s }
 
 // target is a directory that mirrors one version of the data.
 type target struct {
@@ -83,19 +83,19 @@ type target struct {
 	version string
 }
 
-func (n *name) target(dir, version string) *mirror.Target {
+func (n *volumeDir) target(dir, version string) *mirror.Target {
 	if n.targets[dir].version != version {
 		n.targets[dir] = target{&mirror.Target{Dir: dir}, version}
 	}
 	return n.targets[dir].Target
 }
 
-func (s *Store) name(key api.Key) *name {
-	n, _ := s.names.LoadOrStore(key, &name{
+func (s *Store) name(key api.Key) *volumeDir {
+	n, _ := s.names.LoadOrStore(key, &volumeDir{
 		dir:     filepath.Join(s.Dir, url.PathEscape(key.Namespace+"."+key.Name)),
-		sending: make(turn, 1), receiving: make(turn, 1), repository: make(turn, 1), targets: map[string]target{},
+		sending: make(semaphore, 1), receiving: make(semaphore, 1), repository: make(semaphore, 1), targets: map[string]target{},
 	})
-	return n.(*name)
+	return n.(*volumeDir)
 }
 
 // keys returns the names that have a directory.
@@ -109,12 +109,12 @@ func (s *Store) keys() (list []api.Key) {
 	return list
 }
 
-func (n *name) disk(d *record.Data) disk { return disk(filepath.Join(n.dir, d.Name)) }
+func (n *volumeDir) disk(d *record.Data) disk { return disk(filepath.Join(n.dir, d.Name)) }
 
-func (n *name) file() string { return filepath.Join(n.dir, "record.json") }
+func (n *volumeDir) file() string { return filepath.Join(n.dir, "record.json") }
 
 // read returns the record of the data that exists. Directories that it does not know count as set aside.
-func (n *name) read() (*record.Record, error) {
+func (n *volumeDir) read() (*record.Record, error) {
 	r := &record.Record{}
 	raw, err := os.ReadFile(n.file())
 	if err == nil {
@@ -133,7 +133,7 @@ func (n *name) read() (*record.Record, error) {
 }
 
 // update changes the record durably, unless change fails. New data gets the given size.
-func (n *name) update(size int64, change func(*record.Record) error) error {
+func (n *volumeDir) update(size int64, change func(*record.Record) error) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r, err := n.read()

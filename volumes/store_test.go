@@ -31,8 +31,8 @@ func TestOnlyDeletedDataExpires(t *testing.T) {
 	for name, change := range map[string]func(*Known){
 		"deleted":                 func(k *Known) { *k = Known{Deleted: "id"} },
 		"unknown to the log":      func(k *Known) { *k = Known{} },
-		"lost its name":           func(k *Known) { k.Live.ID, k.Spare = "other", true },
-		"claimed by another home": func(k *Known) { k.Live.Claim, k.Spare = host.Claim{Machine: "m2", Term: 1, Generation: 2}, true },
+		"lost its name":           func(k *Known) { k.Live.ID, k.Surplus = "other", true },
+		"claimed by another home": func(k *Known) { k.Live.Claim, k.Surplus = host.Claim{Machine: "m2", Term: 1, Generation: 2}, true },
 	} {
 		s, k, dir := holding(t)
 		change(k)

@@ -29,8 +29,8 @@ type Known struct {
 	Wanted bool
 	// Deleted is the ID of the volume that had the name last, if none has it now.
 	Deleted string
-	// Spare means that the live volume is safe elsewhere, and needs no copy on this machine.
-	Spare bool
+	// Surplus means that the live volume is safe elsewhere, and needs no copy on this machine.
+	Surplus bool
 }
 
 // deleted is shown as the role of a deleted volume's data.
@@ -48,19 +48,19 @@ func (k Known) role(d *record.Data) record.Role {
 	return d.Role
 }
 
-// spareKept is how long a copy stays that is no longer needed.
-const spareKept = 10 * time.Minute
+// surplusKept is how long a copy stays that is no longer needed.
+const surplusKept = 10 * time.Minute
 
 // keeps returns how long data is kept, or 0 if there is no limit.
 func (k Known) keeps(d *record.Data) time.Duration {
 	switch {
 	case len(d.Users) > 0 || d.Role == record.Aside:
 	case d.Role == record.Partial && (k.Live == nil || d.Volume != k.Live.ID):
-		return spareKept
+		return surplusKept
 	case d.Volume == k.Deleted:
 		return volume.Kept
-	case k.Spare && d.Volume == k.Live.ID && d.Role != record.Home && d.Claim.Compare(k.Live.Claim) <= 0:
-		return spareKept
+	case k.Surplus && d.Volume == k.Live.ID && d.Role != record.Home && d.Claim.Compare(k.Live.Claim) <= 0:
+		return surplusKept
 	}
 	return 0
 }
@@ -90,7 +90,7 @@ func (s *Store) Tidy(ctx context.Context, passed time.Duration) (err error) {
 	return err
 }
 
-func (n *name) tidy(passed time.Duration, k Known) error {
+func (n *volumeDir) tidy(passed time.Duration, k Known) error {
 	var expired []string
 	err := n.update(0, func(r *record.Record) error {
 		if k.Live != nil {
@@ -129,7 +129,7 @@ func (s *Store) Discard(ctx context.Context, key api.Key, data string) error {
 	return cmp.Or(n.tidy(0, k), n.discard(data, func(d *record.Data) bool { return k.role(d) == record.Aside || k.role(d) == deleted }))
 }
 
-func (n *name) discard(name string, may func(*record.Data) bool) error {
+func (n *volumeDir) discard(name string, may func(*record.Data) bool) error {
 	var d *record.Data
 	err := n.update(0, func(r *record.Record) error {
 		if d = r.Named(name); d == nil || !may(d) || len(d.Users) > 0 {
@@ -206,7 +206,11 @@ func (s *Store) Dirs() iter.Seq2[api.Key, string] {
 		for _, key := range s.keys() {
 			r, _ := s.name(key).read()
 			for _, d := range r.Data {
-				if k := s.name(key).disk(d); !yield(key, k.at(map[bool]string{true: "image", false: "fs"}[k.sized()])) {
+				k, file := s.name(key).disk(d), "fs"
+				if k.sized() {
+					file = "image"
+				}
+				if !yield(key, k.at(file)) {
 					return
 				}
 			}

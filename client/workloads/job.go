@@ -40,7 +40,7 @@ func (s Session) patch(message string, key *apiv1.Key, f api.Fields, unset ...st
 // Run asks for a run of a job. With follow, it prints the output of the pods, and returns the exit code of a failure.
 func (s Session) Run(ctx context.Context, key *apiv1.Key, follow bool) (exit int, err error) {
 	o, err := s.get(ctx, key)
-	n := max(api.Fields(o.GetFields()).Int(job.FieldRun), api.Fields(o.GetStatus()).Int("status.seen.run")) + 1
+	n := job.NextRun(o.GetFields(), o.GetStatus())
 	if err == nil {
 		_, err = s.Peer.Apply(ctx, s.patch("run", key, api.Fields{job.FieldRun: api.Int(n)}))
 	}

@@ -1,6 +1,6 @@
 // Package deployment defines the kind Deployment, which keeps a number of equal pods and moves them
 // from one revision to the next.
 //
-// Start with pods.go, which has the only step. roll.go decides, as a pure function, which pods may
-// change now.
+// Start with [Kind], in pods.go. roll.go decides, as a pure function, which pods may change now.
+// trial.go decides whether a new revision has failed, and jobs.go makes a rollout wait for jobs.
 package deployment

@@ -29,7 +29,8 @@ func deriveAwaited(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields) 
 }
 
 // exempt reports whether a change can't make a pod run a new program before the job: the pod still waits for its
-// requirements, or it has the newest revision already and is broken. Not to serve is too little: after a power cut, no pod does.
+// requirements, or it has the newest revision already and is broken. A pod that merely doesn't serve is not exempt,
+// since none serves after a power cut.
 func exempt(o *lifecycle.Object, c lifecycle.ChildState) bool {
 	return !c.Ready && !c.Available && (c.Object.Results["objects"].Code == api.ObjectNotUp || c.Object.Fields.Int("spec.parent.revision") == int64(o.Revisions.Newest))
 }

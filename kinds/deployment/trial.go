@@ -22,8 +22,8 @@ const (
 	probation = time.Minute
 	// crashes is the number of consecutive exits that end a trial at once.
 	crashes = 3
-	// proof is how long a container without probes has to run before the rollout goes on. It is ready from its start.
-	proof = time.Second
+	// minUptime is how long a container without probes has to run before the rollout goes on. It is ready from its start.
+	minUptime = time.Second
 	// young is the derived field that is set during that time.
 	young = "revisions.young"
 )
@@ -68,10 +68,10 @@ func proven(trial api.Fields) bool { return succeeded(trial) || trial.Has("prove
 func deriveTrouble(c lifecycle.ChildState, at string, f api.Fields) {
 	s := c.Trouble
 	if !slices.Contains([]string{"", api.ObjectNotUp, api.NoMajority, api.EntriesSpent, api.RuntimeUnavailable}, s.Code) {
-		line, output, ok := strings.Cut(s.Message, "; its last lines:")
+		line, output, ok := strings.Cut(s.Message, pod.LastLines)
 		line = fmt.Sprintf("%s: %.300s", c.Object.Key, line)
 		if ok { // the logs go with the pod
-			line += "; its last lines:" + strings.ToValidUTF8(output[max(len(output)-1000, 0):], "")
+			line += pod.LastLines + strings.ToValidUTF8(output[max(len(output)-1000, 0):], "")
 		}
 		f[at+".trouble"], f[at+".crashes"] = api.Str(line), api.Bool(s.Step == "container" && s.Result.Failures >= crashes)
 	}
@@ -82,16 +82,16 @@ func deriveYoung(children []lifecycle.ChildState, v lifecycle.Cluster, f api.Fie
 		status := c.Object.Results["container"].Outputs
 		for _, name := range status.Keys("status.containers") {
 			started := status.Time(api.Child("status.containers", name) + ".started")
-			if c.Ready && v.Now().Sub(started).Abs() < proof && !slices.ContainsFunc(pod.Probes(c.Object.Fields, name), tests) {
+			if c.Ready && v.Now().Sub(started).Abs() < minUptime && !slices.ContainsFunc(pod.Probes(c.Object.Fields, name), gatesReadiness) {
 				f[young] = "true"
-				v.WakeAt(started.Add(proof))
+				v.WakeAt(started.Add(minUptime))
 			}
 		}
 	}
 }
 
-// tests reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
-func tests(p pod.Probe) bool { return p.Name != "liveness" && p.Image == "" }
+// gatesReadiness reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
+func gatesReadiness(p pod.Probe) bool { return p.Name != "liveness" && p.Image == "" }
 
 // everywhere reports whether all pods run the newest revision, except those that belong to silent machines.
 func (d *deployment) everywhere() bool {

@@ -47,7 +47,10 @@ func Kind() lifecycle.Kind {
 		Needs:   pod.Volumes,
 		Rollout: &lifecycle.Rollout{Covers: own.Covers},
 		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
-			return []string{"its next run gets the new values"}[:min(1, len(pod.Effects(f, source, changed)))]
+			if len(pod.Effects(f, source, changed)) == 0 {
+				return nil
+			}
+			return []string{"its next run gets the new values"}
 		},
 	}
 }
@@ -56,6 +59,11 @@ func Kind() lifecycle.Kind {
 func Done(o *lifecycle.Object) bool {
 	r := o.Results["runs"]
 	return r.Phase == lifecycle.PhaseDone && r.Outputs.Int("status.seen.revision") >= int64(o.Revisions.Newest)
+}
+
+// Completed reports whether the last run of a job has succeeded.
+func Completed(o *lifecycle.Object) bool {
+	return o.Results["runs"].Outputs.String("status.last") == Succeeded
 }
 
 // succeeded implements [lifecycle.Kind.Works]. A manual or scheduled job converges before its first run.

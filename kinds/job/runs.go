@@ -37,6 +37,11 @@ const (
 // Requested returns the name of the run for a value of [FieldRun].
 func Requested(n int64) string { return fmt.Sprint("run", n) }
 
+// NextRun returns the value of [FieldRun] that asks for another run.
+func NextRun(fields, status api.Fields) int64 {
+	return max(fields.Int(FieldRun), status.Int("status.seen.run")) + 1
+}
+
 type run struct {
 	name, state, message string
 	number, exit         int64

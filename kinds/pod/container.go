@@ -191,6 +191,9 @@ func sortMounts(list []host.Mount) {
 	slices.SortFunc(list, func(a, b host.Mount) int { return strings.Compare(a.Target, b.Target) })
 }
 
+// LastLines separates the message of [AfterExit] from the output that it quotes.
+const LastLines = "; its last lines:"
+
 // AfterExit decides whether a container that exited by itself makes its step fail, and returns the
 // error's code and message. If the exit is no failure, the step runs again to record it.
 func AfterExit(restart string, e host.Exit) (failed bool, code, message string) {
@@ -216,7 +219,7 @@ func AfterExit(restart string, e host.Exit) (failed bool, code, message string) 
 		message = fmt.Sprintf("container %s was killed: it used more memory than its limit", e.Container)
 	}
 	if len(e.LastLines) > 0 {
-		message += "; its last lines:\n" + strings.Join(e.LastLines, "\n")
+		message += LastLines + "\n" + strings.Join(e.LastLines, "\n")
 	}
 	return true, code, message
 }

@@ -4,5 +4,8 @@
 // on the executor only say where the data should be. The home's disk decides whether it moves; see package
 // volumes/record. Volumes that pods use together form a group, and follow its first volume.
 //
+// A claim names the home and the version of the data. A round sends the changes to another machine. A spare keeps a
+// copy. The heir is the machine that a failover chooses.
+//
 // Start with [Kind].
 package volume

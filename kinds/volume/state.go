@@ -85,7 +85,7 @@ func (s State) Destination() string {
 	return s.Home()
 }
 
-// Unsent returns the volumes that fail to move the same way as o. If a pod uses both, o waits for them.
+// Unsent returns the volumes with o's home and target whose step send has failed. If a pod uses both, o waits for them.
 func Unsent(o *lifecycle.Object, all []*lifecycle.Object) (keys []api.Key) {
 	s := Of(o)
 	for _, other := range all {
@@ -101,7 +101,8 @@ func (s State) Wants(machine string) bool {
 	return machine == s.Home() || machine == s.Target() || slices.Contains(s.copies("status.copies"), machine) || slices.Contains(s.copies("status.copied"), machine)
 }
 
-// copies returns a list of machines in the status. It outlasts the copies, since their steps are skipped then.
+// copies returns a list of machines from the status, or nil if spec.copies is 0. The status is stale then, since
+// its steps are skipped.
 func (s State) copies(path string) []string {
 	if s.Fields.Int("spec.copies") == 0 {
 		return nil

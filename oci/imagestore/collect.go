@@ -79,8 +79,8 @@ func (s *Store) Collect(ctx context.Context, need Need, after time.Duration) ([]
 	return s.remove(ctx, gone)
 }
 
-// wantedOf returns the names to keep: those that are needed or loaded, and the names with a digest
-// of their digests.
+// wantedOf returns the names to keep: needed and loaded ones, and every NAME@DIGEST that points to
+// one of their images.
 func wantedOf(ctx context.Context, need Need, held []images.Image) (map[string]bool, error) {
 	needed, err := need(ctx)
 	if err != nil {

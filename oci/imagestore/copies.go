@@ -49,7 +49,7 @@ func (r request) passImages() error {
 	return r.store.copyLoaded(r.Context(), func(imageRef) bool { return true })
 }
 
-// Replicate has another machine keep each needed image that no registry may have, if no reachable member has it.
+// Replicate copies each needed image that was loaded or pushed to another machine, unless a reachable member has it.
 func (s *Store) Replicate(ctx context.Context, needed Needed) error {
 	names := needed.names()
 	return s.copyLoaded(s.in(ctx), func(ref imageRef) bool {

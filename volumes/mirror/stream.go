@@ -34,8 +34,6 @@ const (
 type wanted struct {
 	Files []int
 	Seed  uint64
-	// Sparse means that holes have no hashes. Earlier versions know no holes.
-	Sparse bool
 }
 
 // patch is new content for a file. The last one has End set.
@@ -93,9 +91,6 @@ func Send(r io.Reader, w io.Writer, from Source) error {
 			return errors.New("the receiver asks for an unknown file")
 		}
 		s.seed, s.total = want.Seed, s.total+s.Files[i].Size
-		if !want.Sparse {
-			s.Files[i].Holes = nil
-		}
 		for _, h := range s.Files[i].Holes {
 			s.total -= h.To - h.From
 		}
@@ -201,7 +196,7 @@ func (t *Target) read(in *gob.Decoder) (*update, error) {
 func (u *update) ask(ctx context.Context, w io.Writer) error {
 	buffered := bufio.NewWriterSize(w, 16<<10)
 	out, seed, buf := gob.NewEncoder(buffered), rand.Uint64(), make([]byte, segment)
-	err := out.Encode(wanted{u.changed, seed, true})
+	err := out.Encode(wanted{u.changed, seed})
 	for _, i := range u.changed {
 		f, name := u.files[i], os.DevNull
 		if !f.Fresh {
