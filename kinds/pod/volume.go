@@ -219,7 +219,7 @@ func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {
 }
 
 func asUser(o *lifecycle.Object) volume.User {
-	u := volume.User{Pod: o, Stuck: startedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
+	u := volume.User{Pod: o, Stuck: startedOnce(o), Once: startedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
 	u.Require = o.Fields.Map("spec.require")
 	u.Demand = fmt.Sprint(o.Deleted, Reservation(o.Fields), u.Require, o.Fields["spec.runtime"])
 	if r := o.Results["schedule"]; r.Phase == lifecycle.PhaseFailed {

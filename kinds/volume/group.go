@@ -33,6 +33,8 @@ type User struct {
 	Stuck bool
 	// Unguarded means that its containers run without a lease.
 	Unguarded bool
+	// Once means that it has started, and never starts again.
+	Once bool
 }
 
 // Wish restricts the choice of a machine.
@@ -168,14 +170,25 @@ func (g *group) nowhere() string {
 	if heir := g.heir(g.self); heir == "" || !g.usable(heir, 0) && g.suits(heir) {
 		return ""
 	}
-	_, why := g.fit(Wish{})
+	_, why := g.essential().fit(Wish{})
 	return why
+}
+
+// essential returns the group with only the pods for which it has copies and fails over: those that are placed, and
+// would start again. If there are none, those count that wait for a machine.
+func (g *group) essential() *group {
+	e := *g
+	e.users = slices.DeleteFunc(slices.Clone(g.users), func(u User) bool { return u.Once || u.Pod.Deleted || u.Placed == "" && u.Runs == "" })
+	if len(e.users) == 0 {
+		e.users = slices.DeleteFunc(slices.Clone(g.users), func(u User) bool { return u.Once })
+	}
+	return &e
 }
 
 // suits reports whether a machine has the labels that the pods require.
 func (g *group) suits(machine string) bool {
 	m, ok := g.c.Follow(api.Key{Kind: "Machine", Name: machine})
-	for _, u := range g.users {
+	for _, u := range g.essential().users {
 		for label, value := range u.Require { // the order has no effect
 			if ok && !u.Pod.Deleted && m.Fields.String(api.Child("spec.labels", label)) != value {
 				return false
@@ -308,7 +321,7 @@ func (g *group) schedule() (lifecycle.Outputs, error) {
 func (g *group) spread() (lifecycle.Outputs, error) {
 	want, list := int(g.self.Fields.Int("spec.copies")), g.spares()
 	for len(list) < want {
-		machine, why := g.fit(Wish{Avoid: append(slices.Clone(list), g.self.Home())})
+		machine, why := g.essential().fit(Wish{Avoid: append(slices.Clone(list), g.self.Home())})
 		if machine == "" {
 			return decided(lifecycle.Outputs{"status.copies": api.List(list...)}, fmt.Sprintf("it has %d of %d copies, and %s", len(list), want, why))
 		}
