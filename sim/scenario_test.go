@@ -241,3 +241,108 @@ func TestCompletedPodNeedsNoMachine(t *testing.T) {
 		t.Error(steps(s.other(m).core.List("Pod")[0].Eval))
 	}
 }
+
+func TestJobsDoNotHoldUpAFailover(t *testing.T) {
+	for name, label := range map[string]string{"running": "yes", "fitting nowhere": "other"} {
+		t.Run(name, func(t *testing.T) {
+			s := newScenario(t, 3, failing+"{kind: Deployment, name: app, spec: {"+mounting+"}}")
+			m := s.hosts()[0]
+			s.label(m, label)
+			s.apply(m, `{kind: Job, name: report, spec: {require: {data: "yes"}, `+mounting+"}}")
+			if len(volumeOn(m).Status.Strings("status.copies")) == 0 {
+				t.Error("the copies have stopped")
+			}
+			m.cutPower()
+			s.want(1, 2)
+		})
+	}
+}
+
+func (s scenario) deploy(at *machine, fields, image string) {
+	s.apply(at, fmt.Sprintf(`{kind: Deployment, name: app, spec: {replicas: 3, %s containers: {app: {image: "localhost/%s"}}}}`, fields, image))
+}
+
+// crash ends the containers of a machine again and again.
+func (s scenario) crash(m *machine, times int, every time.Duration) {
+	for range times {
+		for _, id := range sortedIDs(m.host.pods) {
+			m.host.exit(m.host.pods[id], m.host.pods[id].containers["app"], 1)
+		}
+		s.runFor(every)
+	}
+}
+
+func (s scenario) wantImage(pods int, image string) {
+	s.t.Helper()
+	s.runFor(5 * time.Minute)
+	var got []string
+	for _, m := range s.machines {
+		for _, in := range m.host.pods {
+			if in.runs() {
+				got = append(got, in.containers["app"].spec.Image)
+			}
+		}
+	}
+	if !slices.Equal(got, slices.Repeat([]string{"localhost/" + image}, pods)) || s.violation != nil {
+		s.t.Errorf("the pods run %v, want %d of %s; %v", got, pods, image, s.violation)
+	}
+}
+
+func TestReturningMachineRollsNothingBack(t *testing.T) {
+	for name, away := range map[string]func(s scenario, m *machine) (heal func()){
+		"its pod crashes during the trial": func(s scenario, m *machine) func() {
+			s.deploy(s.other(m), "", "hello:2")
+			heal := s.net.block(map[int]bool{m.index: true}, false)
+			s.runFor(15 * time.Second)
+			s.crash(m, 40, 3*time.Second)
+			return heal
+		},
+		"it misses a good and a bad revision": func(s scenario, m *machine) func() {
+			heal := s.net.block(map[int]bool{m.index: true}, false)
+			for _, image := range []string{"hello:2", "crash:1"} {
+				s.runFor(3 * time.Minute)
+				s.deploy(s.other(m), "", image)
+			}
+			s.crash(m, 30, 70*time.Second)
+			return heal
+		},
+	} {
+		for i := range 3 {
+			t.Run(fmt.Sprint(name, i), func(t *testing.T) {
+				s := newScenario(t, 3, "{kind: Config, name: unused}")
+				s.deploy(s.machines[0], "", "hello:1")
+				s.runFor(2 * time.Minute)
+				away(s, s.machines[i])()
+				s.wantImage(3, "hello:2")
+			})
+		}
+	}
+}
+
+func TestDeadMachineDoesNotProlongATrial(t *testing.T) {
+	const fields = "onLoss: wait, unavailable: 2,"
+	s := newScenario(t, 3, "{kind: Config, name: unused}")
+	s.deploy(s.machines[0], fields, "hello:1")
+	s.machines[2].cutPower()
+	s.runFor(2 * time.Minute)
+	s.deploy(s.machines[0], fields, "hello:2")
+	s.wantImage(2, "hello:2")
+	s.crash(s.machines[0], 4, 6*time.Second)
+	s.wantImage(2, "hello:2")
+}
+
+func TestChangeOnTheSmallerSideRollsOutWithinItsBounds(t *testing.T) {
+	s := newScenario(t, 3, "{kind: Config, name: unused}")
+	m := s.machines[0]
+	s.deploy(m, "", "hello:1")
+	heal := s.net.block(map[int]bool{m.index: true}, false)
+	s.runFor(time.Minute)
+	s.deploy(m, "", "missing:1")
+	heal()
+	s.runFor(10 * time.Second)
+	for _, o := range m.core.Objects("Pod")[:3] {
+		if image := o.Fields.String("spec.containers.app.image"); image != "localhost/hello:1" {
+			t.Errorf("%s got %s, although no new pod is ready", o.Key, image)
+		}
+	}
+}

@@ -39,7 +39,9 @@ func exempt(o *lifecycle.Object, c lifecycle.ChildState) bool {
 func (d *deployment) allowed() []string {
 	want := slices.Clone(d.want)
 	for _, s := range d.slots {
-		if d.in.Fields.Has(awaited) && !d.in.Fields.Has(fmt.Sprint("children.", s.index, ".exempt")) && s.index < len(want) && want[s.index] == d.newest {
+		at := fmt.Sprint("children.", s.index)
+		waits := d.in.Fields.Has(awaited) && !d.in.Fields.Has(at+".exempt")
+		if s.index < len(want) && (d.in.Fields.Has(at+".frozen") || waits && want[s.index] == d.newest) {
 			want[s.index] = s.template
 		}
 	}

@@ -20,7 +20,7 @@ func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
 		Table: table,
 		Targets: []lifecycle.Target{
-			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod runs its revision and is ready, or has completed."},
+			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod runs its revision and is ready, or has no ports and has completed."},
 			{Name: api.TargetStopped, Goal: true, Doc: "There are no pods."},
 		},
 		Loops:   []lifecycle.Loop{pods(), service.Address("spec.containers.*.ports", hasPorts)},
@@ -61,7 +61,12 @@ func pods() lifecycle.Loop {
 // revision and the state of each slot's pod.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	fields := api.Fields{"revisions.newest": api.Int(int64(o.Revisions.Newest))}
-	previous, trial := fallback(o)
+	children := slices.DeleteFunc(v.Children(o, LoopDeployment), func(c lifecycle.ChildState) bool { return pod.Abandoned(c.Object, v) })
+	good := lastGood(o, children)
+	if good > passed(o.Results["pods"].Outputs, int64(o.Revisions.Newest)) {
+		fields[witnessed] = api.Int(good)
+	}
+	previous, trial := fallback(o, good)
 	if trial = trial && patience(o.Fields) > 0; trial {
 		fields["revisions.trial"] = api.Bool(o.Results["pods"].Outputs.Has("status.trial.failure"))
 		podset.Alarm(v, o, "status.trial.deadline", fields)
@@ -79,8 +84,18 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	}
 	deriveAwaited(o, v, fields)
 	machines := deriveMachines(o, v, fields)
-	children, templates := v.Children(o, LoopDeployment), map[string]bool{}
-	children = slices.DeleteFunc(children, func(c lifecycle.ChildState) bool { return pod.Abandoned(c.Object, v) })
+	deriveChildren(o, v, children, machines, trial, fields)
+	if loop := o.Fields.String("spec.scaling"); loop != "" {
+		if n, ok := o.Field(api.LoopStatus(loop) + ".replicas"); ok {
+			fields["scaling.replicas"] = n
+		}
+	}
+	return fields
+}
+
+// deriveChildren adds the revision and the state of each slot's pod.
+func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, machines []string, trial bool, fields api.Fields) {
+	templates := map[string]bool{}
 	for i, c := range children {
 		slot := int(c.Object.Fields.Int("spec.parent.slot"))
 		if o.Fields.Bool("spec.perMachine") || c.Object.Fields.Has(pod.FieldMachine) {
@@ -91,12 +106,20 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 		at := "children." + strconv.Itoa(slot)
 		if trial {
-			deriveTrouble(c, at, fields)
+			deriveTrouble(c, v, at, fields)
+		}
+		if machine, placed := c.Object.Field("status.machine"); placed && !v.Member(strings.Trim(machine, `"`)).Alive {
+			if pod.WaitsForMachine(c.Object.Fields) {
+				fields[stranded] = api.Int(fields.Int(stranded) + 1)
+			}
+			if podset.Isolated(v) { // the pod may well serve, and all such pods would restart at once when the partition ends
+				fields[at+".frozen"] = "true"
+			}
 		}
 		if fields.Has(awaited) && exempt(o, c) {
 			fields[at+".exempt"] = "true"
 		}
-		if _, code := pod.FailedExit(c.Object.Results["container"].Outputs); code == 0 && !c.Object.Deleted && pod.Finished(c.Object, v) {
+		if _, code := pod.FailedExit(c.Object.Results["container"].Outputs); code == 0 && !c.Object.Deleted && pod.Finished(c.Object, v) && !hasPorts(c.Object.Fields) {
 			fields[at+".completed"] = "true"
 		}
 		fields[at+".template"] = api.Str(podset.Hash(c.Object.Fields))
@@ -106,12 +129,6 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	if trial && len(templates) > 1 {
 		deriveYoung(children, v, fields)
 	}
-	if loop := o.Fields.String("spec.scaling"); loop != "" {
-		if n, ok := o.Field(api.LoopStatus(loop) + ".replicas"); ok {
-			fields["scaling.replicas"] = n
-		}
-	}
-	return fields
 }
 
 // deriveMachines adds and returns the machines that get one pod each, by slot.
@@ -364,7 +381,7 @@ func (d *deployment) unfinished(paused bool) error {
 		}
 	}
 	switch {
-	case !paused && !slices.Equal(d.allowed(), d.want):
+	case !paused && d.in.Fields.Has(awaited) && !slices.Equal(d.allowed(), d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
 	case good < len(d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods run their revision and are ready", good, len(d.want))}

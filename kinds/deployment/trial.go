@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -26,6 +27,8 @@ const (
 	minUptime = time.Second
 	// young is the derived field that is set during that time.
 	young = "revisions.young"
+	// stranded is the derived field with the number of pods that wait for silent machines.
+	stranded = "machines.stranded"
 )
 
 // patience returns how long a pod of a new revision may fail, or 0 if there is no limit.
@@ -36,10 +39,31 @@ func patience(f api.Fields) time.Duration {
 	return defaultPatience
 }
 
-// fallback returns the revision of the pods that don't run the newest one, and whether a trial can go back.
-func fallback(o *lifecycle.Object) (r lifecycle.Revision, possible bool) {
+// witnessed is the derived field with a revision that has passed according to the pods, but not to the status.
+const witnessed = "revisions.witnessed"
+
+// lastGood returns the last revision before the newest one that has worked. After a partition, the status may be that
+// of a side that has missed a rollout. So the oldest revision of the pods counts too, if one of them is ready with it.
+func lastGood(o *lifecycle.Object, children []lifecycle.ChildState) int64 {
+	oldest, ready := int64(o.Revisions.Newest), false
+	for _, c := range children {
+		if n := c.Object.Fields.Int("spec.parent.revision"); n < oldest {
+			oldest, ready = n, c.Ready
+		} else if n == oldest {
+			ready = ready || c.Ready
+		}
+	}
 	status := o.Results["pods"].Outputs
-	good, previous := passed(status, int64(o.Revisions.Newest)), lifecycle.Revision{Number: o.Revisions.Previous, Fields: o.Revisions.Before}
+	good := passed(status, int64(o.Revisions.Newest))
+	if ready && oldest < int64(o.Revisions.Newest) && oldest != status.Int("status.trial.rejected") {
+		return max(good, oldest)
+	}
+	return good
+}
+
+// fallback returns the revision of the pods that don't run the newest one, and whether a trial can go back.
+func fallback(o *lifecycle.Object, good int64) (r lifecycle.Revision, possible bool) {
+	status, previous := o.Results["pods"].Outputs, lifecycle.Revision{Number: o.Revisions.Previous, Fields: o.Revisions.Before}
 	known := append([]lifecycle.Revision{previous}, o.Revisions.Older...)
 	i := slices.IndexFunc(known, func(r lifecycle.Revision) bool { return good > 0 && int64(r.Number) == good })
 	if i > 0 && status.Int("status.trial.rejected") > good {
@@ -64,10 +88,11 @@ func succeeded(trial api.Fields) bool { return trial.Has("complete") && !trial.H
 // proven reports whether all pods have run the revision of a trial, with these values or earlier ones.
 func proven(trial api.Fields) bool { return succeeded(trial) || trial.Has("proven") }
 
-// deriveTrouble adds the failure of a pod, unless another revision would have it as well.
-func deriveTrouble(c lifecycle.ChildState, at string, f api.Fields) {
+// deriveTrouble adds the failure of a pod, unless another revision would have it as well. A machine that is cut off
+// judges no pod: its verdict would roll back the others when it returns.
+func deriveTrouble(c lifecycle.ChildState, v lifecycle.Cluster, at string, f api.Fields) {
 	s := c.Trouble
-	if !slices.Contains([]string{"", api.ObjectNotUp, api.NoMajority, api.EntriesSpent, api.RuntimeUnavailable}, s.Code) {
+	if !slices.Contains([]string{"", api.ObjectNotUp, api.NoMajority, api.EntriesSpent, api.RuntimeUnavailable}, s.Code) && !podset.Isolated(v) {
 		line, output, ok := strings.Cut(s.Message, pod.LastLines)
 		line = fmt.Sprintf("%s: %.300s", c.Object.Key, line)
 		if ok { // the logs go with the pod
@@ -95,7 +120,7 @@ func gatesReadiness(p pod.Probe) bool { return p.Name != "liveness" && p.Image =
 
 // everywhere reports whether all pods run the newest revision, except those that belong to silent machines.
 func (d *deployment) everywhere() bool {
-	silent := int(d.in.Fields.Int("machines.silent"))
+	silent := int(max(d.in.Fields.Int("machines.silent"), d.in.Fields.Int(stranded)))
 	good := slices.DeleteFunc(slices.Clone(d.slots), func(s slot) bool { return !s.serving || !d.running[s.index] || s.template != d.newest })
 	return d.unfinished(false) == nil || silent > 0 && len(good) >= max(len(d.want)-silent, 1)
 }
@@ -113,6 +138,9 @@ func (d *deployment) current() api.Fields {
 		if same && proven(last) {
 			t["proven"] = "true"
 		}
+	}
+	if f.Has(witnessed) {
+		t["passed"], t["passedPins"] = f[witnessed], ""
 	}
 	if f.Int(FieldPercent) < 100 && d.unfinished(false) == nil {
 		delete(t, "passedPins") // the current values work, although the trial may never end

@@ -176,7 +176,7 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	if next := o.Results["runs"].Outputs.Time("status.next"); misdated(schedule.Of(o.Fields, "spec"), next, c.Now()) {
 		f["alarm"] = api.Time(next)
 	}
-	if isolated(c) {
+	if podset.Isolated(c) { // pods from here would compete with those of the others
 		f["isolated"] = "true"
 	}
 	return f
@@ -185,18 +185,4 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 // misdated reports whether the next time comes from a clock that was far ahead.
 func misdated(s schedule.Schedule, next, now time.Time) bool {
 	return next.After(s.Next(now.Add(time.Hour)))
-}
-
-// isolated reports whether at least half of the voters are silent. The others may run the job then, and pods from here
-// would compete with theirs.
-func isolated(c lifecycle.Cluster) bool {
-	alive, silent := 0, 0
-	for _, o := range c.Objects("Machine") {
-		if m := c.Member(o.Key.Name); m.Voter && m.Alive {
-			alive++
-		} else if m.Voter {
-			silent++
-		}
-	}
-	return silent >= max(alive, 1)
 }

@@ -91,3 +91,16 @@ func Alarm(c lifecycle.Cluster, o *lifecycle.Object, output string, derived api.
 		derived["alarm"] = api.Time(at)
 	}
 }
+
+// Isolated reports whether at least half of the voters are silent. The others may decide without this machine then.
+func Isolated(c lifecycle.Cluster) bool {
+	alive, silent := 0, 0
+	for _, o := range c.Objects("Machine") {
+		if m := c.Member(o.Key.Name); m.Voter && m.Alive {
+			alive++
+		} else if m.Voter {
+			silent++
+		}
+	}
+	return silent >= max(alive, 1)
+}
