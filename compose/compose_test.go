@@ -35,7 +35,9 @@ func TestShop(t *testing.T) {
 
 func read(t *testing.T, services string, o Options) (*Project, error) {
 	dir := t.TempDir()
-	for name, content := range map[string]string{"compose.yaml": "services: {" + services + "}", "large": "", "tls.key": "PRIVATE KEY-----", ".env.live": "A=b"} {
+	for name, content := range map[string]string{"compose.yaml": "services: {" + services + "}", "large": "", "tls.key": "PRIVATE KEY-----", ".env.live": "A=b\nAPP_KEY=a-very-long-key",
+		"one.yaml": `services: {one: {image: a, environment: {A: "${DB_PASSWORD}"}}}`, "one.env": "DB_PASSWORD=a-very-long-password",
+		"two.yaml": `services: {two: {image: a, environment: {A: "${DB_PASSWORD}"}}}`} {
 		os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644)
 	}
 	os.Truncate(filepath.Join(dir, "large"), 33<<20)
@@ -48,20 +50,20 @@ func read(t *testing.T, services string, o Options) (*Project, error) {
 func build(context.Context, Build) (string, error) { return "a@sha256:1", nil }
 
 func TestPrivateValuesAreSecretsOrGetANote(t *testing.T) {
-	p, err := read(t, `a: {image: a, configs: [tls], volumes: ["./.env.live:/e:ro", "./html/link:/l:ro"],
+	p, err := read(t, `a: {image: a, configs: [tls, c], env_file: .env.live, volumes: ["./.env.live:/e", "./html/link:/l:ro"],
   environment: {URL: "http://x/${API_TOKEN}"}, labels: {db: "${DB_PASSWORD}"}}}
-configs: {tls: {file: ./tls.key}`, Options{Environment: []string{"API_TOKEN=a-very-long-token", "DB_PASSWORD=a-very-long-password"}})
+configs: {tls: {file: ./tls.key}, c: {environment: DB_PASSWORD}`, Options{Environment: []string{"API_TOKEN=a-very-long-token", "DB_PASSWORD=a-very-long-password"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for key, f := range p.Objects {
-		for _, value := range []string{"PRIVATE", "A=b", "long-token"} {
+		for _, value := range []string{"PRIVATE", "A=b", "long-token", "long-key"} {
 			if key.Kind != "Secret" && strings.Contains(fmt.Sprint(f), value) {
 				t.Errorf("%s contains %s", key, value)
 			}
 		}
 	}
-	if notes := strings.Join(p.Notes, "\n"); !strings.Contains(notes, "leads to /etc/passwd") || !strings.Contains(notes, "labels.db contains") {
+	if notes := strings.Join(p.Notes, "\n"); !strings.Contains(notes, "leads to /etc/passwd") || !strings.Contains(notes, "labels.db contains") || !strings.Contains(notes, "add :ro") {
 		t.Error(notes)
 	}
 }
@@ -163,5 +165,18 @@ func TestVolumeGetsItsName(t *testing.T) {
 	p, _ := cluster{}.plan(t, "a: {image: a, volumes: [db:/a, log:/b]}}\nvolumes: {db: {name: old_data}, log: {}", Options{})
 	if keys := fmt.Sprint(p.Keys()); !strings.Contains(keys, "volume/p/log volume/p/old-data") {
 		t.Error(keys)
+	}
+}
+
+func TestIncludedFilesShareNoPassword(t *testing.T) {
+	const one, two = "{path: one.yaml, env_file: one.env}", "two.yaml"
+	for _, include := range []string{one + ", " + two, two + ", " + one} {
+		p, _ := cluster{}.plan(t, "}\ninclude: ["+include+"]\nvolumes: {", Options{})
+		env := func(name string) string {
+			return p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: name}].String(app + "env.A")
+		}
+		if env("one") == env("two") || !reference.MatchString(env("one")) {
+			t.Errorf("the services get %q and %q", env("one"), env("two"))
+		}
 	}
 }

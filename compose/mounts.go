@@ -174,6 +174,9 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		s.note("%s does not exist, so %s gets a directory at %s", name, s.in.Name, v.Target)
 	}
 	written := s.written(source, name)
+	if written && found.private {
+		s.note("%s is writable, so its secrets lie in a volume in clear text; add :ro to its mounts", name)
+	}
 	if written || len(found.content) == 0 {
 		s.out[at+"volume"], s.out[at+"fromImage"] = s.declare(name, name), "false"
 	}
@@ -245,8 +248,8 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 		if f, err = s.read(d.File); err != nil || f.missing {
 			s.refuse(field, "read %s: %v", d.File, cmp.Or(err, fs.ErrNotExist))
 		}
-	case d.Environment != "" && secret.Is(key):
-		key.Name, f.single = variablesSecret, d.Environment
+	case d.Environment != "" && (secret.Is(key) || confidential(d.Environment)):
+		key, f.single = secret.Key(s.Namespace, variablesSecret), d.Environment
 		s.store(d.Environment, s.source.Environment[d.Environment])
 	default:
 		f.content = map[string]string{f.single: strings.Join(s.plain(field, d.Content), "")}

@@ -130,6 +130,7 @@ func (p *conversion) convert(without []string) error {
 		}
 	}
 	p.source = p.source.WithServicesDisabled(without...)
+	p.vars.collect(p.source)
 	copied := p.source.WithServicesDisabled()
 	for _, name := range copied.ServiceNames() {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/template"
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/pod"
@@ -28,6 +30,11 @@ var (
 	reference  = regexp.MustCompile(`\$\{secret/` + variablesSecret + `:([^}]+)\}`)
 )
 
+// confidential reports whether a variable is named like a secret. A token is one, but can't be generated.
+func confidential(name string) bool {
+	return secretName.MatchString(name) || strings.HasSuffix(strings.ToUpper(name), "TOKEN")
+}
+
 func referenceTo(name string) string { return "${secret/" + variablesSecret + ":" + name + "}" }
 
 // variables replaces ${NAME} while the files are loaded.
@@ -44,8 +51,8 @@ type variables struct {
 func (v *variables) substitute(text string, lookUp template.Mapping) (string, error) {
 	out, err := template.SubstituteWithOptions(text, func(name string) (string, bool) {
 		value, ok := lookUp(name)
-		if value != "" && (secretName.MatchString(name) || strings.HasSuffix(strings.ToUpper(name), "TOKEN")) { // a token can't be generated
-			v.secrets[name] = value
+		if value != "" && confidential(name) {
+			v.remember(name, value)
 		}
 		if optional := regexp.MustCompile(`\{` + regexp.QuoteMeta(name) + `:?[-+]`); ok || optional.MatchString(text) {
 			return value, ok
@@ -73,12 +80,38 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 	return out, cmp.Or(v.failed, err)
 }
 
+// remember adds a secret value. Included files may give one name several values, or leave it unset.
+func (v *variables) remember(name, value string) {
+	for n, at := 2, name; ; n, at = n+1, fmt.Sprint(name, ".", n) {
+		if old, taken := v.secrets[at]; old == value || !taken && v.given[at] != referenceTo(at) {
+			v.secrets[at] = value
+			return
+		}
+	}
+}
+
+// collect remembers the secrets that services get without a variable, for example from env_file.
+func (v *variables) collect(project *types.Project) {
+	for _, service := range project.ServiceNames() {
+		env := project.Services[service].Environment
+		for _, name := range slices.Sorted(maps.Keys(env)) {
+			if text := value(env[name]); confidential(name) && len(text) >= minReplaced && !strings.Contains(v.conceal(text), "${") {
+				v.secrets[service+"."+name] = text
+			}
+		}
+	}
+}
+
 // supply returns the value for a variable that has none.
 func (v *variables) supply(name string) string {
 	switch _, known := v.given[name]; {
 	case known || v.failed != nil:
 	case secretName.MatchString(name):
 		v.given[name] = referenceTo(name)
+		if other, set := v.secrets[name]; set {
+			delete(v.secrets, name)
+			v.remember(name, other)
+		}
 	case v.ask != nil:
 		v.given[name], v.failed = v.ask(name)
 		v.project.note("set %s in .env, so that you aren't asked again", name)
@@ -155,8 +188,10 @@ func (s *service) plain(field string, words ...string) []string {
 		s.refuse(field, "%s is not set, and a generated value works only in `environment`; set it in .env", m[1])
 		return nil
 	}
-	if m := reference.FindStringSubmatch(s.vars.conceal(text)); m != nil {
-		s.note("%s.%s contains the value of %s, which the history keeps in clear text", s.path, field, m[1])
+	for name, value := range s.vars.secrets {
+		if len(value) >= minReplaced && strings.Contains(text, value) || slices.Index(words, value) > 0 {
+			s.note("%s.%s contains the value of %s, which the history keeps in clear text", s.path, field, name)
+		}
 	}
 	return words
 }
