@@ -213,3 +213,12 @@ func TestGeneratedPasswordOutlivesItsFile(t *testing.T) {
 	says(t, c.ask(t, 1, spec, "delete", "-f", "-").String(), "config/lasting deleted", "secret/lasting stays")
 	says(t, c.must(t, 1, "secret", "reveal", "lasting", "password"), password)
 }
+
+func TestDeletionErasesValuesOfAnInterruptedWrite(t *testing.T) {
+	c := need(t)
+	c.must(t, 1, "secret", "generate", "torn", "password")
+	unwritten := filepath.Join(lab.DataDir, labName, "1/data/secrets/default_torn_sealed-"+strings.Repeat("0", 32))
+	writeFile(t, unwritten, []byte("stored just before a crash"))
+	c.must(t, 1, "delete", "secret/torn")
+	until(t, "the value is erased", func() bool { _, err := os.Stat(unwritten); return err != nil })
+}

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -82,7 +81,6 @@ type Server struct {
 	apiv1connect.UnimplementedStarlingHandler
 	cfg     Config
 	answers *answers
-	sealing sync.Mutex // held from reading a secret until its change is written
 	// member says that the callers are other members, not people on this machine.
 	member bool
 }

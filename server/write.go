@@ -57,8 +57,9 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 		return nil, wire(fault)
 	}
 	if len(backupSecrets(edits)) > 0 || slices.ContainsFunc(edits, func(e peer.Edit) bool { return secret.Is(e.Key) }) {
-		s.sealing.Lock()
-		defer s.sealing.Unlock()
+		s.cfg.Vault.Writing.Lock()
+		defer s.cfg.Vault.Writing.Unlock()
+		ctx = context.WithoutCancel(ctx) // the change must not be written after the unlock
 	}
 	edits, passwords, err := s.addPasswords(ctx, edits)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"starling.dev/starling/api"
@@ -16,7 +17,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Follower keeps a vault in step with the log. All fields are required.
+// Follower keeps a vault in step with the log. All fields but Writing are required.
 type Follower struct {
 	*Vault
 	Core *peer.Driver
@@ -25,6 +26,8 @@ type Follower struct {
 	// Fetched is called when a value has arrived.
 	Fetched func()
 	Log     *slog.Logger
+	// Writing must be held from reading a secret until its change is written. Its new values are stored first.
+	Writing sync.Mutex
 }
 
 const (
@@ -81,6 +84,9 @@ func (f *Follower) Refs(ctx context.Context, key api.Key) (Refs, error) {
 func (f *Follower) sync(ctx context.Context, key api.Key) error {
 	r, err := f.Refs(ctx, key)
 	err = errors.Join(err, f.Erase(key, r.Erased...))
+	if len(r.Erased) > 0 && len(r.Kept) == 0 && len(f.List()[key]) > 0 {
+		err = errors.Join(err, f.eraseUnwritten(ctx, key))
+	}
 	slices.Reverse(r.Kept) // the current values first
 	for some := range slices.Chunk(r.Kept, MaxAsked) {
 		_, failed := f.fetch(ctx, key, some, func(i Item) error {
@@ -90,6 +96,18 @@ func (f *Follower) sync(ctx context.Context, key api.Key) error {
 		err = errors.Join(err, failed)
 	}
 	return err
+}
+
+// eraseUnwritten erases the values of a deleted secret that never reached the log, because their write was interrupted.
+func (f *Follower) eraseUnwritten(ctx context.Context, key api.Key) error {
+	if !f.Writing.TryLock() { // the writer may be waiting for a machine that waits for this one
+		return errors.New("a secret is being written")
+	}
+	defer f.Writing.Unlock()
+	if r, err := f.Refs(ctx, key); err != nil || len(r.Kept) > 0 {
+		return err
+	}
+	return f.Erase(key, f.List()[key]...)
 }
 
 // Read returns an item. If it has not arrived yet, Read asks the other machines.
