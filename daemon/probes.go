@@ -120,7 +120,7 @@ func watchesOf(o *lifecycle.Object) (list []watch) {
 		}
 		if at := api.Child("status.containers", c); status.Int(at+".pid") != 0 {
 			sidecar := o.Fields.String(api.Child("spec.containers", c)+".role") == host.RoleSidecar
-			list = append(list, watch{o.Key, o.ID, c, probes, pod.Generation(status, c), pod.UsesSecret(o.Fields), sidecar, status.String(at + ".id")})
+			list = append(list, watch{o.Key, o.ID, c, probes, pod.Generation(status, c), pod.Confidential(o.Fields, status), sidecar, status.String(at + ".id")})
 		}
 	}
 	return list

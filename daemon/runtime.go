@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -53,15 +54,15 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 // watchExits reports containers that ended by themselves to the core.
 func (d *Daemon) watchExits(ctx context.Context) error {
 	return d.runtime.Watch(ctx, func(e host.Exit) {
-		key, spec, ok := d.podByID(ctx, e.PodID)
+		key, fields, ok := d.podByID(ctx, e.PodID)
 		if !ok {
 			return
 		}
 		e.Unleased = d.leases.Ended(e.PodID, e.At)
-		if pod.UsesSecret(spec) {
+		if pod.Confidential(fields, fields) {
 			e.LastLines = nil
 		}
-		failed, code, message := pod.AfterExit(pod.Restart(spec, e.Container), e)
+		failed, code, message := pod.AfterExit(pod.Restart(fields, e.Container), e)
 		if !failed {
 			d.core.Post(ctx, engine.Again{Key: key, ID: e.PodID, Step: "container"})
 			return
@@ -133,12 +134,13 @@ func (r serverRuntime) Prune(ctx context.Context) ([]imagestore.Image, error) {
 	return r.Store.Collect(ctx, r.need, 0)
 }
 
-// podByID returns the key and the spec of a pod, if the core knows the pod.
-func (d *Daemon) podByID(ctx context.Context, id string) (key api.Key, spec api.Fields, ok bool) {
+// podByID returns the key of a pod, and its spec and status, if the core knows the pod.
+func (d *Daemon) podByID(ctx context.Context, id string) (key api.Key, fields api.Fields, ok bool) {
 	err := d.core.Query(ctx, func(c *peer.Core) {
 		if seen, ok := c.ByID(id); ok {
-			key, spec = seen.Key, seen.Fields.Clone()
+			key, fields = seen.Key, seen.Fields.Clone()
+			maps.Copy(fields, seen.Status())
 		}
 	})
-	return key, spec, err == nil && key.Name != ""
+	return key, fields, err == nil && key.Name != ""
 }

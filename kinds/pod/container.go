@@ -35,7 +35,7 @@ func container() lifecycle.Loop {
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
 			},
-			Outputs: []string{"status.containers", "status.running", "status.fence", "status.mounted", "status.setting"},
+			Outputs: []string{"status.containers", "status.running", "status.fence", "status.mounted", "status.setting", "status.confidential"},
 			Timeout: 2 * time.Minute,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: time.Minute},
 			Do:      host.Do(start),
@@ -76,8 +76,23 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	if err != nil {
 		return nil, err
 	}
+	out := report(ctx, h, in, statuses)
+	if fence != "" {
+		out["status.fence"] = fence
+	}
+	if allExited(in.Fields, out) {
+		dirs = nil
+	}
+	if len(dirs) > 0 {
+		out["status.mounted"] = api.List(in.Fields.Keys("status.volumes")...)
+	}
+	return out, h.Volumes().Release(in.ID, dirs)
+}
+
+// report returns the outputs that describe the containers.
+func report(ctx context.Context, h host.Host, in lifecycle.Inputs, statuses []host.ContainerStatus) lifecycle.Outputs {
 	out := lifecycle.Outputs{}
-	running := len(statuses) == len(specs)
+	running := len(statuses) == len(in.Fields.Keys("spec.containers"))
 	for _, s := range statuses {
 		at := "status.containers." + s.Name + "."
 		out[at+"id"] = api.Str(s.ID)
@@ -97,19 +112,13 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		}
 	}
 	out["status.running"] = api.Bool(running)
-	if fence != "" {
-		out["status.fence"] = fence
+	if Confidential(in.Fields, in.Previous) {
+		out["status.confidential"] = "true"
 	}
 	if in.Fields.Has(FieldTicket) {
 		out["status.setting"] = setting(h, in.Fields)
 	}
-	if allExited(in.Fields, out) {
-		dirs = nil
-	}
-	if len(dirs) > 0 {
-		out["status.mounted"] = api.List(in.Fields.Keys("status.volumes")...)
-	}
-	return out, h.Volumes().Release(in.ID, dirs)
+	return out
 }
 
 // allExited reports whether all containers of a spec have exited permanently.

@@ -105,3 +105,11 @@ func TestRestartTakesARebuiltTag(t *testing.T) {
 		t.Errorf("after a restart it runs %s", restarted)
 	}
 }
+
+// The container of an earlier revision may still run, and print the secret that it got.
+func TestPodStaysConfidential(t *testing.T) {
+	out, err := start(context.Background(), kindtest.NewHost(), kindtest.Inputs(api.Fields{"spec.containers.app.image": `"x"`, "spec.containers.app.env.A": `"${secret/a:b}"`}))
+	if err != nil || !Confidential(api.Fields{"spec.containers.app.image": `"missing"`}, out) {
+		t.Errorf("got %v, %v", out, err)
+	}
+}

@@ -201,6 +201,8 @@ var podFields = []api.Field{
 		Doc: "The paths that the image declares as a VOLUME, and that have no mount. Their files are lost when the container restarts."},
 	{Path: "status.mounted", Type: api.TypeStrings, Owner: LoopContainer,
 		Doc: "The volumes with which the containers were started."},
+	{Path: "status.confidential", Type: api.TypeBool, Owner: LoopContainer,
+		Doc: "Whether a container has got a secret. The status then quotes none of the pod's output."},
 	{Path: "status.setting", Type: api.TypeString, Owner: LoopContainer,
 		Doc: "A hash of the machine and the volumes with which a job's pod was started. The pod fails if they change."},
 	{Path: "status.fence", Type: api.TypeInt, Owner: LoopContainer,

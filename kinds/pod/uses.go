@@ -102,10 +102,10 @@ func mayUse(f api.Fields) bool {
 	return false
 }
 
-// UsesSecret reports whether a container of a pod gets a secret. The output of such a pod must stay out of its status: it
-// may contain a value in any encoding, and nothing erases it there.
-func UsesSecret(f api.Fields) bool {
-	return mayUse(f) && slices.ContainsFunc(f.Keys("spec.containers"), func(container string) bool {
+// Confidential reports whether a container of a pod gets a secret, or has got one before. The output of such a pod must stay
+// out of its status: it may contain a value in any encoding, and nothing erases it there.
+func Confidential(f, status api.Fields) bool {
+	return status.Has("status.confidential") || mayUse(f) && slices.ContainsFunc(f.Keys("spec.containers"), func(container string) bool {
 		return slices.ContainsFunc(usesOf(f, container), func(u use) bool { return secret.Is(u.key("")) })
 	})
 }
