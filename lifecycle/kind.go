@@ -21,8 +21,8 @@ type Kind struct {
 	Uses func(spec api.Fields, source api.Key, changed func(name string) bool) []string
 	// Needs returns the volumes that an object with a spec needs. Optional.
 	Needs func(api.Key, api.Fields) []Need
-	// Exclusive is the path of a list whose entries no two objects of the kind may share. Optional.
-	Exclusive string
+	// Exclusive returns the things of a spec that no other object of the kind may have, as people name them. Optional.
+	Exclusive func(spec api.Fields) []string
 	// Works reports whether an object is up for those that depend on it. By default, it has to have converged.
 	Works func(o *Object, converged bool) bool
 	// Rollout lets an object run two revisions at once. Optional.

@@ -69,24 +69,25 @@ func (c *Core) rejectDeletionInUse(edits []Edit) *api.Error {
 	return nil
 }
 
-// rejectTakeover refuses to give an object an exclusive entry that another one has and keeps.
+// rejectTakeover refuses to give an object an exclusive thing that another one has and keeps.
 func (w *writes) rejectTakeover(edits []Edit) *api.Error {
 	for _, e := range edits {
-		path := w.c.engine.Builtin(e.Key.Kind).Exclusive
-		if !e.Fields.Has(path) {
+		exclusive := w.c.engine.Builtin(e.Key.Kind).Exclusive
+		if exclusive == nil || e.Kind != EditApply && e.Kind != EditPatch {
 			continue
 		}
 		now, then := w.after(e)
+		added := slices.DeleteFunc(exclusive(then), func(thing string) bool { return now != nil && slices.Contains(exclusive(now), thing) })
 		for _, o := range w.c.Objects(e.Key.Kind) {
 			kept := o.Fields
-			if i := slices.IndexFunc(edits, func(other Edit) bool { return other.Key == o.Key }); i >= 0 {
-				if _, kept = w.after(edits[i]); edits[i].Kind == EditDelete {
-					continue
-				}
+			if i := slices.IndexFunc(edits, func(other Edit) bool { return other.Key == o.Key }); o.Deleted || i >= 0 && edits[i].Kind == EditDelete {
+				continue
+			} else if i >= 0 {
+				_, kept = w.after(edits[i])
 			}
-			for _, entry := range o.Fields.Strings(path) {
-				if !o.Deleted && slices.Contains(then.Strings(path), entry) && slices.Contains(kept.Strings(path), entry) && !slices.Contains(now.Strings(path), entry) {
-					return api.Errorf(api.AlreadyExists, "%s: %s is in %s of %s already; remove it there first", e.Key, entry, path, o.Key)
+			for _, thing := range exclusive(o.Fields) {
+				if slices.Contains(added, thing) && slices.Contains(exclusive(kept), thing) {
+					return api.Errorf(api.AlreadyExists, "%s: %s belongs to %s; change or delete that first", e.Key, thing, o.Key)
 				}
 			}
 		}

@@ -279,7 +279,10 @@ func TestASiteCannotTakeTheHostOfAnother(t *testing.T) {
 	if a := c.apply(1, site("aaa", "shop.example")); a.Err == nil || !strings.Contains(a.Err.Message, "site/shop") {
 		t.Errorf("got %v", a.Err)
 	}
-	c.mustApply(1, site("aaa", "shop.example")+site("shop", "old.example"))
+	c.mustApply(1, site("aaa", "shop.example")+site("shop", "old.example")+site("rest", ""))
+	if a := c.apply(1, site("blog", "")); a.Err == nil || !strings.Contains(a.Err.Message, "any other host belongs to site/rest") {
+		t.Errorf("got %v", a.Err)
+	}
 }
 
 func TestPlanOfADeploymentCoversItsPods(t *testing.T) {

@@ -25,7 +25,7 @@ func Kind() lifecycle.Kind {
 			{Name: api.TargetReady, Goal: true, Requires: []string{"routes", "certificate"}, Doc: "Every machine serves the site, it has its certificate, and the services of its routes exist."},
 		},
 		Loops:     []lifecycle.Loop{sites()},
-		Exclusive: "spec.hosts",
+		Exclusive: served,
 		Derive:    derive,
 		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
 			if source == secret.Key(source.Namespace, f.String("spec.tls.secret")) && changed("pem") {
@@ -49,6 +49,14 @@ func sites() lifecycle.Loop {
 			Decide:   checkRoutes,
 		}, certificate()},
 	}
+}
+
+// served returns the hosts whose requests a site wants.
+func served(f api.Fields) []string {
+	if hosts := f.Strings("spec.hosts"); len(hosts) > 0 {
+		return hosts
+	}
+	return []string{"any other host"}
 }
 
 // end is a port that receives requests.
@@ -87,7 +95,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 	}
 	hosts := func(o *lifecycle.Object) []string {
-		return v.Cached(o, func() any { return o.Fields.Strings("spec.hosts") }).([]string)
+		return v.Cached(o, func() any { return served(o.Fields) }).([]string)
 	}
 	v.Follow(api.Key{Kind: table.Name})
 	for _, other := range v.Objects(table.Name) {
