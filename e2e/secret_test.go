@@ -106,7 +106,7 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	}
 	refuses(t, c.ask(t, 1, "", "delete", "secret/db"), "used by pod/app")
 	c.laboratory(t, "kill", "2")
-	says(t, c.ask(t, 1, withSecret, "delete", "-f", "-").String(), "not yet deleted on m2;")
+	says(t, c.ask(t, 1, "", "delete", "pod/app", "secret/db").String(), "not yet deleted on m2;")
 	refuses(t, c.ask(t, 1, "", "secret", "check", "db"), "erased on m2")
 	c.laboratory(t, "start", "2")
 	until(t, "all have erased it", func() bool { return c.ask(t, 1, "", "secret", "check", "db").code == 0 })
@@ -206,9 +206,13 @@ func TestGeneratedPasswordOutlivesItsFile(t *testing.T) {
 	c := need(t)
 	c.remove(t, "secret/lasting")
 	const spec = "{kind: Secret, name: lasting, spec: {generate: {password: 32}}}\n---\n{kind: Config, name: lasting, spec: {values: {a: b}}}"
-	set := regexp.MustCompile(`change set (\w+)`).FindStringSubmatch(c.apply(t, 1, "alice", spec).String())[1]
+	changeSet := regexp.MustCompile(`change set (\w+)`)
+	set := changeSet.FindStringSubmatch(c.apply(t, 1, "alice", spec).String())[1]
 	password := c.must(t, 1, "secret", "reveal", "lasting", "password")
 	says(t, c.ask(t, 1, "", "rollback", set).String(), "config/lasting deleted", "secret/lasting stays")
+	set = changeSet.FindStringSubmatch(c.apply(t, 1, "alice", strings.Replace(spec, "32", "32, second: 32", 1)).String())[1]
+	c.must(t, 1, "rollback", set)
+	c.must(t, 1, "secret", "reveal", "lasting", "second")
 	c.apply(t, 1, "alice", spec)
 	says(t, c.ask(t, 1, spec, "delete", "-f", "-").String(), "config/lasting deleted", "secret/lasting stays")
 	says(t, c.must(t, 1, "secret", "reveal", "lasting", "password"), password)

@@ -111,10 +111,11 @@ type Answer struct {
 
 // Outcome is the result of one edit.
 type Outcome struct {
-	Key    api.Key
-	ID     string
-	Rev    uint64
-	Shown  string // the revision as shown to people, or ""
-	Change crdt.ID
-	Result string // created | changed | unchanged | deleted
+	Key      api.Key
+	ID       string
+	Rev      uint64
+	Shown    string // the revision as shown to people, or ""
+	Change   crdt.ID
+	Result   string // created | changed | unchanged | deleted
+	Warnings []string
 }

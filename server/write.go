@@ -84,6 +84,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: viewTo(a.View), Warnings: append(warnings, passwords...)}
 	for _, o := range a.Objects {
 		out.Outcomes = append(out.Outcomes, outcomeTo(o))
+		out.Warnings = append(out.Warnings, o.Warnings...)
 	}
 	s.confirm(ctx, out)
 	return out, nil
@@ -251,7 +252,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	if len(rest) == 0 {
 		return nil, wire(api.Errorf(api.Invalid, "%s", strings.Join(kept, "\n")))
 	}
-	out, err := s.write(ctx, req.GetAuthor(), message, rest, true)
+	out, err := s.write(ctx, req.GetAuthor(), message, rest, req.GetChangeSet() == "") // data may depend on a value that the set added
 	if err == nil {
 		out.Warnings = append(out.Warnings, kept...)
 	}

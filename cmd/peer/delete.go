@@ -18,12 +18,12 @@ func deleteCommand(c *cli) *cobra.Command {
 	var note string
 	cmd := &cobra.Command{
 		Use: "delete OBJ... | -f FILE", Short: "Delete objects",
-		Long:              "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\nVolumes stay until they are deleted by name. Their data is kept for another 24 hours.",
+		Long:              "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\nSecrets, and the volumes of pods, stay until they are deleted by name. The data of a volume is kept for another 24 hours.",
 		Example:           "  peer delete web\n  peer delete -f web.yaml",
 		ValidArgsFunction: c.completeObjects,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			keys, err := c.doomed(cmd.Context(), args, from)
-			if err != nil {
+			if err != nil || len(keys) == 0 {
 				return err
 			}
 			return c.change(cmd.Context(), note, deleteEdits(keys)...)
@@ -51,8 +51,8 @@ func (c *cli) doomed(ctx context.Context, args []string, from sources) ([]api.Ke
 	}
 	specs, project, err := c.readSpecs(ctx, from)
 	for _, s := range specs {
-		if secret.Is(s.Key) && len(s.Fields.Keys(secret.Generate)) > 0 && len(specs) > 1 { // data may depend on its values
-			c.say("note: %s stays, since its generated values exist nowhere else; `peer delete %[1]s` erases them", s.Key)
+		if secret.Is(s.Key) { // data may depend on its values
+			c.say("note: %s stays, since its values could not be brought back; `peer delete %[1]s` erases them", s.Key)
 		} else {
 			keys = append(keys, s.Key)
 		}
