@@ -176,7 +176,17 @@ func (w *writes) prepare(next preview, edit Edit) (crdt.Change, Outcome, *api.Er
 		outcome.Result = "changed"
 	}
 	ch.Ops = append(ch.Ops, registry.Ops(edits)...)
+	outcome.Warnings = withheld(kind.Rollout, edit.Key, current, edits)
 	return ch, outcome, nil
+}
+
+// withheld warns if no child gets a change, because an earlier rollout was aborted.
+func withheld(r *lifecycle.Rollout, key api.Key, current api.Fields, edits []api.FieldDiff) []string {
+	if r == nil || current[r.Percent] != "0" || slices.ContainsFunc(edits, func(e api.FieldDiff) bool { return e.Path == r.Percent }) ||
+		!slices.ContainsFunc(edits, func(e api.FieldDiff) bool { return r.Covers(e.Path) }) {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s is rolled out to 0%%, so no pod gets this change; `peer roll %[1]s 100%%` rolls it out", key)}
 }
 
 // known refuses objects of unknown kinds, and new objects of a deleted Kind.
