@@ -131,7 +131,9 @@ func volumeFaults(c *peer.Core, seen engine.Seen) (faults []*apiv1.Fault) {
 
 // silentVolume says what happens to a volume whose machine is silent.
 func silentVolume(o *lifecycle.Object) (sentence, fix string) {
-	if v := volume.Of(o); v.Claim.Leased && v.Status.Has("status.copied") {
+	if r := o.Results["schedule"]; r.Code == api.VolumeUnplaced && volume.Of(o).Claim.Leased {
+		return "; " + r.Message, remedy(r.Code)
+	} else if v := volume.Of(o); v.Claim.Leased && v.Status.Has("status.copied") {
 		return "; it fails over after its grace, if a majority of the voters agrees, all volumes of its pods have a reachable copy, and another machine fits the pods", remedy(api.MachineSilent)
 	}
 	return "; its data is there", "Bring the machine back. If it is lost, continue from a copy with `peer volume recover`, or from a backup with `peer volume restore`."

@@ -222,6 +222,9 @@ func TestFailoverWaitsForAMachineThatFits(t *testing.T) {
 	if s.want(0, 1); volumeOn(spare).Claim.Term != 1 {
 		t.Fatal("the volume failed over, although its pod could not follow")
 	}
+	if why := spare.core.Objects("Volume")[0].Results["schedule"].Message; !strings.Contains(why, "does not fail over") {
+		t.Errorf("the volume says %q", why)
+	}
 	third := s.machines[3-home.index-spare.index]
 	s.label(third, "yes")
 	if s.want(1, 2); !strings.Contains(volumeOn(third).Claim.Note, "seconds of writes") {
@@ -332,17 +335,21 @@ func TestDeadMachineDoesNotProlongATrial(t *testing.T) {
 }
 
 func TestChangeOnTheSmallerSideRollsOutWithinItsBounds(t *testing.T) {
-	s := newScenario(t, 3, "{kind: Config, name: unused}")
-	m := s.machines[0]
-	s.deploy(m, "", "hello:1")
-	heal := s.net.block(map[int]bool{m.index: true}, false)
-	s.runFor(time.Minute)
-	s.deploy(m, "", "missing:1")
-	heal()
-	s.runFor(10 * time.Second)
-	for _, o := range m.core.Objects("Pod")[:3] {
-		if image := o.Fields.String("spec.containers.app.image"); image != "localhost/hello:1" {
-			t.Errorf("%s got %s, although no new pod is ready", o.Key, image)
+	for after := time.Second; after < time.Minute; after += after/2 + time.Second {
+		s := newScenario(t, 3, "{kind: Config, name: unused}")
+		m := s.machines[0]
+		s.deploy(m, "", "hello:1")
+		others := slices.DeleteFunc(slices.Clone(m.core.Objects("Pod")), func(o *lifecycle.Object) bool { return o.Status().String("status.machine") == m.name })
+		heal := s.net.block(map[int]bool{m.index: true}, false)
+		s.runFor(after)
+		s.deploy(m, "", "missing:1")
+		heal()
+		s.runFor(10 * time.Second)
+		for _, o := range others {
+			now, _ := m.core.See(o.Key)
+			if image := now.Object.Fields.String("spec.containers.app.image"); image != "localhost/hello:1" {
+				t.Errorf("%s after the cut, %s got %s, although no new pod is ready", after, o.Key, image)
+			}
 		}
 	}
 }
