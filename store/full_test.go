@@ -245,3 +245,15 @@ func TestFailedWriteBreaksTheStore(t *testing.T) {
 	}
 	mustCommit(t, s, one(5))
 }
+
+func TestOpenUsesTheBlocksOfRoot(t *testing.T) {
+	base := smallDisk(t, 300)
+	image, disk := base+"/image", base+"/mnt"
+	run(t, "truncate", "--size=256M", image)
+	run(t, "mkfs.ext4", "-q", "-m", "30", image)
+	mountImage(t, image, disk)
+	cfg := fullConfig(disk)
+	mustClose(t, mustOpen(t, cfg))
+	fillDisk(t, disk, -2*defaultReserve)
+	mustClose(t, mustOpen(t, cfg))
+}

@@ -51,8 +51,10 @@ func (s *space) prepareOpen() error {
 }
 
 // makeRoom releases the reserve if less than need bytes are free. It fails if that is not enough.
+// The blocks that a file system keeps for root count here, since a peer that can't start can't help to free any.
 func (s *space) makeRoom(need int64) (free int64, err error) {
-	if free, err = s.free(); err != nil || free >= need {
+	free, kept, err := s.measure()
+	if err != nil || free+kept >= need {
 		return free, err
 	}
 	if !s.held {
@@ -146,11 +148,20 @@ func (s *space) release() error {
 }
 
 func (s *space) free() (int64, error) {
+	free, _, err := s.measure()
+	return free, err
+}
+
+// measure returns the bytes that are free for all users, and those that this process can use beyond them.
+func (s *space) measure() (free, kept int64, err error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(s.dir, &st); err != nil {
-		return 0, fmt.Errorf("read free space of %s: %w", s.dir, err)
+		return 0, 0, fmt.Errorf("read free space of %s: %w", s.dir, err)
 	}
-	return int64(st.Bavail) * st.Bsize, nil
+	if own := min(st.Blocks/50, 4096); os.Geteuid() == 0 && st.Bfree > st.Bavail+own { // ext4 keeps these for itself
+		kept = int64(st.Bfree-st.Bavail-own) * st.Bsize
+	}
+	return int64(st.Bavail) * st.Bsize, kept, nil
 }
 
 func (s *space) full(need, free int64) error {
