@@ -159,7 +159,8 @@ func (k disk) mount() error {
 	if err := run("mount", "-t", "xfs", "-o", "loop,nodev,nouuid", k.at("image"), k.at("fs")); err != nil {
 		return err
 	}
-	_ = run("losetup", "--direct-io=on", k.device()) // otherwise the data is only cached twice
+	_ = run("losetup", "--direct-io=on", k.device())          // otherwise the data is only cached twice
+	_ = run("xfs_io", "-x", "-c", "resblks 4096", k.at("fs")) // XFS would keep more for itself after it has grown
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -111,5 +112,16 @@ func TestBackupNoticesAChangeThatKeepsSizeAndTime(t *testing.T) {
 	t.Setenv("RESTIC_PASSWORD", "open sesame")
 	if got, err := exec.Command("restic", "--no-cache", "-r", b.Repository, "dump", "latest", "/data/f").Output(); string(got) != "two" {
 		t.Errorf("the backup has %q, %v", got, err)
+	}
+}
+
+func TestGrownVolumeKeepsItsRoomAfterAMount(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("mounting a file system needs root")
+	}
+	k := disk(t.TempDir() + "/1")
+	defer k.unmount()
+	if err := cmp.Or(k.create(20<<20), k.limit(600<<20, false), k.unmount(), k.open()); err != nil || k.used() > 1<<20 {
+		t.Errorf("the empty volume uses %d bytes: %v", k.used(), err)
 	}
 }
