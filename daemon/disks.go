@@ -182,7 +182,7 @@ func (d *Daemon) fillers(ctx context.Context, r room) string {
 	if len(most) == 0 {
 		return ""
 	}
-	return "; most is taken by the " + strings.Join(most, ", the ")
+	return "; beside other programs' files, it holds the " + strings.Join(most, ", the ")
 }
 
 func (d *Daemon) volumeUse(ctx context.Context) (list []filler) {
