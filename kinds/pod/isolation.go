@@ -37,7 +37,7 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.devices", Type: api.TypeStrings,
 		Doc: "Devices of the machine, or directories of them, as in [/dev/kvm, \"/dev/sdb:/dev/disk:r\"]. Choose the machine with spec.require."},
 	{Path: "spec.containers.*.ulimits.*", Type: api.TypeString,
-		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit."},
+		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit. The default of nofile is 1024:524288."},
 	{Path: "spec.host", Type: api.TypeStrings,
 		Doc: "What the containers share with their machine: network, pid, or both. With network, they use the machine's addresses and name servers, and the cluster's names and Allows don't apply."},
 	{Path: "spec.sysctls.*", Type: api.TypeString,
