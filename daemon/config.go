@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/gossip"
@@ -65,8 +66,10 @@ type Config struct {
 	ReleaseKey string
 	Process    upgrade.Process
 	// Ready, if set, is called once the peer answers commands.
-	Ready  func() error
-	Logger *slog.Logger // required
+	Ready func() error
+	// Shutdown, if set, returns how long the pods may take to stop after the peer's end, or 0 if they keep running.
+	Shutdown func() time.Duration
+	Logger   *slog.Logger // required
 }
 
 func (c Config) withDefaults() Config {

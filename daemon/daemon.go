@@ -216,7 +216,21 @@ func (d *Daemon) Run(ctx context.Context) error {
 	if why, removed := removal(err); removed {
 		err = retired(why, d.retire(ctx))
 	}
-	return errors.Join(err, d.runtime.Close(), d.follower.Close(), d.network.Close(), d.home.store.Close())
+	return errors.Join(err, d.follower.Close(), d.network.Close(), d.home.store.Close(), d.stopPods(ctx), d.runtime.Close())
+}
+
+// stopPods stops the pods if the machine is going down. systemd would send them SIGTERM, after the network has gone.
+func (d *Daemon) stopPods(ctx context.Context) error {
+	if d.cfg.Shutdown == nil {
+		return nil
+	}
+	limit := d.cfg.Shutdown()
+	if limit == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	defer cancel()
+	return d.runtime.Shutdown(ctx)
 }
 
 // lazyTransport allows the loop to be built before the transport that feeds it.

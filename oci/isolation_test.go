@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"starling.dev/starling/host"
 )
@@ -93,5 +94,15 @@ func TestReadOnlyCoversTheMountsBelow(t *testing.T) {
 	f.ensure(spec)
 	if out, _ := f.output("app", "/bin/probe", "cat", "/proc/mounts"); !strings.Contains(out, "/machine/sub tmpfs ro") {
 		t.Error(out)
+	}
+}
+
+func TestShutdownSendsTheSignalOfThePod(t *testing.T) {
+	f := newFixture(t)
+	f.pod.Stop = host.StopSpec{Signal: "SIGKILL", Grace: time.Hour}
+	pid := f.ensure(app("stubborn"))[0].PID
+	f.await("app", "ignoring")
+	if err := f.Shutdown(f.ctx); err != nil || alive(pid) {
+		t.Errorf("Shutdown returned %v, and the process runs: %v", err, alive(pid))
 	}
 }

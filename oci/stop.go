@@ -3,7 +3,9 @@ package oci
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"sync"
 	"syscall"
 	"time"
 
@@ -39,6 +41,33 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 		return fmt.Errorf("stop container %s: %w", rec.ID, err)
 	}
 	return nil
+}
+
+// Shutdown ends all containers with their own signals and grace, before the machine goes down. It records nothing, so
+// they count as lost after the next boot.
+func (r *Runtime) Shutdown(ctx context.Context) error {
+	ctx = r.in(ctx)
+	listing, cancel := context.WithTimeout(ctx, cleanupTime)
+	defer cancel()
+	all, err := r.allRecords(listing)
+	errs := make([]error, len(all))
+	for _, last := range []bool{false, true} {
+		var group sync.WaitGroup
+		for i, rec := range all {
+			if rec.Phase != phaseRunning || rec.Stop.Last != last {
+				continue
+			}
+			group.Go(func() {
+				task, err := r.task(ctx, rec.ID)
+				if err == nil {
+					err = endTask(ctx, task, rec)
+				}
+				errs[i] = err
+			})
+		}
+		group.Wait()
+	}
+	return errors.Join(append(errs, err)...)
 }
 
 // drain calls BeforeStop for a container that has a grace period, so that it gets no new

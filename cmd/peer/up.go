@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/daemon"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/systemd"
 )
 
 // upCommand runs a peer in the foreground.
@@ -36,9 +37,9 @@ func upCommand() *cobra.Command {
 	return c
 }
 
-// runPeer runs a peer until the context ends. SIGTERM stops the peer, but not its pods.
+// runPeer runs a peer until the context ends. SIGTERM stops the peer, but not its pods, unless the machine shuts down.
 func runPeer(ctx context.Context, cfg daemon.Config) error {
-	cfg.Ready = systemdNotifier()
+	systemd.Attach(&cfg)
 	err := cfg.Process.Run(ctx, cfg.Data, cfg.Socket, cfg.Logger, func() error {
 		d, err := daemon.Open(ctx, cfg)
 		if err != nil {
