@@ -57,6 +57,12 @@ func TestSeparatedVolumesSettle(t *testing.T) {
 	}
 }
 
+// In this seed, a volume is created twice, and the loser can't be closed until the winner has its lease.
+func TestAFailingUndoLeavesTheStepItsTurn(t *testing.T) {
+	_, err := Run(withVolumes(16702))
+	report(t, err)
+}
+
 // In this seed, a rollback cancels the start of a larger container, which starts nevertheless.
 func TestACanceledStepIsChecked(t *testing.T) {
 	_, err := Run(Config{Seed: 11306, Peers: 4, Duration: 30 * time.Second})

@@ -160,7 +160,7 @@ func (e *runner) undoStray(t *tracked, id, name string) {
 
 // strayDue reports whether the backoff of a failed clean-up is over.
 func (e *runner) strayDue(t *tracked, step *lifecycle.Step) bool {
-	try := t.tries[step.Name]
+	try := t.tries[step.Name+strayTry]
 	if try == nil || !e.turn.Now.Before(try.next) {
 		return true
 	}

@@ -117,7 +117,7 @@ func (e *runner) outcome(t *tracked, step *lifecycle.Step, reads [32]byte, out l
 	}
 	if wait {
 		reg.Failures = 0
-		e.blocked(t, step)
+		e.blocked(t, step, step.Name)
 		return reg
 	}
 	reg.RetryAt = e.turn.Now.Add(backoff(step.Retry, int(reg.Failures), e.turn.Random.Uint64())).UnixMilli()
@@ -130,15 +130,14 @@ func backoff(r lifecycle.Retry, failures int, random uint64) time.Duration {
 	return d - time.Duration(random%uint64(d/5+1))
 }
 
+// strayTry ends the key of a stray undo's attempts. With the step's own key, a failing undo would take all its turns.
+const strayTry = " undo"
+
 // blocked records an attempt of a step that waits for something else.
-func (e *runner) blocked(t *tracked, step *lifecycle.Step) {
-	old := t.tries[step.Name]
-	if old == nil {
-		old = &try{}
-		put(&t.tries, step.Name, old)
-	}
-	old.count++
-	old.woken = false
+func (e *runner) blocked(t *tracked, step *lifecycle.Step, key string) {
+	old := cmp.Or(t.tries[key], &try{})
+	put(&t.tries, key, old)
+	old.count, old.woken = old.count+1, false
 	e.waits = append(e.waits, step)
 	old.next = e.turn.Now.Add(backoff(lifecycle.Retry{Base: 100 * time.Millisecond, Max: 30 * time.Second}, old.count, e.turn.Random.Uint64()))
 }
@@ -325,6 +324,7 @@ func (e *runner) undone(a *action, err error, same bool) {
 	if err == nil {
 		e.effects.forget(a.objectID, a.step.Name)
 		delete(a.t.adopted, a.step.Name)
+		delete(a.t.tries, a.step.Name+strayTry)
 		if !same && !e.effects.any(a.objectID) {
 			e.strike(a.objectID)
 		}
@@ -336,7 +336,7 @@ func (e *runner) undone(a *action, err error, same bool) {
 		return
 	}
 	if !same || a.stray {
-		e.blocked(a.t, a.step)
+		e.blocked(a.t, a.step, a.step.Name+strayTry)
 		return
 	}
 	reg := e.outcome(a.t, a.step, a.reads, nil, err)

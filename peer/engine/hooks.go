@@ -108,7 +108,7 @@ func (e *Engine) attached(a Attached) {
 	for _, t := range e.objects {
 		woken := false
 		for _, step := range turn.SortedKeys(t.tries) {
-			if t.kind.Graph.StepOwner(step) == a.Loop {
+			if t.kind.Graph.StepOwner(strings.TrimSuffix(step, strayTry)) == a.Loop {
 				t.tries[step].woken, t.tries[step].next = true, e.turn.Now
 				woken = true
 			}
