@@ -63,6 +63,12 @@ func TestAFailingUndoLeavesTheStepItsTurn(t *testing.T) {
 	report(t, err)
 }
 
+// In this seed, an object is evaluated very often, and asks for the same wake each time.
+func TestWakesDoNotPileUp(t *testing.T) {
+	_, err := Run(withVolumes(18419))
+	report(t, err)
+}
+
 // In this seed, a rollback cancels the start of a larger container, which starts nevertheless.
 func TestACanceledStepIsChecked(t *testing.T) {
 	_, err := Run(Config{Seed: 11306, Peers: 4, Duration: 30 * time.Second})

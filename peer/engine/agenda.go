@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"time"
 )
 
 // agenda holds the times and events at which objects are evaluated.
@@ -55,12 +54,6 @@ func (e *agenda) setTopics(t *tracked, topics []string) {
 	t.topics = slices.Clone(topics)
 	for _, topic := range topics {
 		e.topics.add(topic, t)
-	}
-}
-
-func (e *agenda) wakeAt(t *tracked, at time.Time) {
-	if !at.IsZero() {
-		e.wakes.add(at, t)
 	}
 }
 

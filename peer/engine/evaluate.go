@@ -54,7 +54,7 @@ func (e *Engine) evaluate(t *tracked) {
 	topics := append(v.topics, e.objectTopics(podkind.Bound(t.snap().Fields))...)
 	e.setTopics(t, append(topics, e.consults(t)...))
 	e.setAsked(t, append(v.asked, e.silentHolders(t)...))
-	e.wakeAt(t, turn.Earliest(eval.Wake, v.wake, e.startReport(t), e.nextTry(t)))
+	e.wakes.add(turn.Earliest(eval.Wake, v.wake, e.startReport(t), e.nextTry(t)), t)
 }
 
 // leave drops the local state of an object that other peers work on. Its verdict is computed on

@@ -45,7 +45,13 @@ func sortTracked(list []*tracked) {
 // needless evaluation.
 type wakeQueue struct{ queue.Queue[*tracked] }
 
-func (q *wakeQueue) add(at time.Time, t *tracked) { q.Add(time.Duration(at.UnixNano()), t) }
+// add ignores the zero time.
+func (q *wakeQueue) add(at time.Time, t *tracked) {
+	if n := time.Duration(at.UnixNano()); !at.IsZero() && n != t.wake { // most evaluations ask for the same time again
+		t.wake = n
+		q.Add(n, t)
+	}
+}
 
 func (q *wakeQueue) next() time.Time {
 	if q.Len() == 0 {
@@ -56,12 +62,10 @@ func (q *wakeQueue) next() time.Time {
 
 // due removes and returns the objects that are due.
 func (q *wakeQueue) due(now time.Time) (list []*tracked) {
-	for {
-		_, t, ok := q.Next(time.Duration(now.UnixNano()))
-		if !ok {
-			sortTracked(list)
-			return list
-		}
-		list = append(list, t)
+	for end := time.Duration(now.UnixNano()); q.Len() > 0 && q.First() <= end; {
+		_, t, _ := q.Next(end)
+		t.wake, list = 0, append(list, t)
 	}
+	sortTracked(list)
+	return list
 }

@@ -69,6 +69,7 @@ type tracked struct {
 	reserved  lifecycle.Reservation
 	running   map[string]*action
 	tries     map[string]*try
+	wake      time.Duration        // its last entry in the wakeQueue, or 0
 	looked    map[string]time.Time // when periodic steps last ran here
 	adopted   map[string]result    // results of acting steps that were checked since the start
 	queued    map[string]time.Time
