@@ -14,6 +14,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds"
 )
 
 func logsCommand(c *cli) *cobra.Command {
@@ -70,7 +71,10 @@ func (c *cli) allLogs(ctx context.Context, args []string, req *apiv1.LogsRequest
 	if err != nil {
 		return err
 	}
-	pods, err := client.PodsOf(ctx, c.peer(), key)
+	pods := []*apiv1.Object{{Key: key}}
+	if !kinds.Catalog().Table(key.GetKind()).HasContainers {
+		pods, err = client.PodsOf(ctx, c.peer(), key)
+	}
 	var running sync.WaitGroup
 	var printing sync.Mutex
 	failed := 0
@@ -92,7 +96,7 @@ func (c *cli) allLogs(ctx context.Context, args []string, req *apiv1.LogsRequest
 		})
 	}
 	if running.Wait(); failed == len(pods) {
-		return cmp.Or(err, fmt.Errorf("%s has no pod with such output", client.KeyOf(key)))
+		return cmp.Or(err, fmt.Errorf("no output of %s could be read", client.KeyOf(key)))
 	}
 	return ctx.Err()
 }

@@ -233,6 +233,7 @@ func TestLogsOfADeployment(t *testing.T) {
 	if o := f.run(t, "logs", "deployment/web", "--all"); o.code != exitOK || o.out != "web-1 | hello\n" || !strings.Contains(o.errs, "pod/web-0: ") {
 		t.Errorf("with --all: %+v", o)
 	}
+	f.run(t, "logs", "pod/web-1", "--all").wantOut(t, "web-1 | hello\n")
 	if o := f.run(t, "cp", "deployment/web:/data", "-"); !strings.Contains(o.errs, "this is pod/web-1") {
 		t.Errorf("cp chooses no pod: %+v", o)
 	}
