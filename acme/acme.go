@@ -49,6 +49,8 @@ type Client struct {
 	// Servers returns the addresses at which a challenge may arrive.
 	Servers func() []netip.AddrPort
 	Now     func() time.Time
+	// Unstored keeps each new certificate until its secret has it, since authorities limit repeated orders.
+	Unstored *sync.Map
 }
 
 // Certify implements [host.Certifier].
@@ -64,7 +66,10 @@ func (c Client) Certify(ctx context.Context, want host.Certificate) (expires tim
 	if expires, err = c.check(pair, want.Hosts); err == nil && directory == want.Directory {
 		return expires, nil
 	}
-	if pair, err = c.order(ctx, want); err != nil {
+	id := fmt.Sprint(want)
+	if kept, ok := c.Unstored.LoadAndDelete(id); ok {
+		pair = kept.(string)
+	} else if pair, err = c.order(ctx, want); err != nil {
 		if p, ok := errors.AsType[protocol.Problem](err); ok {
 			err = fmt.Errorf("the authority answers: %s", p.Detail)
 		}
@@ -73,7 +78,12 @@ func (c Client) Certify(ctx context.Context, want host.Certificate) (expires tim
 	if expires, err = c.check(pair, want.Hosts); err != nil { // storing it would start the next order at once
 		return expires, fmt.Errorf("check the new certificate: %w", err)
 	}
-	return expires, c.Secrets.Set(ctx, want.Secret, map[string]string{host.ValuePEM: pair, host.ValueDirectory: want.Directory, host.ValueThumbprint: ""})
+	err = c.Secrets.Set(ctx, want.Secret, map[string]string{host.ValuePEM: pair, host.ValueDirectory: want.Directory, host.ValueThumbprint: ""})
+	if err != nil {
+		c.Unstored.Store(id, pair)
+		return expires, fmt.Errorf("store the new certificate: %w", err)
+	}
+	return expires, nil
 }
 
 // check returns an error unless a certificate covers the hosts, and has a third of its life left.

@@ -11,6 +11,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -20,7 +21,10 @@ import (
 )
 
 // secret holds values or errors.
-type secret struct{ sync.Map }
+type secret struct {
+	sync.Map
+	full bool // it can't store a certificate
+}
 
 func (s *secret) Get(_ context.Context, _ api.Key, name string) (string, error) {
 	v, _ := s.Load(name)
@@ -30,6 +34,9 @@ func (s *secret) Get(_ context.Context, _ api.Key, name string) (string, error) 
 }
 
 func (s *secret) Set(_ context.Context, _ api.Key, values map[string]string) error {
+	if s.full && values[host.ValuePEM] != "" {
+		return syscall.ENOSPC
+	}
 	for name, v := range values {
 		s.Store(name, v)
 	}
@@ -49,7 +56,7 @@ func TestOrdersOnlyWhenItMust(t *testing.T) {
 		t.Fatal(err)
 	}
 	var age, skew int // in days; the age is that of the old certificate
-	c := Client{Secrets: s, MachineKey: []byte("m1"), Servers: func() []netip.AddrPort { return nil }, Now: func() time.Time {
+	c := Client{Secrets: s, Unstored: new(sync.Map), MachineKey: []byte("m1"), Servers: func() []netip.AddrPort { return nil }, Now: func() time.Time {
 		defer func() { age = 0 }()
 		return time.Now().AddDate(0, 0, age+skew)
 	}}
@@ -67,16 +74,20 @@ func TestOrdersOnlyWhenItMust(t *testing.T) {
 		{"another directory", func() { want.Directory += "?2" }, 1, ""},
 		{"a host without an address", func() { want.Hosts = []string{"nowhere.example"} }, 1, "the authority answers: "},
 		{"fewer hosts", func() { want.Hosts = []string{"b.example"} }, 0, ""},
+		{"a full disk", func() { want.Hosts, s.full = []string{"c.example"}, true }, 1, "no space"},
+		{"a disk that is still full", func() {}, 0, "no space"},
+		{"a disk with room again", func() { s.full = false }, 0, ""},
 		{"a wrong clock", func() { skew = 100 }, 1, "clock"},
 		{"a value that has not arrived", func() { s.Store(host.ValuePEM, os.ErrNotExist) }, 0, "not exist"},
 	} {
+		waiting := s.full
 		step.change()
 		before := value(host.ValuePEM)
 		_, err := c.Certify(t.Context(), want)
 		if n := authority.Orders.Swap(0); n != step.orders || (err == nil) != (step.fails == "") || !strings.Contains(fmt.Sprint(err), step.fails) {
 			t.Fatalf("%s: %d orders, %v", step.name, n, err)
 		}
-		if replaced := value(host.ValuePEM) != before; replaced != (step.orders > 0 && err == nil) || replaced && value(host.ValueThumbprint) != "" {
+		if replaced := value(host.ValuePEM) != before; replaced != ((step.orders > 0 || waiting) && err == nil) || replaced && value(host.ValueThumbprint) != "" {
 			t.Errorf("%s: replaced: %v, thumbprint: %q", step.name, replaced, value(host.ValueThumbprint))
 		}
 	}

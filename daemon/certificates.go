@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"starling.dev/starling/acme"
@@ -13,7 +14,7 @@ import (
 )
 
 func (d *Daemon) certifier() acme.Client {
-	return acme.Client{Secrets: secrets{d, time.Now()}, MachineKey: d.home.key, Servers: d.follower.SiteAddresses, Now: time.Now}
+	return acme.Client{Secrets: secrets{d, time.Now()}, MachineKey: d.home.key, Servers: d.follower.SiteAddresses, Now: time.Now, Unstored: new(sync.Map)}
 }
 
 // secrets implements acme.Secrets.
