@@ -174,7 +174,11 @@ func (s *service) environment() {
 		}
 		s.out[api.Child(app+"env", name)] = api.Str(text)
 	}
-	for _, name := range pod.PlainPasswords(s.out) {
+	plain := pod.PlainPasswords(s.out)
+	for _, name := range s.out.Keys(app + "env") {
+		if text := s.out.String(api.Child(app+"env", name)); !slices.Contains(plain, name) && (!confidential(name) || !pod.PlainValue(text)) {
+			continue
+		}
 		at, stored := api.Child(app+"env", name), s.in.Name+"."+name
 		s.store(stored, s.out.String(at))
 		s.out[at] = api.Str(referenceTo(stored))
