@@ -39,6 +39,21 @@ func TestABadConfigGoesBack(t *testing.T) {
 	}
 }
 
+func TestRolloutNamesTheChangedSecret(t *testing.T) {
+	const spec = `{kind: Secret, name: s, spec: {values: {%s: "sealed-%032d"}}}
+---
+{kind: Deployment, name: web, spec: {containers: {app: {image: localhost/hello:1, env: {A: "${secret/s:a}"}}}}}`
+	c := newCluster(t, 1)
+	c.run(3 * time.Second)
+	for i, name := range []string{"a", "b"} {
+		c.mustApply(1, fmt.Sprintf(spec, name, i))
+		c.run(8 * time.Second)
+	}
+	if got := c.deployment(1).Object.Results["pods"].Message; !strings.Contains(got, "after a change of secret/s") {
+		t.Error(got)
+	}
+}
+
 func TestAPodThatIsDownWaitsForItsMigration(t *testing.T) {
 	const web = "{kind: Deployment, name: web, spec: {%s containers: {app: {image: localhost/hello:%d}}}}\n"
 	c := withJob(t, "retries: 0", new(uint32))

@@ -26,6 +26,34 @@ func configPins(f api.Fields) string {
 	return ""
 }
 
+// differing returns the configs and secrets whose versions differ between two lists of pins.
+func differing(a, b []string) (sources []string) {
+	for _, pin := range slices.Concat(a, b) {
+		if source, _, _ := strings.Cut(pin, ":"); slices.Contains(a, pin) != slices.Contains(b, pin) && !slices.Contains(sources, source) {
+			sources = append(sources, source)
+		}
+	}
+	return sources
+}
+
+// changedSources is the derived field with the configs and secrets of which a pod of the newest revision has old values.
+const changedSources = "revisions.changed"
+
+func deriveChanged(child, f api.Fields) {
+	if child["spec.parent.revision"] != f["revisions.newest"] || child[pod.FieldPins] == f[newestPins] || f.Has(changedSources) {
+		return
+	}
+	f[changedSources] = api.List(differing(child.Strings(pod.FieldPins), f.Strings(newestPins))...)
+}
+
+// newValues returns the end of a message about a rollout that only new values have caused, or "".
+func newValues(f api.Fields) string {
+	if sources := f.Strings(changedSources); len(sources) > 0 {
+		return " after a change of " + strings.Join(sources, ", ")
+	}
+	return ""
+}
+
 // retreat returns the template to which the pods return after a failed trial, and says so.
 func (d *deployment) retreat(trial api.Fields) (hash, message string) {
 	f := d.in.Fields
@@ -38,12 +66,7 @@ func (d *deployment) retreat(trial api.Fields) (hash, message string) {
 	}
 	spec, good := d.templates[hash].Clone(), trial.Strings("passedPins")
 	pins := spec.Strings(pod.FieldPins)
-	var changed []string
-	for _, pin := range slices.Concat(pins, good) {
-		if source, _, _ := strings.Cut(pin, ":"); ofConfig(pin) && slices.Contains(pins, pin) != slices.Contains(good, pin) && !slices.Contains(changed, source) {
-			changed = append(changed, source)
-		}
-	}
+	changed := slices.DeleteFunc(differing(pins, good), func(source string) bool { return !ofConfig(source) })
 	if len(good) == 0 || len(changed) == 0 {
 		return hash, message
 	}

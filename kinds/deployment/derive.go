@@ -65,6 +65,7 @@ func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecyc
 			deriveTrouble(c, v, at, fields)
 		}
 		deriveSilence(c.Object, v, at, fields)
+		deriveChanged(c.Object.Fields, fields)
 		if fields.Has(awaited) && exempt(o, c) {
 			fields[at+".exempt"] = "true"
 		}

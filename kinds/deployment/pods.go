@@ -20,7 +20,7 @@ func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
 		Table: table,
 		Targets: []lifecycle.Target{
-			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod runs its revision and is ready, or has no ports and has completed."},
+			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod is up to date and ready, or has no ports and has completed."},
 			{Name: api.TargetStopped, Goal: true, Doc: "There are no pods."},
 		},
 		Loops:   []lifecycle.Loop{pods(), service.Address("spec.containers.*.ports", hasPorts)},
@@ -287,7 +287,7 @@ func (d *deployment) unfinished(paused bool) error {
 	case !paused && d.in.Fields.Has(awaited) && !slices.Equal(d.allowed(), d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
 	case good < len(d.want):
-		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods run their revision and are ready", good, len(d.want))}
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are up to date and ready%s", good, len(d.want), newValues(d.in.Fields))}
 	case beyond == 1:
 		return &lifecycle.Pending{Message: "1 extra pod is being removed"}
 	case beyond > 1:
