@@ -90,6 +90,9 @@ func TestMachineJoinsRunsPodsAndIsRemoved(t *testing.T) {
 	refuses(t, c.ask(t, 1, "", "delete", "machine/m1"), "machine/m1 is a member of the cluster", "peer machine drain m1", "peer machine remove m1")
 	refuses(t, c.ask(t, 1, "", "switch", "machine/m1", "deleted"), "machine/m1 is a member of the cluster")
 	says(t, c.awaitText(t, 1, "machine/"+g.name, whyOnly("was removed from the cluster, and only its object is left")), "peer delete machine/"+g.name)
+	if all := c.must(t, 1, "status", "machines"); strings.Contains(all, g.name) {
+		t.Errorf("the removed machine is listed:\n%s", all)
+	}
 	says(t, c.awaitText(t, 1, "settler", blockedBy(`schedule: no machine has the label new=yes`)), "blocked")
 	g.awaitRemoval(t)
 	refusesWith(t, 6, g.run(t, g.with("up")...), "was removed from the cluster", "its disk died", "peer leave --purge")

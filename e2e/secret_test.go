@@ -73,6 +73,7 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 		})
 	}
 	first := reveal()
+	refuses(t, c.ask(t, 2, "", "secret", "reveal", "bd", "password"), "secret/bd does not exist")
 	gets(first)
 	says(t, c.apply(t, 2, "bob", withSecret).out, "secret/db unchanged")
 	says(t, created(t, datadir.Memory(), func() { c.must(t, 1, "exec", "app", "--", "/bin/hello", "--get", "http://[::1]:8080/") }), "runc-process")

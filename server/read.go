@@ -51,7 +51,7 @@ func get(c *peer.Core, key api.Key, when string, out *apiv1.GetResponse) *api.Er
 }
 
 // selected lists the objects that a request selects. It looks up an object that is named in full, so that the
-// cost doesn't grow with the number of objects.
+// cost doesn't grow with the number of objects. Lists omit removed machines.
 func selected(c *peer.Core, kind, namespace, name string) []engine.Seen {
 	if k, ok := c.Catalog().KindByName(kind); ok && name != "" && (namespace != "" || !k.Namespaced) {
 		if s, ok := c.See(api.Key{Kind: k.Name, Namespace: namespace, Name: name}); ok {
@@ -61,7 +61,7 @@ func selected(c *peer.Core, kind, namespace, name string) []engine.Seen {
 	}
 	return slices.DeleteFunc(c.List(kind), func(s engine.Seen) bool {
 		k := s.Object.Key
-		return (namespace != "" && k.Namespace != namespace) || (name != "" && k.Name != name)
+		return (namespace != "" && k.Namespace != namespace) || (name != "" && k.Name != name) || (name == "" && expelled(c, k))
 	})
 }
 

@@ -186,7 +186,8 @@ func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.R
 	refs, err := s.cfg.Vault.Refs(ctx, key)
 	ref, ok := refs.Current[req.GetName()]
 	if !ok {
-		return nil, wire(cmp.Or[error](err, api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())))
+		_, missing := s.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name})
+		return nil, cmp.Or(wire(err), missing, wire(api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())))
 	}
 	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", req.GetAuthor())
 	item, err := s.cfg.Vault.Read(ctx, key, ref)
