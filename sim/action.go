@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -20,7 +21,8 @@ type action struct {
 	m    *machine
 	fate fate
 	// over is true once the end has been posted.
-	over bool
+	over   bool
+	waited time.Duration // for a lease
 }
 
 // fate is the outcome of an action.
@@ -100,6 +102,11 @@ func (a *action) end() {
 	switch a.fate {
 	case succeeds:
 		done.Outputs, done.Err = a.do(context.Background())
+		if e, ok := errors.AsType[*lifecycle.Error](done.Err); ok && e.Code == api.NoMajority && !a.m.w.faulty && a.waited < host.LeasePatience {
+			a.waited += 100 * time.Millisecond // a real host waits for the lease; storms cut that short
+			a.m.later(100*time.Millisecond, a.end)
+			return
+		}
 	case failsBefore:
 		done.Err = errSimulated
 		a.m.w.sometimes("an action fails without effect")

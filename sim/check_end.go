@@ -263,11 +263,10 @@ func (c *checker) churn() {
 			return // it is retried now and then, which may affect others
 		}
 	}
-	before, rebuilt := c.total, c.w.figures.Sometimes["a core is rebuilt"]
+	before := c.total
 	c.w.sometimes("everything is at rest")
 	c.w.runFor(20 * time.Second)
-	// A rebuilt core asks for the leases of its volumes again. A real host waits for the answer, but this one reports its absence.
-	if asked := c.w.cfg.Volumes && c.w.figures.Sometimes["a core is rebuilt"] > rebuilt; c.total > before && !asked {
+	if c.total > before {
 		c.w.fail(11, "everything was at rest, and %d entries were written", c.total-before)
 	}
 }

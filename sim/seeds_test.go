@@ -69,6 +69,12 @@ func TestWakesDoNotPileUp(t *testing.T) {
 	report(t, err)
 }
 
+// In this seed, a core is rebuilt at rest, and asks for the lease of a volume again.
+func TestRebuiltCoreWaitsForItsLease(t *testing.T) {
+	_, err := Run(withVolumes(19023))
+	report(t, err)
+}
+
 // In this seed, a rollback cancels the start of a larger container, which starts nevertheless.
 func TestACanceledStepIsChecked(t *testing.T) {
 	_, err := Run(Config{Seed: 11306, Peers: 4, Duration: 30 * time.Second})
