@@ -13,13 +13,14 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds"
 )
 
 // patience bounds every wait. It is far longer than anything should take here.
 const patience = 40 * time.Second
 
-// tick is how often a condition is checked if nothing reports its changes.
+// tick is the shortest pause between two checks of a condition.
 const tick = 20 * time.Millisecond
 
 // answer is the output and exit code of a command.
@@ -199,18 +200,15 @@ func (c *cluster) awaitGone(t *testing.T, n int, key string) {
 	c.await(t, n, key, "gone", func(s seen) bool { return s.GetGone() })
 }
 
-// until polls until a condition holds.
+// until polls until a condition holds. The pauses grow, since most checks start a program and other labs need the
+// cores.
 func until(t *testing.T, what string, met func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience) // cleanups use it too
 	defer cancel()
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
-	for !met() {
-		select {
-		case <-ctx.Done():
+	for begin := time.Now(); !met(); {
+		if !wake.After(ctx, tick+min(time.Since(begin)/8, 15*tick)) {
 			t.Fatalf("%s: not after %s", what, patience)
-		case <-ticker.C:
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 )
@@ -45,12 +44,7 @@ func (c *cluster) attachLoop(t *testing.T, argv ...string) (stop func()) {
 // Go, and one in Python without a library.
 func TestForeignLoop(t *testing.T) {
 	c := need(t)
-	audit := filepath.Join(c.dir, "audit")
-	build := exec.Command("go", "build", "-o", audit, "../examples/loops/audit")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if printed, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the loop: %v\n%s", err, printed)
-	}
+	audit := c.buildLoop(t, "audit")
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Fatal("python3 is missing; the loop in Python is an example that people will run")

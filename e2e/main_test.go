@@ -21,6 +21,9 @@ import (
 // labName is the name of the lab. For two runs at once, set STARLING_E2E to another name.
 var labName = cmp.Or(os.Getenv("STARLING_E2E"), "e2e")
 
+// otherName is the name of the lab that a single test may have for itself.
+var otherName = "x" + labName
+
 const (
 	machines = 3
 	// helloImage and helloAgain are two names for the same program. Tests change a pod's image from the first
@@ -149,11 +152,10 @@ func compile(ctx context.Context, file, version string) error {
 // another returns a further lab for one test, and its directory. Its machines run the given program once it is up.
 func (c *cluster) another(t testing.TB, program string, nodes int) (other *cluster, dir string) {
 	t.Helper()
-	name := "x" + labName
-	if err := c.command(t.Context(), "lab", "down", "--name", name); err != nil {
+	if err := c.command(t.Context(), "lab", "down", "--name", otherName); err != nil {
 		t.Fatal(err)
 	}
-	l, err := lab.Open(lab.Config{Name: name, Nodes: nodes, Program: program})
+	l, err := lab.Open(lab.Config{Name: otherName, Nodes: nodes, Program: program})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +171,14 @@ func (c *cluster) another(t testing.TB, program string, nodes int) (other *clust
 			t.Error(err)
 		}
 	})
-	return other, filepath.Join(lab.DataDir, name)
+	return other, filepath.Join(lab.DataDir, otherName)
+}
+
+// reopen reads the file of a lab that another has returned, after something else has written it.
+func (c *cluster) reopen(t *testing.T) {
+	l, err := lab.Open(lab.Config{Name: otherName, Program: c.peer})
+	check(t, err)
+	*c.lab = *l
 }
 
 // boot starts a lab that another has returned, and loads the tests' image.

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,12 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"starling.dev/starling/lab"
 )
-
-const cloudName = "e2e-cloud"
 
 // delegated returns the prefix that the cloud delegates to a machine.
 func delegated(machine string) string {
@@ -27,38 +23,12 @@ func delegated(machine string) string {
 // machines' prefixes. attach starts the loop that allocates the pods' addresses.
 func cloudLab(t *testing.T) (c *cluster, attach func()) {
 	t.Helper()
-	c = &cluster{dir: need(t).dir, peer: need(t).peer}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 3*time.Minute)
-	t.Cleanup(cancel)
-	down := func() {
-		if err := c.command(ctx, "lab", "down", "--name", cloudName); err != nil {
-			t.Error(err)
-		}
-	}
-	down()
-	t.Cleanup(down)
-	if err := c.command(ctx, "lab", "up", "--name", cloudName, "--nodes", "2", "--cpu", "2", "--memory", "1Gi", "--network", "cloud"); err != nil {
-		t.Fatal(err)
-	}
-	var err error
-	if c.lab, err = lab.Open(lab.Config{Name: cloudName, Program: c.peer}); err != nil {
-		t.Fatal(err)
-	}
-	for n := 1; n <= 2; n++ {
-		if err := c.command(ctx, "--socket", c.lab.Socket(n), "image", "load", "-f", c.archive(helloImage)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	c = inMode(t, "cloud")
 	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, delegated(strings.TrimPrefix(r.URL.Path, "/")))
 	}))
 	t.Cleanup(metadata.Close)
-	program := filepath.Join(c.dir, "cloud")
-	build := exec.Command("go", "build", "-o", program, "../examples/loops/cloud")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if printed, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the loop: %v\n%s", err, printed)
-	}
+	program := c.buildLoop(t, "cloud")
 	return c, func() {
 		for n := 1; n <= 2; n++ {
 			state := filepath.Join(t.TempDir(), lab.Name(n)+".json")

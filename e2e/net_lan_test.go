@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -14,41 +13,16 @@ import (
 	"starling.dev/starling/netstack/linux/lan"
 )
 
-const lanName = "e2e-lan"
-
-// lanLab starts a second lab, with two machines in network mode lan, and a computer on its LAN that is no
-// machine of the cluster.
-func lanLab(t *testing.T) (c *cluster, stranger *lan.LAN) {
+// inMode starts a second lab, with two machines in a network mode.
+func inMode(t *testing.T, mode string) *cluster {
 	t.Helper()
-	c = &cluster{dir: need(t).dir, peer: need(t).peer}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 3*time.Minute)
-	t.Cleanup(cancel)
-	down := func() {
-		if err := c.command(ctx, "lab", "down", "--name", lanName); err != nil {
-			t.Error(err)
-		}
-	}
-	down()
-	t.Cleanup(down)
-	if err := c.command(ctx, "lab", "up", "--name", lanName, "--nodes", "2", "--cpu", "2", "--memory", "1Gi", "--network", "lan"); err != nil {
-		t.Fatal(err)
-	}
-	var err error
-	if c.lab, err = lab.Open(lab.Config{Name: lanName, Program: c.peer}); err != nil {
-		t.Fatal(err)
-	}
+	c, _ := need(t).another(t, shared.peer, 2)
+	check(t, c.command(t.Context(), "lab", "up", "--name", otherName, "--nodes", "2", "--cpu", "2", "--memory", "1Gi", "--network", mode))
+	c.reopen(t)
 	for n := 1; n <= 2; n++ {
-		if err := c.command(ctx, "--socket", c.lab.Socket(n), "image", "load", "-f", c.archive(helloImage)); err != nil {
-			t.Fatal(err)
-		}
+		c.must(t, n, "image", "load", "-f", c.archive(helloImage))
 	}
-	if stranger, err = lan.New(lan.Config{Name: lanName, Nodes: strangerNumber}); err != nil {
-		t.Fatal(err)
-	}
-	if err := stranger.Up(ctx); err != nil {
-		t.Fatal(err)
-	}
-	return c, stranger
+	return c
 }
 
 // answering returns a pod that is ready when it answers. It runs on the machine with the label.
@@ -62,7 +36,10 @@ const strangerNumber = 3
 // In network mode lan, every computer on the LAN reaches the pods directly and at once. Pods keep their addresses
 // when they move. Machines that join learn the mode from the cluster. The other lab on this computer isn't affected.
 func TestLan(t *testing.T) {
-	c, stranger := lanLab(t)
+	c := inMode(t, "lan")
+	stranger, err := lan.New(lan.Config{Name: otherName, Nodes: strangerNumber})
+	check(t, err)
+	check(t, stranger.Up(t.Context()))
 	node := stranger.Node(1)
 	c.apply(t, 1, "alice", join(answering("one", "m1"), answering("two", "m2")))
 	for n := 1; n <= 2; n++ {

@@ -3,6 +3,9 @@ package e2e
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // probed returns a pod with one container and the given probes, which are lines of YAML.
@@ -88,10 +91,9 @@ func TestProbesWriteNothingAtRest(t *testing.T) {
 	c.awaitReady(t, 1, "quiet")
 	events := func() string { return c.must(t, 1, "events", "quiet") }
 	before := events()
-	served := 0
-	until(t, "some more answers", func() bool { served++; return served > 50 })
+	wake.After(t.Context(), time.Second)
 	if after := events(); after != before {
-		t.Errorf("events before:\n%s\nand after %d probes:\n%s", before, served, after)
+		t.Errorf("events before:\n%s\nand after ten probes:\n%s", before, after)
 	}
 	says(t, before, "ready")
 }

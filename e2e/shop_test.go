@@ -98,9 +98,7 @@ func TestShopExample(t *testing.T) {
 func (c *cluster) grow(t *testing.T, dir string) {
 	file := filepath.Join(dir, "lab.json")
 	writeFile(t, file, regexp.MustCompile(`(?i)"nodes": ?2`).ReplaceAll(readFile(t, file), []byte(`"nodes": 3`)))
-	grown, err := lab.Open(lab.Config{Name: filepath.Base(dir), Program: c.peer})
-	check(t, err)
-	*c.lab = *grown
+	c.reopen(t)
 	check(t, c.lab.Start(t.Context(), 3))
 }
 
@@ -207,7 +205,7 @@ func (s *shopLab) start(t *testing.T, images string) {
 	t.Setenv("SSL_CERT_FILE", roots)
 	t.Setenv("HTTPS_PROXY", proxyAt)
 	check(t, s.lab.Up(t.Context()))
-	all, err := lan.New(lan.Config{Name: "x" + labName, Nodes: machines})
+	all, err := lan.New(lan.Config{Name: otherName, Nodes: machines})
 	check(t, err)
 	check(t, all.Up(t.Context()))
 	for n := 1; n <= machines; n++ {
