@@ -64,7 +64,7 @@ fuzz: ## Feed each decoder EXECUTIONS=1000000 inputs that a fuzzer makes up
 SEEDS := 20000
 FIRST := 1
 sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from FIRST=1 on
-	SEEDS=$(SEEDS) FIRST=$(FIRST) go test -count=1 -timeout 0 -v -run TestShortSeeds ./sim
+	GOGC=off GOMEMLIMIT=512MiB SEEDS=$(SEEDS) FIRST=$(FIRST) go test -count=1 -timeout 0 -v -run TestShortSeeds ./sim
 
 EDITS    := 100000
 STARTS   := 10000

@@ -59,7 +59,7 @@ func runAll(m *testing.M) (code int) {
 	if err := os.Chmod(dir, 0o755); err != nil { // one test runs the program as nobody
 		return failed(err)
 	}
-	unlock, err := lock()
+	unlock, err := lock(labName)
 	if err != nil {
 		return failed(err)
 	}
@@ -100,9 +100,9 @@ func (c *cluster) printLogs() {
 	}
 }
 
-// lock waits until no other run of these tests uses the lab.
-func lock() (unlock func() error, err error) {
-	f, err := os.OpenFile(filepath.Join(os.TempDir(), "starling-"+labName+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
+// lock waits until no other run of these tests holds the named lock.
+func lock(name string) (unlock func() error, err error) {
+	f, err := os.OpenFile(filepath.Join(os.TempDir(), "starling-"+name+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -233,4 +233,14 @@ func need(t testing.TB) *cluster {
 		t.Skip("a lab makes network namespaces and runs containers: run this as root")
 	}
 	return shared
+}
+
+// needCores is like need, for a test whose load fills the cores. Such tests take turns, even in different labs.
+func needCores(t *testing.T) *cluster {
+	t.Helper()
+	c := need(t)
+	unlock, err := lock("cores")
+	check(t, err)
+	t.Cleanup(func() { check(t, unlock()) })
+	return c
 }

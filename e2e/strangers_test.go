@@ -15,7 +15,7 @@ import (
 // A peer under attack by a host on its LAN needs at most half more memory than at rest. Meanwhile it admits a
 // machine, and serves.
 func TestStrangersCostLittle(t *testing.T) {
-	c := need(t)
+	c := needCores(t)
 	_, targets := c.serveWeb(t)
 	g := c.guest(t)
 	token := c.invite(t, 1)

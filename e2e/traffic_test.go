@@ -134,7 +134,7 @@ func (c *cluster) serveWeb(t *testing.T) (web2 string, targets map[string]target
 // Requests to a service and a site succeed while a machine is drained and while containerd is dead. After a power cut
 // they fail only until the machine is found silent: not when its pods run elsewhere, nor when it boots again.
 func TestTrafficContinues(t *testing.T) {
-	c := need(t)
+	c := needCores(t)
 	web2, targets := c.serveWeb(t)
 	c.awaitVoters(t)
 	c.whole(t)

@@ -82,7 +82,7 @@ func (c *cluster) processes(t *testing.T) map[string]int64 {
 // Five machines are upgraded while requests go to a site and a service. No request fails, and no container restarts,
 // also when a version is broken. STARLING_PREVIOUS names the program of an earlier release to begin with.
 func TestUpgradeUnderLoad(t *testing.T) {
-	c, dir := need(t).another(t, cmp.Or(os.Getenv("STARLING_PREVIOUS"), shared.peer), 5)
+	c, dir := needCores(t).another(t, cmp.Or(os.Getenv("STARLING_PREVIOUS"), shared.peer), 5)
 	next := filepath.Join(t.TempDir(), "peer")
 	if err := compile(t.Context(), next, "next"); err != nil {
 		t.Fatal(err)

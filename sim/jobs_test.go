@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,7 +20,8 @@ func scheduledStarts(t *testing.T, seed uint64) map[string]int {
 		w.edit, w.skew, w.oneWay = 0, 2*time.Second, true
 	}})
 	if err != nil {
-		t.Fatal(err)
+		t.Error(err)
+		return nil
 	}
 	for _, m := range w.machines {
 		m.skew += 45 * time.Second
@@ -54,16 +56,17 @@ func scheduledStarts(t *testing.T, seed uint64) map[string]int {
 
 // No scheduled time starts twice, and the one after the faults starts. FIRST and SEEDS select the seeds.
 func TestSchedules(t *testing.T) {
-	first, n, during := number(t, "FIRST", 1), number(t, "SEEDS", 300), uint64(0)
-	for seed := first; seed < first+n; seed++ {
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", 300)
+	var during atomic.Uint64
+	each(first, n, func(seed uint64) {
 		starts := scheduledStarts(t, seed)
 		names := sortedIDs(starts)
 		if len(names) == 0 || !strings.HasSuffix(names[len(names)-1], "t0002-0") || slices.Max(slices.Collect(maps.Values(starts))) > 1 {
 			t.Errorf("seed %d: the starts are %v", seed, starts)
 		}
-		during += uint64(len(names) / 2)
-	}
-	if t.Logf("%d of %d times during the faults started", during, n); during < n*3/4 {
+		during.Add(uint64(len(names) / 2))
+	})
+	if t.Logf("%d of %d times during the faults started", during.Load(), n); during.Load() < n*3/4 {
 		t.Fail()
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"sync"
 	"testing"
 	"time"
 )
@@ -25,11 +26,14 @@ func withVolumes(seed uint64) Config {
 // TestVolumeSeeds moves and copies volumes under all faults. FIRST and SEEDS select the seeds.
 func TestVolumeSeeds(t *testing.T) {
 	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", 200)
-	for seed := first; seed < first+n; seed++ {
+	var mu sync.Mutex // guards total
+	each(first, n, func(seed uint64) {
 		r, err := Run(withVolumes(seed))
+		mu.Lock()
+		defer mu.Unlock()
 		total.Add(r.Figures)
 		report(t, err)
-	}
+	})
 	for _, what := range []string{"a volume fails over", "a volume is copied", "a volume moves"} {
 		if t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n); n >= 200 && total.Sometimes[what] == 0 {
 			t.Fail()
