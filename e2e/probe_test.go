@@ -93,7 +93,7 @@ func TestProbesWriteNothingAtRest(t *testing.T) {
 	before := events()
 	wake.After(t.Context(), time.Second)
 	if after := events(); after != before {
-		t.Errorf("events before:\n%s\nand after ten probes:\n%s", before, after)
+		t.Errorf("events before:\n%s\nand a second later:\n%s", before, after)
 	}
 	says(t, before, "ready")
 }

@@ -37,6 +37,7 @@ type failure struct {
 
 func startTraffic(name string, client *http.Client, url string) *traffic {
 	const perSecond = 500
+	client = &http.Client{Transport: client.Transport, Timeout: max(client.Timeout, 2*busy)} // other labs need the cores, too
 	f := &traffic{name: name, ticker: time.NewTicker(time.Second / perSecond), stop: make(chan struct{})}
 	f.done.Go(func() {
 		for {
@@ -194,7 +195,8 @@ func (c *cluster) killContainerd(t *testing.T) {
 	t.Helper()
 	raw, err := os.ReadFile(filepath.Join(lab.DataDir, labName, "containerd/containerd.pid"))
 	if errors.Is(err, os.ErrNotExist) {
-		return // it is the system's
+		t.Log("the lab uses the system's containerd, so this phase runs without a fault")
+		return
 	}
 	pid, failed := strconv.Atoi(string(raw))
 	if err := errors.Join(err, failed); err != nil {
