@@ -63,11 +63,12 @@ func (c Client) Certify(ctx context.Context, want host.Certificate) (expires tim
 	if err != nil {
 		return expires, err
 	}
+	id := fmt.Sprint(want)
+	kept, unstored := c.Unstored.LoadAndDelete(id)
 	if expires, err = c.check(pair, want.Hosts); err == nil && directory == want.Directory {
 		return expires, nil
 	}
-	id := fmt.Sprint(want)
-	if kept, ok := c.Unstored.LoadAndDelete(id); ok {
+	if unstored {
 		pair = kept.(string)
 	} else if pair, err = c.order(ctx, want); err != nil {
 		if p, ok := errors.AsType[protocol.Problem](err); ok {
