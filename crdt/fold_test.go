@@ -276,7 +276,7 @@ func TestConflictsStayUntilSettled(t *testing.T) {
 	s.add("y", 20, "user:bob", "c", "c", unset("spec.a"), set("spec.same", "9"))
 	s.add("z", 25, "user:bob", "c", "y", set("spec.other", "1"))
 	o, _ := s.fold(rules()).Object(web)
-	want := []Conflict{{"spec.a", []Claim{
+	want := []Conflict{{"spec.a", []Side{
 		{"2", "user:alice", s.named["x"].id},
 		{"", "user:bob", s.named["y"].id},
 	}}}

@@ -29,12 +29,12 @@ type Rev struct {
 // its ancestors.
 type Conflict struct {
 	Path string
-	// Claims are the competing values and their authors. The first one is in force.
-	Claims []Claim
+	// Sides are the competing values and their authors. The first one is in force.
+	Sides []Side
 }
 
-// Claim is one side of a conflict. An empty value is a removal.
-type Claim struct {
+// Side is one of the values of a conflict. An empty value is a removal.
+type Side struct {
 	Value, Author string
 	Change        ID
 }
@@ -130,8 +130,8 @@ func (o *Object) Conflicts() []Conflict {
 	}
 	var conflicts []Conflict
 	for path, cells := range writers {
-		if claims := concurrent(cells); len(claims) > 1 {
-			conflicts = append(conflicts, Conflict{path, claims})
+		if sides := concurrent(cells); len(sides) > 1 {
+			conflicts = append(conflicts, Conflict{path, sides})
 		}
 	}
 	slices.SortFunc(conflicts, func(a, b Conflict) int { return strings.Compare(a.Path, b.Path) })
@@ -140,7 +140,7 @@ func (o *Object) Conflicts() []Conflict {
 
 // concurrent drops the writes that another one knew of. It returns the rest, latest first, or nil
 // if their values are equal.
-func concurrent(cells []cell) []Claim {
+func concurrent(cells []cell) []Side {
 	var tops []cell
 	for _, c := range cells {
 		known := func(o cell) bool { return o.node != c.node && closure([]*node{o.node}).has(c.node) }
@@ -152,11 +152,11 @@ func concurrent(cells []cell) []Claim {
 		return nil
 	}
 	slices.SortFunc(tops, func(a, b cell) int { return b.node.compare(a.node) })
-	claims := make([]Claim, len(tops))
+	sides := make([]Side, len(tops))
 	for i, c := range tops {
-		claims[i] = Claim{c.value, c.node.author, c.node.id}
+		sides[i] = Side{c.value, c.node.author, c.node.id}
 	}
-	return claims
+	return sides
 }
 
 // foldSpec folds the writes of the spec by those of the sorted nodes that are in the set.

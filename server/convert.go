@@ -33,14 +33,14 @@ func objectTo(s engine.Seen) *apiv1.Object {
 	if len(s.Invalid) > 0 {
 		c := &apiv1.Conflict{Path: "spec"}
 		for _, p := range s.Invalid {
-			c.Claims = append(c.Claims, "the merged spec is invalid and is not used: "+p.String())
+			c.Sides = append(c.Sides, "the merged spec is invalid and is not used: "+p.String())
 		}
 		o.Conflicts = append(o.Conflicts, c)
 	}
 	for _, l := range s.Folded.Losers() {
 		o.Conflicts = append(o.Conflicts, &apiv1.Conflict{
 			Path: "name",
-			Claims: []string{fmt.Sprintf(
+			Sides: []string{fmt.Sprintf(
 				"%s also created this object, as %s, which is ignored. The next apply, edit or rollback confirms the current one; a deletion deletes both",
 				l.Creator, l.ID)},
 		})
@@ -50,10 +50,10 @@ func objectTo(s engine.Seen) *apiv1.Object {
 
 func conflictTo(o *crdt.Object, c crdt.Conflict) *apiv1.Conflict {
 	out := &apiv1.Conflict{Path: c.Path}
-	for _, claim := range c.Claims {
-		value := claim.Value
+	for _, side := range c.Sides {
+		value := side.Value
 		value = cmp.Or(value, "(removed)")
-		out.Claims = append(out.Claims, fmt.Sprintf("%s by %s (revision %s)", value, claim.Author, o.RevName(claim.Change)))
+		out.Sides = append(out.Sides, fmt.Sprintf("%s by %s (revision %s)", value, side.Author, o.RevName(side.Change)))
 	}
 	return out
 }

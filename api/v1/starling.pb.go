@@ -1543,7 +1543,7 @@ func (x *Object) GetConflicts() []*Conflict {
 type Conflict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Claims        []string               `protobuf:"bytes,2,rep,name=claims,proto3" json:"claims,omitempty"` // "VALUE by AUTHOR (revision)"
+	Sides         []string               `protobuf:"bytes,2,rep,name=sides,proto3" json:"sides,omitempty"` // "VALUE by AUTHOR (revision)"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1585,9 +1585,9 @@ func (x *Conflict) GetPath() string {
 	return ""
 }
 
-func (x *Conflict) GetClaims() []string {
+func (x *Conflict) GetSides() []string {
 	if x != nil {
-		return x.Claims
+		return x.Sides
 	}
 	return nil
 }
@@ -2133,7 +2133,7 @@ type WhyResponse struct {
 	Fix           string                 `protobuf:"bytes,3,opt,name=fix,proto3" json:"fix,omitempty"`           // the nearest thing to do
 	Chain         []*WhyLink             `protobuf:"bytes,4,rep,name=chain,proto3" json:"chain,omitempty"`
 	View          *View                  `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
-	Beside        []*Fault               `protobuf:"bytes,6,rep,name=beside,proto3" json:"beside,omitempty"` // what is wrong and holds nothing up
+	Beside        []*Fault               `protobuf:"bytes,6,rep,name=beside,proto3" json:"beside,omitempty"` // faults that block no step
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6854,10 +6854,10 @@ const file_starling_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
 	"\vStatusEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\bConflict\x12\x12\n" +
-	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
-	"\x06claims\x18\x02 \x03(\tR\x06claims\"c\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05sides\x18\x02 \x03(\tR\x05sides\"c\n" +
 	"\vGetResponse\x12-\n" +
 	"\aobjects\x18\x01 \x03(\v2\x13.starling.v1.ObjectR\aobjects\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xc2\x03\n" +

@@ -84,7 +84,7 @@ func objectTree(o *apiv1.Object) map[string]any {
 	if len(o.GetConflicts()) > 0 {
 		conflicts := map[string][]string{}
 		for _, c := range o.GetConflicts() {
-			conflicts[c.GetPath()] = c.GetClaims()
+			conflicts[c.GetPath()] = c.GetSides()
 		}
 		tree["conflicts"] = conflicts
 	}

@@ -104,8 +104,8 @@ func stuckPod() *apiv1.ObjectState {
 	o.Object.Key.Namespace = "trade"
 	delete(o.Object.Status, "status.address")
 	o.Object.Conflicts = []*apiv1.Conflict{{
-		Path:   "spec.containers.app.resources.memory",
-		Claims: []string{`"64Mi" by user:alice (revision 3.a1b2)`, `"96Mi" by user:bob (revision 3.c3d4)`},
+		Path:  "spec.containers.app.resources.memory",
+		Sides: []string{`"64Mi" by user:alice (revision 3.a1b2)`, `"96Mi" by user:bob (revision 3.c3d4)`},
 	}}
 	for _, s := range o.Steps {
 		switch s.Step {

@@ -98,7 +98,7 @@ func (s Style) Status(o *apiv1.ObjectState) string {
 	b.WriteString("\n" + Table(rows))
 	b.WriteString(imagesOf(o.GetObject()))
 	for _, c := range o.GetObject().GetConflicts() {
-		fmt.Fprintf(&b, "\n%s: %s\n", s.paint(sgrRed, "conflict in "+c.GetPath()), strings.Join(c.GetClaims(), ", "))
+		fmt.Fprintf(&b, "\n%s: %s\n", s.paint(sgrRed, "conflict in "+c.GetPath()), strings.Join(c.GetSides(), ", "))
 	}
 	return b.String()
 }

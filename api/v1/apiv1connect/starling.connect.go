@@ -151,7 +151,7 @@ type StarlingClient interface {
 	LoadImage(context.Context) (*connect.ClientStreamForClientSimple[v1.Chunk, v1.ImagesResponse], error)
 	Images(context.Context, *v1.ImagesRequest) (*v1.ImagesResponse, error)
 	// RemoveImages takes images away from the machine that is asked: the named ones, unless
-	// something needs them; without names, all that nothing needs and nobody loaded.
+	// something needs them; without names, all that are neither needed nor loaded by a person.
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
 	// Top measures what containers use now, on all reachable machines.
 	Top(context.Context, *v1.TopRequest) (*v1.TopResponse, error)
@@ -840,7 +840,7 @@ type StarlingHandler interface {
 	LoadImage(context.Context, *connect.ClientStream[v1.Chunk]) (*v1.ImagesResponse, error)
 	Images(context.Context, *v1.ImagesRequest) (*v1.ImagesResponse, error)
 	// RemoveImages takes images away from the machine that is asked: the named ones, unless
-	// something needs them; without names, all that nothing needs and nobody loaded.
+	// something needs them; without names, all that are neither needed nor loaded by a person.
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
 	// Top measures what containers use now, on all reachable machines.
 	Top(context.Context, *v1.TopRequest) (*v1.TopResponse, error)
