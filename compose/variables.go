@@ -176,12 +176,11 @@ func (s *service) environment() {
 	}
 	plain := pod.PlainPasswords(s.out)
 	for _, name := range s.out.Keys(app + "env") {
-		if text := s.out.String(api.Child(app+"env", name)); !slices.Contains(plain, name) && (!confidential(name) || !pod.PlainValue(text)) {
-			continue
-		}
 		at, stored := api.Child(app+"env", name), s.in.Name+"."+name
-		s.store(stored, s.out.String(at))
-		s.out[at] = api.Str(referenceTo(stored))
+		if text := s.out.String(at); slices.Contains(plain, name) || confidential(name) && pod.PlainValue(text) {
+			s.store(stored, text)
+			s.out[at] = api.Str(referenceTo(stored))
+		}
 	}
 }
 

@@ -32,7 +32,7 @@ func retired(why *api.Error, failed error) error {
 	if failed == nil {
 		return why
 	}
-	return fmt.Errorf("%v; start the peer again before that, since some pods of this machine could not be stopped: %w", why, failed)
+	return fmt.Errorf("%v; but first restart the peer, because some pods on this machine could not be stopped: %w", why, failed)
 }
 
 // retire ends the pods of a removed machine, because the cluster no longer uses them. Volumes, images and the

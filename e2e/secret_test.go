@@ -210,12 +210,12 @@ func TestGeneratedPasswordOutlivesItsFile(t *testing.T) {
 	changeSet := regexp.MustCompile(`change set (\w+)`)
 	set := changeSet.FindStringSubmatch(c.apply(t, 1, "alice", spec).String())[1]
 	password := c.must(t, 1, "secret", "reveal", "lasting", "password")
-	says(t, c.ask(t, 1, "", "rollback", set).String(), "config/lasting deleted", "secret/lasting stays")
+	says(t, c.ask(t, 1, "", "rollback", set).String(), "config/lasting deleted", "secret/lasting was kept")
 	set = changeSet.FindStringSubmatch(c.apply(t, 1, "alice", strings.Replace(spec, "32", "32, second: 32", 1)).String())[1]
 	c.must(t, 1, "rollback", set)
 	c.must(t, 1, "secret", "reveal", "lasting", "second")
 	c.apply(t, 1, "alice", spec)
-	says(t, c.ask(t, 1, spec, "delete", "-f", "-").String(), "config/lasting deleted", "secret/lasting stays")
+	says(t, c.ask(t, 1, spec, "delete", "-f", "-").String(), "config/lasting deleted", "secret/lasting was kept")
 	says(t, c.must(t, 1, "secret", "reveal", "lasting", "password"), password)
 }
 

@@ -30,7 +30,7 @@ func TestMistakesWithVolumes(t *testing.T) {
 	c.awaitGone(t, 1, "volume/db-data")
 	c.apply(t, 1, "alice", keeper("db", "size: 30Mi"+backup))
 	c.must(t, 1, "volume", "backup", "db-data")
-	refuses(t, c.ask(t, 1, "", "volume", "restore", "db-data"), "was created again")
+	refuses(t, c.ask(t, 1, "", "volume", "restore", "db-data"), "was re-created")
 
 	c.apply(t, 1, "alice", "{kind: Volume, name: huge, spec: {size: 1000Ti}}")
 	until(t, "why suggests a move", func() bool {

@@ -37,12 +37,12 @@
 //
 // # Which containerd
 //
-// The peer uses the system's containerd if it answers at [SystemSocket]. Otherwise a
-// [Supervisor] runs one with its own directories. That containerd keeps running when the
-// peer stops, and the next peer finds it through its pid file. A peer can die by SIGKILL,
-// so finding it again must work anyway, and one way is better than two. It has its own
-// session, so that neither a terminal nor a process group ends it. A systemd unit of the
-// peer needs KillMode=process for the same reason.
+// A peer keeps the containerd that it chooses at its first start: the system's, if that
+// answers at [SystemSocket]. Otherwise a [Supervisor] runs one with its own directories.
+// That containerd keeps running when the peer stops or is killed, and the next peer finds
+// it through its pid file. It has its own session, so that neither a terminal nor a
+// process group ends it. A systemd unit of the peer needs KillMode=process for the same
+// reason.
 //
 // Versions from 1.6 on are supported. The transfer, sandbox and mount services are not
 // used, because 1.6 lacks them.

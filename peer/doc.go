@@ -9,7 +9,7 @@
 //
 // Start with [Core.Step]. The core's parts have their own packages: replica is this peer's copy of the
 // replicated state, engine runs the lifecycles, voters is this peer's part in the quorum, and registry
-// composes the lifecycles of all kinds. They share the state in package turn. Here are people's requests
-// (writes.go). [Driver] drives a core with a real disk and transport. Package sim drives many in virtual
-// time.
+// composes the lifecycles of all kinds. They share the state in package turn. This package itself handles
+// people's requests (writes.go). [Driver] drives a core with a real disk and transport. Package sim drives many in
+// virtual time.
 package peer

@@ -281,7 +281,8 @@ func (s *session) drain() {
 	}
 }
 
-// turn carries out one Ready, in the order that it requires.
+// turn carries out one Ready. It commits before it sends or starts anything in this peer's name, since a crash could
+// otherwise undo what others rely on. Relayed entries are durable at their author, so they need not wait.
 func (s *session) turn(ctx context.Context) error {
 	if !s.stepped { // there are only queries
 		s.answerQueries()

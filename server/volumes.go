@@ -181,7 +181,7 @@ func (s *Server) addPasswords(ctx context.Context, edits []peer.Edit) (all []pee
 		password := rand.Text()
 		edits[i].Fields = edits[i].Fields.Clone()
 		edits[i].Fields[field] = api.Str(password)
-		notes = append(notes, fmt.Sprintf("%s got the password %s for backups; keep it outside of the cluster, since nobody can read them without it", key, password))
+		notes = append(notes, fmt.Sprintf("%s got the password %s for backups; keep it outside of the cluster, since they can't be read without it", key, password))
 	}
 	return edits, notes, nil
 }

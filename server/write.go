@@ -244,7 +244,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	var kept []string
 	for _, e := range edits {
 		if e.Undo = true; e.Kind == peer.EditDelete && secret.Is(e.Key) {
-			kept = append(kept, e.Key.String()+" stays, since its values could not be brought back; `peer delete` erases them")
+			kept = append(kept, e.Key.String()+" was kept, because deleting a secret can't be undone; to erase it, run `peer delete`")
 		} else {
 			rest = append(rest, e)
 		}

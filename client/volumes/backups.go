@@ -95,7 +95,7 @@ func ambiguous(s state, list []*apiv1.VolumeBackup) error {
 	last := list[len(list)-1]
 	for _, b := range slices.Backward(list) {
 		if b.GetEarlier() && !last.GetEarlier() && s.Claim.Term <= 1 {
-			return fmt.Errorf("%s was created again, and backed up since; choose --at %s for the earlier volume's data of %s, or --at %s for its own",
+			return fmt.Errorf("%s was re-created and has new backups; use --at %s for the old volume's data from %s, or --at %s for the new volume's",
 				s.Key, b.GetId(), timeOf(b).Format(time.RFC3339), last.GetId())
 		}
 	}

@@ -159,7 +159,7 @@ func (v Volume) Cancel(ctx context.Context) error {
 		return err
 	}
 	if s.Request.Machine == "" || s.Claim.Machine == "" {
-		return fmt.Errorf("nobody has asked to move %s; `peer machine resume` ends the moves of a drain", s.Key)
+		return fmt.Errorf("no move of %s was requested; `peer machine resume` ends the moves of a drain", s.Key)
 	}
 	v.Say("cancelling the move of %s to %s", s.Key, s.Request.Machine)
 	return v.write(ctx, "cancel the move", &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: v.Key, Unset: []string{volume.FieldRequest}})

@@ -23,7 +23,8 @@ func backupCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backup FILE", Short: "Save the cluster's identity, objects and history in an encrypted file",
 		Long: "Save the cluster's identity, objects and history. Volumes and images are not included. The file is encrypted for\n" +
-			"the keys of --to, or with a passphrase from the terminal or $" + passphraseEnv + ". FILE - is the standard output.",
+			"the keys of --to, or with a passphrase from the terminal or $" + passphraseEnv + ".\n" +
+			"If FILE is -, write to the standard output.",
 		Example: "  peer backup shop.backup --to ~/.ssh/id_ed25519.pub",
 		Args:    cobra.MatchAll(fileArg, cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

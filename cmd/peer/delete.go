@@ -52,7 +52,7 @@ func (c *cli) doomed(ctx context.Context, args []string, from sources) ([]api.Ke
 	specs, project, err := c.readSpecs(ctx, from)
 	for _, s := range specs {
 		if secret.Is(s.Key) { // data may depend on its values
-			c.say("note: %s stays, since its values could not be brought back; `peer delete %[1]s` erases them", s.Key)
+			c.say("note: %s was kept, because deleting a secret can't be undone; to erase it, run `peer delete %[1]s`", s.Key)
 		} else {
 			keys = append(keys, s.Key)
 		}

@@ -13,7 +13,7 @@ func inviteCommand(c *cli) *cobra.Command {
 	var note string
 	cmd := &cobra.Command{
 		Use: "invite", Short: "Print the command that adds a machine to the cluster",
-		Long: "Print the command to run on a new machine. It works for one machine, and needs this peer, so this machine must\n" +
+		Long: "Print the command to run on a new machine. It admits one machine, which joins through this peer, so this machine must\n" +
 			"be reachable.",
 		Example: "  peer invite --ttl 30m",
 		Args:    cobra.NoArgs,

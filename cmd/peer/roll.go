@@ -20,7 +20,7 @@ func rollCommand(c *cli) *cobra.Command {
 	return &cobra.Command{
 		Use: "roll OBJ PERCENT|pause|abort|retry", Short: "Set how many of a deployment's pods run its newest revision",
 		Long: "Set how many of a deployment's pods run its newest revision, in percent. The others run the revision that was last rolled\n" +
-			"out to all pods. The percentage stays as it is, and later changes keep it. `pause` keeps each pod at the revision that it\n" +
+			"out to all pods. The percentage is kept, and also applies to later changes. `pause` keeps each pod at the revision that it\n" +
 			"runs; `abort` is 0%. Pods change in place, within the deployment's surge and unavailable.\n`retry` tries a revision again that has failed.",
 		Example:           "  peer roll web 10%\n  peer roll web 100%\n  peer roll web abort",
 		Args:              exactArgs(2, "a deployment and a percentage"),

@@ -16,7 +16,7 @@ func rollbackCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rollback OBJ|CHANGESET", Short: "Restore an earlier spec as a new revision",
 		Long: "Restore an earlier spec as a new revision, for one object or for all objects of a change set.\n" +
-			"A deleted object gets its last spec; write its kind, too. `peer history` lists revisions and change sets.",
+			"To restore a deleted object, name it as KIND/NAME; it gets its last spec. `peer history` lists revisions and change sets.",
 		Example:           "  peer rollback web\n  peer rollback web --to 3\n  peer rollback deployment/web\n  peer rollback 5f0c9a3be1d2",
 		Args:              objectArgs(1, 1),
 		ValidArgsFunction: c.completeObject,

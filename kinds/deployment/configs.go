@@ -36,7 +36,7 @@ func differing(a, b []string) (sources []string) {
 	return sources
 }
 
-// changedSources is the derived field with the configs and secrets of which a pod of the newest revision has old values.
+// changedSources is a derived field. It lists the configs and secrets that have changed since a pod of the newest revision got their values.
 const changedSources = "revisions.changed"
 
 func deriveChanged(child, f api.Fields) {

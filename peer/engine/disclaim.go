@@ -7,7 +7,7 @@ import (
 )
 
 // An incarnation that loses its name to a concurrent creation keeps its results. It gets the name
-// back if the other one is deleted by somebody who did not know of it, or if the other's creation
+// back if the other one is deleted by a person who did not know of it, or if the other's creation
 // is revoked. By then its steps have been undone. Steps on a machine are checked there before their
 // results are trusted. Results of all other steps are simply trusted, so the peer that undoes such
 // a step must record that in the incarnation, whether or not that has the name.

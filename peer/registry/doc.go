@@ -2,5 +2,5 @@
 // define with Kinds, Targets and Steps.
 //
 // [Register] depends on nothing but these objects. So all peers that know the same ones get the same
-// kinds, and leave out the same misfits. Start there.
+// kinds, and reject the same invalid definitions. Start with [Register].
 package registry

@@ -59,7 +59,7 @@ func check(files []File) error {
 	return nil
 }
 
-var errTooLarge = errors.New("the files need a larger size, since those that share blocks count separately in a copy")
+var errTooLarge = errors.New("the files don't fit, because files that share blocks take separate space in a copy; increase the volume's size")
 
 // plan compares the target with a list of files, and changes nothing.
 func (t *Target) plan(files []File) (*update, error) {

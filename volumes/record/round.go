@@ -20,7 +20,7 @@ func (r *Record) Begin(v host.Volume, s host.Send) (*Data, int64, error) {
 		return nil, 0, err
 	}
 	if s.Pods != nil && slices.ContainsFunc(d.Users, func(id string) bool { return !slices.Contains(s.Pods, id) }) {
-		return nil, 0, api.Errorf(api.VolumeUnplaced, "a pod that no longer names the volume may still use it; repair or delete the pod that `peer status` shows")
+		return nil, 0, api.Errorf(api.VolumeUnplaced, "a pod may still be using the volume although its spec no longer mounts it; find the pod with `peer status`, and fix or delete it")
 	}
 	if s.Purpose == host.SendLast && len(d.Users) > 0 {
 		return nil, 0, ErrInUse
