@@ -5,6 +5,7 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -93,6 +94,10 @@ func TestMachineJoinsRunsPodsAndIsRemoved(t *testing.T) {
 	if all := c.must(t, 1, "status", "machines"); strings.Contains(all, g.name) {
 		t.Errorf("the removed machine is listed:\n%s", all)
 	}
+	until(t, "the metrics count only members", func() bool {
+		counts := regexp.MustCompile(`starling_objects\{kind="Machine".* [1-9]`).FindAllString(c.must(t, 1, "metrics"), -1)
+		return len(counts) == 1 && strings.HasSuffix(counts[0], " 3")
+	})
 	says(t, c.awaitText(t, 1, "settler", blockedBy(`schedule: no machine has the label new=yes`)), "blocked")
 	g.awaitRemoval(t)
 	refusesWith(t, 6, g.run(t, g.with("up")...), "was removed from the cluster", "its disk died", "peer leave --purge")

@@ -44,7 +44,7 @@ func (e *catalog) Budget(kind, loop string) int {
 func (q Queries) Verdicts() map[string]map[lifecycle.State]int {
 	counts := map[string]map[lifecycle.State]int{}
 	for _, t := range q.e.objects {
-		if t.life == 0 || t.gone {
+		if t.life == 0 || t.gone || q.e.departed(t) {
 			continue
 		}
 		if counts[t.ref.Kind] == nil {
