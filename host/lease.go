@@ -9,9 +9,6 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// LeasePatience is how long a step waits for a lease before it returns the reason for the wait.
-const LeasePatience = 3 * time.Second
-
 // Leaser is a host that can run pods that need a lease.
 type Leaser interface{ Leases() Leases }
 
@@ -19,8 +16,8 @@ type Leaser interface{ Leases() Leases }
 // if this program is dead.
 type Leases interface {
 	// Hold returns the pod's lease if it is held, and guards it: the pod's containers are killed
-	// when it ends. Hold waits up to [LeasePatience] for the lease. If it returns a
-	// *lifecycle.Error, the message gives the reason.
+	// when it ends. Hold waits briefly for a lease that is not held yet. If it returns a
+	// *lifecycle.Error, the message says what is missing.
 	Hold(ctx context.Context, podID string) (Lease, error)
 	// Await is like Hold, for the lease of a volume or a ticket. It guards nothing.
 	Await(ctx context.Context, id string) (Lease, error)

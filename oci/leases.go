@@ -16,6 +16,10 @@ import (
 	"starling.dev/starling/host"
 )
 
+// holdPatience is how long a step waits for a lease before it returns the reason for the
+// wait.
+const holdPatience = 3 * time.Second
+
 // LeaseConfig configures [Leases]. All fields are required.
 type LeaseConfig struct {
 	Logger *slog.Logger
@@ -83,7 +87,7 @@ func (l *Leases) Hold(ctx context.Context, podID string) (host.Lease, error) {
 
 // Await waits until the lease is held, and returns it.
 func (l *Leases) Await(ctx context.Context, id string) (host.Lease, error) {
-	patience := time.NewTimer(host.LeasePatience)
+	patience := time.NewTimer(holdPatience)
 	defer patience.Stop()
 	for {
 		lease, changed := l.read(id)

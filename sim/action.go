@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -21,8 +20,7 @@ type action struct {
 	m    *machine
 	fate fate
 	// over is true once the end has been posted.
-	over   bool
-	waited time.Duration // for a lease
+	over bool
 }
 
 // fate is the outcome of an action.
@@ -102,11 +100,6 @@ func (a *action) end() {
 	switch a.fate {
 	case succeeds:
 		done.Outputs, done.Err = a.do(context.Background())
-		if e, ok := errors.AsType[*lifecycle.Error](done.Err); ok && e.Code == api.NoMajority && !a.m.w.faulty && a.waited < host.LeasePatience {
-			a.waited += 100 * time.Millisecond // a real host waits for the lease; storms cut that short
-			a.m.later(100*time.Millisecond, a.end)
-			return
-		}
 	case failsBefore:
 		done.Err = errSimulated
 		a.m.w.sometimes("an action fails without effect")

@@ -263,10 +263,12 @@ func (c *checker) churn() {
 			return // it is retried now and then, which may affect others
 		}
 	}
-	before := c.total
+	before, rebuilt := c.total, c.w.figures.Sometimes["a core is rebuilt"]
 	c.w.sometimes("everything is at rest")
 	c.w.runFor(20 * time.Second)
-	if c.total > before {
+	if c.total > before && c.w.figures.Sometimes["a core is rebuilt"] > rebuilt {
+		c.settle() // a false statement of compaction has taken effect late, so the cluster must come to rest again
+	} else if c.total > before {
 		c.w.fail(11, "everything was at rest, and %d entries were written", c.total-before)
 	}
 }

@@ -73,10 +73,12 @@ func TestWakesDoNotPileUp(t *testing.T) {
 	report(t, err)
 }
 
-// In this seed, a core is rebuilt at rest, and asks for the lease of a volume again.
-func TestRebuiltCoreWaitsForItsLease(t *testing.T) {
-	_, err := Run(withVolumes(19023))
-	report(t, err)
+// In these seeds, the peers accept a false statement of compaction when they are at rest already.
+func TestRestReturnsAfterALateRebuild(t *testing.T) {
+	for _, seed := range []uint64{18497, 19023} {
+		_, err := Run(withVolumes(seed))
+		report(t, err)
+	}
 }
 
 // In this seed, a rollback cancels the start of a larger container, which starts nevertheless.
