@@ -39,18 +39,20 @@ func TestABadConfigGoesBack(t *testing.T) {
 	}
 }
 
-func TestRolloutNamesTheChangedSecret(t *testing.T) {
+// A secret breaks right after a rollout. The pods keep the revision, and the message names the secret.
+func TestABadSecretIsNotBlamedOnTheRevision(t *testing.T) {
 	const spec = `{kind: Secret, name: s, spec: {values: {%s: "sealed-%032d"}}}
 ---
-{kind: Deployment, name: web, spec: {containers: {app: {image: localhost/hello:1, env: {A: "${secret/s:a}"}}}}}`
+{kind: Deployment, name: web, spec: {rollback: 2s, containers: {app: {image: localhost/hello:%d, env: {A: "${secret/s:a}"}}}}}`
 	c := newCluster(t, 1)
 	c.run(3 * time.Second)
-	for i, name := range []string{"a", "b"} {
-		c.mustApply(1, fmt.Sprintf(spec, name, i))
+	for i, name := range []string{"a", "a", "b"} {
+		c.mustApply(1, fmt.Sprintf(spec, name, i/2, min(i+1, 2)))
 		c.run(8 * time.Second)
 	}
-	if got := c.deployment(1).Object.Results["pods"].Message; !strings.Contains(got, "after a change of secret/s") {
-		t.Error(got)
+	r := c.deployment(1).Object.Results["pods"]
+	if r.Outputs.Has("status.trial.failure") || !strings.Contains(r.Message, "1 of 1 pods serve, and 0 are up to date after a change of secret/s") {
+		t.Error(r.Message, r.Outputs)
 	}
 }
 

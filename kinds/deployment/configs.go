@@ -49,7 +49,7 @@ func deriveChanged(child, f api.Fields) {
 // newValues returns the end of a message about a rollout that only new values have caused, or "".
 func newValues(f api.Fields) string {
 	if sources := f.Strings(changedSources); len(sources) > 0 {
-		return " after a change of " + strings.Join(sources, ", ")
+		return fmt.Sprintf(" after a change of %s (`peer rollback %s` undoes it)", strings.Join(sources, ", "), sources[0])
 	}
 	return ""
 }

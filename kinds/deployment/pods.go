@@ -274,8 +274,11 @@ func (d *deployment) wanted(s slot) string {
 // unfinished returns what is missing, or nil if exactly the desired pods run. If the deployment is
 // paused, pods may run any revision. A pod that has completed has done its part.
 func (d *deployment) unfinished(paused bool) error {
-	good, beyond := 0, 0
+	good, ready, beyond := 0, 0, 0
 	for _, s := range d.slots {
+		if s.index < len(d.want) && s.serving {
+			ready++
+		}
 		switch {
 		case s.index >= len(d.want):
 			beyond++
@@ -286,8 +289,10 @@ func (d *deployment) unfinished(paused bool) error {
 	switch {
 	case !paused && d.in.Fields.Has(awaited) && !slices.Equal(d.allowed(), d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
+	case good < len(d.want) && good < ready:
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve, and %d are up to date%s", ready, len(d.want), good, newValues(d.in.Fields))}
 	case good < len(d.want):
-		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are up to date and ready%s", good, len(d.want), newValues(d.in.Fields))}
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are ready%s", good, len(d.want), newValues(d.in.Fields))}
 	case beyond == 1:
 		return &lifecycle.Pending{Message: "1 extra pod is being removed"}
 	case beyond > 1:
