@@ -90,7 +90,7 @@ func TestMachineJoinsRunsPodsAndIsRemoved(t *testing.T) {
 	c.awaitMachines(t, machines)
 	refuses(t, c.ask(t, 1, "", "delete", "machine/m1"), "machine/m1 is a member of the cluster", "peer machine drain m1", "peer machine remove m1")
 	refuses(t, c.ask(t, 1, "", "switch", "machine/m1", "deleted"), "machine/m1 is a member of the cluster")
-	says(t, c.awaitText(t, 1, "machine/"+g.name, whyOnly("was removed from the cluster, and only its object is left")), "peer delete machine/"+g.name)
+	says(t, c.awaitText(t, 1, "machine/"+g.name, whyOnly(`was removed from the cluster \(its disk died\), and only its object is left`)), "peer delete machine/"+g.name)
 	if all := c.must(t, 1, "status", "machines"); strings.Contains(all, g.name) {
 		t.Errorf("the removed machine is listed:\n%s", all)
 	}

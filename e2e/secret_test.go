@@ -165,7 +165,7 @@ func TestOutputOfPodWithSecretStaysOutOfItsStatus(t *testing.T) {
 		why = c.must(t, 1, "why", "app")
 		return strings.Contains(why, "exited with code")
 	})
-	if says(t, why, "peer logs --previous"); strings.Contains(why, "its last lines:") {
+	if says(t, why, "peer logs pod/app --previous"); strings.Contains(why, "its last lines:") {
 		t.Error(why)
 	}
 }

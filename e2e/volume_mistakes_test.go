@@ -13,7 +13,10 @@ func TestMistakesWithVolumes(t *testing.T) {
 	c.boot(t)
 	backup := ", backup: {secret: backup, to: " + t.TempDir() + "}"
 	plan := func(spec string) string { return c.ask(t, 1, spec, "plan", "-f", "-").String() }
-	c.apply(t, 1, "alice", keeper("db", "size: 30Mi"+backup))
+	c.apply(t, 1, "alice", join(keeper("db", "size: 30Mi"+backup), "{kind: Secret, name: backup, spec: {generate: {password: 40}}}"))
+	if got := strings.TrimSpace(c.must(t, 1, "secret", "reveal", "backup", "password")); len(got) != 40 {
+		t.Errorf("the password has %d characters, not the 40 of its spec", len(got))
+	}
 	pid := c.awaitReady(t, 1, "db").number("containers.app.pid")
 	writeFile(t, fmt.Sprintf("/proc/%d/root/data/rows", pid), []byte(strings.Repeat("x", 25<<20)))
 	c.must(t, 1, "volume", "backup", "db-data")
@@ -44,4 +47,8 @@ func TestMistakesWithVolumes(t *testing.T) {
 	if _, err := os.Stat(first.GetDir() + "/rows"); err != nil {
 		t.Error(err)
 	}
+
+	c.must(t, 1, "machine", "resume", "m2")
+	c.moveTo(t, "db-data", "m2")
+	says(t, c.ask(t, 1, "", "machine", "remove", "m2").String(), "the data of volume/db-data is on m2")
 }

@@ -65,7 +65,7 @@ func machineCauses() []cause {
 		{
 			name: "machine drained, and a pod has no other place", key: "machine/m2", stage: drainedWithAPod,
 			says: `: one pod still runs there; pod/why-homeless: schedule: no machine fits: m1 has no label homeless .*; m2 is drained; m3 has no label homeless`,
-			todo: "Bring m2 back with `peer machine resume m2`", step: "drained waits for pod/why-homeless on m2",
+			todo: "Bring m2 back with `peer machine resume m2`", step: "drained waits for pod/why-homeless",
 			mend: func(t *testing.T, c *cluster, _ string) { c.must(t, 3, "machine", "resume", "m2") },
 		}, {
 			name: "executor silent", pod: podSpec{name: executedBy("m2"), args: serve}, at: []int{1, 3}, verdict: "progressing",

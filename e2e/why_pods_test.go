@@ -99,7 +99,7 @@ func probeCauses() []cause {
 		}, {
 			name: "liveness failing", spec: with(liveness), mend: mended(liveness),
 			says: `: container on m\d: the liveness probe of container app \(GET :8080/nosuch\) fails: the answer is 404 Not Found; it will be retried`,
-			todo: "peer logs --previous", step: "container is retrying on m",
+			todo: "peer logs pod/why-", step: "container is retrying on m",
 		}, {
 			name: "startup failing", spec: with(`startup: {tcp: 9, period: 200ms, failures: 3}`),
 			says: `: container on m\d: the startup probe of container app \(TCP :9\) fails: `,

@@ -12,7 +12,9 @@ func TestJobEndsWithItsOutputAndCode(t *testing.T) {
 	job := func(code int) string {
 		return fmt.Sprintf(`{kind: Job, name: migrate, spec: {containers: {app: {image: %q, args: [--listen=, --lines=500, --exit-after=600ms, --exit-code=%d]}}}}`+"\n", helloImage, code)
 	}
-	c.remove(t, "job/migrate", "migrated")
+	c.remove(t, "job/migrate", "job/yearly", "migrated")
+	c.apply(t, 1, "alice", strings.Replace(job(0), "migrate, spec: {", `yearly, spec: {schedule: "0 0 29 2 *", `, 1))
+	refuses(t, c.ask(t, 1, "", "logs", "job/yearly"), "job/yearly has no pod at the moment")
 	c.apply(t, 1, "alice", join(job(7), podSpec{name: "migrated", args: serve, more: "  dependsOn: [job/migrate]\n"}.String()))
 	refuses(t, c.ask(t, 1, "", "wait", "job/migrate"), "exited with code 7")
 	c.awaitText(t, 2, "migrated", regexp.MustCompile(`it requires job/migrate, which is failed; job/migrate: runs: pod/migrate-\w+-rev1-0 exited with code 7`))

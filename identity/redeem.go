@@ -154,8 +154,9 @@ func millis(n int64) time.Duration {
 func (r Redemption) body(s *Snapshot, sponsor crdt.MachineID, grant crdt.ID) (Body, error) {
 	name := r.Request.Name
 	holder, taken := s.ByName(name)
+	_, former := s.Former(name)
 	switch {
-	case !taken && r.Request.Replace && !s.remembers(name):
+	case !taken && r.Request.Replace && !former:
 		return nil, api.Errorf(api.NotFound, "machine %q does not exist, so it can't be replaced; join without --replace", name)
 	case !taken:
 		return r.admit(grant), nil
@@ -170,12 +171,12 @@ func (r Redemption) body(s *Snapshot, sponsor crdt.MachineID, grant crdt.ID) (Bo
 	}, nil
 }
 
-// remembers reports whether a removed machine once held a name.
-func (s *Snapshot) remembers(name string) bool {
+// Former returns the removed machine that held a name last.
+func (s *Snapshot) Former(name string) (last Machine, ok bool) {
 	for _, m := range s.machines {
-		if m.Removed && m.Claimed == name {
-			return true
+		if m.Removed && m.Claimed == name && (!ok || m.Admitted > last.Admitted) {
+			last, ok = m, true
 		}
 	}
-	return false
+	return last, ok
 }

@@ -35,7 +35,9 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 		if !ok {
 			return noSuch(c, key)
 		}
-		if !seen.Kind.Table.HasContainers {
+		if seen.Kind.Table.Children != "" {
+			return api.Errorf(api.NotFound, "%s has no pod at the moment; see `peer why %[1]s`", key)
+		} else if !seen.Kind.Table.HasContainers {
 			return api.Errorf(api.Invalid, "%s is not a pod, and only pods have containers; list them with `peer get pods -o wide`", key)
 		}
 		p.id = seen.Object.ID

@@ -3,12 +3,12 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -21,6 +21,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes/record"
 	"starling.dev/starling/volumes/restic"
 )
@@ -122,7 +123,7 @@ func volumeFaults(c *peer.Core, seen engine.Seen) (faults []*apiv1.Fault) {
 			sentence, fix := causeOf(c, v, chain)
 			faults = append(faults, &apiv1.Fault{Sentence: sentence, Fix: fix})
 		}
-		if note := volume.Of(v.Object).Claim.Note; note != "" {
+		if note := volume.Of(v.Object).Claim.Note; note != "" && (key == seen.Object.Key || time.Since(v.Object.Results[volume.StepHold].Finished) < volume.Kept) {
 			faults = append(faults, &apiv1.Fault{Sentence: key.String() + " " + note, Fix: "`peer volume ls` shows the earlier data while its machine is reachable."})
 		}
 	}
@@ -178,7 +179,7 @@ func (s *Server) addPasswords(ctx context.Context, edits []peer.Edit) (all []pee
 				edits[i].Kind = peer.EditApply
 			}
 		}
-		password := rand.Text()
+		password := vault.Random(cmp.Or(edits[i].Fields.Int(api.Child(secret.Generate, restic.Password)), 32))
 		edits[i].Fields = edits[i].Fields.Clone()
 		edits[i].Fields[field] = api.Str(password)
 		notes = append(notes, fmt.Sprintf("%s got the password %s for backups; keep it outside of the cluster, since they can't be read without it", key, password))

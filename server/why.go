@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -72,7 +73,8 @@ func cause(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix s
 	key := s.Object.Key
 	switch {
 	case expelled(c, key):
-		return fmt.Sprintf("%s was removed from the cluster, and only its object is left", key), fmt.Sprintf("Delete it with `peer delete %s`.", key)
+		m, _ := c.Trust().Former(key.Name)
+		return fmt.Sprintf("%s was removed from the cluster (%s), and only its object is left", key, cmp.Or(m.Reason, "no reason given")), fmt.Sprintf("Delete it with `peer delete %s`.", key)
 	case s.Eval.Silent != "":
 		return silent(c, s)
 	case volume.Is(key) && st.Code == api.DiskFull:
@@ -84,7 +86,7 @@ func cause(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix s
 		if n := st.Result.Failures; n > 0 {
 			sentence += fmt.Sprintf(" (%d consecutive failures)", n)
 		}
-		return sentence, remedy(st.Code)
+		return sentence, strings.Replace(remedy(st.Code), "peer logs", "peer logs "+key.String(), 1)
 	case st.State == lifecycle.StateBlocked && st.Code == api.NoMachineFits:
 		return fmt.Sprintf("%s: %s: %s", key, st.Step, st.Message), makeRoom(s.Object.Status())
 	case st.State == lifecycle.StateBlocked && st.Code == api.ContainerExited:
@@ -158,6 +160,9 @@ func skip(s engine.Seen, st lifecycle.StepState) string {
 func undoing(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix string) {
 	key := s.Object.Key
 	pass := fmt.Sprintf("Fix the problem, or skip the step with %s.", skip(s, st))
+	if st.Step == "container" && st.Message == "" {
+		pass = "Wait. A program that ignores its stop signal is killed after spec.stop.grace."
+	}
 	switch {
 	case st.Code == api.MachineSilent:
 		return fmt.Sprintf("%s: %s must be undone on %s, which has been silent for %s", key, st.Step, st.Machine, ago(st.Since)), fmt.Sprintf(

@@ -47,8 +47,8 @@ func RefsOf(incarnations []*crdt.Object) (r Refs) {
 	return r
 }
 
-// random returns a random value of letters and digits.
-func random(length int64) string {
+// Random returns a random value of letters and digits.
+func Random(length int64) string {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 	var value []byte
 	for b := make([]byte, 1); int64(len(value)) < min(length, secret.MaxLength); {
@@ -100,7 +100,7 @@ func (r Refs) Adopt(key api.Key, f api.Fields) (warnings []string) {
 func Generate(f api.Fields) {
 	for _, name := range f.Keys(secret.Generate) {
 		if path := api.Child(secret.Values, name); !f.Has(path) {
-			f[path] = api.Str(random(f.Int(api.Child(secret.Generate, name))))
+			f[path] = api.Str(Random(f.Int(api.Child(secret.Generate, name))))
 		}
 	}
 }

@@ -203,7 +203,7 @@ func TestViewIsSilentWhenWhole(t *testing.T) {
 	if got := style().View(&apiv1.View{Machine: "m1"}); got != "" {
 		t.Errorf("a whole view prints %q", got)
 	}
-	want := "as seen from m1; no quorum: 1 of the 2 voters that it takes (see `peer doctor`)\n"
+	want := "as seen from m1; no quorum: 1 of the required 2 voters (see `peer doctor`)\n"
 	if got := style().View(&apiv1.View{Machine: "m1", Voters: 1, Majority: 2}); got != want {
 		t.Errorf("without a quorum it prints %q, want %q", got, want)
 	}

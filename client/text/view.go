@@ -33,7 +33,7 @@ func (s Style) AnyView(v *apiv1.View) string {
 		line += "; unreachable: " + strings.Join(gone, ", ")
 	}
 	if have, need := v.GetVoters(), v.GetMajority(); have < need {
-		line += fmt.Sprintf("; no quorum: %d of the %d voters that it takes (see `peer doctor`)", have, need)
+		line += fmt.Sprintf("; no quorum: %d of the required %d voters (see `peer doctor`)", have, need)
 	}
 	return s.paint(sgrDim, line) + "\n"
 }

@@ -41,7 +41,7 @@ func (s Style) link(st *apiv1.StepStatus, orderOnly bool) string {
 			text += " (order only)"
 		}
 	}
-	if st.GetMachine() != "" {
+	if st.GetMachine() != "" && !strings.Contains(text, "/") { // it would read as the machine of the other object
 		text += " on " + st.GetMachine()
 	}
 	if st.GetSinceMs() > 0 {

@@ -231,6 +231,17 @@ func LeftBehind(ctx context.Context, peer *client.Client, machine string) ([]*ap
 	return onlyOn(machine, got.GetData()), err
 }
 
+// HomesOn returns the volumes whose home is a machine, even if that can't be reached.
+func HomesOn(ctx context.Context, peer *client.Client, machine string) (keys []api.Key, err error) {
+	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: volume.Key("", "").Kind})
+	for _, o := range got.GetObjects() {
+		if key := client.KeyOf(o.GetKey()); volume.Read(key, "", o.GetFields(), o.GetStatus()).Home() == machine {
+			keys = append(keys, key)
+		}
+	}
+	return keys, err
+}
+
 func onlyOn(machine string, all []*apiv1.VolumeData) []*apiv1.VolumeData {
 	return slices.DeleteFunc(slices.Clone(all), func(d *apiv1.VolumeData) bool {
 		home := func(o *apiv1.VolumeData) bool {

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/kinds"
 )
 
@@ -44,8 +45,12 @@ func (c *cli) kind(ctx context.Context, word string) (api.Table, bool) {
 func (c *cli) parseKey(ctx context.Context, s string) (api.Key, error) {
 	key, err := kinds.Catalog().ParseKey(s)
 	if err == nil {
-		if !strings.Contains(s, "/") {
-			key, _ = c.workload(ctx, key)
+		if strings.Contains(s, "/") {
+			return key, nil
+		}
+		key, ok := c.workload(ctx, key)
+		if !ok {
+			c.hintAtNamesakes(ctx, key)
 		}
 		return key, nil
 	}
@@ -75,6 +80,16 @@ func (c *cli) workload(ctx context.Context, key api.Key) (api.Key, bool) {
 		}
 	}
 	return key, false
+}
+
+// hintAtNamesakes names the objects of other namespaces that have the name of a key.
+func (c *cli) hintAtNamesakes(ctx context.Context, key api.Key) {
+	got, _ := c.peer().Get(ctx, &apiv1.GetRequest{Name: key.Name}) // there may be none
+	for _, o := range got.GetObjects() {
+		if other := client.KeyOf(o.GetKey()); other.Namespace != key.Namespace && other.Namespace != "" {
+			c.say("note: another namespace has %s", other)
+		}
+	}
 }
 
 // knowing loads the catalog if the list contains custom kinds.

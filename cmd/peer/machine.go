@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/volumes"
 )
 
 func machineCommand(c *cli) *cobra.Command {
@@ -156,17 +157,20 @@ func machineRemoveCommand(c *cli) *cobra.Command {
 			if name == "" {
 				return errors.New("the machine's name is empty")
 			}
+			homes, _ := volumes.HomesOn(cmd.Context(), c.peer(), name) // only for the warnings
 			done, err := c.peer().RemoveMachine(cmd.Context(), &apiv1.RemoveMachineRequest{Name: name, Reason: reason})
 			if err != nil {
 				return err
 			}
 			c.print("machine/" + name + " removed\n")
-			c.say("Its last known status is kept until `peer delete machine/%s`.", name)
+			for _, key := range homes {
+				c.say("warning: the data of %s is on %s; see `peer why %[1]s`", key, name)
+			}
 			c.view(done.GetView())
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&reason, "reason", "", "the reason, for the history")
+	cmd.Flags().StringVar(&reason, "reason", "", "the reason, which the machine's log and peer why show")
 	return cmd
 }
 
