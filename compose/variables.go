@@ -174,13 +174,10 @@ func (s *service) environment() {
 		}
 		s.out[api.Child(app+"env", name)] = api.Str(text)
 	}
-	plain := pod.PlainPasswords(s.out)
-	for _, name := range s.out.Keys(app + "env") {
+	for _, name := range pod.PlainPasswords(s.out) {
 		at, stored := api.Child(app+"env", name), s.in.Name+"."+name
-		if text := s.out.String(at); slices.Contains(plain, name) || confidential(name) && pod.PlainValue(text) {
-			s.store(stored, text)
-			s.out[at] = api.Str(referenceTo(stored))
-		}
+		s.store(stored, s.out.String(at))
+		s.out[at] = api.Str(referenceTo(stored))
 	}
 }
 

@@ -180,18 +180,13 @@ var (
 	switchValue   = regexp.MustCompile(`(?i)^(|0|1|yes|no|true|false)$`)
 )
 
-// PlainValue reports whether the value of a variable could be a password in clear text.
-func PlainValue(value string) bool {
-	return !strings.Contains(value, "${secret/") && !switchValue.MatchString(value)
-}
-
 // PlainPasswords returns the environment variables of a spec that seem to hold a password in clear text.
 func PlainPasswords(f api.Fields) (names []string) {
 	for _, container := range f.Keys("spec.containers") {
 		env := api.Child("spec.containers", container) + ".env"
 		for _, name := range f.Keys(env) {
 			value := f.String(api.Child(env, name))
-			if PlainValue(value) && (secretName.MatchString(name) || passwordInURL.MatchString(value)) {
+			if !strings.Contains(value, "${secret/") && (secretName.MatchString(name) && !switchValue.MatchString(value) || passwordInURL.MatchString(value)) {
 				names = append(names, name)
 			}
 		}
