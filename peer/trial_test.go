@@ -39,20 +39,50 @@ func TestABadConfigGoesBack(t *testing.T) {
 	}
 }
 
-// A secret breaks right after a rollout. The pods keep the revision, and the message names the secret.
-func TestABadSecretIsNotBlamedOnTheRevision(t *testing.T) {
-	const spec = `{kind: Secret, name: s, spec: {values: {%s: "sealed-%032d"}}}
+// shopWith applies a secret with one value, and a deployment that needs the value a. It returns the state of the
+// rollout after a while.
+func (c *cluster) shopWith(value string, version, image int, more string) lifecycle.Result {
+	c.mustApply(1, fmt.Sprintf(`{kind: Secret, namespace: shop, name: s, spec: {values: {%s: "sealed-%032d"}}}
 ---
-{kind: Deployment, name: web, spec: {rollback: 2s, containers: {app: {image: localhost/hello:%d, env: {A: "${secret/s:a}"}}}}}`
+{kind: Deployment, namespace: shop, name: web, lifecycle: {%s}, spec: {rollback: 12s, containers: {app: {image: localhost/hello:%d, env: {A: "${secret/s:a}"}}}}}`,
+		value, version, more, image))
+	c.run(15 * time.Second)
+	return c.shop()
+}
+
+func (c *cluster) shop() lifecycle.Result {
+	s, _ := c.cores[0].core.See(api.Key{Kind: "Deployment", Namespace: "shop", Name: "web"})
+	return s.Object.Results["pods"]
+}
+
+func rolledOut(t *testing.T) *cluster {
 	c := newCluster(t, 1)
 	c.run(3 * time.Second)
-	for i, name := range []string{"a", "a", "b"} {
-		c.mustApply(1, fmt.Sprintf(spec, name, i/2, min(i+1, 2)))
-		c.run(8 * time.Second)
-	}
-	r := c.deployment(1).Object.Results["pods"]
-	if r.Outputs.Has("status.trial.failure") || !strings.Contains(r.Message, "1 of 1 pods serve, and 0 are up to date after a change of secret/s") {
+	c.shopWith("a", 1, 1, "")
+	c.shopWith("a", 1, 2, "")
+	return c
+}
+
+func TestABadSecretIsNotBlamedOnTheRevision(t *testing.T) {
+	c := rolledOut(t)
+	r := c.shopWith("b", 2, 2, "")
+	if r.Outputs.Has("status.trial.failure") || r.Message != "1 of 1 pods serve, and 0 are up to date after a change of secret/shop/s (`peer rollback secret/shop/s` undoes it)" {
 		t.Error(r.Message, r.Outputs)
+	}
+}
+
+// A revision fails after all its pods were ready. Neither a new secret nor a retry keeps it from going back.
+func TestLateFailureGoesBack(t *testing.T) {
+	for version, retry := range map[int]string{2: "", 1: "retry: 1"} {
+		c := rolledOut(t)
+		c.cores[0].host.failing = errors.New("it crashes")
+		c.restart(c.cores[0].i)
+		for i := 0; i < 100 && !c.shop().Outputs.Has("status.trial.deadline"); i++ {
+			c.run(100 * time.Millisecond)
+		}
+		if r := c.shopWith("a", version, 2, retry); r.Outputs.Int("status.trial.rejected") != 2 {
+			t.Error(retry, r.Message, r.Outputs)
+		}
 	}
 }
 

@@ -46,12 +46,18 @@ func deriveChanged(child, f api.Fields) {
 	f[changedSources] = api.List(differing(child.Strings(pod.FieldPins), f.Strings(newestPins))...)
 }
 
-// newValues returns the end of a message about a rollout that only new values have caused, or "".
-func newValues(f api.Fields) string {
-	if sources := f.Strings(changedSources); len(sources) > 0 {
-		return fmt.Sprintf(" after a change of %s (`peer rollback %s` undoes it)", strings.Join(sources, ", "), sources[0])
+// newValues returns the end of a message if a pod doesn't serve with new values of a config or secret, or "".
+func (d *deployment) newValues() string {
+	sources := d.in.Fields.Strings(changedSources)
+	if len(sources) == 0 || !slices.ContainsFunc(d.slots, func(s slot) bool { return s.template == d.newest && !s.serving }) {
+		return ""
 	}
-	return ""
+	if ns := d.in.Key.Namespace; ns != api.DefaultNamespace {
+		for i, source := range sources {
+			sources[i] = strings.Replace(source, "/", "/"+ns+"/", 1)
+		}
+	}
+	return fmt.Sprintf(" after a change of %s (`peer rollback %s` undoes it)", strings.Join(sources, ", "), sources[0])
 }
 
 // retreat returns the template to which the pods return after a failed trial, and says so.

@@ -290,9 +290,9 @@ func (d *deployment) unfinished(paused bool) error {
 	case !paused && d.in.Fields.Has(awaited) && !slices.Equal(d.allowed(), d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
 	case good < len(d.want) && good < ready:
-		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve, and %d are up to date%s", ready, len(d.want), good, newValues(d.in.Fields))}
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve, and %d are up to date%s", ready, len(d.want), good, d.newValues())}
 	case good < len(d.want):
-		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are ready%s", good, len(d.want), newValues(d.in.Fields))}
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are ready%s", good, len(d.want), d.newValues())}
 	case beyond == 1:
 		return &lifecycle.Pending{Message: "1 extra pod is being removed"}
 	case beyond > 1:

@@ -125,13 +125,19 @@ func (d *deployment) everywhere() bool {
 	return d.unfinished(false) == nil || silent > 0 && len(good) >= max(len(d.want)-silent, 1)
 }
 
-// current returns the trial so far, or a new one if the revision or its configs have changed. A revision that all pods
-// have run is not blamed for later values of its secrets.
+// healthy reports whether the rollout of a trial has ended, and all pods still serve.
+func (d *deployment) healthy(trial api.Fields) bool {
+	return trial.Has("complete") && !trial.Has("deadline") && !slices.ContainsFunc(d.slots, func(s slot) bool { return !s.serving })
+}
+
+// current returns the trial so far, or a new one if the revision or its configs have changed. A healthy revision is
+// not blamed for later values of its secrets.
 func (d *deployment) current() api.Fields {
 	f, t := d.in.Fields, d.in.Previous.Sub("status.trial")
 	id, pins := api.Str(fmt.Sprint(f["revisions.newest"], "-", d.newest, "-", f.Int(FieldRetry))), configPins(f)
 	same := d.in.Previous["status.newest"] == f["revisions.newest"]
-	if last := t; t["id"] != id && (!same || t.Has("failure") || t.Has("complete") || t.Has("pins") && t["pins"] != pins) {
+	retried := !strings.HasSuffix(t.String("id"), fmt.Sprint("-", f.Int(FieldRetry)))
+	if last := t; t["id"] != id && (!same || t.Has("failure") || !retried && d.healthy(t) || t.Has("pins") && t["pins"] != pins) {
 		t = api.Fields{"rejected": api.Int(t.Int("rejected")), "passed": api.Int(passed(d.in.Previous, f.Int("revisions.newest"))), "passedPins": t["passedPins"]}
 		if succeeded(last) {
 			t["passedPins"] = last["pins"]
