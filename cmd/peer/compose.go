@@ -1,21 +1,14 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"slices"
-	"strings"
 
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
-	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/compose"
 )
 
@@ -36,37 +29,6 @@ func (s *sources) flags(cmd *cobra.Command) {
 	if cmd.Name() != "delete" {
 		f.BoolVar(&s.prune, "prune", false, "Compose: delete what has left the files, except volumes and secrets")
 	}
-}
-
-// readEdits returns the specs in the files, and the edits that apply them.
-func (c *cli) readEdits(ctx context.Context, s sources) ([]specFile, []*apiv1.Edit, error) {
-	if f, ok := c.in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		s.compose.Ask = func(name string) (string, error) {
-			fmt.Fprintf(c.errs, "Value of %s: ", name)
-			line, err := bufio.NewReader(f).ReadString('\n')
-			return strings.TrimSpace(line), err
-		}
-	}
-	specs, project, err := c.readSpecs(ctx, s)
-	if err != nil || project == nil {
-		return specs, applyEdits(specs), err
-	}
-	gone, err := project.Track(ctx, c.peer(), s.prune)
-	for _, key := range project.Keys() {
-		if !slices.ContainsFunc(specs, func(s specFile) bool { return s.Key == key }) { // a spec takes precedence
-			specs = append(specs, specFile{Spec: api.Spec{Key: key, Fields: project.Objects[key]}})
-		}
-	}
-	gone = slices.DeleteFunc(gone, func(key api.Key) bool {
-		return slices.ContainsFunc(specs, func(s specFile) bool { return s.Key == key })
-	})
-	for _, text := range project.Omitted {
-		c.say("left out: %s", text)
-	}
-	for _, text := range project.Notes {
-		c.say("note: %s", text)
-	}
-	return specs, append(applyEdits(specs), deleteEdits(gone)...), err
 }
 
 // project reads the Compose files. It returns nil if there are none.
