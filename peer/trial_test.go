@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -66,7 +67,53 @@ func rolledOut(t *testing.T) *cluster {
 func TestABadSecretIsNotBlamedOnTheRevision(t *testing.T) {
 	c := rolledOut(t)
 	r := c.shopWith("b", 2, 2, "")
-	if r.Outputs.Has("status.trial.failure") || r.Message != "1 of 1 pods serve, and 0 are up to date after a change of secret/shop/s (`peer rollback secret/shop/s` undoes it)" {
+	if r.Outputs.Has("status.trial.failure") || r.Message != "1 of 1 pods serve, and 0 are up to date after a change of secret/shop/s (to undo it: `peer rollback secret/shop/s --to REVISION`)" {
+		t.Error(r.Message, r.Outputs)
+	}
+}
+
+// The only pod changes in place, and fails. The message still names the secret, until the pod works again.
+func TestAChangedSecretIsRemembered(t *testing.T) {
+	const spec = `{kind: Secret, name: s, spec: {values: {%s: "sealed-%032d"}}}
+---
+{kind: Deployment, name: web, spec: {surge: 0, unavailable: 1, containers: {app: {image: localhost/hello:1, env: {A: "${secret/s:a}"}}}}}`
+	c := newCluster(t, 1)
+	c.run(3 * time.Second)
+	for i, failing := range []error{nil, errors.New("wrong password"), nil} {
+		c.cores[0].host.failing = failing
+		c.mustApply(1, fmt.Sprintf(spec, "a", i))
+		c.run(30 * time.Second)
+		r := c.deployment(1).Object.Results["pods"]
+		if named := strings.Contains(r.Message, "after a change of secret/s"); named != (failing != nil) {
+			t.Error(i, r.Message, r.Outputs)
+		}
+	}
+}
+
+// Without a probe, a pod is ready from its start. New values reach the next pod only after it has run for a moment.
+func TestNewValuesWaitForAYoungPod(t *testing.T) {
+	const spec = `{kind: Secret, name: s, spec: {values: {a: "sealed-%032d"}}}
+---
+{kind: Deployment, name: web, spec: {replicas: 3, surge: 0, unavailable: 1, containers: {app: {image: localhost/hello:1, env: {A: "${secret/s:a}"}}}}}`
+	c := newCluster(t, 1)
+	c.cores[0].host.clock = &c.now
+	c.run(3 * time.Second)
+	c.mustApply(1, fmt.Sprintf(spec, 1))
+	c.run(2 * time.Minute)
+	var starts []time.Time
+	c.cores[0].host.started = func(host.PodSandbox) { starts = append(starts, c.now) }
+	c.mustApply(1, fmt.Sprintf(spec, 2))
+	if c.run(10 * time.Second); len(starts) != 3 || starts[2].Sub(starts[0]) < 2*time.Second {
+		t.Error(starts)
+	}
+}
+
+func TestAbortSkipsARevisionThatNeverRan(t *testing.T) {
+	c := rolledOut(t)
+	c.mustApply(1, `{kind: Deployment, namespace: shop, name: web, spec: {containers: {app: {image: localhost/hello:3, env: {A: "${secret/s:none}"}}}}}`)
+	c.run(time.Second)
+	c.shopWith("a", 1, 4, "")
+	if r := c.shopWith("a", 1, 4, "percent: 0"); r.Outputs.Int("status.slots.0.wanted") != 2 {
 		t.Error(r.Message, r.Outputs)
 	}
 }

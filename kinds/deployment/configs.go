@@ -36,19 +36,27 @@ func differing(a, b []string) (sources []string) {
 	return sources
 }
 
-// changedSources is a derived field. It lists the configs and secrets that have changed since a pod of the newest revision got their values.
-const changedSources = "revisions.changed"
+// fieldWorking has the pins with which all pods last worked.
+const fieldWorking = "status.trial.workingPins"
 
-func deriveChanged(child, f api.Fields) {
-	if child["spec.parent.revision"] != f["revisions.newest"] || child[pod.FieldPins] == f[newestPins] || f.Has(changedSources) {
-		return
+// workingPins returns the new value of fieldWorking, or "".
+func (d *deployment) workingPins() string {
+	pins := d.in.Fields[newestPins]
+	if len(d.slots) == 0 || d.in.Fields.Has(young) || slices.ContainsFunc(d.slots, func(s slot) bool {
+		return !s.serving || !d.running[s.index] || s.template != d.newest
+	}) {
+		return d.in.Previous[fieldWorking]
 	}
-	f[changedSources] = api.List(differing(child.Strings(pod.FieldPins), f.Strings(newestPins))...)
+	if len(pins) > maxPins {
+		return ""
+	}
+	return pins
 }
 
 // newValues returns the end of a message if a pod doesn't serve with new values of a config or secret, or "".
 func (d *deployment) newValues() string {
-	sources := d.in.Fields.Strings(changedSources)
+	old, pins := d.in.Previous.Strings(fieldWorking), d.in.Fields.Strings(newestPins)
+	sources := slices.DeleteFunc(differing(old, pins), func(source string) bool { return !slices.Contains(old, source) || !slices.Contains(pins, source) })
 	if len(sources) == 0 || !slices.ContainsFunc(d.slots, func(s slot) bool { return s.template == d.newest && !s.serving }) {
 		return ""
 	}
@@ -57,7 +65,7 @@ func (d *deployment) newValues() string {
 			sources[i] = strings.Replace(source, "/", "/"+ns+"/", 1)
 		}
 	}
-	return fmt.Sprintf(" after a change of %s (`peer rollback %s` undoes it)", strings.Join(sources, ", "), sources[0])
+	return fmt.Sprintf(" after a change of %s (to undo it: `peer rollback %s --to REVISION`)", strings.Join(sources, ", "), sources[0])
 }
 
 // retreat returns the template to which the pods return after a failed trial, and says so.

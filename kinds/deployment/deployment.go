@@ -131,6 +131,8 @@ var statusFields = []api.Field{
 		Doc: "The versions of the configs that are on trial."},
 	{Path: "status.trial.passedPins", Type: api.TypeStrings, Owner: LoopDeployment,
 		Doc: "The last earlier versions with which all pods were ready."},
+	{Path: fieldWorking, Type: api.TypeStrings, Owner: LoopDeployment,
+		Doc: "The versions of the configs and secrets with which all pods last worked."},
 	{Path: "status.trial.proven", Type: api.TypeBool, Owner: LoopDeployment,
 		Doc: "Whether the revision has passed, and only the configs are on trial."},
 	{Path: "status.trial.rejected", Type: api.TypeInt, Owner: LoopDeployment,

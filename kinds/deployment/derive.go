@@ -65,7 +65,6 @@ func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecyc
 			deriveTrouble(c, v, at, fields)
 		}
 		deriveSilence(c.Object, v, at, fields)
-		deriveChanged(c.Object.Fields, fields)
 		if fields.Has(awaited) && exempt(o, c) {
 			fields[at+".exempt"] = "true"
 		}
@@ -76,7 +75,7 @@ func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecyc
 		fields[at+".state"] = api.Str(c.String())
 		templates[fields[at+".template"]] = true
 	}
-	if trial && len(templates) > 1 {
+	if len(templates) > 1 || o.Results["pods"].Outputs[fieldWorking] != fields[newestPins] {
 		deriveYoung(children, v, fields)
 	}
 }

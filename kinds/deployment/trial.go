@@ -25,6 +25,8 @@ const (
 	crashes = 3
 	// minUptime is how long a container without probes has to run before the rollout goes on. It is ready from its start.
 	minUptime = time.Second
+	// minUptimeAgain replaces minUptime for a new container that has crashed before.
+	minUptimeAgain = 10 * time.Second
 	// young is the derived field that is set during that time.
 	young = "revisions.young"
 	// stranded is the derived field with the number of pods that wait for silent machines.
@@ -106,13 +108,21 @@ func deriveYoung(children []lifecycle.ChildState, v lifecycle.Cluster, f api.Fie
 	for _, c := range children {
 		status := c.Object.Results["container"].Outputs
 		for _, name := range status.Keys("status.containers") {
-			started := status.Time(api.Child("status.containers", name) + ".started")
-			if c.Ready && v.Now().Sub(started).Abs() < minUptime && !slices.ContainsFunc(pod.Probes(c.Object.Fields, name), gatesReadiness) {
+			at, uptime := api.Child("status.containers", name), minUptime
+			if status.Int(at+".restarts") > 0 && isNewest(c.Object.Fields, f) {
+				uptime = minUptimeAgain
+			}
+			if started := status.Time(at + ".started"); c.Ready && v.Now().Sub(started).Abs() < uptime && !slices.ContainsFunc(pod.Probes(c.Object.Fields, name), gatesReadiness) {
 				f[young] = "true"
-				v.WakeAt(started.Add(minUptime))
+				v.WakeAt(started.Add(uptime))
 			}
 		}
 	}
+}
+
+// isNewest reports whether a pod has the newest revision and its newest values.
+func isNewest(child, f api.Fields) bool {
+	return child["spec.parent.revision"] == f["revisions.newest"] && child[pod.FieldPins] == f[newestPins]
 }
 
 // gatesReadiness reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
@@ -142,6 +152,9 @@ func (d *deployment) current() api.Fields {
 		if succeeded(last) {
 			t["passedPins"] = last["pins"]
 		}
+		if !same && last.Has("deadline") && !proven(last) { // it was replaced while it was failing
+			t["rejected"] = d.in.Previous["status.newest"]
+		}
 		if same && proven(last) {
 			t["proven"] = "true"
 		}
@@ -152,7 +165,7 @@ func (d *deployment) current() api.Fields {
 	if f.Int(FieldPercent) < 100 && d.unfinished(false) == nil {
 		delete(t, "passedPins") // the current values work, although the trial may never end
 	}
-	t["id"], t["pins"] = id, pins
+	t["id"], t["pins"], t["workingPins"] = id, pins, d.workingPins()
 	maps.DeleteFunc(t, func(_, value string) bool { return value == "" })
 	return t
 }
