@@ -108,6 +108,25 @@ func TestNewValuesWaitForAYoungPod(t *testing.T) {
 	}
 }
 
+// A failed revision goes back, but with the new value of its secret. That is as risky as any other rollout.
+func TestGoingBackWaitsForAYoungPod(t *testing.T) {
+	const spec = `{kind: Secret, name: s, spec: {values: {a: "sealed-%032d"}}}
+---
+{kind: Deployment, name: web, spec: {replicas: 3, rollback: 5s, containers: {app: {image: localhost/hello:%[1]d, env: {A: "${secret/s:%s}"}}}}}`
+	c := newCluster(t, 1)
+	c.cores[0].host.clock = &c.now
+	c.run(3 * time.Second)
+	c.mustApply(1, fmt.Sprintf(spec, 1, "a"))
+	c.run(2 * time.Minute)
+	var starts []time.Time
+	c.cores[0].host.started = func(host.PodSandbox) { starts = append(starts, c.now) }
+	c.mustApply(1, fmt.Sprintf(spec, 2, "none"))
+	c.run(30 * time.Second)
+	if r := c.deployment(1).Object.Results["pods"]; r.Code != api.RolledBack || len(starts) != 4 || starts[3].Sub(starts[0]) < 3*time.Second {
+		t.Error(starts, r.Message)
+	}
+}
+
 func TestAbortSkipsARevisionThatNeverRan(t *testing.T) {
 	c := rolledOut(t)
 	c.mustApply(1, `{kind: Deployment, namespace: shop, name: web, spec: {containers: {app: {image: localhost/hello:3, env: {A: "${secret/s:none}"}}}}}`)

@@ -42,7 +42,7 @@ const fieldWorking = "status.trial.workingPins"
 // workingPins returns the new value of fieldWorking, or "".
 func (d *deployment) workingPins() string {
 	pins := d.in.Fields[newestPins]
-	if len(d.slots) == 0 || d.in.Fields.Has(young) || slices.ContainsFunc(d.slots, func(s slot) bool {
+	if len(d.slots) == 0 || d.unproven() || slices.ContainsFunc(d.slots, func(s slot) bool {
 		return !s.serving || !d.running[s.index] || s.template != d.newest
 	}) {
 		return d.in.Previous[fieldWorking]
@@ -57,7 +57,7 @@ func (d *deployment) workingPins() string {
 func (d *deployment) newValues() string {
 	old, pins := d.in.Previous.Strings(fieldWorking), d.in.Fields.Strings(newestPins)
 	sources := slices.DeleteFunc(differing(old, pins), func(source string) bool { return !slices.Contains(old, source) || !slices.Contains(pins, source) })
-	if len(sources) == 0 || !slices.ContainsFunc(d.slots, func(s slot) bool { return s.template == d.newest && !s.serving }) {
+	if len(sources) == 0 || !slices.ContainsFunc(d.slots, func(s slot) bool { return slices.Contains(d.want, s.template) && !s.serving }) {
 		return ""
 	}
 	if ns := d.in.Key.Namespace; ns != api.DefaultNamespace {

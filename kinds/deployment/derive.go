@@ -51,7 +51,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 
 // deriveChildren adds the revision and the state of each slot's pod.
 func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, machines []string, trial bool, fields api.Fields) {
-	templates := map[string]bool{}
+	templates, paths := map[string]bool{}, make([]string, len(children))
 	for i, c := range children {
 		slot := int(c.Object.Fields.Int("spec.parent.slot"))
 		if o.Fields.Bool("spec.perMachine") || c.Object.Fields.Has(pod.FieldMachine) {
@@ -73,10 +73,14 @@ func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecyc
 		}
 		fields[at+".template"] = api.Str(podset.Hash(c.Object.Fields))
 		fields[at+".state"] = api.Str(c.String())
-		templates[fields[at+".template"]] = true
+		templates[fields[at+".template"]], paths[i] = true, at
 	}
 	if len(templates) > 1 || o.Results["pods"].Outputs[fieldWorking] != fields[newestPins] {
-		deriveYoung(children, v, fields)
+		for i, c := range children {
+			if young(c, v) {
+				fields[paths[i]+".young"] = "true"
+			}
+		}
 	}
 }
 

@@ -101,7 +101,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 		good, message = d.retreat(trial)
 		d.want = slices.Repeat([]string{good}, len(d.want))
 	}
-	if in.Fields.Has(young) && !back {
+	if d.unproven() {
 		b.unavailable = -len(d.slots) // no pod can be spared
 	}
 	var children []lifecycle.Child

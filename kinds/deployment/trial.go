@@ -25,10 +25,8 @@ const (
 	crashes = 3
 	// minUptime is how long a container without probes has to run before the rollout goes on. It is ready from its start.
 	minUptime = time.Second
-	// minUptimeAgain replaces minUptime for a new container that has crashed before.
+	// minUptimeAgain replaces minUptime for a container that has crashed before.
 	minUptimeAgain = 10 * time.Second
-	// young is the derived field that is set during that time.
-	young = "revisions.young"
 	// stranded is the derived field with the number of pods that wait for silent machines.
 	stranded = "machines.stranded"
 )
@@ -104,25 +102,27 @@ func deriveTrouble(c lifecycle.ChildState, v lifecycle.Cluster, at string, f api
 	}
 }
 
-func deriveYoung(children []lifecycle.ChildState, v lifecycle.Cluster, f api.Fields) {
-	for _, c := range children {
-		status := c.Object.Results["container"].Outputs
-		for _, name := range status.Keys("status.containers") {
-			at, uptime := api.Child("status.containers", name), minUptime
-			if status.Int(at+".restarts") > 0 && isNewest(c.Object.Fields, f) {
-				uptime = minUptimeAgain
-			}
-			if started := status.Time(at + ".started"); c.Ready && v.Now().Sub(started).Abs() < uptime && !slices.ContainsFunc(pod.Probes(c.Object.Fields, name), gatesReadiness) {
-				f[young] = "true"
-				v.WakeAt(started.Add(uptime))
-			}
+// young reports whether a pod is ready only because it has no probe, and has started a moment ago.
+func young(c lifecycle.ChildState, v lifecycle.Cluster) (is bool) {
+	status := c.Object.Results["container"].Outputs
+	for _, name := range status.Keys("status.containers") {
+		at, uptime := api.Child("status.containers", name), minUptime
+		if status.Int(at+".restarts") > 0 {
+			uptime = minUptimeAgain
+		}
+		if started := status.Time(at + ".started"); c.Ready && v.Now().Sub(started).Abs() < uptime && !slices.ContainsFunc(pod.Probes(c.Object.Fields, name), gatesReadiness) {
+			is = true
+			v.WakeAt(started.Add(uptime))
 		}
 	}
+	return is
 }
 
-// isNewest reports whether a pod has the newest revision and its newest values.
-func isNewest(child, f api.Fields) bool {
-	return child["spec.parent.revision"] == f["revisions.newest"] && child[pod.FieldPins] == f[newestPins]
+// unproven reports whether a pod with a desired template is young.
+func (d *deployment) unproven() bool {
+	return slices.ContainsFunc(d.slots, func(s slot) bool {
+		return d.in.Fields.Has(fmt.Sprint("children.", s.index, ".young")) && slices.Contains(d.want, s.template)
+	})
 }
 
 // gatesReadiness reports whether a probe keeps a dead program from being ready. An image may have no check of its own.
