@@ -28,3 +28,9 @@ func TestRollouts(t *testing.T) {
 	}
 	t.Logf("%d pods made, %d taken out of service to be changed or removed, %d deletions compacted", all.Sometimes["a deployment makes a pod"], all.Sometimes["a rollout takes a pod out of service"], all.Sometimes["a deletion is compacted"])
 }
+
+// In this seed, the pods of a deployment become ready only by a late change of their machine.
+func TestDeploymentNoticesAChangedMachine(t *testing.T) {
+	_, err := run(short(25), hooks{weather: func(w *weather) { w.roll = true }})
+	report(t, err)
+}

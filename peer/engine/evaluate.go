@@ -29,9 +29,8 @@ func (e *Engine) evaluate(t *tracked) {
 		e.leave(t)
 		return
 	}
-	v := &view{e: e.judge}
+	v, eval := &view{e: e.judge}, &e.eval
 	snap := e.derive(t, v)
-	eval := &e.eval
 	t.kind.Graph.Reevaluate(eval, &t.cached().memo, snap, e.goal(t), e.env(t, snap))
 	wasVerdict, wasGone := t.verdict, t.gone
 	e.stays(t, eval)

@@ -45,6 +45,9 @@ func (e *world) Changed(ref crdt.Ref) {
 	switch {
 	case t.kind.Table.IsMachine:
 		e.wakeIndex(e.placed, ref.Name)
+		for _, placed := range e.placed.sorted(ref.Name) {
+			e.wakeParent(placed) // the state of a pod depends on its machine
+		}
 	case t.kind.Table.Defines != "" && otherSpec(before, t.snap()):
 		e.define(t)
 	case before == nil && e.custom[ref.Kind].Table.Custom && !e.Alive(ref.Kind):
