@@ -29,8 +29,12 @@ func TestRollouts(t *testing.T) {
 	t.Logf("%d pods made, %d taken out of service to be changed or removed, %d deletions compacted", all.Sometimes["a deployment makes a pod"], all.Sometimes["a rollout takes a pod out of service"], all.Sometimes["a deletion is compacted"])
 }
 
-// In this seed, the pods of a deployment become ready only by a late change of their machine.
-func TestDeploymentNoticesAChangedMachine(t *testing.T) {
-	_, err := run(short(25), hooks{weather: func(w *weather) { w.roll = true }})
-	report(t, err)
+func TestRolloutRegressions(t *testing.T) {
+	for _, seed := range []uint64{
+		25,  // the pods become ready only by a late change of their machine
+		527, // a pod stops being young after the rollout has ended
+	} {
+		_, err := run(short(seed), hooks{weather: func(w *weather) { w.roll = true }})
+		report(t, err)
+	}
 }

@@ -75,7 +75,7 @@ func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecyc
 		fields[at+".state"] = api.Str(c.String())
 		templates[fields[at+".template"]], paths[i] = true, at
 	}
-	if len(templates) > 1 || o.Results["pods"].Outputs[fieldWorking] != fields[newestPins] {
+	if r := o.Results["pods"]; len(templates) > 1 && r.Phase != lifecycle.PhaseDone || r.Outputs[fieldWorking] != fields[newestPins] {
 		for i, c := range children {
 			if young(c, v) {
 				fields[paths[i]+".young"] = "true"
