@@ -67,7 +67,7 @@ func rolledOut(t *testing.T) *cluster {
 func TestABadSecretIsNotBlamedOnTheRevision(t *testing.T) {
 	c := rolledOut(t)
 	r := c.shopWith("b", 2, 2, "")
-	if r.Outputs.Has("status.trial.failure") || r.Message != "1 of 1 pods serve, and 0 are up to date after a change of secret/shop/s (to undo it: `peer rollback secret/shop/s --to REVISION`)" {
+	if r.Outputs.Has("status.trial.failure") || r.Message != "1 of 1 pods serve (0 up to date) after a change of secret/shop/s (to undo it: `peer rollback secret/shop/s --to REVISION`)" {
 		t.Error(r.Message, r.Outputs)
 	}
 }

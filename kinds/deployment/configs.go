@@ -42,7 +42,7 @@ const fieldWorking = "status.trial.workingPins"
 // workingPins returns the new value of fieldWorking, or "".
 func (d *deployment) workingPins() string {
 	pins := d.in.Fields[newestPins]
-	if len(d.slots) == 0 || d.unproven() || slices.ContainsFunc(d.slots, func(s slot) bool {
+	if len(d.slots) == 0 || d.hasYoungPod() || slices.ContainsFunc(d.slots, func(s slot) bool {
 		return !s.serving || !d.running[s.index] || s.template != d.newest
 	}) {
 		return d.in.Previous[fieldWorking]
@@ -53,17 +53,17 @@ func (d *deployment) workingPins() string {
 	return pins
 }
 
-// newValues returns the end of a message if a pod doesn't serve with new values of a config or secret, or "".
+// newValues names the changed configs and secrets as the end of a message. It returns "" unless a pod that has their
+// new values does not serve.
 func (d *deployment) newValues() string {
 	old, pins := d.in.Previous.Strings(fieldWorking), d.in.Fields.Strings(newestPins)
 	sources := slices.DeleteFunc(differing(old, pins), func(source string) bool { return !slices.Contains(old, source) || !slices.Contains(pins, source) })
 	if len(sources) == 0 || !slices.ContainsFunc(d.slots, func(s slot) bool { return slices.Contains(d.want, s.template) && !s.serving }) {
 		return ""
 	}
-	if ns := d.in.Key.Namespace; ns != api.DefaultNamespace {
-		for i, source := range sources {
-			sources[i] = strings.Replace(source, "/", "/"+ns+"/", 1)
-		}
+	for i, source := range sources {
+		kind, name, _ := strings.Cut(source, "/")
+		sources[i] = api.Key{Kind: kind, Namespace: d.in.Key.Namespace, Name: name}.String()
 	}
 	return fmt.Sprintf(" after a change of %s (to undo it: `peer rollback %s --to REVISION`)", strings.Join(sources, ", "), sources[0])
 }

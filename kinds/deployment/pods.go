@@ -101,7 +101,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 		good, message = d.retreat(trial)
 		d.want = slices.Repeat([]string{good}, len(d.want))
 	}
-	if d.unproven() {
+	if d.hasYoungPod() {
 		b.unavailable = -len(d.slots) // no pod can be spared
 	}
 	var children []lifecycle.Child
@@ -290,7 +290,7 @@ func (d *deployment) unfinished(paused bool) error {
 	case !paused && d.in.Fields.Has(awaited) && !slices.Equal(d.allowed(), d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
 	case good < len(d.want) && good < ready:
-		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve, and %d are up to date%s", ready, len(d.want), good, d.newValues())}
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve (%d up to date)%s", ready, len(d.want), good, d.newValues())}
 	case good < len(d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are ready%s", good, len(d.want), d.newValues())}
 	case beyond == 1:
