@@ -281,8 +281,9 @@ func (s *session) drain() {
 	}
 }
 
-// turn carries out one Ready. It commits before it sends or starts anything in this peer's name, since a crash could
-// otherwise undo what others rely on. Relayed entries are durable at their author, so they need not wait.
+// turn carries out one Ready. It commits before it sends or starts anything in this peer's name, since other peers
+// must not see state that a crash can lose. Relayed entries are already durable at their author, so they need
+// not wait.
 func (s *session) turn(ctx context.Context) error {
 	if !s.stepped { // there are only queries
 		s.answerQueries()

@@ -64,7 +64,7 @@ func conflictFaults(key api.Key, conflicts []*apiv1.Conflict) (faults []*apiv1.F
 	for _, c := range conflicts {
 		fix := fmt.Sprintf("Confirm a value with `peer edit %s` or `peer apply`, even if it is the current one.", key)
 		if c.GetPath() == "name" {
-			fix = "" // the side says what to do
+			fix = "" // the conflict's text says what to do
 		}
 		faults = append(faults, &apiv1.Fault{Sentence: fmt.Sprintf("conflict in %s: %s", c.GetPath(), strings.Join(c.GetSides(), ", ")), Fix: fix})
 	}

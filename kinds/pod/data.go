@@ -64,7 +64,7 @@ func checkValues(_ lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, erro
 	return lifecycle.Outputs{}, nil
 }
 
-// provided returns two versions for each container: that of the values it gets at its start, and that of the files that are
+// provided returns two versions for each container: one covers its values at the start, and one the files that are
 // replaced while it runs.
 func provided(in lifecycle.Inputs) lifecycle.Outputs {
 	out, pins := lifecycle.Outputs{}, in.Fields.Strings(derivedPins)
