@@ -136,5 +136,5 @@ func (h *home) restore(from *backup.Reader) (err error) {
 		return err
 	}
 	h.facts = homeFacts{Name: h.cfg.Name}
-	return errors.Join(h.store.Commit(crdt.Commit{Local: []crdt.LocalWrite{voters.SaveToken(s.Token)}}), h.save())
+	return h.save(voters.SaveToken(s.Token))
 }

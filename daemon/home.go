@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/store"
 )
 
@@ -133,16 +134,17 @@ func (h *home) found() error {
 func (h *home) adopt(r join.Result) error {
 	h.log = r.Log
 	h.facts = homeFacts{Name: h.cfg.Name, Known: r.Known, Advertise: r.LocalAddr.String(), WireGuard: h.cfg.WireGuard}
-	return h.save()
+	return h.save(voters.SaveJoin())
 }
 
-// save stores the membership in one atomic commit.
-func (h *home) save() error {
+// save stores the membership and further writes in one atomic commit.
+func (h *home) save(further ...crdt.LocalWrite) error {
 	facts, err := json.Marshal(h.facts)
 	if err != nil {
 		return fmt.Errorf("write this machine's record of its cluster: %w", err)
 	}
 	c := crdt.Commit{Local: []crdt.LocalWrite{{Key: keyGenesis, Value: h.log.Genesis().Bytes()}, {Key: keyHome, Value: facts}}}
+	c.Local = append(c.Local, further...)
 	for i, r := range h.log.Since(0) {
 		c.Local = append(c.Local, crdt.LocalWrite{Key: peer.AuthKey(i), Value: r})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/sim/random"
 )
 
@@ -187,7 +188,7 @@ func (w *World) replaceDisk(m *machine) {
 	m.host.volumes.Wipe()
 	m.unsound, m.diskDead = false, false
 	w.check.damaged(m)
-	if err := m.install(sponsor.core.AuthLog().Since(0)); err != nil {
+	if err := m.install(sponsor.core.AuthLog().Since(0), voters.SaveJoin()); err != nil {
 		w.say("%s: %v", m.name, err)
 	}
 	w.forget()

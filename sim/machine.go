@@ -103,9 +103,9 @@ func (w *World) installMachine(place, i int, records [][]byte) *machine {
 	return m
 }
 
-// install writes the authorisation log to an empty disk, as a join does.
-func (m *machine) install(records [][]byte) error {
-	var c crdt.Commit
+// install writes the authorisation log and further writes to an empty disk.
+func (m *machine) install(records [][]byte, further ...crdt.LocalWrite) error {
+	c := crdt.Commit{Local: further}
 	for i, r := range records {
 		c.Local = append(c.Local, crdt.LocalWrite{Key: peer.AuthKey(i), Value: r})
 	}

@@ -52,6 +52,12 @@ func TestARepeatedRemovalIsNoChurn(t *testing.T) {
 	report(t, err)
 }
 
+// In this seed, the founder loses its disk, and joins again through a machine that knows only the first voter set.
+func TestAFounderThatJoinsAgainHasNoSeat(t *testing.T) {
+	_, err := Run(short(14441))
+	report(t, err)
+}
+
 // In this seed, a pod on a drained machine becomes blocked by the passing of time alone.
 func TestDrainNoticesATimeout(t *testing.T) {
 	_, err := runRecorded(withVolumes(3547))

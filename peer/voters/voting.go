@@ -132,7 +132,8 @@ func (v *Voting) Load(local map[string][]byte, sound bool) error {
 			return fmt.Errorf("read register %q: %w", name, r.Err)
 		}
 	}
-	v.begin()
+	_, joined := local[keyToken]
+	v.begin(joined)
 	return nil
 }
 
@@ -152,19 +153,23 @@ func SaveToken(token uint64) crdt.LocalWrite {
 	return crdt.LocalWrite{Key: keyToken, Value: binary.BigEndian.AppendUint64(nil, token)}
 }
 
+// SaveJoin returns the write that marks a new disk as that of a machine that has joined. Such a disk never holds the first
+// seat, even if the machine once created the cluster: its promises are lost.
+func SaveJoin() crdt.LocalWrite { return SaveToken(0) }
+
 func (v *Voting) drawToken() {
 	v.token = v.random.Uint64() | 1 // never 0
 	v.core.Save(keyToken, binary.BigEndian.AppendUint64(nil, v.token))
 }
 
 // begin draws a machine's token at its first start. The machine that created the cluster is the
-// first voter, and takes its token from the log.
-func (v *Voting) begin() {
+// first voter, and takes its token from the log, unless it has joined again.
+func (v *Voting) begin(joined bool) {
 	if v.token != 0 {
 		return
 	}
 	v.drawToken()
-	if seat, ok := v.set.Seat(v.self); ok && v.set.Epoch == 1 {
+	if seat, ok := v.set.Seat(v.self); ok && v.set.Epoch == 1 && !joined {
 		v.token = seat.Token
 		v.core.Save(keyToken, binary.BigEndian.AppendUint64(nil, v.token))
 		v.becomeReady()
