@@ -50,6 +50,15 @@ type Containers interface {
 	Remove(ctx context.Context, podID string) error
 }
 
+// ImageNotes is the part of [Containers] that remembers the last resolved tag of each container, outside of the replicated
+// state, until the pod is removed. It is optional.
+type ImageNotes interface {
+	// NoteImage notes the digest that a resolution has given. A failure only loses the note.
+	NoteImage(podID, container, resolution, digest string)
+	// NotedImage returns the digest of the last note, or "" if that is about another resolution.
+	NotedImage(podID, container, resolution string) (digest string)
+}
+
 // PodSandbox is the environment of a pod's containers.
 type PodSandbox struct {
 	ID        string // the object's identity, hex

@@ -39,6 +39,8 @@ type simHost struct {
 	guards map[string]*guard
 	// made holds the steps that may have left something here.
 	made map[made]bool
+	// notes holds the resolution and the digest of each container's image, by pod ID and name.
+	notes map[string]map[string][2]string
 	// detached is true while the programs of custom loops do not run here.
 	detached bool
 }
@@ -70,7 +72,7 @@ func newHost(m *machine) *simHost {
 	return &simHost{
 		m: m, cpu: cpu, memory: memory,
 		images: map[string]bool{}, pods: map[string]*instance{}, nets: map[string]host.PodNetwork{}, leases: map[string]host.Lease{}, guards: map[string]*guard{},
-		made: map[made]bool{}, volumes: m.newVolumes(),
+		made: map[made]bool{}, notes: map[string]map[string][2]string{}, volumes: m.newVolumes(),
 	}
 }
 
@@ -79,6 +81,7 @@ func (h *simHost) powerOff() {
 	h.pods, h.nets, h.routes = map[string]*instance{}, map[string]host.PodNetwork{}, host.RoutePlan{}
 	h.guards = map[string]*guard{}
 	clear(h.made)
+	clear(h.notes)
 }
 
 // used returns the resources that were given to all pods on the machine.
@@ -222,7 +225,24 @@ func (c hostContainers) Remove(_ context.Context, id string) error {
 		c.h.m.w.say("%s stops %s", c.h.m.name, in.name)
 		delete(c.h.pods, id)
 	}
+	delete(c.h.notes, id)
 	return nil
+}
+
+// NoteImage implements [host.ImageNotes].
+func (c hostContainers) NoteImage(podID, container, resolution, digest string) {
+	if c.h.notes[podID] == nil {
+		c.h.notes[podID] = map[string][2]string{}
+	}
+	c.h.notes[podID][container] = [2]string{resolution, digest}
+}
+
+// NotedImage implements [host.ImageNotes].
+func (c hostContainers) NotedImage(podID, container, resolution string) string {
+	if note := c.h.notes[podID][container]; note[0] == resolution {
+		return note[1]
+	}
+	return ""
 }
 
 type hostNetwork struct{ h *simHost }

@@ -73,6 +73,16 @@ func TestALateWriteAfterARestartIsNoChurn(t *testing.T) {
 	report(t, err)
 }
 
+func TestAFirstPodKeepsItsDigestWithoutItsResult(t *testing.T) {
+	for _, seed := range []uint64{
+		3398, // the pod moves away and back, and the other machine overwrites its result
+		4306, // a damaged log loses the result
+	} {
+		_, err := run(short(seed), hooks{weather: func(w *weather) { w.roll = true }})
+		report(t, err)
+	}
+}
+
 func TestRolloutRegressions(t *testing.T) {
 	for _, seed := range []uint64{
 		25,  // the pods become ready only by a late change of their machine

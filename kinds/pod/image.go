@@ -50,12 +50,21 @@ func image() lifecycle.Loop {
 
 func pull(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	out := lifecycle.Outputs{}
+	notes, keepsNotes := h.Containers().(host.ImageNotes)
 	for _, name := range in.Fields.Keys("spec.containers") {
-		now := resolutionOf(in.Fields, name)
-		digest, stale, err := resolve(ctx, h.Images(), in, name)
+		now, known := resolutionOf(in.Fields, name), knownDigest(in, name)
+		if known == "" && keepsNotes { // the last result may be lost or overwritten, while the container still runs
+			known = notes.NotedImage(in.ID, name, now.String())
+		}
+
+		digest, stale, err := resolve(ctx, h.Images(), in, name, known)
 		if err != nil {
 			return nil, pullFailure(now.image, err)
 		}
+		if keepsNotes {
+			notes.NoteImage(in.ID, name, now.String(), digest)
+		}
+
 		out["status.images."+name], out["status.resolved."+name] = api.Str(digest), api.Str(now.String())
 		if stale != "" {
 			out[api.Child(fieldStale, name)] = api.Str(fmt.Sprintf("%.500s", stale))
@@ -91,10 +100,10 @@ func pullFailure(ref string, err error) error {
 	return err
 }
 
-// resolve makes a container's image available, and returns its digest. stale is as for [host.Refresher].
-func resolve(ctx context.Context, images host.Images, in lifecycle.Inputs, container string) (digest, stale string, err error) {
+// resolve makes a container's image available, and returns its digest. Unless one is known, it resolves the tag. stale is as
+// for [host.Refresher].
+func resolve(ctx context.Context, images host.Images, in lifecycle.Inputs, container, known string) (digest, stale string, err error) {
 	now, before := resolutionOf(in.Fields, container), lastResolution(in.Previous, container)
-	known := knownDigest(in, container)
 	refresher, tells := images.(host.Refresher)
 	renew := now.image == before.image || now.refresh != "" // with a refresh, even a new pod doesn't trust the machine's tag
 

@@ -13,6 +13,7 @@ import (
 type origins struct{ host.Host }
 
 func (o origins) Images() host.Images                          { return o }
+func (origins) Containers() host.Containers                    { return nil }
 func (origins) Ensure(context.Context, string) (string, error) { return "machine", nil }
 func (origins) Renew(context.Context, string) (string, error)  { return "registry", nil }
 
