@@ -62,7 +62,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		}
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
-	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c), p.noteConflicts(ctx, c))
+	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
 }
 
 // keepVolumes leaves existing volumes as they are. Compose files can't express sizes, copies or backups, so they must

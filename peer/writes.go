@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/custom"
+	"starling.dev/starling/kinds/features"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -266,13 +267,29 @@ func (w *writes) check(kind registry.Compiled, key api.Key, current api.Fields, 
 		}
 		if e.New == "" {
 			delete(after, e.Path)
-		} else {
-			after[e.Path] = e.New
+			continue
 		}
+		if fault := w.supported(key, e.Path); fault != nil {
+			return fault
+		}
+		after[e.Path] = e.New
 	}
 	problems := kind.Validate(after)
 	if len(problems) > 0 {
 		return &api.Error{Code: api.SpecInvalid, Message: fmt.Sprintf("%s is invalid; nothing was changed", key), Problems: problems}
+	}
+	return nil
+}
+
+// supported refuses a field that the peer of some machine would ignore.
+func (w *writes) supported(key api.Key, path string) *api.Error {
+	field, _ := kinds.Catalog().FieldOf(key.Kind, path)
+	if field.Since == 0 {
+		return nil
+	}
+
+	if old := features.Behind(w.c.Cluster(nil), field.Since); old != "" {
+		return api.Errorf(api.Invalid, "%s: the peer of %s is too old for %s; nothing was changed. Run `peer upgrade`", key, old, path)
 	}
 	return nil
 }

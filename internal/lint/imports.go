@@ -55,7 +55,9 @@ func coreRules() []Rule {
 		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},
 		{Of: "volumes/record", Own: []string{"api", "host", "lifecycle"}},
 		{Of: "volumes/volumetest", Own: []string{"api", "host", "kinds/volume", "lifecycle", "volumes/record"}},
-		{Of: "peer", Own: []string{"api", "crdt", "host", "identity", "kinds", "kinds/custom", "kinds/pod", "kinds/volume", "lifecycle", "peer/..."}},
+		{Of: "peer", Own: []string{
+			"api", "crdt", "host", "identity", "kinds", "kinds/custom", "kinds/features", "kinds/pod", "kinds/volume", "lifecycle", "peer/...",
+		}},
 		{Of: "peer/wire", Own: []string{"crdt", "quorum"}},
 		{Of: "peer/engine", Own: []string{"api", "crdt", "host", "kinds/...", "lifecycle", "internal/queue", "peer/engine/note", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "sched"}},
 		{Of: "peer/engine/note", Own: []string{"lifecycle"}},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/lifecycle"
 
@@ -40,7 +41,7 @@ func inventory() lifecycle.Loop {
 			Outputs: []string{
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
-				digests.FieldSupported,
+				digests.FieldSupported, features.Field,
 			},
 			Timeout: 10 * time.Second,
 			Do:      host.Do(probe),
@@ -67,6 +68,7 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		"status.version":         api.Str(inv.Version),
 		"status.level":           api.Int(inv.Level),
 		digests.FieldSupported:   "true",
+		features.Field:           api.Int(features.Current),
 		"status.address":         api.Str(address),
 	}
 	if u := inv.Upgrade; u.Phase != "" {

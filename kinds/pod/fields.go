@@ -3,7 +3,11 @@ package pod
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/features"
 )
+
+// FieldAlias is true in the spec of a pod that has an IPv4 alias.
+const FieldAlias = "spec.network.alias"
 
 var podFields = []api.Field{
 	{Path: "spec.containers.*.image", Type: api.TypeString, Required: true,
@@ -105,6 +109,9 @@ var podFields = []api.Field{
 		Doc: "How the pod reaches the IPv4 internet. With masquerade, it has a private IPv4 address. With clat, it has IPv6 only, and IPv4 is translated. In both cases its connections leave from its machine's address. With none, it has no IPv4."},
 	{Path: "spec.network.ipv4Names", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether the names of services and deployments also have IPv4 addresses in this pod, for clients without IPv6. A relay carries their TCP and UDP. It doesn't work with runsc or kata."},
+	{Path: FieldAlias, Type: api.TypeBool, Computed: "false", Since: features.Docker,
+		Doc: "Whether the pod has an IPv4 alias: an address of its own that means the same in all pods with an alias. " +
+			"It finds them, and their services, under such addresses."},
 	{Path: "spec.network.nameservers", Type: api.TypeStrings, Computed: "those of the machine",
 		Doc: "The addresses of the name servers that the machine asks for this pod about names outside of the cluster. Their answers are not cached."},
 	{Path: "spec.network.publish", Type: api.TypeBool, Computed: "false",

@@ -1,0 +1,53 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/features"
+)
+
+// essential lists the patterns of new fields without which a service must not run, such as those that isolate it. They are
+// never left out, so a cluster with an older peer refuses the project.
+var essential []string
+
+// fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then means what it meant to that
+// release.
+func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
+	machines, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	if err != nil {
+		return err
+	}
+
+	for _, m := range machines.GetObjects() {
+		if !features.Lacks(m.GetStatus(), features.Current) || m.GetDeleting() {
+			continue
+		}
+		if dropped := p.dropUnknown(m.GetStatus()); len(dropped) > 0 {
+			p.Omitted = append(p.Omitted, fmt.Sprintf("%s: the peer of %s is too old; upgrade it, and apply again",
+				strings.Join(dropped, ", "), m.GetKey().GetName()))
+		}
+	}
+
+	slices.Sort(p.Omitted)
+	return nil
+}
+
+// dropUnknown removes the fields that a machine with this status doesn't know, and returns their patterns.
+func (p *Project) dropUnknown(machine api.Fields) (patterns []string) {
+	for key, fields := range p.Objects {
+		for path := range fields {
+			field, _ := kinds.Catalog().FieldOf(key.Kind, path)
+			if features.Lacks(machine, field.Since) && !slices.Contains(essential, field.Path) {
+				delete(fields, path)
+				patterns = append(patterns, field.Path)
+			}
+		}
+	}
+	return unique(patterns)
+}

@@ -1,0 +1,37 @@
+// Package features says which spec fields the peers of a cluster know.
+//
+// A peer ignores a field that its release lacks, and would run the pod without it. So each peer reports its feature level,
+// a field names the level that added it ([api.Field.Since]), and nothing writes the field while a machine is behind.
+package features
+
+import (
+	"starling.dev/starling/api"
+	"starling.dev/starling/lifecycle"
+)
+
+// The feature levels. Peers that report none have level 0.
+const (
+	// Docker adds the fields that make a Compose file mean what it means in Docker.
+	Docker = 1
+	// Current is the level of this program.
+	Current = Docker
+)
+
+// Field has the feature level in the status of a machine.
+const Field = "status.loops.inventory.features"
+
+// Lacks reports whether a machine with this status is below a level. One that has not reported its version yet runs
+// nothing, and doesn't count.
+func Lacks(status api.Fields, level int) bool {
+	return status.Has("status.version") && status.Int(Field) < int64(level)
+}
+
+// Behind returns the first machine of a cluster that is below a level, or "".
+func Behind(c lifecycle.Cluster, level int) string {
+	for _, m := range c.Objects("Machine") {
+		if c.Belongs(m.Key.Name) && Lacks(m.Select("status.version", Field), level) {
+			return m.Key.Name
+		}
+	}
+	return ""
+}
