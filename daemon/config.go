@@ -55,6 +55,8 @@ type Config struct {
 	// WireGuard says whether this machine has a WireGuard device. The setting is stored; nil keeps it.
 	// Default: on where the kernel's device works.
 	WireGuard *bool
+	// Router lets the machine forward traffic between its own networks, even if it was the peer that turned forwarding on.
+	Router bool
 	// Registries lists registries that are used without TLS.
 	Registries []string
 	// LogBudget is how many bytes this machine's log may take on each machine's disk before old step results

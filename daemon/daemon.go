@@ -122,7 +122,7 @@ func (d *Daemon) buildNetwork(context.Context) (err error) {
 	d.network, err = linux.New(linux.Config{
 		Mode: linux.Mode(d.home.log.Genesis().Network), Cluster: prefix, Own: d.facts.own, Scope: d.cfg.Namespace,
 		Forwarding: filepath.Join(filepath.Dir(d.cfg.Socket), "forwarding"), // in /run, which is empty after a boot
-		Repair:     d.repairNetwork, Again: d.lookAtNetwork, Log: d.cfg.Logger.With("part", "network"),
+		Repair:     d.repairNetwork, Again: d.lookAtNetwork, Router: d.cfg.Router, Log: d.cfg.Logger.With("part", "network"),
 	})
 	if err != nil {
 		return fmt.Errorf("prepare the machine's network: %w", err)

@@ -16,6 +16,7 @@ type Machine struct {
 	// ignores them while it forwards.
 	AcceptRA []string
 	Peers    []Peer
+	Transit  Transit
 }
 
 // Peer is a prefix that another machine answers for: its /96, or the /128 of one pod that moved
@@ -35,6 +36,7 @@ type Peer struct {
 // leaves by the default route and never loops.
 func MachinePlan(m Machine) Plan {
 	plan := Plan{Table: machineTable(m), Sysctls: machineSysctls(m)}
+	plan.Table.Chains = append(plan.Table.Chains, m.Transit.chains()...)
 	plan.Addresses = []Address{{Link: "lo", Prefix: single(MachineAddress(m.Own))}}
 	// The addresses of services and the stand-ins of load balancers are local, so that the machine
 	// itself has a route to them. Destination NAT replaces them with the addresses of pods, or the

@@ -31,6 +31,9 @@ type Rule struct {
 	IPv4                bool // only IPv4 packets
 	Direct              bool // only packets that no destination NAT has redirected
 	New                 bool // only packets that open a connection
+	IPv6                bool // only IPv6 packets
+	Redirected          bool // only packets that destination NAT has redirected
+	Established         bool // only packets of an open connection, or errors about one
 	// Forged matches only packets from a link that does not lead to their source.
 	Forged bool
 	// NoDNS matches only the ICMPv6 error that says that no program listens on port 53.
@@ -67,6 +70,9 @@ func (r Rule) String() string {
 	if r.IPv4 {
 		words = append(words, "meta nfproto ipv4")
 	}
+	if r.IPv6 {
+		words = append(words, "meta nfproto ipv6")
+	}
 	words = appendMatch(words, "iifname", quoted(r.In.Name), r.In.Not)
 	words = appendMatch(words, "oifname", quoted(r.Out.Name), r.Out.Not)
 	words = appendPrefix(words, "saddr", r.Source)
@@ -76,6 +82,12 @@ func (r Rule) String() string {
 	}
 	if r.New {
 		words = append(words, "ct state new")
+	}
+	if r.Redirected {
+		words = append(words, "ct status dnat")
+	}
+	if r.Established {
+		words = append(words, "ct state established,related")
 	}
 	if r.Forged {
 		words = append(words, "fib saddr . iif oif 0")

@@ -53,8 +53,11 @@ type Config struct {
 	// disappears, so that Attach now has a different result.
 	Again func(ctx context.Context, podID string)
 	// Forwarding, if set, is a file that stores the machine's original forwarding settings, so that
-	// Purge can restore them. It must not survive a reboot.
+	// Purge can restore them. It must not survive a reboot. A machine that did not forward before
+	// forwards only the cluster's traffic, unless Router is set.
 	Forwarding string
+	// Router lets the machine forward traffic between its own networks.
+	Router bool
 	// Log is required.
 	Log *slog.Logger
 }

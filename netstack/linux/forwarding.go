@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,15 +15,15 @@ import (
 	"starling.dev/starling/netstack"
 )
 
-// forwardingKeys are the settings that make a machine forward packets, which pods need.
-var forwardingKeys = []string{"net/ipv4/ip_forward", "net/ipv6/conf/all/forwarding"}
+// The settings that make a machine forward packets, which pods need.
+const forwarding4, forwarding6 = "net/ipv4/ip_forward", "net/ipv6/conf/all/forwarding"
 
 // saveForwarding stores the original settings before the first apply since boot.
 func (n *Network) saveForwarding() error {
 	if _, err := os.Stat(n.cfg.Forwarding); err == nil || n.cfg.Forwarding == "" {
 		return nil
 	}
-	raw, err := json.Marshal(n.host.sysctls(forwardingKeys))
+	raw, err := json.Marshal(n.host.sysctls([]string{forwarding4, forwarding6}))
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(n.cfg.Forwarding), 0o755)
 	}
@@ -35,15 +36,64 @@ func (n *Network) saveForwarding() error {
 	return nil
 }
 
+// savedForwarding returns the original settings, or nil if none are stored.
+func (n *Network) savedForwarding() (map[string]string, error) {
+	raw, err := os.ReadFile(n.cfg.Forwarding)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var before map[string]string
+	if err == nil {
+		err = json.Unmarshal(raw, &before)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", n.cfg.Forwarding, err)
+	}
+	return before, nil
+}
+
+// transit returns the traffic that the machine would forward only because the peer turned forwarding on.
+func (n *Network) transit(uplinks []string) (netstack.Transit, error) {
+	if n.cfg.Router {
+		return netstack.Transit{}, nil
+	}
+	before, err := n.savedForwarding()
+	if err != nil || before == nil {
+		return netstack.Transit{}, err
+	}
+	links, err := n.host.nl.LinkList()
+	if err != nil {
+		return netstack.Transit{}, fmt.Errorf("list links: %w", err)
+	}
+	return netstack.Transit{IPv4: before[forwarding4] == "0", IPv6: before[forwarding6] == "0", Bridges: bridges(links, uplinks)}, nil
+}
+
+// bridges returns the bridges among the links, sorted by name.
+func bridges(links []netlink.Link, uplinks []string) (list []netstack.Bridge) {
+	wired := map[int]bool{} // bridges with a port that leads out of the machine
+	for _, l := range links {
+		if kind := l.Type(); kind != "veth" && kind != "tuntap" && kind != "dummy" {
+			wired[l.Attrs().MasterIndex] = true
+		}
+	}
+	for _, l := range links {
+		if a := l.Attrs(); l.Type() == "bridge" {
+			list = append(list, netstack.Bridge{Name: a.Name, Guests: !wired[a.Index] && !slices.Contains(uplinks, a.Name)})
+		}
+	}
+	slices.SortFunc(list, func(a, b netstack.Bridge) int { return cmp.Compare(a.Name, b.Name) })
+	return list
+}
+
 // restoreForwarding restores the settings. On a machine with a bridge it leaves them alone, because
 // another program's containers or virtual machines may depend on them by now.
 func (n *Network) restoreForwarding() error {
-	raw, err := os.ReadFile(n.cfg.Forwarding)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	before, err := n.savedForwarding()
 	if err != nil {
 		return fmt.Errorf("restore forwarding: %w", err)
+	}
+	if before == nil {
+		return nil
 	}
 	links, err := n.host.nl.LinkList()
 	if err != nil {
@@ -51,10 +101,6 @@ func (n *Network) restoreForwarding() error {
 	}
 	if slices.ContainsFunc(links, func(l netlink.Link) bool { return l.Type() == "bridge" }) {
 		return os.Remove(n.cfg.Forwarding)
-	}
-	var before map[string]string
-	if err := json.Unmarshal(raw, &before); err != nil {
-		return fmt.Errorf("restore forwarding: read %s: %w", n.cfg.Forwarding, err)
 	}
 	var settings []netstack.Sysctl
 	for key, value := range before {

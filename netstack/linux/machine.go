@@ -165,7 +165,8 @@ func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unr
 		}
 	}
 	m.AcceptRA = n.acceptRA(state.links, m.Uplinks)
-	return m, unreached, nil
+	m.Transit, err = n.transit(m.Uplinks)
+	return m, unreached, err
 }
 
 // findPeers looks up the link to the machine of each route in the plan. It skips the addresses of

@@ -54,6 +54,9 @@ func ruleExprs(r netstack.Rule) []expr.Any {
 	if r.IPv4 {
 		e = append(e, nft.Family(unix.NFPROTO_IPV4)...)
 	}
+	if r.IPv6 {
+		e = append(e, nft.Family(unix.NFPROTO_IPV6)...)
+	}
 	e = append(e, linkIs(expr.MetaKeyIIFNAME, r.In)...)
 	e = append(e, linkIs(expr.MetaKeyOIFNAME, r.Out)...)
 	e = append(e, prefixIs(r.Source, 12, 8)...)
@@ -63,6 +66,12 @@ func ruleExprs(r netstack.Rule) []expr.Any {
 	}
 	if r.New {
 		e = append(e, nft.Tracked(expr.CtKeySTATE, expr.CtStateBitNEW, expr.CmpOpNeq)...)
+	}
+	if r.Redirected {
+		e = append(e, nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpNeq)...)
+	}
+	if r.Established {
+		e = append(e, nft.Tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpNeq)...)
 	}
 	if r.Forged {
 		e = append(e, &expr.Fib{Register: 1, ResultOIF: true, FlagSADDR: true, FlagIIF: true},
