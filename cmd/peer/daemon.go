@@ -45,7 +45,8 @@ func (f *daemonFlags) add(c *cobra.Command) {
 		f.cfg.WireGuard = &on
 		return err
 	})
-	fl.BoolVar(&f.cfg.Router, "router", false, "forward traffic between the machine's own networks (default: only if forwarding was on before)")
+	fl.BoolVar(&f.cfg.Router, "router", false,
+		"forward traffic between the machine's own networks (default: only if forwarding was on before)")
 	fl.StringVar(&f.cpu, "cpu", "", "cores for pods (default: all)")
 	fl.StringVar(&f.memory, "memory", "", "memory for pods (default: all but a fifth, or all but 1Gi if that is more)")
 	fl.StringVar(&f.logBudget, "log-budget", "", "compact old results of steps when this machine's own log is larger (default 16Mi)")

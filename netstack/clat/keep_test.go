@@ -13,6 +13,7 @@ import (
 
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/linux/linuxtest"
 )
 
 // TestRestart shows that a restarted peer takes over links and connections.
@@ -175,7 +176,22 @@ func TestForeignTablesStay(t *testing.T) {
 			t.Errorf("%q is missing from %q", want, tables)
 		}
 	}
-	if rules := nft("list", "table", "ip", "starling-slnat64"); strings.Count(rules, "masquerade") != 2 { // chain and rule
+	if rules := nft("list", "table", "ip", "starling-slnat64"); strings.Count(rules, "masquerade") != 1 {
 		t.Errorf("the table after a second start:\n%s", rules)
 	}
+}
+
+// TestSavedTableLoads shows that nft(8) loads the table as it lists it, also on a machine where an
+// earlier release left a chain whose name is a keyword.
+func TestSavedTableLoads(t *testing.T) {
+	w := newWorld(t, 0, 1500)
+	w.stop()
+	w.machine.within(func() error {
+		// Only JSON can name such a chain.
+		old := `{"nftables": [{"flush": {"ruleset": null}}, {"table": {"family": "ip", "name": "starling-slnat64"}},
+			{"chain": {"family": "ip", "table": "starling-slnat64", "name": "masquerade"}}]}`
+		return exec.Command("nft", "--json", old).Run()
+	})
+	w.start()
+	w.machine.within(linuxtest.Reload)
 }

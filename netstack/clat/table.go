@@ -28,14 +28,14 @@ func tableOf(hash string) nft.Content {
 			Name: "forward", Table: table, Type: nftables.ChainTypeFilter,
 			Hooknum: nftables.ChainHookForward, Priority: nftables.ChainPriorityFilter,
 		}, {
-			Name: "masquerade", Table: table, Type: nftables.ChainTypeNAT,
+			Name: "postrouting", Table: table, Type: nftables.ChainTypeNAT,
 			Hooknum: nftables.ChainHookPostrouting, Priority: nftables.ChainPriorityNATSource,
 		}},
 		Rules: []nft.Rule{
 			{Chain: "forward", Comment: "pods don't reach each other through NAT64 (" + hash + ")", Exprs: slices.Concat(in, out, drop)},
 			{Chain: "forward", Comment: "other hosts can't open connections through NAT64", Exprs: slices.Concat(out, notEstablished(), notLed(), drop)},
 			{Chain: "forward", Comment: "published pods can't open connections through NAT64", Exprs: slices.Concat(in, from(leadRange), notEstablished(), drop)},
-			{Chain: "masquerade", Comment: "pods reach IPv4 outside",
+			{Chain: "postrouting", Comment: "pods reach IPv4 outside",
 				Exprs: slices.Concat(from(ipv4), linkIs(expr.MetaKeyOIFNAME, expr.CmpOpNeq, machineLink), []expr.Any{&expr.Masq{}})},
 		},
 	}

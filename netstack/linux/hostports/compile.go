@@ -57,7 +57,8 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 		nft.Rule{Chain: postrouting, Comment: "a pod that connects to itself is answered by " + cfg.Source.String(), Exprs: answerForItself(cfg.Source)},
 		nft.Rule{Chain: postrouting, Comment: "pods of other machines answer through this one", Exprs: answerHere(cfg.Source)},
 		nft.Rule{Chain: input, Comment: "TCP to unused ports of a load balancer", Exprs: closed(unix.IPPROTO_TCP, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST})},
-		nft.Rule{Chain: input, Comment: "UDP to unused ports of a load balancer", Exprs: closed(unix.IPPROTO_UDP, &expr.Reject{Type: unix.NFT_REJECT_ICMPX_UNREACH, Code: unix.NFT_REJECT_ICMPX_PORT_UNREACH})})
+		nft.Rule{Chain: input, Comment: "UDP to unused ports of a load balancer",
+			Exprs: closed(unix.IPPROTO_UDP, &expr.Reject{Type: unix.NFT_REJECT_ICMP_UNREACH, Code: portUnreachable})})
 	return nft.Content{
 		Chains: []*nftables.Chain{
 			{Name: input, Table: ourTable(), Type: nftables.ChainTypeFilter, Hooknum: nftables.ChainHookInput, Priority: nftables.ChainPriorityFilter},
@@ -69,6 +70,9 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 		Rules: rules,
 	}
 }
+
+// portUnreachable is code 3 of ICMP's destination unreachable (RFC 792).
+const portUnreachable = 3
 
 // Names of the chains.
 const prerouting, output, postrouting, input = "prerouting", "output", "postrouting", "input"

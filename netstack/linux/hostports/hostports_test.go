@@ -139,3 +139,34 @@ func TestListeners(t *testing.T) {
 		}
 	}
 }
+
+// TestSavedTableWorks shows that a copy of the table which nft(8) has saved and loaded forwards like
+// the original, and that a peer replaces a copy that is out of date.
+func TestSavedTableWorks(t *testing.T) {
+	w, table := world(t, 2)
+	w.Serve(0, 8080)
+	w.Serve(1, 8080)
+	stranger := w.Stranger()
+	leadTo := func(i int) netstack.Entrances {
+		return netstack.Entrances{
+			Ports: []netstack.HostPort{
+				{Host: 80, Pod: w.Pods[i].Address, IPv4: w.Pods[i].IPv4, Port: 8080},
+				{Host: 81, Pod: netip.MustParseAddr("2001:db8:9::1"), IPv4: netip.MustParseAddr("10.62.64.8"), Port: 81, Remote: true},
+			},
+			Fronts: []netstack.Front{{At: netip.MustParseAddrPort("192.0.2.5:80"), Protocol: "udp", To: netip.MustParseAddr("10.62.64.9")}},
+		}
+	}
+	answers := func(want string) {
+		t.Helper()
+		for _, a := range []netip.Addr{linuxtest.LAN4, linuxtest.LAN6} {
+			if name, _, err := w.Ask(stranger, netip.AddrPortFrom(a, 80)); err != nil || name != want {
+				t.Errorf("at %s: %q, %v; want %s", a, name, err, want)
+			}
+		}
+	}
+	linuxtest.Check(t, table.Set(leadTo(0)))
+	w.Reload()
+	answers("pod0")
+	linuxtest.Check(t, table.Sync(leadTo(1)))
+	answers("pod1")
+}

@@ -20,6 +20,8 @@ const (
 	socketBuffer = 16 << 20
 	// perMessage is the maximum number of elements in one message.
 	perMessage = 500
+	// maxComment is the length of the longest comment that nft(8) loads. The kernel takes longer ones.
+	maxComment = 128
 )
 
 // Set is a set or a map with its elements.
@@ -106,6 +108,9 @@ func content(text string, compile Compile) *Content {
 		return nil
 	}
 	c := compile(hash(text))
+	for i, r := range c.Rules {
+		c.Rules[i].Comment = r.Comment[:min(len(r.Comment), maxComment)]
+	}
 	return &c
 }
 

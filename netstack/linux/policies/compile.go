@@ -31,7 +31,8 @@ func compile(cfg Config, p policy.Plan, hash string) *compiled {
 		c.addNamespace(cfg, n, len(p.Beyond) > 0)
 	}
 	c.addBase("forward", nftables.ChainHookForward)
-	c.addRule("forward", "open connections stay (plan "+hash+")", nft.Tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpNeq), verdict(expr.VerdictAccept, ""))
+	c.addRule("forward", "open connections stay ("+hash+")",
+		nft.Tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpNeq), verdict(expr.VerdictAccept, ""))
 	c.addPeers(cfg, p)
 	c.addPods(p)
 	return c
@@ -53,7 +54,7 @@ func (c *compiled) addNamespace(cfg Config, n policy.Namespace, beyond bool) {
 	chain := chainOf(n.Name)
 	c.Chains = append(c.Chains, &nftables.Chain{Name: chain, Table: ourTable()})
 	back := verdict(expr.VerdictReturn, "")
-	c.addRule(chain, "to outside of the cluster", outside(cfg.Cluster, beyond), back)
+	c.addRule(chain, "to outside of the cluster", ipv6(), outside(cfg.Cluster, beyond), back)
 	for _, r := range n.Rules {
 		suffix := n.Name + "/" + r.Name
 		var from, ports []expr.Any
@@ -66,7 +67,7 @@ func (c *compiled) addNamespace(cfg Config, n policy.Namespace, beyond bool) {
 			c.addSet("ports/"+suffix, portType(), portElements(r.Ports))
 			ports = portIn("ports/" + suffix)
 		}
-		c.addRule(chain, "Allow "+suffix, from, nft.In6(nft.Destination6, "to/"+suffix), ports, back)
+		c.addRule(chain, "Allow "+suffix, ipv6(), from, nft.In6(nft.Destination6, "to/"+suffix), ports, back)
 	}
 	c.refuse(chain, "that no Allow names")
 }
@@ -108,7 +109,7 @@ func (c *compiled) addPeers(cfg Config, p policy.Plan) {
 		c.refuse("input", why, comesBy(link), portIn("peer"))
 		c.refuse("forward", why, comesBy(link), nft.To4("machines4"), portIn("peer"))
 	}
-	c.refuse("forward", why, comesBy(netstack.PodLinkPrefix), nft.Family(unix.NFPROTO_IPV6), nft.In6(nft.Destination6, "machines6"), portIn("peer"))
+	c.refuse("forward", why, comesBy(netstack.PodLinkPrefix), ipv6(), nft.In6(nft.Destination6, "machines6"), portIn("peer"))
 }
 
 // addPods adds the rules that send a connection through the chains of both pods' namespaces.
@@ -133,10 +134,14 @@ func (c *compiled) addPods(p policy.Plan) {
 	c.refuse("forward", "to a host port that no Allow opens to everybody", entranceIn("closed4"))
 	c.addRule("forward", "IPv4 was checked above", nft.Family(unix.NFPROTO_IPV4), accept)
 	c.addRule("forward", "so was traffic from NAT64", comesBy(netstack.TranslatorLink), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpEq), accept)
-	c.addRule("forward", "traffic of a pod to itself", nft.Between("self"), accept)
-	c.addRule("forward", "the namespace of the sender", chainFor(nft.Source6))
-	c.addRule("forward", "the namespace of the receiver", chainFor(nft.Destination6))
+	c.addRule("forward", "traffic of a pod to itself", ipv6(), nft.Between("self"), accept)
+	c.addRule("forward", "the namespace of the sender", ipv6(), chainFor(nft.Source6))
+	c.addRule("forward", "the namespace of the receiver", ipv6(), chainFor(nft.Destination6))
 }
+
+// ipv6 must precede every match of an IPv6 address, even where no other packet can arrive. Without it nft(8) lists the
+// match in a form that it can't load.
+func ipv6() []expr.Any { return nft.Family(unix.NFPROTO_IPV6) }
 
 // comesBy matches packets from a link whose name begins with link.
 func comesBy(link string) []expr.Any {

@@ -283,3 +283,29 @@ func TestNothingToEnforceLeavesNothing(t *testing.T) {
 	}
 	w.may(3, 1, 80, true)
 }
+
+// TestSavedTableWorks shows that a copy of the table which nft(8) has saved and loaded enforces the
+// same Allows, also with the longest names, and that a peer replaces a copy that is out of date.
+func TestSavedTableWorks(t *testing.T) {
+	w := newWorld(t)
+	long := "9" + strings.Repeat("n", 62)
+	w.pods[3].Namespace = long
+	longest := allow(long, long+"/client", "open/client")
+	longest.Name = long
+	plan := w.plan(allow("shop", "shop/client", "shop/db", policy.Port{Protocol: "tcp", Port: 80}), longest)
+	plan.Machines = []netip.Addr{linuxtest.LAN4, linuxtest.LAN6}
+	plan.Beyond = []netip.Addr{netip.MustParseAddr("2001:db8:9::1")}
+	plan.Closed = []policy.Entrance{{Address: w.Pods[1].IPv4, Port: policy.Port{Protocol: "tcp", Port: 81}}}
+	check(t, w.table.Set(t.Context(), plan))
+
+	w.Reload()
+	w.may(0, 1, 80, true)
+	w.may(0, 1, 81, false)
+	w.may(2, 1, 80, false)
+	w.may(3, 4, 80, true)
+
+	w.open()
+	check(t, w.table.Sync(t.Context(), w.plan(allow("shop", "shop/other", "shop/db"))))
+	w.may(0, 1, 80, false)
+	w.may(2, 1, 80, true)
+}

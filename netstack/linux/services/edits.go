@@ -10,6 +10,16 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
+// resetEdit replaces the table with an empty one. It shares its transaction with the first forwards, so that a table
+// of an earlier release is replaced without refusing a connection.
+type resetEdit struct{ cfg Config }
+
+func (resetEdit) cost() int { return 1 }
+
+func (e resetEdit) write(conn *nftables.Conn, _ *content) error { return writeFixed(conn, e.cfg) }
+
+func (resetEdit) note(*content) {}
+
 // forwardEdit applies one forward: the slots that differ, and its class if it is new.
 type forwardEdit struct {
 	forward service.Forward

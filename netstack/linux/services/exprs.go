@@ -122,6 +122,8 @@ func (c class) exprs(numbers *nftables.Set) []expr.Any {
 	} else {
 		e = append(e, &expr.Numgen{Register: nft.First, Modulus: c.size, Type: unix.NFT_NG_RANDOM})
 	}
+	// The library marks the keys of an anonymous map as big-endian, and nft(8) lists them accordingly.
+	e = append(e, &expr.Byteorder{SourceRegister: nft.First, DestRegister: nft.First, Op: expr.ByteorderHton, Len: 4, Size: 4})
 	return append(e, &expr.Lookup{SourceRegister: nft.First, DestRegister: 0, IsDestRegSet: true, SetName: numbers.Name, SetID: numbers.ID})
 }
 
@@ -129,12 +131,12 @@ func (c class) exprs(numbers *nftables.Set) []expr.Any {
 func (c class) numbers() (*nftables.Set, []nftables.SetElement) {
 	set := &nftables.Set{
 		Table: ourTable(), Anonymous: true, Constant: true, IsMap: true,
-		KeyType: nftables.TypeInteger, DataType: nftables.TypeVerdict, KeyByteOrder: binaryutil.NativeEndian,
+		KeyType: nftables.TypeInteger, DataType: nftables.TypeVerdict,
 	}
 	var elements []nftables.SetElement
 	for n := range c.size {
 		elements = append(elements, nftables.SetElement{
-			Key: native(n), VerdictData: &expr.Verdict{Kind: expr.VerdictGoto, Chain: numberChain(n)},
+			Key: binaryutil.BigEndian.PutUint32(n), VerdictData: &expr.Verdict{Kind: expr.VerdictGoto, Chain: numberChain(n)},
 		})
 	}
 	return set, elements
@@ -161,8 +163,8 @@ func (c class) why() string {
 }
 
 const (
-	whyAny    = "any of %d pods"
-	whyClient = "one of %d pods by the client's address"
+	whyAny    = "one of %d pods at random"
+	whyClient = "one of %d pods by a hash of the client's address"
 )
 
 // readClass is the inverse of why. ok is false for other comments.

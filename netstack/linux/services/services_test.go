@@ -3,6 +3,7 @@ package services_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"strings"
@@ -228,4 +229,43 @@ func TestPurgeLeavesNothing(t *testing.T) {
 	check(t, w.table.Purge())
 	w.Sh("test -z \"$(nft list tables ip6)\"")
 	check(t, w.table.Purge())
+}
+
+// TestSavedTableWorks shows that a copy of the table which nft(8) has saved and loaded forwards like
+// the original, and that a peer can go on editing it.
+func TestSavedTableWorks(t *testing.T) {
+	w := newWorld(t, 3)
+	w.Serve(1, 8080)
+	w.Serve(2, 8080)
+	spread, sticky := w.service(1, 1, 2), w.service(2, 1, 2)
+	sticky.Affinity = true
+	w.sync(spread, sticky)
+	check(t, w.table.SetExternal([]netip.Addr{netip.MustParseAddr("2001:db8::7")}))
+	answers := func(s service.Service) map[string]int {
+		counts := map[string]int{}
+		for range 40 {
+			name, _, err := w.Ask(w.Pods[0].Space, at(s))
+			if err != nil {
+				t.Fatalf("%v\n%s", err, w.ruleset())
+			}
+			counts[name]++
+		}
+		return counts
+	}
+	before := answers(sticky)
+
+	w.Reload()
+	if got := answers(spread); len(got) != 2 {
+		t.Errorf("the copy spreads connections as %v", got)
+	}
+	if got := answers(sticky); !maps.Equal(got, before) {
+		t.Errorf("the copy leads the client to %v, the original to %v", got, before)
+	}
+
+	w.open()
+	w.sync(w.service(1, 2))
+	check(t, w.table.SetExternal(nil))
+	if got := answers(spread); got["pod1"] > 0 {
+		t.Errorf("after a pod has left: %v", got)
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 
 	"github.com/google/nftables"
-	"github.com/google/nftables/binaryutil"
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack/service"
@@ -91,9 +90,6 @@ func protocolNumber(name string) byte {
 	}
 	return unix.IPPROTO_TCP
 }
-
-// native encodes a number in the kernel's byte order, which its random numbers and hashes have.
-func native(n uint32) []byte { return binaryutil.NativeEndian.PutUint32(n) }
 
 func endpointElement(w service.Where, to netip.AddrPort) nftables.SetElement {
 	value := make([]byte, valueBytes)

@@ -96,14 +96,12 @@ func (t *Table) Sync(ctx context.Context, want []service.Forward, local []netip.
 	if err != nil {
 		return err
 	}
+	var edits []edit
 	if !whole {
-		have = newContent()
-		if err := t.transact(func(conn *nftables.Conn) error { return writeFixed(conn, t.cfg) }); err != nil {
-			return err
-		}
+		have, edits = newContent(), []edit{resetEdit{t.cfg}}
 	}
 	t.have = have
-	if err := t.change(have.diff(want, have.unwanted(want))); err != nil {
+	if err := t.change(append(edits, have.diff(want, have.unwanted(want))...)); err != nil {
 		return err
 	}
 	return t.change(have.diffLocal(local))
