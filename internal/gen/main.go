@@ -17,7 +17,10 @@ const protoDir = "api/v1"
 func main() {
 	root := flag.String("root", ".", "the module's root `directory`")
 	flag.Parse()
-	err := errors.Join(generate(*root, filepath.Join(*root, protoDir)), compile(*root, filepath.Join(*root, programs, "nat64.o")))
+	err := generate(*root, filepath.Join(*root, protoDir))
+	for _, object := range objects {
+		err = errors.Join(err, compile(*root, filepath.Join(*root, programs, object)))
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gen:", err)
 		os.Exit(1)

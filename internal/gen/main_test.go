@@ -42,8 +42,14 @@ func TestEBPFIsCurrent(t *testing.T) {
 	if _, err := exec.LookPath("clang"); err != nil {
 		t.Skip("clang is not installed (Debian: clang llvm)")
 	}
+	for _, object := range objects {
+		checkObject(t, object)
+	}
+}
+
+func checkObject(t *testing.T, object string) {
 	const root = "../.."
-	out := filepath.Join(t.TempDir(), "nat64.o")
+	out := filepath.Join(t.TempDir(), object)
 	if err := compile(root, out); err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +61,7 @@ func TestEBPFIsCurrent(t *testing.T) {
 		t.Logf("the object is clang %s's, and this is %s: bytes are not compared", madeWith, version)
 		return
 	}
-	if read(t, out) != read(t, filepath.Join(root, programs, "nat64.o")) {
-		t.Errorf("%s/nat64.o is not what nat64.c says; run `make generate` and commit the result", programs)
+	if read(t, out) != read(t, filepath.Join(root, programs, object)) {
+		t.Errorf("%s/%s is not what its source says; run `make generate` and commit the result", programs, object)
 	}
 }

@@ -13,6 +13,8 @@
 // Both ways of a connection use the machine's NAT64 link, as packets from the TUN do. Otherwise the
 // kernel's reverse path check and host firewalls would see two links for one connection.
 //
+// [Aliases] is a second set of programs, ebpf/alias.c. They translate between IPv4 aliases and IPv6, and need no TUN link.
+//
 // Every function works in the network namespace of the calling thread.
 //
 // Start reading at ebpf/nat64.c, then path.go and hook.go.

@@ -52,19 +52,24 @@ struct ipv6 {
 enum { ETH_IPV4 = 0x0800, ETH_IPV6 = 0x86dd };
 enum { TCP = 6, UDP = 17, ICMP4 = 1, ICMP6 = 58 };
 enum { NEXT = -1, DROP = 2 }; /* TCX_NEXT, which clsact knows as TC_ACT_UNSPEC; and TC_ACT_SHOT */
+enum { BEHIND_IP = 0 };           /* mode of adjust_room */
 enum { INGRESS = 1 };             /* flag of redirect */
 enum { PSEUDO_HEADER = 1 << 4, MANGLED_ZERO = 1 << 5 }; /* flags of l4_csum_replace */
 
 static void *(*map_lookup)(void *map, const void *key) = (void *)1;
 static u32 (*random)(void) = (void *)7;
+static long (*store_bytes)(struct __sk_buff *, u32 at, const void *from, u32 size, u64 flags) = (void *)9;
 static long (*l4_csum_replace)(struct __sk_buff *, u32 at, u64 from, u64 to, u64 flags) = (void *)11;
 static long (*redirect)(u32 link, u64 flags) = (void *)23;
+static long (*load_bytes)(struct __sk_buff *, u32 at, void *to, u32 size) = (void *)26;
 static long (*csum_diff)(u32 *from, u32 from_size, u32 *to, u32 to_size, u32 seed) = (void *)28;
 static long (*change_proto)(struct __sk_buff *, u16 protocol, u64 flags) = (void *)31;
+static long (*change_tail)(struct __sk_buff *, u32 size, u64 flags) = (void *)38;
 static long (*pull_data)(struct __sk_buff *, u32 size) = (void *)39;
 static long (*change_head)(struct __sk_buff *, u32 size, u64 flags) = (void *)43;
+static long (*adjust_room)(struct __sk_buff *, int change, u32 mode, u64 flags) = (void *)50;
 
 /* Maps are declared by types alone (BTF). */
 #define uint(name, value) int(*name)[value]
 #define type(name, value) typeof(value) *name
-enum { MAP_HASH = 1, MAP_PERCPU_ARRAY = 6 };
+enum { MAP_HASH = 1, MAP_ARRAY = 2, MAP_PERCPU_ARRAY = 6 };

@@ -19,7 +19,7 @@
  * written directly, since packets that are sent or forwarded never carry a sum over the whole
  * (CHECKSUM_COMPLETE), which would have to follow.
  */
-#include "kernel.h"
+#include "packet.h"
 
 char terms[] SEC("license") = "Apache-2.0";
 
@@ -60,9 +60,6 @@ struct {
 } counts SEC(".maps");
 
 enum {
-	ETH = sizeof(struct ethernet),
-	IP4 = sizeof(struct ipv4),
-	IP6 = sizeof(struct ipv6),
 	SAFE = 1260, /* an IPv4 packet up to this size may be fragmented on its way (RFC 7915, section 5.1) */
 	CLAT_EXTRA = 8, /* the CLAT's packets are on no link, and may be so much longer than the MTU */
 };
@@ -72,18 +69,6 @@ static inline void count(u32 what)
 	u64 *n = map_lookup(&counts, &what);
 	if (n)
 		(*n)++;
-}
-
-/* at returns size bytes of the packet that begin at offset; 0 if there are not as many. */
-static inline void *at(struct __sk_buff *skb, u32 offset, u32 size)
-{
-	void *p = (void *)(long)skb->data + offset;
-	if (p + size <= (void *)(long)skb->data_end)
-		return p;
-	if (pull_data(skb, offset + size))
-		return 0;
-	p = (void *)(long)skb->data + offset;
-	return p + size <= (void *)(long)skb->data_end ? p : 0;
 }
 
 /* legal is false for addresses that no router forwards from or to (RFC 1812, section 5.3.7). */
@@ -151,22 +136,6 @@ static inline int transport(struct __sk_buff *skb, u32 offset, struct packet *p,
 	return 1;
 }
 
-static inline u16 fold(u32 sum)
-{
-	sum = (sum & 0xffff) + (sum >> 16);
-	return (u16)(sum + (sum >> 16));
-}
-
-static inline u16 header_sum(struct ipv4 *h)
-{
-	u16 *w = (u16 *)h;
-	u32 sum = 0;
-#pragma unroll
-	for (int i = 0; i < 10; i++)
-		sum += w[i];
-	return fold(sum);
-}
-
 /* parse4 reads an IPv4 packet and tells whether it can be taken; ttl is how much it must have left. */
 static inline int parse4(struct __sk_buff *skb, u32 offset, struct packet *p, u8 ttl)
 {
@@ -202,14 +171,6 @@ static inline int put4(struct __sk_buff *skb, u32 offset, struct packet *p)
 	h->to = p->to;
 	h->checksum = ~header_sum(h);
 	return 1;
-}
-
-/* amend brings the transport header's checksum in line with addresses that differ by diff. */
-static inline int amend(struct __sk_buff *skb, u32 offset, u8 protocol, long diff)
-{
-	u64 flags = PSEUDO_HEADER | (protocol == UDP ? MANGLED_ZERO : 0);
-	u32 field = protocol == TCP ? 16 : protocol == UDP ? 6 : 2;
-	return !l4_csum_replace(skb, offset + field, 0, (u32)diff, flags);
 }
 
 /* retype gives an echo message the type that it has in the other family. */
