@@ -129,11 +129,11 @@ func machineTable(m Machine) *Table {
 			In: LinkMatch{Name: anyPodLink}, Out: LinkMatch{Name: anyPodLink},
 			IPv4: true, Verdict: Drop, Why: "pods reach each other over IPv6 only",
 		}, Rule{
-			Destination: PrefixMatch{Prefix: m.IPv4}, Direct: true, New: true,
+			Out: LinkMatch{Name: anyPodLink}, IPv4: true, Direct: true, New: true,
 			Verdict: Drop, Why: "IPv4 reaches pods by host ports only",
 		})
 		nat = append(nat, Rule{
-			Out: LinkMatch{anyPodLink, true}, Source: PrefixMatch{Prefix: m.IPv4},
+			In: LinkMatch{Name: anyPodLink}, Out: LinkMatch{anyPodLink, true}, IPv4: true,
 			Verdict: Masquerade, Why: "pods reach IPv4 outside",
 		})
 	}

@@ -73,6 +73,7 @@ type Route struct {
 	// Source is the source address of the machine's own packets. The zero Addr leaves the choice to
 	// the kernel.
 	Source netip.Addr
+	MTU    int // 0: that of the link
 }
 
 // Unreachable reports whether the route refuses the packets that match it.
@@ -145,6 +146,9 @@ func (r Route) String() string {
 	s += " dev " + r.Link
 	if r.Source.IsValid() {
 		s += " src " + r.Source.String()
+	}
+	if r.MTU != 0 {
+		s += " mtu " + strconv.Itoa(r.MTU)
 	}
 	return s
 }

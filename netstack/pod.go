@@ -12,6 +12,8 @@ type Pod struct {
 	Address netip.Addr // the pod's one IPv6 address
 	IPv4    netip.Addr // masqueraded on the machine; the zero Addr if there is none
 	MTU     int        // the uplink's
+	// Second is the pod's second address if IPv4 is an alias, and zero otherwise.
+	Second netip.Addr
 	// ProxyOn lists the links on which the machine answers neighbour discovery for the pod's
 	// address: the uplinks in mode lan, and none in other modes.
 	ProxyOn []string
@@ -63,11 +65,18 @@ func PodPlan(p Pod) PodState {
 		state.Outside.Proxies = append(state.Outside.Proxies, Proxy{link, p.Address})
 	}
 	if p.IPv4.IsValid() {
-		in, out := &state.Inside, &state.Outside
-		in.Addresses = append(in.Addresses, Address{Link: PodLink, Prefix: single(p.IPv4)})
-		in.Routes = append(in.Routes, Route{Prefix: anyIPv4, Via: Gateway, Link: PodLink})
-		out.Routes = append(out.Routes, Route{Prefix: single(p.IPv4), Link: host})
-		out.Neighbours = append(out.Neighbours, Neighbour{host, p.IPv4, podMAC})
+		way := Route{Prefix: anyIPv4, Via: Gateway, Link: PodLink}
+		if p.Second.IsValid() {
+			way.MTU = p.MTU - AliasOverhead
+		}
+		state.Inside.Addresses = append(state.Inside.Addresses, Address{Link: PodLink, Prefix: single(p.IPv4)})
+		state.Inside.Routes = append(state.Inside.Routes, way)
+	}
+	for _, a := range []netip.Addr{p.IPv4, p.Second} {
+		if a.IsValid() {
+			state.Outside.Routes = append(state.Outside.Routes, Route{Prefix: single(a), Link: host})
+			state.Outside.Neighbours = append(state.Outside.Neighbours, Neighbour{host, a, podMAC})
+		}
 	}
 	for _, i := range p.Interfaces {
 		state.Interfaces = append(state.Interfaces, interfacePlan(p, i))

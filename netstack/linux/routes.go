@@ -46,7 +46,7 @@ func planRoute(family int, r netlink.Route, names map[int]*netlink.LinkAttrs) ne
 	if r.Type == unix.RTN_UNREACHABLE {
 		return out
 	}
-	out.Local = r.Type == unix.RTN_LOCAL
+	out.Local, out.MTU = r.Type == unix.RTN_LOCAL, r.MTU
 	if via, ok := r.Via.(*netlink.Via); ok {
 		out.Via, _ = netip.AddrFromSlice(via.Addr)
 	} else if gw, ok := netip.AddrFromSlice(r.Gw); ok {
@@ -69,6 +69,7 @@ func kernelRoute(r netstack.Route, byName map[string]int) *netlink.Route {
 		Table:     unix.RT_TABLE_MAIN,
 		LinkIndex: byName[r.Link],
 		Src:       r.Source.AsSlice(),
+		MTU:       r.MTU,
 	}
 	switch {
 	case r.Unreachable():
