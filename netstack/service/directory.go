@@ -115,7 +115,8 @@ func (d *Directory) settle(dirty map[api.Key]bool, gone []api.Key, before map[ap
 		if !fresh {
 			old = now
 		}
-		now.Endpoints = d.endpoints(now.Spec)
+		now.Endpoints = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving })
+		now.Running = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving || p.Running })
 		d.services[k] = now
 		d.own(old, now)
 		if fresh || !slices.EqualFunc(old.Endpoints, now.Endpoints, Endpoint.equal) {
@@ -129,29 +130,33 @@ func (d *Directory) settle(dirty map[api.Key]bool, gone []api.Key, before map[ap
 	return e
 }
 
-// own updates the owner of a service's address.
+// own updates the owner of a service's addresses.
 func (d *Directory) own(before, after Service) {
-	if before.Address.IsValid() && before.Address != after.Address {
-		delete(d.owners, before.Address)
+	d.passOwner(before.Address, after.Address, Owner{Service: &after})
+	d.passOwner(before.Alias, after.Alias, Owner{Service: &after})
+}
+
+// passOwner moves an owner from one address to another. Either may be zero.
+func (d *Directory) passOwner(before, after netip.Addr, o Owner) {
+	if before != after {
+		delete(d.owners, before)
 	}
-	if after.Address.IsValid() {
-		d.owners[after.Address] = Owner{Service: &after}
+	if after.IsValid() {
+		d.owners[after] = o
 	}
 }
 
-// endpoints returns the pods of a service. Pods on silent machines are included only if there are
+// endpoints returns the wanted pods of a service. Pods on silent machines are included only if there are
 // no others. They may still be reachable, and the service's name must keep an address.
-func (d *Directory) endpoints(s Spec) []Endpoint {
+func (d *Directory) endpoints(s Spec, wanted func(Pod) bool) []Endpoint {
 	var good, doubtful []Endpoint
 	for _, k := range slices.SortedFunc(maps.Keys(d.podsIn[s.Namespace]), api.Key.Compare) {
 		p := d.pods[k]
-		if !p.Serving || !p.Address.IsValid() || !s.selects(p) {
+		if !wanted(p) || !p.Address.IsValid() || !s.Selects(p) {
 			continue
 		}
-		e := Endpoint{Pod: p.Name, Address: p.Address}
-		for _, port := range s.Ports {
-			e.Ports = append(e.Ports, port.of(p))
-		}
+		e := s.Endpoint(p)
+		e.Second = d.second(p)
 		if d.machines[p.Machine].Doubtful {
 			doubtful = append(doubtful, e)
 		} else {
@@ -168,8 +173,8 @@ func (d *Directory) addPod(p Pod, dirty map[api.Key]bool) {
 	d.pods[p.Key] = p
 	add(d.podsIn, p.Namespace, p.Key)
 	add(d.on, p.Machine, p.Key)
-	if p.Address.IsValid() {
-		d.owners[p.Address] = Owner{Pod: &p}
+	for _, a := range []netip.Addr{p.Address, p.Alias} {
+		d.passOwner(a, a, Owner{Pod: &p})
 	}
 	d.markServicesOf(p, dirty)
 }
@@ -182,8 +187,10 @@ func (d *Directory) removePod(k api.Key, dirty map[api.Key]bool) {
 	delete(d.pods, k)
 	remove(d.podsIn, k.Namespace, k)
 	remove(d.on, p.Machine, k)
-	if o := d.owners[p.Address]; o.Pod != nil && o.Pod.Key == k {
-		delete(d.owners, p.Address)
+	for _, a := range []netip.Addr{p.Address, p.Alias} {
+		if o := d.owners[a]; o.Pod != nil && o.Pod.Key == k {
+			delete(d.owners, a)
+		}
 	}
 	d.markServicesOf(p, dirty)
 }
@@ -191,7 +198,7 @@ func (d *Directory) removePod(k api.Key, dirty map[api.Key]bool) {
 // markServicesOf marks the services that select a pod.
 func (d *Directory) markServicesOf(p Pod, dirty map[api.Key]bool) {
 	for k := range d.servicesIn[p.Namespace] {
-		if d.services[k].selects(p) {
+		if d.services[k].Selects(p) {
 			dirty[k] = true
 		}
 	}
@@ -199,14 +206,10 @@ func (d *Directory) markServicesOf(p Pod, dirty map[api.Key]bool) {
 
 func (d *Directory) setMachine(m Machine, dirty map[api.Key]bool) {
 	old := d.machines[m.Name]
-	if old.Address.IsValid() && old.Address != m.Address {
-		delete(d.owners, old.Address)
-	}
-	if m.Address.IsValid() {
-		d.owners[m.Address] = Owner{Machine: m.Name}
-	}
+	d.passOwner(old.Address, m.Address, Owner{Machine: m.Name})
+	d.passOwner(old.Alias, m.Alias, Owner{Machine: m.Name})
 	d.machines[m.Name] = m
-	if old.Doubtful == m.Doubtful {
+	if old.Doubtful == m.Doubtful && old.Address == m.Address {
 		return
 	}
 	for k := range d.on[m.Name] {

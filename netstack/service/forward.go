@@ -47,7 +47,7 @@ func (s Service) Forwards() []Forward {
 			list = append(list, f)
 		}
 	}
-	return list
+	return append(list, s.aliasForwards()...)
 }
 
 // Targets returns the addresses at which the endpoints accept connections for the i-th port.

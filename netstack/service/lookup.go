@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -32,14 +33,24 @@ func (d *Directory) Service(k api.Key) (Service, bool) {
 	return s, ok
 }
 
-// Named returns the service with a name, or the deployment if there is no such service.
+// Named returns the service with a name, or the deployment if there is no such service. In both cases, PodNames are
+// those of the deployment.
 func (d *Directory) Named(namespace, name string) (s Service, ok bool) {
-	for _, kind := range []string{"Service", "Deployment"} {
-		if s, ok = d.Service(api.Key{Kind: kind, Namespace: namespace, Name: name}); ok {
-			break
-		}
+	deployment, deployed := d.Service(api.Key{Kind: "Deployment", Namespace: namespace, Name: name})
+	s, ok = d.Service(api.Key{Kind: "Service", Namespace: namespace, Name: name})
+	if !ok {
+		return deployment, deployed
 	}
-	return s, ok
+
+	s.PodNames = cmp.Or(s.PodNames, deployment.PodNames)
+	return s, true
+}
+
+// HasNamespace reports whether a namespace has a pod or a service.
+func (d *Directory) HasNamespace(name string) bool {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return len(d.podsIn[name])+len(d.servicesIn[name]) > 0
 }
 
 // Machine returns the machine with a name.
@@ -79,18 +90,20 @@ func (d *Directory) Pods() []Pod {
 	return slices.SortedFunc(maps.Values(d.pods), func(a, b Pod) int { return a.Compare(b.Key) })
 }
 
-// PodsOn returns the addresses of a machine's pods, sorted.
+// PodsOn returns the addresses of a machine's pods, also the second ones, sorted.
 func (d *Directory) PodsOn(machine string) []netip.Addr {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	var list []netip.Addr
 	for k := range d.on[machine] {
-		if a := d.pods[k].Address; a.IsValid() {
-			list = append(list, a)
+		for _, a := range []netip.Addr{d.pods[k].Address, d.second(d.pods[k])} {
+			if a.IsValid() {
+				list = append(list, a)
+			}
 		}
 	}
 	slices.SortFunc(list, netip.Addr.Compare)
-	return list
+	return slices.Compact(list)
 }
 
 // ServicesOf returns the services that select a pod, ready or not.
@@ -103,7 +116,7 @@ func (d *Directory) ServicesOf(k api.Key) []Service {
 	}
 	var list []Service
 	for service := range d.servicesIn[k.Namespace] {
-		if s := d.services[service]; s.selects(p) {
+		if s := d.services[service]; s.Selects(p) {
 			list = append(list, s)
 		}
 	}

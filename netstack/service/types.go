@@ -25,6 +25,11 @@ type Pod struct {
 	Nameservers []string
 	// Serving reports whether the pod is ready and is not about to stop.
 	Serving bool
+	// Running reports whether its containers run and are not about to stop.
+	Running bool
+	// Alias is its IPv4 alias, or zero. Home is the machine that has connected it; see [Directory.Second].
+	Alias netip.Addr
+	Home  string
 }
 
 // Port is one port of a service.
@@ -66,10 +71,15 @@ type Spec struct {
 	Pool string
 	// External lists its addresses for clients outside the cluster.
 	External []netip.Addr
+
+	ID    string     // of its object
+	Alias netip.Addr // the IPv4 alias of Address, or zero
+	// Unready makes the name lead to running pods while none is ready.
+	Unready bool
 }
 
-// selects reports whether the service selects a pod, ready or not.
-func (s Spec) selects(p Pod) bool {
+// Selects reports whether the service selects a pod, ready or not.
+func (s Spec) Selects(p Pod) bool {
 	return p.Namespace == s.Namespace && (s.Parent == "" || p.Parent == s.Parent) && Match(s.Select, p.Labels)
 }
 
@@ -88,22 +98,36 @@ type Endpoint struct {
 	Pod     string // its name, in the service's namespace
 	Address netip.Addr
 	Ports   []uint16 // in the order of Spec.Ports
+	// Alias and Second are the pod's IPv4 alias and its second address, or zero.
+	Alias, Second netip.Addr
+}
+
+// Endpoint returns a pod as an endpoint of the service, without its second address.
+func (s Spec) Endpoint(p Pod) Endpoint {
+	e := Endpoint{Pod: p.Name, Address: p.Address, Alias: p.Alias}
+	for _, port := range s.Ports {
+		e.Ports = append(e.Ports, port.of(p))
+	}
+	return e
 }
 
 func (e Endpoint) equal(o Endpoint) bool {
-	return e.Pod == o.Pod && e.Address == o.Address && slices.Equal(e.Ports, o.Ports)
+	return e.Pod == o.Pod && e.Address == o.Address && e.Second == o.Second && slices.Equal(e.Ports, o.Ports)
 }
 
 // Service is a service with its current pods. It is immutable.
 type Service struct {
 	Spec
 	Endpoints []Endpoint // sorted by pod name
+	// Running are the pods that run, ready or not, sorted by name.
+	Running []Endpoint
 }
 
 // Machine is the part of a machine that services and names need.
 type Machine struct {
 	Name    string
 	Address netip.Addr // zero if not known yet
+	Alias   netip.Addr // the IPv4 alias of Address, or zero
 	// Silent reports whether the machine does not answer this one.
 	Silent bool
 	// Doubtful reports whether the machine's pods may have ended: the machine is
