@@ -15,9 +15,10 @@ import (
 // buildNames creates the DNS server for this machine's pods.
 func (d *Daemon) buildNames(context.Context) (err error) {
 	own := netstack.MachineAddress(d.facts.own)
+	forwarder := dns.NewForwarder(own, append([]string{filepath.Join(d.cfg.Data, resolvers)}, dns.MachineFiles()...)...)
 	d.names, err = dns.New(dns.Config{
 		Address: own, Cluster: d.facts.cluster, NAT64: clat.DefaultPrefix, Directory: d.follower.Directory(),
-		Upstream:   dns.NewForwarder(own, append([]string{filepath.Join(d.cfg.Data, resolvers)}, dns.MachineFiles()...)...).Ask,
+		Upstream: forwarder.Ask, Search: forwarder.Search,
 		Translated: func(mode string) bool { return mode == host.IPv4CLAT },
 		Log:        d.cfg.Logger.With("part", "names"),
 	})

@@ -12,10 +12,11 @@ import (
 
 // serviceRecords returns the records for the name of a service.
 func (z zone) serviceRecords(s service.Service, q dns.Question) []dns.RR {
-	if z.aliases && q.Qtype == dns.TypeA && (s.Address.IsValid() || len(s.Endpoints) > 0) {
+	records := z.serviceAddresses(s, q)
+	if len(records) == 0 && z.client.IPv4Names && q.Qtype == dns.TypeA && (s.Address.IsValid() || len(z.targets(s)) > 0) {
 		return []dns.RR{&dns.A{Hdr: header(q.Name, dns.TypeA), A: netstack.Alias(s.Namespace, s.Name).AsSlice()}}
 	}
-	return shuffled(serviceAddresses(s, q))
+	return records
 }
 
 // findAlias answers for a [netstack.AliasName]. An alias that two names share leads to neither.
@@ -31,5 +32,7 @@ func (z zone) findAlias(labels []string, q dns.Question) (found, bool) {
 		}
 		name, namespace = s.Name, s.Namespace
 	}
+
+	z.client.Alias = netip.Addr{} // the relay connects over IPv6
 	return z.findService([]string{name, namespace}, q)
 }

@@ -2,7 +2,6 @@ package dns
 
 import (
 	"net"
-	"net/netip"
 	"strings"
 	"testing"
 
@@ -20,7 +19,8 @@ func TestPodUsesItsOwnNameServers(t *testing.T) {
 	go dns.ActivateAndServe(nil, conn, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) { w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeNameError)) }))
 	d := service.NewDirectory()
 	d.Update(service.Change{Pods: []service.Pod{{Address: addr("11"), Nameservers: []string{"127.0.0.1"}}}})
-	s := Server{awaited: map[netip.Addr]int{}, cfg: Config{Directory: d, Port: conn.LocalAddr().(*net.UDPAddr).AddrPort().Port(), Translated: func(string) bool { return false }}}
+	port := conn.LocalAddr().(*net.UDPAddr).AddrPort().Port()
+	s := Server{cfg: Config{Directory: d, Port: port, Translated: func(string) bool { return false }}}
 	if m, err := s.forward(t.Context(), addr("11"), new(dns.Msg).SetQuestion("example.com.", dns.TypeA)); err != nil || m.Rcode != dns.RcodeNameError {
 		t.Errorf("got %v, %v", m, err)
 	}

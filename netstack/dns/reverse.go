@@ -2,6 +2,7 @@ package dns
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -34,6 +35,19 @@ func (z zone) reverse(name string) (a netip.Addr, whole, ours bool) {
 	}
 	a = netip.AddrFrom16(b)
 	return a, len(labels) == nibbles, z.cluster.Contains(a)
+}
+
+// reverse4 returns the IPv4 address of a reverse name, or the zero Addr.
+func reverse4(name string) netip.Addr {
+	digits, ok := strings.CutSuffix(name, ".in-addr.arpa.")
+	if !ok {
+		return netip.Addr{}
+	}
+
+	labels := strings.Split(digits, ".")
+	slices.Reverse(labels)
+	a, _ := netip.ParseAddr(strings.Join(labels, "."))
+	return a
 }
 
 func (z zone) findReverse(a netip.Addr, whole bool, q dns.Question) (found, bool) {

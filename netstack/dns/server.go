@@ -1,13 +1,13 @@
 package dns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -25,10 +25,10 @@ const (
 	// datagram is the maximum size of an answer over UDP, even if the client accepts more. Some
 	// links would fragment larger ones.
 	datagram = 1232
+	// burstBytes is the room for queries that arrive at once.
+	burstBytes = 1 << 20
 	// patience is the timeout for an answer from upstream.
 	patience = 5 * time.Second
-	// share limits the concurrent upstream queries of one client, so that no pod can starve others.
-	share = 32
 )
 
 // Server is a name server. It is a task that runs until its context ends.
@@ -38,8 +38,8 @@ type Server struct {
 	dns64 *dns64.Resolver
 	ready chan struct{}
 
-	mu      sync.Mutex         // guards the fields below
-	awaited map[netip.Addr]int // number of pending upstream queries by client
+	shares shares
+	own    resolvers // those that pods name
 }
 
 // New returns a Server. It starts nothing.
@@ -56,7 +56,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	return &Server{
 		cfg: cfg, zone: zone{directory: cfg.Directory, cluster: cfg.Cluster}, dns64: translator,
-		awaited: map[netip.Addr]int{}, ready: make(chan struct{}),
+		ready: make(chan struct{}),
 	}, nil
 }
 
@@ -105,6 +105,7 @@ func (s *Server) listen(ctx context.Context) (udp net.PacketConn, tcp net.Listen
 		var failed error
 		err := c.Control(func(fd uintptr) {
 			failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_IPV6, unix.IPV6_FREEBIND, 1)
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, burstBytes) // without it, clients repeat some queries
 		})
 		return errors.Join(err, failed)
 	}}
@@ -165,13 +166,17 @@ func (s *Server) respond(ctx context.Context, client netip.Addr, q *dns.Msg) *dn
 	}
 	z := s.zone
 	if o, ok := z.directory.Owner(client); ok && o.Pod != nil {
-		z.aliases = o.Pod.IPv4Names
+		z.client = *o.Pod
 		if m := z.answerShort(q, o.Pod.Key.Namespace); m != nil {
 			return m
 		}
 	}
 	if z.ours(strings.ToLower(dns.Fqdn(q.Question[0].Name))) && q.Question[0].Qclass == dns.ClassINET {
-		return z.answer(q)
+		m := z.answer(q)
+		if m.Rcode == dns.RcodeNameError {
+			return cmp.Or(s.searchMachine(ctx, client, q), m)
+		}
+		return m
 	}
 	m, err := s.forward(ctx, client, q)
 	if err != nil {
@@ -182,39 +187,19 @@ func (s *Server) respond(ctx context.Context, client netip.Addr, q *dns.Msg) *dn
 	return m
 }
 
-// errBusy means that a client has reached its limit of concurrent upstream queries.
-var errBusy = errors.New("the client has too many lookups in progress")
-
-// enter reserves one upstream query for a client; leave releases it.
-func (s *Server) enter(client netip.Addr) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.awaited[client] == share {
-		return errBusy
-	}
-	s.awaited[client]++
-	return nil
-}
-
-func (s *Server) leave(client netip.Addr) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.awaited[client]--; s.awaited[client] == 0 {
-		delete(s.awaited, client)
-	}
-}
-
 func (s *Server) forward(ctx context.Context, client netip.Addr, q *dns.Msg) (*dns.Msg, error) {
-	if err := s.enter(client); err != nil {
-		return nil, err
-	}
-	defer s.leave(client)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
+	leave, err := s.shares.enter(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+
 	upstream := s.cfg.Upstream
 	o, _ := s.cfg.Directory.Owner(client)
 	if o.Pod != nil && len(o.Pod.Nameservers) > 0 {
-		upstream = upstreamAt(o.Pod.Nameservers, s.cfg.Port)
+		upstream = s.own.at(o.Pod.Nameservers, s.cfg.Port)
 	}
 	if o.Pod != nil && s.cfg.Translated(o.Pod.IPv4) {
 		return s.dns64.Resolve(ctx, q, dns64.Upstream(upstream))

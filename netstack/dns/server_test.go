@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -84,8 +85,8 @@ func TestWhoGetsWhat(t *testing.T) {
 	}
 }
 
-// TestSlowNamesOfOnePod shows that a pod with too many pending queries gets an error, that other
-// pods are served meanwhile, and that the pod is served again later.
+// TestSlowNamesOfOnePod shows that the further queries of a pod with many slow ones wait for their turn, and that other pods are
+// served meanwhile.
 func TestSlowNamesOfOnePod(t *testing.T) {
 	asked, release := make(chan struct{}), make(chan struct{})
 	s := newServer(t, func(c *Config) {
@@ -102,8 +103,13 @@ func TestSlowNamesOfOnePod(t *testing.T) {
 		slow.Go(func() { s.respond(t.Context(), addr("12"), question("slow.example A")) })
 		<-asked
 	}
-	if got := show(s.respond(t.Context(), addr("12"), question("four.example A"))); got != "SERVFAIL" {
-		t.Errorf("the pod with %d slow names got %s", share, got)
+	slow.Go(func() {
+		if got := show(s.respond(t.Context(), addr("12"), question("four.example A"))); !strings.HasPrefix(got, "NOERROR") {
+			t.Errorf("the pod with %d slow names got %s", share, got)
+		}
+	})
+	for pending := 0; pending <= share; runtime.Gosched() {
+		_, pending = s.shares.add(addr("12"), 0)
 	}
 	if got := show(s.respond(t.Context(), addr("13"), question("four.example A"))); !strings.HasPrefix(got, "NOERROR") {
 		t.Errorf("another pod got %s", got)
@@ -202,12 +208,12 @@ func TestForwarderReadsResolvConf(t *testing.T) {
 		return path
 	}
 	own := write("own", "nameserver fd12:3456:789a::1\n")
-	both := write("both", "nameserver fd12:3456:789a::1\nnameserver 192.0.2.53\nnameserver 2001:db8::53\n")
-	servers, err := NewForwarder(addr("1"), filepath.Join(dir, "missing"), own, both).find()
-	if err != nil || fmt.Sprint(servers) != "[192.0.2.53:53 [2001:db8::53]:53]" {
-		t.Errorf("found %v, %v", servers, err)
+	both := write("both", "nameserver fd12:3456:789a::1\nnameserver 192.0.2.53\nnameserver 2001:db8::53\nsearch a.example\n")
+	servers, search, err := NewForwarder(addr("1"), filepath.Join(dir, "missing"), own, both).find()
+	if err != nil || fmt.Sprint(servers, search) != "[192.0.2.53:53 [2001:db8::53]:53] [a.example]" {
+		t.Errorf("found %v, %v, %v", servers, search, err)
 	}
-	if _, err := NewForwarder(addr("1"), own).find(); err == nil || !strings.Contains(err.Error(), "no resolver: set one in") {
+	if _, _, err := NewForwarder(addr("1"), own).find(); err == nil || !strings.Contains(err.Error(), "no resolver: set one in") {
 		t.Errorf("a machine that names us alone: %v", err)
 	}
 }

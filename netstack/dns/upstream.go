@@ -2,11 +2,11 @@ package dns
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,10 +21,12 @@ type Forwarder struct {
 	files []string
 	own   netip.Addr
 	cache *cache
+	asked resolvers
 
 	mu      sync.Mutex // guards the fields below
 	read    time.Time  // when the servers were read
 	servers []string
+	search  []string
 }
 
 // NewForwarder returns a Forwarder. It reads the resolvers from the first of the files
@@ -33,9 +35,20 @@ func NewForwarder(own netip.Addr, files ...string) *Forwarder {
 	return &Forwarder{files: files, own: own, cache: newCache(time.Now)}
 }
 
-// MachineFiles returns the files that list the machine's resolvers. If systemd-resolved listens on
-// a loopback address, the first file lists the servers that it uses.
-func MachineFiles() []string { return []string{"/run/systemd/resolve/resolv.conf", "/etc/resolv.conf"} }
+// MachineFiles returns the files that list the machine's resolvers. The first usually names the stub of
+// systemd-resolved, if that runs. Only the stub knows which names belong to which link, such as a VPN.
+func MachineFiles() []string { return []string{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"} }
+
+// Search returns the search domains of the file with the resolvers.
+func (f *Forwarder) Search() []string {
+	if _, err := f.current(); err != nil {
+		return nil
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.search
+}
 
 // Ask implements Upstream.
 func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
@@ -46,35 +59,20 @@ func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := askInTurn(ctx, q, servers)
+	m, err := f.asked.ask(ctx, q, servers)
 	if err == nil {
 		f.cache.put(q, m)
 	}
 	return m, err
 }
 
-// upstreamAt returns an Upstream without a cache for the resolvers at some addresses.
-func upstreamAt(addresses []string, port uint16) Upstream {
+// at returns an Upstream without a cache for the resolvers at some addresses.
+func (r *resolvers) at(addresses []string, port uint16) Upstream {
 	var servers []string
 	for _, a := range addresses {
 		servers = append(servers, net.JoinHostPort(a, fmt.Sprint(port)))
 	}
-	return func(ctx context.Context, q *dns.Msg) (*dns.Msg, error) { return askInTurn(ctx, q, servers) }
-}
-
-func askInTurn(ctx context.Context, q *dns.Msg, servers []string) (*dns.Msg, error) {
-	var errs []error
-	for _, server := range servers {
-		m, err := exchange(ctx, q, server)
-		if err == nil && (m.Rcode == dns.RcodeSuccess || m.Rcode == dns.RcodeNameError) {
-			return m, nil
-		}
-		if err == nil {
-			err = fmt.Errorf("%s answered %s", server, dns.RcodeToString[m.Rcode])
-		}
-		errs = append(errs, err)
-	}
-	return nil, errors.Join(errs...)
+	return func(ctx context.Context, q *dns.Msg) (*dns.Msg, error) { return r.ask(ctx, q, servers) }
 }
 
 // exchange asks one resolver, and repeats the query over TCP if the answer is truncated.
@@ -105,32 +103,31 @@ func (f *Forwarder) current() ([]string, error) {
 	if len(f.servers) > 0 && time.Since(f.read) < reread {
 		return f.servers, nil
 	}
-	servers, err := f.find()
+	servers, search, err := f.find()
 	if err != nil {
 		return nil, err
 	}
-	f.servers, f.read = servers, time.Now()
+	f.servers, f.search, f.read = servers, search, time.Now()
 	return servers, nil
 }
 
-func (f *Forwarder) find() ([]string, error) {
+func (f *Forwarder) find() (servers, search []string, err error) {
 	for _, path := range f.files {
 		if _, err := os.Stat(path); err != nil {
 			continue
 		}
 		c, err := dns.ClientConfigFromFile(path)
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", path, err)
+			return nil, nil, fmt.Errorf("read %s: %w", path, err)
 		}
-		var servers []string
 		for _, s := range c.Servers {
 			if a, err := netip.ParseAddr(s); err == nil && a != f.own {
 				servers = append(servers, net.JoinHostPort(s, c.Port))
 			}
 		}
 		if len(servers) > 0 {
-			return servers, nil
+			return servers, slices.DeleteFunc(c.Search, func(domain string) bool { return domain == "." }), nil
 		}
 	}
-	return nil, fmt.Errorf("this machine has no resolver: set one in %s", f.files[len(f.files)-1])
+	return nil, nil, fmt.Errorf("this machine has no resolver: set one in %s", f.files[len(f.files)-1])
 }

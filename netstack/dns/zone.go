@@ -1,7 +1,6 @@
 package dns
 
 import (
-	"math/rand/v2"
 	"net/netip"
 	"strings"
 
@@ -20,7 +19,7 @@ const ttl = 5
 type zone struct {
 	directory Directory
 	cluster   netip.Prefix
-	aliases   bool // the client gets IPv4 addresses for services
+	client    service.Pod // zero if the client is no pod
 }
 
 // found is the result of a lookup. It is empty if the name exists but has no records of the wanted
@@ -35,6 +34,9 @@ const root = netstack.Domain + "."
 // ours reports whether the zone answers for a name, which must be in lower case.
 func (z zone) ours(name string) bool {
 	if name == root || strings.HasSuffix(name, "."+root) {
+		return true
+	}
+	if _, known := z.nameOf(reverse4(name)); known {
 		return true
 	}
 	_, _, ok := z.reverse(name)
@@ -82,6 +84,9 @@ func (z zone) find(name string, q dns.Question) (found, bool) {
 	if digits, whole, ok := z.reverse(name); ok {
 		return z.findReverse(digits, whole, q)
 	}
+	if alias := reverse4(name); alias.IsValid() {
+		return z.findReverse(alias, true, q)
+	}
 	labels := dns.SplitDomainName(strings.TrimSuffix(name, root))
 	if len(labels) == 0 {
 		if q.Qtype == dns.TypeSOA || q.Qtype == dns.TypeANY {
@@ -93,11 +98,11 @@ func (z zone) find(name string, q dns.Question) (found, bool) {
 	switch {
 	case domain == "machine":
 		return z.findMachine(rest, q)
-	case domain == "alias" && z.aliases:
+	case domain == "alias" && z.client.IPv4Names:
 		return z.findAlias(rest, q)
 	case domain == "pod" && len(rest) <= 2:
 		return z.findPod(rest, q)
-	case domain == "svc" && len(rest) <= 4:
+	case domain == "svc" && len(rest) <= 5:
 		return z.findService(rest, q)
 	}
 	return found{}, false
@@ -109,48 +114,70 @@ func (z zone) findMachine(labels []string, q dns.Question) (found, bool) {
 		return found{}, true
 	case 1:
 		m, ok := z.directory.Machine(labels[0])
-		return found{records: addresses(q, m.Address)}, ok
+		return found{records: z.addresses(q, m.Address, m.Alias)}, ok
 	}
 	return found{}, false
 }
 
 func (z zone) findPod(labels []string, q dns.Question) (found, bool) {
 	if len(labels) < 2 {
-		return found{}, true
+		return found{}, z.hasNamespace(labels)
 	}
 	p, ok := z.directory.Pod(api.Key{Kind: "Pod", Namespace: labels[1], Name: labels[0]})
-	return found{records: addresses(q, p.Address)}, ok
+	return found{records: z.addresses(q, p.Address, p.Alias)}, ok
 }
 
-// findService answers for NAME.NAMESPACE, _PROTOCOL.NAME.NAMESPACE,
-// _PORT._PROTOCOL.NAME.NAMESPACE, and NAME-SLOT.NAME.NAMESPACE for one pod of a deployment.
+// hasNamespace reports whether the namespace in labels exists, if they name one. musl ends its search at any name that exists.
+func (z zone) hasNamespace(labels []string) bool {
+	known, ok := z.directory.(interface{ HasNamespace(string) bool })
+	return len(labels) == 0 || !ok || known.HasNamespace(labels[0])
+}
+
+// findService answers for NAME.NAMESPACE and tasks.NAME.NAMESPACE, for both with _PROTOCOL or _PORT._PROTOCOL in front, and for
+// NAME-SLOT.NAME.NAMESPACE, one pod of a deployment.
 func (z zone) findService(labels []string, q dns.Question) (found, bool) {
-	if len(labels) < 2 {
-		return found{}, true
-	}
 	n := len(labels)
-	s, ok := z.directory.Named(labels[n-1], strings.ReplaceAll(labels[n-2], "_", "-")) // as Compose files write names
-	switch {
-	case !ok:
+	if n < 2 {
+		return found{}, z.hasNamespace(labels)
+	}
+	s, ok := z.directory.Named(labels[n-1], hyphened(labels[n-2]))
+	if !ok {
 		return found{}, false
-	case n == 2:
+	}
+
+	front := labels[:n-2]
+	if len(front) == 0 {
 		return found{records: z.serviceRecords(s, q)}, true
 	}
-	if slot, ok := strings.CutPrefix(labels[n-3], s.Name+"-"); ok && s.PodNames != "" && n == 3 {
+	if front[len(front)-1] == "tasks" {
+		s, front = z.tasks(s), front[:len(front)-1]
+		if len(front) == 0 {
+			return found{records: z.serviceAddresses(s, q)}, true
+		}
+	}
+	if slot, ok := strings.CutPrefix(hyphened(front[0]), s.Name+"-"); ok && s.PodNames != "" && n == 3 {
 		return z.findPod([]string{s.PodNames + slot, s.Namespace}, q)
 	}
-	protocol, isProtocol := strings.CutPrefix(labels[n-3], "_")
-	if n == 3 {
+	return z.findPort(s, front, q)
+}
+
+// hyphened returns the name of an object for a name as Compose files write it.
+func hyphened(label string) string { return strings.ReplaceAll(label, "_", "-") }
+
+// findPort answers for the labels _PROTOCOL or _PORT._PROTOCOL of a service.
+func (z zone) findPort(s service.Service, labels []string, q dns.Question) (found, bool) {
+	protocol, isProtocol := strings.CutPrefix(labels[len(labels)-1], "_")
+	if len(labels) == 1 {
 		return found{}, isProtocol && hasPort(s, "", protocol)
 	}
 	port, isPort := strings.CutPrefix(labels[0], "_")
-	if !isPort || !isProtocol || !hasPort(s, port, protocol) {
+	if len(labels) > 2 || !isPort || !isProtocol || !hasPort(s, port, protocol) {
 		return found{}, false
 	}
 	if q.Qtype != dns.TypeSRV && q.Qtype != dns.TypeANY {
 		return found{}, true
 	}
-	return whereIs(s, port, protocol, q), true
+	return z.whereIs(s, port, protocol, q), true
 }
 
 // hasPort reports whether a service has a port. An empty name matches any port.
@@ -163,84 +190,5 @@ func hasPort(s service.Service, name, protocol string) bool {
 	return false
 }
 
-// serviceAddresses returns the service's own address, or those of its ready pods if it has none.
-func serviceAddresses(s service.Service, q dns.Question) []dns.RR {
-	if s.Address.IsValid() {
-		return addresses(q, s.Address)
-	}
-	var list []netip.Addr
-	for _, e := range s.Endpoints {
-		list = append(list, e.Address)
-	}
-	return addresses(q, list...)
-}
-
-// whereIs returns SRV records for the service's address and port, or for those of each pod.
-func whereIs(s service.Service, port, protocol string, q dns.Question) (f found) {
-	for i, p := range s.Ports {
-		if p.Name != port || p.Protocol != protocol {
-			continue
-		}
-		if s.Address.IsValid() {
-			f.add(q, serviceName(s.Key), s.Address, p.Port)
-			continue
-		}
-		for _, e := range s.Endpoints {
-			f.add(q, podName(api.Key{Namespace: s.Namespace, Name: e.Pod}), e.Address, e.Ports[i])
-		}
-	}
-	f.records = shuffled(f.records)
-	return f
-}
-
-func (f *found) add(q dns.Question, target string, a netip.Addr, port uint16) {
-	f.records = append(f.records, &dns.SRV{Hdr: header(q.Name, dns.TypeSRV), Port: port, Target: target})
-	f.extra = append(f.extra, &dns.AAAA{Hdr: header(target, dns.TypeAAAA), AAAA: a.AsSlice()})
-}
-
-// addresses returns AAAA records if the query asks for them.
-func addresses(q dns.Question, list ...netip.Addr) []dns.RR {
-	if q.Qtype != dns.TypeAAAA && q.Qtype != dns.TypeANY {
-		return nil
-	}
-	var records []dns.RR
-	for _, a := range list {
-		if a.IsValid() {
-			records = append(records, &dns.AAAA{Hdr: header(q.Name, dns.TypeAAAA), AAAA: a.AsSlice()})
-		}
-	}
-	return records
-}
-
-// shuffled shuffles the records, to spread clients that use only the first one.
-func shuffled(records []dns.RR) []dns.RR {
-	rand.Shuffle(len(records), func(i, j int) { records[i], records[j] = records[j], records[i] })
-	return records
-}
-
-func header(name string, kind uint16) dns.RR_Header {
-	return dns.RR_Header{Name: name, Rrtype: kind, Class: dns.ClassINET, Ttl: ttl}
-}
-
 func serviceName(k api.Key) string { return k.Name + "." + k.Namespace + ".svc." + root }
 func podName(k api.Key) string     { return k.Name + "." + k.Namespace + ".pod." + root }
-
-// answerShort answers a query for the address of a bare name such as "web", if the namespace has that service.
-// Otherwise it returns nil. Some programs, such as nginx, ignore the search list.
-func (z zone) answerShort(q *dns.Msg, namespace string) *dns.Msg {
-	asked := q.Question[0]
-	if dns.CountLabel(asked.Name) != 1 || asked.Qtype != dns.TypeA && asked.Qtype != dns.TypeAAAA {
-		return nil
-	}
-	long := q.Copy()
-	long.Question[0].Name += namespace + ".svc." + root
-	m := z.answer(long)
-	if m.Rcode != dns.RcodeSuccess {
-		return nil
-	}
-	for _, record := range m.Answer {
-		record.Header().Name = asked.Name
-	}
-	m.Question, m.Ns = q.Question, nil
-	return m
-}

@@ -111,7 +111,7 @@ func TestZone(t *testing.T) {
 				if want == "" {
 					want = c.want
 				}
-				z := zone{directory(synced), clusterPrefix, false}
+				z := zone{directory: directory(synced), cluster: clusterPrefix}
 				q := question(c.query)
 				if !z.ours(strings.ToLower(q.Question[0].Name)) {
 					t.Fatal("this name is not ours")
@@ -133,7 +133,7 @@ func reverse(host string) string {
 }
 
 func TestNegativeAnswersSayForHowLong(t *testing.T) {
-	z := zone{directory(true), clusterPrefix, false}
+	z := zone{directory: directory(true), cluster: clusterPrefix}
 	for _, q := range []string{"web9.shop.pod.cluster AAAA", "web1.shop.pod.cluster A", reverse("99") + " PTR"} {
 		m := z.answer(question(q))
 		if len(m.Ns) != 1 || m.Ns[0].Header().Rrtype != dns.TypeSOA || m.Ns[0].(*dns.SOA).Minttl != ttl {
@@ -143,7 +143,7 @@ func TestNegativeAnswersSayForHowLong(t *testing.T) {
 }
 
 func TestNamesOfOthers(t *testing.T) {
-	z := zone{directory(true), clusterPrefix, false}
+	z := zone{directory: directory(true), cluster: clusterPrefix}
 	for _, name := range []string{"example.com.", "cluster.example.", "mycluster.", "1.100.51.198.in-addr.arpa.", "1.0.0.2.ip6.arpa.", "x.d.f.ip6.arpa."} {
 		if z.ours(name) {
 			t.Errorf("%s is taken for ours", name)

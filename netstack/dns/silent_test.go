@@ -1,0 +1,47 @@
+package dns
+
+import (
+	"net"
+	"slices"
+	"testing"
+
+	"github.com/miekg/dns"
+)
+
+// resolverAt serves an empty zone at an address until the test ends or stop is called.
+func resolverAt(t *testing.T, address string) (at string, stop func()) {
+	conn, err := net.ListenPacket("udp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop = func() { conn.Close() }
+	t.Cleanup(stop)
+
+	go func() {
+		_ = dns.ActivateAndServe(nil, conn, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+			_ = w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeNameError))
+		}))
+	}()
+	return conn.LocalAddr().String(), stop
+}
+
+func TestADeadResolverIsAskedLastUntilItReturns(t *testing.T) {
+	first, stop := resolverAt(t, "127.0.0.1:0")
+	second, _ := resolverAt(t, "127.0.0.1:0")
+	servers, q := []string{first, second}, question("a.example A")
+	stop()
+
+	var r resolvers
+	if _, err := r.ask(t.Context(), q, servers); err != nil {
+		t.Fatal(err)
+	}
+	if order, due := r.plan(servers); !slices.Equal(order, []string{second, first}) || !slices.Equal(due, servers[:1]) {
+		t.Fatalf("after a miss, the order is %v, and %v are probed", order, due)
+	}
+
+	resolverAt(t, first)
+	r.probe(t.Context(), q, first)
+	if order, due := r.plan(servers); !slices.Equal(order, servers) || len(due) > 0 {
+		t.Errorf("after its return, the order is %v, and %v are probed", order, due)
+	}
+}
