@@ -33,6 +33,18 @@ type Cluster interface {
 	WakeAt(t time.Time)
 }
 
+// Holders is the part of a [Cluster] that finds objects by the value of [Kind.Unique]. It is optional.
+type Holders interface {
+	// Holding returns the objects with a value, sorted by key. Each of them is evaluated again when the list changes.
+	Holding(value string) []*Object
+}
+
+// Starts is the part of [Others] that knows what runs. It is optional.
+type Starts interface {
+	// Started reports whether the containers of an object or of one of its children run, ready or not.
+	Started(key string) bool
+}
+
 // Preview is the [Cluster] of a plan. Its objects have the specs that they would get, but the results that they have now.
 type Preview interface {
 	// Edited reports whether the plan's change set includes an object.

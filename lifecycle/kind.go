@@ -23,6 +23,8 @@ type Kind struct {
 	Needs func(api.Key, api.Fields) []Need
 	// Exclusive returns the things of a spec that no other object of the kind may have, as people name them. Optional.
 	Exclusive func(spec api.Fields) []string
+	// Unique returns a value of an object's status that no other object of any kind may have, or "". See [Holders]. Optional.
+	Unique func(*Object) string
 	// Works reports whether an object is up for those that depend on it. By default, it has to have converged.
 	Works func(o *Object, converged bool) bool
 	// Rollout lets an object run two revisions at once. Optional.

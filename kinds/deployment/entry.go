@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
@@ -30,6 +31,7 @@ func Entry(o *lifecycle.Object) service.Spec {
 	}
 	if len(ports) > 0 {
 		s.Address, _ = netip.ParseAddr(o.Status().String("status.address"))
+		s.ID, s.Alias = o.ID, alias.Of(o)
 	}
 	return s
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
@@ -24,11 +25,12 @@ func Kind() lifecycle.Kind {
 			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod is up to date and ready, or has no ports and has completed."},
 			{Name: api.TargetStopped, Goal: true, Doc: "There are no pods."},
 		},
-		Loops:   []lifecycle.Loop{pods(), service.Address("spec.containers.*.ports", hasPorts)},
-		Derive:  derive,
+		Loops:   []lifecycle.Loop{pods(), service.WithAlias(service.Address("spec.containers.*.ports", hasPorts), pod.FieldAlias)},
+		Derive:  alias.WithRival(derive),
 		Uses:    pod.Effects,
 		Needs:   volumes,
 		Works:   works,
+		Unique:  alias.Unique,
 		Rollout: &lifecycle.Rollout{Covers: own.Covers, Percent: FieldPercent, Paused: FieldPaused, Pace: pace, Child: newestPodSpec},
 	}
 }

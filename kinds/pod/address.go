@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
@@ -25,13 +26,21 @@ func address() lifecycle.Loop {
 			Requires: []string{"admit"},
 			Before:   []string{"network"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "machine.prefix", "machine.delegated", "machine.allocated"},
+			Reads:    []string{"status.machine", "machine.prefix", "machine.delegated", "machine.allocated", FieldAlias, alias.Rival},
 			Consults: []string{"Machine"},
-			Outputs:  []string{"status.address"},
+			Outputs:  []string{"status.address", alias.Field, alias.FieldReplaced},
 			Timeout:  5 * time.Second,
-			Decide:   draw,
+			Decide:   assignAddresses,
 		}},
 	}
+}
+
+func assignAddresses(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	out, err := draw(v, in)
+	if err != nil || !in.Fields.Bool(FieldAlias) {
+		return out, err
+	}
+	return out, alias.Assign(v, in, out)
 }
 
 func draw(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
 )
@@ -17,6 +18,8 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 		Serving: Serving(o, g), IPv4Names: o.Fields.Bool("spec.network.ipv4Names"), Nameservers: o.Fields.Strings("spec.network.nameservers"),
 	}
 	p.Address, _ = netip.ParseAddr(status.String("status.address"))
+	p.Alias, p.Running = alias.Of(o), running(o, g)
+	p.Home, _, _ = Home(o)
 	return p
 }
 
@@ -42,11 +45,25 @@ func Ports(f api.Fields) map[string]uint16 {
 func Serving(o *lifecycle.Object, g *lifecycle.Graph) bool {
 	status := o.Select("status.machine", "status.ready")
 	machine := status.String("status.machine")
-	ready, running := o.Results["ready"], o.Results["container"]
-	return !o.Deleted && o.Fields.String("lifecycle.target") == api.TargetReady &&
-		ready.Phase == lifecycle.PhaseDone && ready.Executor == machine && status.Bool("status.ready") &&
-		running.Phase == lifecycle.PhaseDone && running.Executor == machine &&
-		running.Reads == g.ReadsHash(o, "container", machine)
+	ready := o.Results["ready"]
+	return o.Fields.String("lifecycle.target") == api.TargetReady &&
+		ready.Phase == lifecycle.PhaseDone && ready.Executor == machine && status.Bool("status.ready") && current(o, g)
+}
+
+// running reports whether a pod's containers run and are not about to stop. It need not be ready.
+func running(o *lifecycle.Object, g *lifecycle.Graph) bool {
+	return o.Fields.String("lifecycle.target") != api.TargetStopped && o.Results["container"].Outputs.Bool("status.running") && current(o, g)
+}
+
+// current reports whether a pod's machine has started the containers of its current spec.
+func current(o *lifecycle.Object, g *lifecycle.Graph) bool {
+	machine, r := o.Select("status.machine").String("status.machine"), o.Results["container"]
+	return !o.Deleted && r.Phase == lifecycle.PhaseDone && r.Executor == machine && r.Reads == g.ReadsHash(o, "container", machine)
+}
+
+// Started reports whether an object is a pod whose containers run, ready or not.
+func Started(o *lifecycle.Object, c lifecycle.Cluster) bool {
+	return !o.Deleted && o.Results["container"].Outputs.Bool("status.running") && c.Done(o, "container")
 }
 
 // AwaitsRoom reports whether a step is blocked only because the pod should leave its machine, and fits nowhere else.

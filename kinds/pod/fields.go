@@ -91,6 +91,8 @@ var podFields = []api.Field{
 		Doc: "A label of machines, such as zone. The pods of one parent are spread evenly over its values when they are placed."},
 	{Path: "spec.dependsOn", Type: api.TypeStrings,
 		Doc: "Objects that must be up before the pod's containers start. Running containers are not affected when one of them goes down."},
+	{Path: whenStarted, Type: api.TypeStrings, Since: features.Docker,
+		Doc: "Those objects of dependsOn that need not be ready. It is enough that one of their pods runs."},
 	{Path: "spec.bindsTo", Type: api.TypeStrings,
 		Doc: "Objects that the pod starts and stops with. The pod requires them, and stops while one of them is stopped, being deleted or missing."},
 	{Path: "spec.restart", Type: api.TypeString, Default: `"always"`, Enum: []string{host.RestartAlways, host.RestartOnFailure, host.RestartNever},

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -17,10 +18,11 @@ func Kind() lifecycle.Kind {
 				Doc: "All containers run that should."},
 		},
 		Loops:   []lifecycle.Loop{scheduler(), admission(), image(), address(), networking(), storage(), objects(), data(), container(), readiness()},
-		Derive:  derive,
+		Derive:  alias.WithRival(derive),
 		Uses:    Effects,
 		Needs:   Volumes,
 		Reserve: Reservation,
+		Unique:  alias.Unique,
 	}
 }
 

@@ -25,6 +25,8 @@ const (
 
 // networkRules checks additional links and their routes.
 func networkRules(f api.Fields, add api.Report) {
+	aliasRules(f, add)
+
 	taken := map[netip.Addr]string{}
 	names := f.Keys("spec.network.interfaces")
 	for _, name := range names {
@@ -46,6 +48,20 @@ func networkRules(f api.Fields, add api.Report) {
 	reached := map[netip.Prefix]string{}
 	for _, name := range f.Keys("spec.network.routes") {
 		podRouteRules(f, api.Child("spec.network.routes", name), names, reached, add)
+	}
+}
+
+// aliasRules checks that a pod with an alias has an IPv4 address of its own.
+func aliasRules(f api.Fields, add api.Report) {
+	if !f.Bool(FieldAlias) {
+		return
+	}
+
+	if mode := f.String("spec.network.ipv4"); mode != "" && mode != host.IPv4Masquerade {
+		add(FieldAlias, "a pod with ipv4: %s has no IPv4 address on eth0; leave one of the two out", mode)
+	}
+	if shares(f, "network") {
+		add(FieldAlias, "a pod in its machine's network has no address of its own; leave it out")
 	}
 }
 

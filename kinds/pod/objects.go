@@ -21,7 +21,7 @@ func objects() lifecycle.Loop {
 			If:         []string{dependsOn, bindsTo},
 			RequiredBy: []string{"container"},
 			Where:      lifecycle.OnExecutor,
-			Reads:      []string{dependsOn, bindsTo},
+			Reads:      []string{dependsOn, bindsTo, whenStarted},
 			Consults:   []string{ConsultsObjects},
 			Outputs:    []string{"status.objects"},
 			Timeout:    5 * time.Second,
@@ -36,6 +36,7 @@ const ConsultsObjects = "objects"
 const (
 	dependsOn    = "spec.dependsOn"
 	bindsTo      = "spec.bindsTo"
+	whenStarted  = "spec.whenStarted"
 	objectsWaits = "status.objects.waits"
 )
 
@@ -59,13 +60,27 @@ func required(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 	}
 	for _, key := range Required(in.Fields) {
 		s := others.Standing(key)
-		if s.Up {
+		if s.Up || hasStarted(v, in.Fields, key) {
 			continue
 		}
-		code, message := unmet(others, in.Key.String(), key, s)
+		code, message := unmet(others, requirer(v, in.Key), key, s)
 		return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: lifecycle.Outputs{objectsWaits: api.Str(key)}}
 	}
 	return met, nil
+}
+
+// hasStarted reports whether a required object runs, and that is enough.
+func hasStarted(v lifecycle.View, f api.Fields, key string) bool {
+	starts, ok := v.(lifecycle.Starts)
+	return ok && slices.Contains(f.Strings(whenStarted), key) && starts.Started(key)
+}
+
+// requirer returns the object whose requirements a pod has, and that others may wait for: its parent, or else the pod.
+func requirer(v lifecycle.View, pod api.Key) string {
+	if o, ok := v.Cluster().Object(pod); ok && o.Fields.Has("spec.parent.object") {
+		return o.Fields.String("spec.parent.object")
+	}
+	return pod.String()
 }
 
 // met is the output while the requirements are met. It is cleared when the pod stops, so that each

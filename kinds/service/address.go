@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
@@ -18,10 +19,29 @@ func Kind() lifecycle.Kind {
 			{Name: api.TargetReady, Goal: true, Requires: []string{"address", "external"}, Doc: "The service has the addresses that it requests."},
 		},
 		Loops: []lifecycle.Loop{
-			Address("spec.address", func(f api.Fields) bool { return f.Bool("spec.address") }), external(),
+			WithAlias(Address("spec.address", hasAddress), fieldAlias), external(),
 		},
-		Derive: derive,
+		Derive: alias.WithRival(derive),
+		Unique: alias.Unique,
 	}
+}
+
+func hasAddress(f api.Fields) bool { return f.Bool("spec.address") }
+
+// WithAlias makes a loop of [Address] give an alias, too, to the objects with an address and a field that is true.
+func WithAlias(loop lifecycle.Loop, field string) lifecycle.Loop {
+	step := &loop.Steps[0]
+	step.Reads, step.Outputs = append(step.Reads, field, alias.Rival), append(step.Outputs, alias.Field, alias.FieldReplaced)
+
+	drawAddress := step.Decide
+	step.Decide = func(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+		out, err := drawAddress(v, in)
+		if err != nil || !out.Has("status.address") || !in.Fields.Bool(field) {
+			return out, err
+		}
+		return out, alias.Assign(v, in, out)
+	}
+	return loop
 }
 
 // Address returns a loop that chooses a random address from the cluster's prefix for services, for

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
@@ -22,6 +24,8 @@ const (
 	LoopExternal = "external"
 )
 
+const fieldAlias = "spec.alias"
+
 var table = api.Table{
 	Name: "Service", Plural: "services", Namespaced: true, Aliases: []string{"svc"}, Rules: rules,
 	Columns: []string{"status.address", "status.external"},
@@ -38,6 +42,10 @@ var table = api.Table{
 			Doc: "The protocol of the port."},
 		{Path: "spec.address", Type: api.TypeBool, Default: "false",
 			Doc: "Whether the service has its own address. Without one, its name resolves to the addresses of its pods."},
+		{Path: fieldAlias, Type: api.TypeBool, Computed: "false", Since: features.Docker,
+			Doc: "Whether the service's address has an IPv4 alias. It leads to the ready pods that have an alias themselves."},
+		{Path: "spec.unready", Type: api.TypeBool, Computed: "false", Since: features.Docker,
+			Doc: "Whether the name of a service without an address leads to its running pods while none is ready."},
 		{Path: "spec.pool", Type: api.TypeString,
 			Doc: "The Pool from which the service gets its addresses for clients outside the cluster: one IPv4 and one IPv6 address, if the pool has both."},
 		{Path: "spec.affinity", Type: api.TypeString, Default: `"none"`, Enum: []string{AffinityNone, AffinityClient},
@@ -72,6 +80,12 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	}
 	if (f.Bool("spec.address") || f.Has("spec.pool")) && len(ports) == 0 {
 		add("spec.ports", "a service with an address needs at least one port; name one, as in ports: {http: {port: 80}}")
+	}
+	if f.Bool(fieldAlias) && !hasAddress(f) {
+		add(fieldAlias, "only an address has an alias; set address: true, or leave it out to find the aliases of the pods")
+	}
+	if f.Bool("spec.unready") && hasAddress(f) {
+		add("spec.unready", "an address leads to ready pods only; leave one of the two out, or use the name tasks.NAME")
 	}
 	UniquePorts(f, ports, add)
 }
@@ -109,6 +123,7 @@ func Entry(o *lifecycle.Object) service.Spec {
 	if f.Bool("spec.address") {
 		s.Address, _ = netip.ParseAddr(o.Status().String("status.address"))
 	}
+	s.ID, s.Alias, s.Unready = o.ID, alias.Of(o), f.Bool("spec.unready")
 	s.Pool = f.String("spec.pool")
 	for _, a := range o.Select("status.external").Strings("status.external") {
 		if address, err := netip.ParseAddr(a); err == nil && f.Has("spec.pool") {

@@ -22,8 +22,11 @@ type starter struct {
 // noteOf returns the engine's current facts about an object, without decoding it.
 func (e *starter) noteOf(t *tracked) note.Note {
 	_, moved := e.moved[t.ref]
-	return note.Note{Life: t.life, Gone: t.gone, Moved: moved || t.needs != nil, Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
+	return note.Note{Life: t.life, Gone: t.gone, Moved: moved || t.indexed(), Placed: t.placed, Reserved: t.reserved, Parent: t.parent}
 }
+
+// indexed reports whether an object is in an index that a note can't restore.
+func (t *tracked) indexed() bool { return t.needs != nil || t.unique != "" }
 
 // facts computes the correct note of an object from its folded state.
 func (e *starter) facts(t *tracked) note.Note {
@@ -32,7 +35,7 @@ func (e *starter) facts(t *tracked) note.Note {
 	if !ok {
 		return n
 	}
-	n.Life, n.Moved = lifeOf(o), e.routed(t) != [4]string{} || t.needs != nil
+	n.Life, n.Moved = lifeOf(o), e.routed(t) != [4]string{} || t.indexed()
 	n.Placed, n.Reserved = e.placement(t)
 	n.Parent = t.snap().Fields.String(FieldParent)
 	return n

@@ -48,6 +48,22 @@ func (v *view) Standing(key string) (s lifecycle.Standing) {
 	return s
 }
 
+// Started implements [lifecycle.Starts].
+func (v *view) Started(key string) bool {
+	ref, _ := v.e.refOf(key)
+	o, ok := v.Object(api.Key(ref))
+	if !ok || o.Deleted {
+		return false
+	}
+
+	for _, t := range v.e.children.sorted(o.Key.String()) {
+		if child, ok := v.Object(api.Key(t.ref)); ok && podkind.Started(child, v) {
+			return true
+		}
+	}
+	return podkind.Started(o, v)
+}
+
 // Nearest returns the key that is most similar to the given one.
 func (v *view) Nearest(key, except string) string {
 	ref, ok := v.e.refOf(key)

@@ -29,6 +29,8 @@ type table struct {
 	children index
 	// users maps the topic of an object to those that need it.
 	users index
+	// holders maps a value of [lifecycle.Kind.Unique] to the objects that have it.
+	holders index
 	// evictable lists the cached objects that may be evicted, oldest first. limit is their number.
 	evictable []*tracked
 	limit     int
@@ -44,6 +46,7 @@ func newTable(cfg Config, t *turn.Turn, log *replica.Replica, silence *voters.Si
 		agenda: newAgenda(), catalog: newCatalog(cfg.Kinds), turn: t, replica: log, silence: silence, limit: cfg.Warm,
 		objects: map[crdt.Ref]*tracked{}, lists: map[string][]*lifecycle.Object{}, names: crdt.NewNames(maxNames),
 		placed: index{}, usage: map[string]lifecycle.Reservation{}, children: index{}, users: index{}, feed: feed{base: cfg.Seed >> 2},
+		holders: index{},
 	}
 }
 
@@ -64,6 +67,7 @@ type tracked struct {
 	era       uint64
 	topics    []string
 	needs     []string // its topics in table.users
+	unique    string   // its value in table.holders
 	asks      []string // machines about which it needs the voters' answers
 	placed    string
 	reserved  lifecycle.Reservation

@@ -84,6 +84,7 @@ func (e *world) refresh(t *tracked) {
 	if !same || !slices.EqualFunc(pod.Mounted(old.snap), pod.Mounted(t.snap()), func(a, b lifecycle.Need) bool { return a.Key == b.Key }) {
 		e.indexNeeds(t)
 	}
+	e.indexUnique(t)
 }
 
 // account updates the placement and reservation of an object.

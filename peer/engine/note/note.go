@@ -17,7 +17,7 @@ import (
 type Note struct {
 	Life     uint64 // 0 if the object does not exist; then nothing else is set
 	Gone     bool
-	Moved    bool // it may need its own route, or a volume
+	Moved    bool // it may need its own route or a volume, or has a unique value
 	Recent   bool // some of its results are among the latest
 	Placed   string
 	Reserved lifecycle.Reservation

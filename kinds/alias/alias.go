@@ -1,0 +1,144 @@
+// Package alias gives IPv4 aliases to pods, services and deployments, in their step address.
+//
+// An object keeps its alias for life. Two sides of a partition may pick the same number. The object with the lower ID then keeps it,
+// and the other gets a new one.
+package alias
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
+)
+
+// The outputs of the step address.
+const (
+	// Field has the alias.
+	Field = "status.loops.address.alias"
+	// FieldReplaced says which alias the object has lost, and to whom.
+	FieldReplaced = "status.loops.address.replaced"
+)
+
+// Rival is the derived field with the key of an object that has a better right to the alias.
+const Rival = "aliasRival"
+
+// FieldOverlaps lists, in the status of a machine, the ranges of aliases that overlap its networks.
+const FieldOverlaps = "status.loops.inventory.overlaps"
+
+// Of returns an object's alias, or the zero Addr.
+func Of(o *lifecycle.Object) netip.Addr { return In(o.Results["address"].Outputs) }
+
+// In returns the alias in some fields, or the zero Addr.
+func In(f api.Fields) netip.Addr {
+	if !f.Has(Field) {
+		return netip.Addr{}
+	}
+	a, _ := netip.ParseAddr(f.String(Field))
+	if !a.Is4() || netstack.AliasNumber(a) < netstack.FirstAlias {
+		return netip.Addr{}
+	}
+	return a
+}
+
+// Unique implements [lifecycle.Kind.Unique].
+func Unique(o *lifecycle.Object) string {
+	if a := Of(o); a.IsValid() {
+		return token(netstack.AliasNumber(a))
+	}
+	return ""
+}
+
+func token(number uint16) string { return "alias/" + strconv.Itoa(int(number)) }
+
+func holders(v lifecycle.View, token string) []*lifecycle.Object {
+	if index, ok := v.(lifecycle.Holders); ok && token != "" {
+		return index.Holding(token)
+	}
+	return nil
+}
+
+// WithRival adds [Rival] to the fields that a kind derives.
+func WithRival(derive func(*lifecycle.Object, lifecycle.Cluster) api.Fields) func(*lifecycle.Object, lifecycle.Cluster) api.Fields {
+	return func(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
+		fields := derive(o, c)
+		for _, other := range holders(c, Unique(o)) {
+			if other.ID < o.ID {
+				contested := api.Fields{Rival: api.Str(other.Key.String())}
+				maps.Copy(contested, fields)
+				return contested
+			}
+		}
+		return fields
+	}
+}
+
+// Assign adds an alias to the outputs of a step that reads [Rival].
+func Assign(v lifecycle.View, in lifecycle.Inputs, out lifecycle.Outputs) error {
+	old := In(in.Previous)
+	if old.IsValid() && !in.Fields.Has(Rival) {
+		out[Field] = in.Previous[Field]
+		if in.Previous.Has(FieldReplaced) {
+			out[FieldReplaced] = in.Previous[FieldReplaced]
+		}
+		return nil
+	}
+
+	machines := slices.DeleteFunc(slices.Clone(v.Objects("Machine")), func(m *lifecycle.Object) bool {
+		return !v.Cluster().Belongs(m.Key.Name)
+	})
+	own := slices.IndexFunc(machines, func(m *lifecycle.Object) bool { return m.Key.Name == in.Machine })
+	number, found := freeNumber(v, max(own, 0), max(len(machines), 1))
+	if !found {
+		return &lifecycle.Error{Code: api.PoolExhausted, Wait: true, Message: "all IPv4 aliases are in use; delete objects that have one"}
+	}
+
+	out[Field] = api.Str(netstack.AliasIn(Range(machines), number).String())
+	if old.IsValid() {
+		out[FieldReplaced] = api.Str(fmt.Sprintf("%s had %s as well", in.Fields.String(Rival), old))
+	}
+	return nil
+}
+
+// freeNumber returns an unused number. It begins with those that belong to one of n shares, so that machines which decide at the same
+// time choose different ones. The start is random, so that a number is rarely used again soon.
+func freeNumber(v lifecycle.View, share, n int) (number uint16, found bool) {
+	const count = netstack.LastAlias - netstack.FirstAlias + 1
+	perShare := (count + n - 1) / n
+	start := int(v.Random() % uint64(perShare))
+
+	for i := range perShare * n {
+		at := (start+i)%perShare*n + (share+i/perShare)%n
+		if at < count && len(holders(v, token(uint16(netstack.FirstAlias+at)))) == 0 {
+			return uint16(netstack.FirstAlias + at), true
+		}
+	}
+	return 0, false
+}
+
+// Range returns the range of new aliases in a cluster of some machines.
+func Range(machines []*lifecycle.Object) netip.Prefix {
+	var networks []netip.Prefix
+	for _, m := range machines {
+		for _, text := range m.Select(FieldOverlaps).Strings(FieldOverlaps) {
+			if p, err := netip.ParsePrefix(text); err == nil {
+				networks = append(networks, p)
+			}
+		}
+	}
+	return netstack.AliasRange(networks)
+}
+
+// Overlaps returns the value of [FieldOverlaps] for a machine with some networks.
+func Overlaps(networks []netip.Prefix) (list []string) {
+	for _, r := range netstack.AliasRanges() {
+		if slices.ContainsFunc(networks, r.Overlaps) {
+			list = append(list, r.String())
+		}
+	}
+	return list
+}
