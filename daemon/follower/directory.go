@@ -81,15 +81,17 @@ func (f *Follower) services(kind string, entry func(*lifecycle.Object) service.S
 // updateMachines passes the members to the directory. The objects of removed machines may remain for a while.
 func (f *Follower) updateMachines(members []peer.MemberInfo) {
 	f.change.Synced, f.begun.waits, f.members = f.synced, false, map[string]crdt.MachineID{}
+	aliases := f.machineAliases(members)
 	for _, m := range members {
 		silent := f.begun.silent(m.ID, m.Alive)
-		o, ok := f.machines[api.Key{Kind: "Machine", Name: m.Name}]
+		o, ok := f.machines[machineKey(m.Name)]
 		if !ok {
 			continue
 		}
 		f.members[m.Name] = m.ID
 		old, known := f.directory.Machine(m.Name)
 		now := machine.Entry(o, silent)
+		now.Alias = aliases[now.Address]
 		now.Doubtful = f.begun.doubts(m.ID, silent || f.balancer.watch.Lost(m.ID))
 		if !known || old != now {
 			f.change.Machines = append(f.change.Machines, now)
@@ -102,13 +104,15 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 	}
 }
 
+func machineKey(name string) api.Key { return api.Key{Kind: "Machine", Name: name} }
+
 // entry converts a pod for the directory. It keeps a draining pod out of services.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
 	p := pod.Entry(o, f.graph)
 	if _, ok := f.draining[o.ID]; ok && !p.Serving {
 		delete(f.draining, o.ID) // the state excludes it now
 	} else if ok {
-		p.Serving = false
+		p.Serving, p.Running = false, false
 	}
 	return p
 }

@@ -2,8 +2,10 @@ package follower
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +54,7 @@ type Follower struct {
 	host          hostPorts
 	balancer      balancer
 	begun         beginning
+	aliases       aliases
 	lost          []lostPods // since follow last took them
 
 	ended atomic.Bool // Run has returned
@@ -186,6 +189,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	}
 	f.updateMachines(members)
 	departed := f.addressesOf(f.change.GonePods)
+	f.aliases.note(f.change)
 	effect := f.directory.Update(f.change)
 	f.change = service.Change{}
 	select {
@@ -193,7 +197,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	default:
 		close(f.loaded)
 	}
-	if err := f.serveSites(); err != nil {
+	if err := errors.Join(f.translate(), f.serveSites()); err != nil {
 		return err
 	}
 	f.noteLeft(effect)
@@ -275,21 +279,23 @@ func (f *Follower) forget(e service.Effect, departed []netip.Addr) error {
 func (f *Follower) addressesOf(pods []api.Key) (list []netip.Addr) {
 	for _, k := range pods {
 		if p, ok := f.directory.Pod(k); ok && p.Address.IsValid() {
-			list = append(list, p.Address)
+			list = append(list, p.Address, f.directory.Second(p))
 		}
 	}
-	return list
+	return slices.DeleteFunc(list, func(a netip.Addr) bool { return !a.IsValid() })
 }
 
 // leavers returns the endpoints that a service has lost.
 func leavers(d service.Difference) (gone []netip.Addr) {
 	now := map[netip.Addr]bool{}
 	for _, e := range d.After.Endpoints {
-		now[e.Address] = true
+		now[e.Address], now[e.Second] = true, true
 	}
 	for _, e := range d.Before.Endpoints {
-		if !now[e.Address] {
-			gone = append(gone, e.Address)
+		for _, a := range []netip.Addr{e.Address, e.Second} {
+			if a.IsValid() && !now[a] {
+				gone = append(gone, a)
+			}
 		}
 	}
 	return gone
@@ -318,6 +324,8 @@ type Config struct {
 	PodIPv4 func(podID, mode string) (a netip.Addr, own bool)
 	// LeadIPv4 makes the NAT64 forward IPv4 to these targets and no others. It returns the IPv4 address of each.
 	LeadIPv4 func([]netip.Addr) (map[netip.Addr]netip.Addr, error)
+	// SetAliases receives the second address of each IPv4 alias, and the range of new aliases. Optional.
+	SetAliases func(seconds map[netip.Addr]netip.Addr, within netip.Prefix) error
 	// Listening receives the programs that listen on ports which pods want.
 	Listening func(context.Context, map[uint16]string)
 }

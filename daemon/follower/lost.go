@@ -25,6 +25,9 @@ func (f *Follower) noteLost(pods []netip.Addr) {
 		if o, ok := f.directory.Owner(a); ok && o.Pod != nil {
 			if m, ok := f.directory.Machine(o.Pod.Machine); ok && m.Doubtful && m.Address.IsValid() {
 				by[m] = append(by[m], a)
+				if second := f.directory.Second(*o.Pod); second.IsValid() {
+					by[m] = append(by[m], second)
+				}
 			}
 		}
 	}

@@ -15,7 +15,7 @@ func (f *Follower) planLocked() policy.Plan {
 	if len(f.allows) == 0 {
 		return machines
 	}
-	pods := f.directory.Pods()
+	pods := f.withSeconds(f.directory.Pods())
 	plan := policy.Make(f.cfg.Self, pods, sorted(f.allows))
 	plan.Machines = machines.Machines
 	plan.Close(f.host.entrances.Ports)

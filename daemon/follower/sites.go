@@ -48,7 +48,7 @@ func (f *Follower) endpoints(k api.Key, port string) []netip.AddrPort {
 	if i < 0 {
 		return nil
 	}
-	return s.Targets(i)
+	return s.SiteTargets(i)
 }
 
 // SiteAddresses returns where the machines that are alive serve HTTP.
