@@ -106,8 +106,10 @@ func (p *conversion) buildAll(ctx context.Context, build func(context.Context, B
 			return err
 		}
 		for _, fields := range p.Objects {
-			if fields.String(app+"image") == b.Image {
-				fields[app+"image"] = api.Str(built)
+			for _, at := range imageFields(fields) {
+				if fields.String(at) == b.Image {
+					fields[at] = api.Str(built)
+				}
 			}
 		}
 	}
@@ -117,15 +119,27 @@ func (p *conversion) buildAll(ctx context.Context, build func(context.Context, B
 // keepImages makes services keep the digests that they were deployed with. The tag may mean a later build that has failed.
 func (p *Project) keepImages(ctx context.Context, c Cluster) error {
 	for key, fields := range p.Objects {
-		if image := fields.String(app + "image"); slices.Contains(p.unbuilt, image) {
+		for _, at := range imageFields(fields) {
+			image := fields.String(at)
+			if !slices.Contains(p.unbuilt, image) {
+				continue
+			}
 			old, err := get(ctx, c, key)
 			if err != nil {
 				return err
 			}
-			if deployed := api.Fields(old.GetFields()).String(app + "image"); strings.HasPrefix(deployed, image+"@") {
-				fields[app+"image"] = api.Str(deployed)
+			if deployed := api.Fields(old.GetFields()).String(at); strings.HasPrefix(deployed, image+"@") {
+				fields[at] = api.Str(deployed)
 			}
 		}
 	}
 	return nil
+}
+
+// imageFields returns the paths of the images of an object's containers.
+func imageFields(f api.Fields) (paths []string) {
+	for _, container := range f.Keys("spec.containers") {
+		paths = append(paths, api.Child("spec.containers", container)+".image")
+	}
+	return paths
 }

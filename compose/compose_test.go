@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,6 +24,8 @@ func TestShop(t *testing.T) {
 	}
 	got := strings.Join(p.Omitted, "\n") + "\n\n" + strings.Join(p.Notes, "\n") + "\n"
 	for _, key := range p.Keys() {
+		// Modes and owners depend on who has checked the files out.
+		maps.DeleteFunc(p.Objects[key], func(path, _ string) bool { return strings.HasSuffix(path, ".attributes") })
 		got += "---\n" + string(kinds.Catalog().Render(key, p.Objects[key]))
 	}
 	if *rewrite {
@@ -73,7 +76,6 @@ func TestRefusals(t *testing.T) {
 		`a: {image: a, volumes: ["/run/docker.sock:/s"]}`:                `--without a`,
 		`a: {image: a, volumes: ["./large:/b"]}`:                         `more than 32Mi`,
 		`a: {image: a, volumes: ["./x/y:/a", "./x-y:/b"]}`:               `would both become volume/p/x-y`,
-		`a: {image: a, volumes: ["./html:/b:ro"]}`:                       `link: path escapes`,
 		`a: {image: a, volumes: ['C:\data:/data']}`:                      `a path of Windows`,
 		`a: {build: "--volume=/://host"}`:                                `neither a directory nor a URL`,
 		`a: {image: a, command: ["${PASSWORD}"]}`:                        `services.a.command: PASSWORD is not set`,

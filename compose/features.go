@@ -14,7 +14,7 @@ import (
 
 // essential lists the patterns of new fields without which a service must not run, such as those that isolate it. They are
 // never left out, so a cluster with an older peer refuses the project.
-var essential []string
+var essential = []string{"spec.containers.*.security.noNetwork", "spec.exclude.*"}
 
 // fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then means what it meant to that
 // release.

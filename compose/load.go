@@ -13,6 +13,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/consts"
 	"github.com/compose-spec/compose-go/v2/loader"
+	loaderpaths "github.com/compose-spec/compose-go/v2/paths"
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/internal/envfile"
@@ -39,6 +40,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		options = l
 		l.Interpolate.Substitute = p.vars.substitute
 		l.Profiles, l.SkipResolveEnvironment, l.SkipResolveLabels = profiles, true, true
+		l.ResolvePaths = false // until markAbsolute has seen them
 
 		if name := cmp.Or(o.Name, details.Environment[consts.ComposeProjectName]); name != "" {
 			l.SetProjectName(name, true)
@@ -53,6 +55,10 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 	services, _ := model["services"].(map[string]any)
 	if len(services) > maxServices {
 		return fmt.Errorf("the project has %d services, and the limit is %d; split it", len(services), maxServices)
+	}
+	markAbsolute(services)
+	if err := loaderpaths.ResolveRelativePaths(model, details.WorkingDir, nil); err != nil {
+		return err
 	}
 	dependencies, err := takeDependencies(services)
 	if err != nil {

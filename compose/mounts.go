@@ -1,21 +1,19 @@
 package compose
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
@@ -37,9 +35,7 @@ func (s *service) mounts() {
 		case types.VolumeTypeBind:
 			s.mountPath(v)
 		case types.VolumeTypeTmpfs:
-			options := cmp.Or(v.Tmpfs, &types.ServiceVolumeTmpfs{})
-			s.out[s.mount(v.Target, false)+"tmpfs"] = api.Bytes(int64(take(&options.Size)))
-			s.rest("volumes.tmpfs", options)
+			s.mountTmpfsVolume(v)
 		default:
 			s.omit("volumes", "the type %s, at %s, has no counterpart", v.Type, v.Target)
 		}
@@ -48,7 +44,7 @@ func (s *service) mounts() {
 		s.mountTmpfs(text)
 	}
 	if size := take(&in.ShmSize); size > 0 {
-		s.out[s.mount("/dev/shm", false)+"tmpfs"] = api.Bytes(int64(size))
+		s.tmpfs("/dev/shm", size)
 	}
 	for _, c := range take(&in.Configs) {
 		s.mountValue(config.Key, "/", types.FileReferenceConfig(c), types.FileObjectConfig(s.source.Configs[c.Source]))
@@ -85,24 +81,15 @@ func (s *service) refuseDocker(field string) {
 func (s *service) mount(target string, readOnly bool) string {
 	target = path.Join("/", target)
 	at := app + "mounts." + nameOf(target) + "."
+	if s.guest { // its own volumes need names that differ from those of the pod's other containers
+		at = app + "mounts." + nameOf(s.in.Name+target) + "."
+	}
 	if s.out.Has(at + "path") {
 		at = app + "mounts." + config.Version(target) + "."
 	}
 	s.set(at+"path", api.Str(target))
 	s.set(at+"readonly", api.Bool(readOnly))
 	return at
-}
-
-func (s *service) mountTmpfs(text string) {
-	target, options, _ := strings.Cut(text, ":")
-	var size types.UnitBytes
-	for option := range strings.SplitSeq(options, ",") {
-		value, sized := strings.CutPrefix(option, "size=")
-		if !(sized && size.DecodeMapstructure(value) == nil) && !accept(&option, "", "rw", "exec", "nosuid", "nodev", "mode=1777") {
-			s.omit("tmpfs", "the option %s has no counterpart", option)
-		}
-	}
-	s.out[s.mount(target, false)+"tmpfs"] = api.Bytes(max(int64(size), 0))
 }
 
 // declare adds a volume and returns its name as a field's value.
@@ -135,7 +122,11 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 		s.out[at+"volume"] = api.Str(nameOf(v.Source)) // avoids a second error
 		s.refuse("volumes", "the driver of %s has no counterpart; mount the storage on the machines, and write its absolute path", v.Source)
 	default:
-		name := strings.TrimPrefix(take(&d.Name), s.source.Name+"_") // the loader's default has this prefix
+		name, own := strings.CutPrefix(take(&d.Name), s.source.Name+"_") // the loader's default has this prefix
+		if !own {
+			s.note("volumes.%s becomes %s; unlike in Docker, another project with the name %s gets a volume of its own",
+				v.Source, volume.Key(s.Namespace, nameOf(name)), name)
+		}
 		s.out[at+"volume"] = s.declare(name, "volumes."+v.Source)
 		place{s.conversion, "volumes"}.rest(v.Source, d)
 	}
@@ -163,7 +154,7 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 		s.omit("volumes.bind", "the mount at %s is recursive and private", v.Target)
 	}
 	at := s.mount(v.Target, v.ReadOnly)
-	if s.vars.absolute[source] && source != s.source.WorkingDir {
+	if s.onMachine(v) {
 		s.mountMachine(at, source, v.ReadOnly)
 		return
 	}
@@ -174,15 +165,21 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	}
 	if found.missing && path.Ext(v.Target) != "" && path.Ext(v.Target) == path.Ext(source) {
 		s.note("%s does not exist, so %s gets a directory at %s", name, s.in.Name, v.Target)
+	} else if found.empty() {
+		s.note("%s has no files, so it becomes an empty volume; files that you add to it here arrive only with an apply, or by `peer cp`", name)
 	}
 	written := s.written(source, name)
 	if written && found.private {
 		s.note("%s is writable, so its secrets lie in a volume in clear text; add :ro to its mounts", name)
 	}
-	if written || len(found.content) == 0 {
-		s.out[at+"volume"], s.out[at+"fromImage"] = s.declare(name, name), "false"
+	if written && !filepath.IsLocal(name) {
+		s.note("%s becomes a volume of this project; unlike in Docker, another project that mounts it gets a volume of its own", name)
 	}
-	if len(found.content) > 0 {
+	if written || found.empty() {
+		s.out[at+"volume"], s.out[at+"fromImage"] = s.declare(name, name), "false"
+		s.set(at+"attributes", found.top()) // without any, the files would belong to the container's user
+	}
+	if !found.empty() {
 		key := s.mountFiles(at, config.Key(s.Namespace, nameOf(name)), name, found)
 		if written {
 			s.writable[key] = name
@@ -190,12 +187,35 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	}
 }
 
+// absoluteMark is the extension by which the loader's model says that the source of a mount was written as an absolute path.
+const absoluteMark = "x-starling-absolute"
+
+// markAbsolute marks the mounts of the loader's model, before all their paths become absolute.
+func markAbsolute(services map[string]any) {
+	for _, service := range services {
+		settings, _ := service.(map[string]any)
+		volumes, _ := settings["volumes"].([]any)
+		for _, v := range volumes {
+			if mount, ok := v.(map[string]any); ok {
+				source, _ := mount["source"].(string)
+				mount[absoluteMark] = filepath.IsAbs(source) || strings.HasPrefix(source, "~")
+			}
+		}
+	}
+}
+
+// onMachine reports whether a bind mount means a path of the machine. One that only $PWD or an include makes absolute doesn't.
+func (p *conversion) onMachine(v types.ServiceVolumeConfig) bool {
+	source := filepath.Clean(v.Source)
+	return v.Extensions[absoluteMark] == true && p.vars.absolute[source] && source != p.source.WorkingDir
+}
+
 // written reports whether any service may write to a path of the project.
 func (s *service) written(source, name string) (written bool) {
 	for _, other := range s.source.Services {
 		for _, v := range other.Volumes {
 			theirs := filepath.Clean(v.Source)
-			if v.Type != types.VolumeTypeBind || v.ReadOnly || s.vars.absolute[theirs] && theirs != s.source.WorkingDir {
+			if v.Type != types.VolumeTypeBind || v.ReadOnly || s.onMachine(v) {
 				continue
 			}
 			written = written || theirs == source
@@ -218,7 +238,13 @@ func (s *service) mountFiles(at string, key api.Key, origin string, f files) api
 	if s.job && !secret.Is(key) { // the hash of a secret would help to guess it
 		s.out[filesLabel] = api.Str(config.Version(fmt.Sprintf("%s%q", s.out[filesLabel], f.content)))
 	}
-	if f.needsArchive(key) {
+	archived, attributes := f.needsArchive(key), config.FormatAttributes(f.unusual())
+	if len(attributes) > mostFiles {
+		f.content[config.AttributesFile] = api.List(attributes...)
+	} else if len(attributes) > 0 {
+		s.out[at+"attributes"] = api.List(unique(append(attributes, s.out.Strings(at+"attributes")...))...)
+	}
+	if archived {
 		key = secret.Key(s.Namespace, nameOf(key.Name+"-zip"))
 		packed := config.Pack(f.content, take(&f.executable))
 		if len(packed) > secret.MaxValue {
@@ -229,6 +255,9 @@ func (s *service) mountFiles(at string, key api.Key, origin string, f files) api
 	group := "spec.files"
 	if secret.Is(key) {
 		group = secret.Values
+	}
+	if !f.empty() {
+		s.object(key, origin) // it may have only directories and links
 	}
 	for name, content := range f.content {
 		s.object(key, origin)[api.Child(group, name)] = api.Str(content)
@@ -263,86 +292,35 @@ func (s *service) mountValue(keyOf func(namespace, name string) api.Key, dir str
 	if use.Mode != nil && *use.Mode&0o111 != 0 {
 		f.executable = []string{f.single}
 	}
-	if use.UID+use.GID != "" || use.Mode != nil && *use.Mode&0o004 == 0 {
-		s.omit(field, "the file belongs to root, and every user of the container can read it")
+	if use.UID+use.GID != "" || use.Mode != nil {
+		s.own(field, use, &f)
 	}
 	s.mountFiles(s.mount(target, false), key, field, f)
 	d.Name, d.File, d.Environment, d.Content, d.External = "", "", "", "", false
 	s.rest(field, d)
 }
 
-// files is the content of a file or directory.
-type files struct {
-	content    map[string]string // by relative path
-	executable []string
-	single     string // its name, if it is a file
-	missing    bool
-	private    bool // it holds a private key or a .env file
-}
+// own gives a config or secret the mode and owner that a service asks for.
+func (s *service) own(field string, use types.FileReferenceConfig, f *files) {
+	if f.single == "" {
+		s.refuse(field, "a directory has no uid, gid or mode; set them on its files")
+		return
+	}
 
-const elsewhere = "put it into the image, or copy it to the machine and write its absolute path"
+	a := cmp.Or(f.attributes[f.single], host.Attributes{Mode: 0o444})
+	if use.Mode != nil {
+		a.Mode = fs.FileMode(*use.Mode).Perm()
+	}
 
-// needsArchive reports whether the files don't fit into the object as text, or their names into the spec of a pod.
-func (f files) needsArchive(key api.Key) bool {
-	const mostFiles, pathBytes = 100, 20
-	size := 0
-	for name, content := range f.content {
-		if !utf8.ValidString(content) || strings.Contains(content, "\x00") || secret.Is(key) && strings.Contains(name, "/") {
-			return true
-		}
-		size += pathBytes + len(name) + len(api.Str(content))
+	uid, badUser := strconv.ParseUint(cmp.Or(use.UID, strconv.Itoa(a.UID)), 10, 31)
+	gid, badGroup := strconv.ParseUint(cmp.Or(use.GID, strconv.Itoa(a.GID)), 10, 31)
+	if badUser != nil || badGroup != nil {
+		s.refuse(field, "write uid and gid as numbers")
 	}
-	return size > api.MaxSpec || len(f.content) > mostFiles
-}
 
-// read reads a file or directory. It notes one that a link puts outside of the project, since the files don't show that.
-func (s *service) read(source string) (files, error) {
-	real, err := filepath.EvalSymlinks(source)
-	if errors.Is(err, fs.ErrNotExist) {
-		return files{missing: true}, nil
-	} else if err != nil {
-		return files{}, err
+	a.UID, a.GID = int(uid), int(gid)
+	f.attributes = map[string]host.Attributes{f.single: a}
+	if a.Mode&0o100 == 0 {
+		f.executable = nil
 	}
-	project, _ := filepath.EvalSymlinks(s.source.WorkingDir)
-	if written, _ := filepath.Rel(s.source.WorkingDir, source); filepath.Join(project, written) != real {
-		s.note("%s leads to %s, which is stored in the cluster", written, real)
-	}
-	return readFiles(real)
-}
-
-// readFiles follows no link that leaves a directory. In Docker, such a link would lead to a file of the container.
-func readFiles(source string) (files, error) {
-	f, room := files{content: map[string]string{}}, int64(config.MaxUnpacked)
-	if info, err := os.Stat(source); err == nil && !info.IsDir() {
-		source, f.single = filepath.Split(source)
-	}
-	root, err := os.OpenRoot(source)
-	if err != nil {
-		return files{}, err
-	}
-	defer root.Close()
-	dir := root.FS()
-	err = fs.WalkDir(dir, cmp.Or(f.single, "."), func(name string, entry fs.DirEntry, walked error) error {
-		info, err := fs.Stat(dir, name)
-		if err := cmp.Or(walked, err); err != nil || entry.IsDir() || entry.Name() == ".gitkeep" {
-			return err
-		}
-		if !info.Mode().IsRegular() {
-			return fmt.Errorf("%s is not a regular file", name)
-		}
-		if room -= info.Size(); room < 0 || len(f.content) == config.MaxFiles {
-			return fmt.Errorf("it has more than %s or %d files", api.FormatBytes(config.MaxUnpacked), config.MaxFiles)
-		}
-		content, err := fs.ReadFile(dir, name)
-		f.content[name] = string(content)
-		if info.Mode()&0o100 != 0 {
-			f.executable = append(f.executable, name)
-		}
-		f.private = f.private || path.Ext(name) == ".env" || strings.HasPrefix(path.Base(name), ".env.") || bytes.Contains(content, []byte("PRIVATE KEY-----"))
-		return err
-	})
-	if err != nil {
-		return files{}, err
-	}
-	return f, nil
 }

@@ -140,23 +140,3 @@ func (s *service) names() []string {
 	}
 	return names
 }
-
-// separation reports the effects of networks that the cluster's single network lacks.
-func (s *service) separation() {
-	own := slices.Collect(maps.Keys(s.in.Networks))
-	for _, name := range own {
-		n := s.source.Networks[name]
-		if take(&n.External) {
-			s.note("networks.%s is external; services of other projects have names of the form SERVICE.PROJECT", name)
-		}
-		n.Name, n.Attachable, n.EnableIPv6 = "", false, nil
-		accept(&n.Driver, "bridge", "overlay")
-		place{s.conversion, "networks"}.rest(name, n)
-	}
-	for _, other := range s.source.Services {
-		shared := slices.ContainsFunc(own, func(name string) bool { _, ok := other.Networks[name]; return ok })
-		if !shared && len(own) > 0 && len(other.Networks) > 0 {
-			s.omit("networks", "services in other networks can reach this one; see `peer explain allow`")
-		}
-	}
-}

@@ -126,9 +126,11 @@ type conversion struct {
 	dir       string         // of the first file
 	source    *types.Project // never modified by the conversion of a service
 	vars      variables
-	origins   map[api.Key]string // the place in the files that each object comes from
-	published map[int]string     // services by port
-	awaiting  map[awaiting]bool  // nil until awaited needs it
+	origins   map[api.Key]string    // the place in the files that each object comes from
+	published map[int]string        // services by port
+	awaiting  map[awaiting]bool     // nil until awaited needs it
+	guests    map[string]api.Fields // by service; see hostOf
+	separated bool                  // see isSeparated
 	errs      []error
 	building  bool
 	builds    []Build
@@ -136,7 +138,7 @@ type conversion struct {
 
 func newConversion() *conversion {
 	project := &Project{Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}}
-	return &conversion{Project: project, origins: map[api.Key]string{}, published: map[int]string{}}
+	return &conversion{Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{}}
 }
 
 // objectsOf returns the objects that services which are not selected may have from an earlier apply.
@@ -145,6 +147,7 @@ func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 	for _, name := range names {
 		trial := newConversion()
 		trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
+		trial.separated = p.separated
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
 		s.convert()
 		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind depends on the selection
@@ -161,11 +164,13 @@ func (p *conversion) convert(without []string) error {
 	}
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
+	p.separated = isSeparated(p.source)
 	copied := p.source.WithServicesDisabled()
 	for _, name := range copied.ServiceNames() {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}
 		s.convert()
 	}
+	p.joinGuests()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)
 	}
@@ -215,13 +220,18 @@ func (p place) refuse(field, format string, args ...any) {
 
 // reasons explains some of the settings that are omitted.
 var reasons = map[string]string{
-	"dns":          "the address would lead elsewhere, so the pod uses the name servers of its machine",
-	"platform":     "each machine runs the image for its own processor",
-	"network_mode": "only containers of one pod share a network; see `peer explain pod`",
-	"pull_policy":  "a pod keeps its image until `peer restart` looks for a newer one",
+	"dns":         "the address would lead elsewhere, so the pod uses the name servers of its machine",
+	"platform":    "each machine runs the image for its own processor",
+	"pull_policy": "a pod keeps its image until `peer restart` looks for a newer one",
 }
 
-// rest omits all settings that remain in v.
+// isolating lists the settings of a service that may isolate it, and so are never omitted.
+var isolating = []string{"isolation", "network_mode", "runtime", "umask", "userns_mode"}
+
+// withoutIsolation is the remedy for a setting that isolates, and has no counterpart.
+const withoutIsolation = "remove the setting if the service may run without this protection"
+
+// rest omits all settings that remain in v, and refuses those that isolate.
 func (p place) rest(field string, v any) {
 	var plain any
 	raw, err := json.Marshal(v)
@@ -232,6 +242,8 @@ func (p place) rest(field string, v any) {
 		for name, value := range inner {
 			p.rest(strings.TrimPrefix(field+"."+name, "."), value)
 		}
+	} else if slices.Contains(isolating, field) && strings.HasPrefix(p.path, "services.") {
+		p.refuse(field, "%v has no counterpart here; %s", plain, withoutIsolation)
 	} else if plain != nil && string(raw) != "[]" {
 		p.omit(field, "%s", cmp.Or(reasons[field], "it has no counterpart"))
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,15 +26,26 @@ type service struct {
 	in  types.ServiceConfig
 	out api.Fields
 	job bool
+	// guest is true if it runs in the pod of another service. out then holds fields for [conversion.joinGuests].
+	guest bool
+	// routed lists the ports to which sites lead.
+	routed []int
 }
 
 func (s *service) convert() {
 	s.job = s.isJob(s.in)
-	s.out = s.object(s.workload(s.in), s.path)
+	s.guest = s.hostOf(s.in).Name != s.in.Name
+	if s.guest {
+		s.out = api.Fields{}
+		s.guests[s.in.Name] = s.out
+	} else {
+		s.out = s.object(s.workload(s.in), s.path)
+	}
 	s.in.Deploy = cmp.Or(s.in.Deploy, &types.DeployConfig{})
 	s.program()
 	s.environment()
 	s.isolation()
+	s.networkMode()
 	s.resources()
 	s.logging()
 	s.health()
@@ -60,7 +70,7 @@ func (s *service) set(path, value string) {
 // isJob reports whether a service is meant to end.
 func (p *conversion) isJob(s types.ServiceConfig) bool {
 	return p.awaited(s, types.ServiceConditionCompletedSuccessfully) || s.Deploy != nil && s.Deploy.Mode == "replicated-job" ||
-		s.Restart == types.RestartPolicyNo && !p.isServer(s)
+		(s.Restart == types.RestartPolicyNo && !p.isServer(s) && p.hostOf(s).Name == s.Name)
 }
 
 func (p *conversion) isServer(s types.ServiceConfig) bool {
@@ -83,6 +93,7 @@ func (p *conversion) awaited(s types.ServiceConfig, condition string) bool {
 }
 
 func (p *conversion) workload(s types.ServiceConfig) api.Key {
+	s = p.hostOf(s)
 	if p.isJob(s) {
 		return p.key("Job", s.Name)
 	}
@@ -94,8 +105,10 @@ func (s *service) program() {
 	image := cmp.Or(take(&in.Image), "localhost/"+s.Namespace+"-"+nameOf(in.Name)+":latest")
 	s.build(image)
 	s.set(app+"image", api.Str(image))
+	s.set(app+"defaults", api.Str(pod.DefaultsDocker))
 	if in.Entrypoint != nil && strings.Join(in.Entrypoint, "") == "" { // it removes the image's
 		in.Entrypoint = take(&in.Command)
+		s.set(app+"skipEntrypoint", api.Bool(len(in.Entrypoint) == 0))
 	}
 	s.set(app+"command", api.List(s.plain("entrypoint", take(&in.Entrypoint)...)...))
 	s.set(app+"args", api.List(s.plain("command", take(&in.Command)...)...))
@@ -104,6 +117,8 @@ func (s *service) program() {
 	s.set(app+"groups", api.List(take(&in.GroupAdd)...))
 	if runtime := in.Runtime; accept(&in.Runtime, "crun", "kata", "runc", "runsc", "youki") {
 		s.set("spec.runtime", api.Str(runtime))
+	} else if accept(&in.Runtime, "nvidia") { // unlike others, it isolates nothing
+		s.omit("runtime", "it has no counterpart")
 	}
 	if accept(&in.PullPolicy, types.PullPolicyAlways) {
 		s.set(app+"refresh", api.Time(time.Now()))
@@ -131,11 +146,17 @@ func (s *service) isolation() {
 			s.set(app+"security.setuid", "true")
 		case "seccomp:unconfined":
 			s.set(app+"security.anySyscall", "true")
-		default:
+		case "systempaths:unconfined", "writable-cgroups:true":
 			s.omit("security_opt", "%s has no counterpart", option)
+		default:
+			s.refuse("security_opt", "%s has no counterpart; %s", option, withoutIsolation)
 		}
 	}
 	accept(&in.Ipc, "private", "shareable") // the service that shares it gets the report
+	if accept(&in.Ipc, "none") {
+		s.tmpfs("/dev/shm", 0, "ro")
+	}
+	accept(&in.Cgroup, "private")
 	accept(&in.UserNSMode, "host")
 	accept(&in.Isolation, "default")
 	var devices, shared []string
@@ -153,7 +174,7 @@ func (s *service) isolation() {
 	s.set("spec.host", api.List(shared...))
 	for name, value := range take(&in.Sysctls) {
 		if strings.HasSuffix(name, ".disable_ipv6") && value != "0" {
-			s.omit("sysctls."+name, "pods reach each other over IPv6")
+			s.refuse("sysctls."+name, "pods reach each other over IPv6; %s", withoutIsolation)
 			continue
 		}
 		s.set(api.Child("spec.sysctls", name), api.Str(value))
@@ -229,11 +250,20 @@ func (s *service) health() {
 	}
 	s.set(at+"period", api.Duration(p.Period)) // the first probes follow sooner anyway, which start_interval asks for
 	s.set(at+"timeout", api.Duration(p.Timeout))
-	s.set(at+"failures", api.Int(p.StartFailures()))
-	if p.StartFailures() > p.Failures {
-		s.note("services.%s.healthcheck.start_period: unlike in Docker, it also counts later, so a service that breaks stays ready for %s",
-			s.in.Name, api.FormatDuration(time.Duration(p.StartFailures())*p.Period))
+	s.set(at+"failures", api.Int(p.Failures))
+	if p.StartPeriod > 0 {
+		s.set(at+"startPeriod", api.Duration(p.StartPeriod))
 	}
+
+	var inherited []string
+	for name, unset := range map[string]bool{
+		"period": value(h.Interval) == 0, "timeout": value(h.Timeout) == 0, "failures": value(h.Retries) == 0, "startPeriod": p.StartPeriod == 0,
+	} {
+		if unset {
+			inherited = append(inherited, name)
+		}
+	}
+	s.set(at+"inherit", api.List(unique(inherited)...))
 }
 
 func (s *service) restarts() {
@@ -271,6 +301,9 @@ func (s *service) dependencies() {
 		if !ok {
 			continue // it is optional, and its profile is off
 		}
+		if s.workload(other) == s.workload(s.in) {
+			continue // see networkMode
+		}
 		keys = append(keys, s.workload(other).String())
 		linked := slices.ContainsFunc(s.in.Links, func(l string) bool { return strings.HasPrefix(l+":", name+":") })
 		if on.Restart && !linked { // the loader sets it for links
@@ -306,17 +339,5 @@ func (s *service) replicas() {
 		s.out["spec.surge"] = api.Int(atOnce)
 	} else {
 		s.out["spec.surge"], s.out["spec.unavailable"] = "0", api.Int(atOnce)
-	}
-}
-
-var labelConstraint = regexp.MustCompile(`^node\.labels\.([^\s=]+)\s*==\s*(.+)$`)
-
-func (s *service) placement() {
-	for _, c := range take(&s.in.Deploy.Placement.Constraints) {
-		if m := labelConstraint.FindStringSubmatch(c); m != nil {
-			s.set(api.Child("spec.require", m[1]), api.Str(m[2]))
-		} else {
-			s.omit("deploy.placement.constraints", "%s is not of the form node.labels.NAME == VALUE", c)
-		}
 	}
 }

@@ -106,6 +106,7 @@ func (s *service) route(name, prefix string, port int, tls bool) {
 		site[at+".path"] = api.Str(prefix)
 	}
 	site["spec.hosts"], site[at+".to"] = api.List(name), api.Str(nameOf(s.in.Name)+":"+s.listen(port))
+	s.routed = append(s.routed, port)
 	if email := s.source.Environment["ACME_EMAIL"]; tls && email != "" {
 		site["spec.tls.acme.email"] = api.Str(email)
 	} else if tls {

@@ -159,7 +159,7 @@ func (t *tail) String() string {
 func probeExec(runtime *oci.Runtime) func(context.Context, string, string, []string) (uint32, string, error) {
 	return func(ctx context.Context, podID, container string, args []string) (uint32, string, error) {
 		out := &tail{}
-		code, err := runtime.Exec(ctx, podID, container, oci.ExecSpec{Args: args, Stdout: out, Stderr: out})
+		code, err := runtime.Exec(ctx, podID, container, oci.ExecSpec{Args: args, Stdout: out, Stderr: out, KillChildren: true})
 		return code, out.String(), err
 	}
 }

@@ -128,7 +128,7 @@ func watchesOf(o *lifecycle.Object) (list []watch) {
 
 // watch probes one run of a container until the context ends or the container is condemned.
 func (p *prober) watch(ctx context.Context, w watch) {
-	for slices.ContainsFunc(w.probes, func(probe pod.Probe) bool { return probe.Image != "" }) {
+	for slices.ContainsFunc(w.probes, func(probe pod.Probe) bool { return probe.Image != "" || len(probe.Inherit) > 0 }) {
 		d, err := p.declared(ctx, w.runtimeID)
 		if err == nil {
 			for i, probe := range w.probes {

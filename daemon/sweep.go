@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/peer"
@@ -46,7 +47,7 @@ func (d *Daemon) sweepOnce(ctx context.Context) (map[string]lifecycle.Reservatio
 	if err := errors.Join(d.runtime.Sweep(ctx, holds("container")), datadir.Of(d.cfg.Namespace).Sweep(holds("data"))); err != nil {
 		return nil, err
 	}
-	if err := d.volumes.Sweep(holds("container")); err != nil {
+	if err := errors.Join(d.volumes.Sweep(holds("container")), d.runtime.SweepImageVolumes(holds(pod.StepImageVolumes))); err != nil {
 		return nil, err
 	}
 	gone, err := d.network.Sweep(ctx, holds("network"))

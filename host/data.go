@@ -35,4 +35,6 @@ type Content struct {
 	Env        map[string]string
 	Mounts     map[string]map[string]string // files by mount and name
 	Executable map[string][]string          // names of files by mount
+	// Attributes holds those that differ from the defaults, by mount and name. They add directories and links.
+	Attributes map[string]map[string]Attributes
 }

@@ -118,6 +118,8 @@ type ContainerSpec struct {
 	Ports     map[string]uint16 // by name
 	Logs      int64             // bytes of output to keep; 0: the runtime's default
 	Isolation Isolation
+	// SkipEntrypoint runs Args, or the image's arguments, without the image's entrypoint.
+	SkipEntrypoint bool
 }
 
 // Mount binds a directory of the machine into a container.
@@ -128,6 +130,10 @@ type Mount struct {
 	FromImage bool
 	// Files is a directory whose new and changed files are copied into Source. If File names one, only it is mounted.
 	Files, File string
+	// Exact copies Files with their own owners. Otherwise they belong to the container's user.
+	Exact bool
+	// Root is the mode and owner that a new Source gets, unless the image has a directory for it. Optional.
+	Root Attributes
 }
 
 // ContainerStatus is the state of a container after Ensure. It has only facts that stay true while

@@ -13,10 +13,11 @@ type Inspector interface {
 	Declared(ctx context.Context, id string) (Declared, error)
 }
 
-// Declared holds an image's VOLUME and HEALTHCHECK, in the form of its configuration.
+// Declared holds an image's VOLUME, HEALTHCHECK and EXPOSE, in the form of its configuration.
 type Declared struct {
-	Volumes     map[string]struct{}
-	Healthcheck Healthcheck
+	Volumes      map[string]struct{}
+	Healthcheck  Healthcheck
+	ExposedPorts map[string]struct{} // as in 80/tcp
 }
 
 // Healthcheck is a check as Docker describes it. Zero values stand for Docker's defaults.

@@ -21,6 +21,12 @@ type Isolation struct {
 	// Reaper puts a first process in front of the program. Stdin, one of the Stdin constants, implies it.
 	Reaper bool   `json:",omitempty"`
 	Stdin  string `json:",omitempty"`
+	// NoNetwork gives the container a network of its own, with only a loopback interface.
+	NoNetwork bool `json:",omitempty"`
+	// TmpfsOptions holds further options of the mounts in Tmpfs, such as noexec, by path.
+	TmpfsOptions map[string][]string `json:",omitempty"`
+	// DockerDefaults raises the soft limit of open files, and keeps the image's volumes; see [ImageVolumes].
+	DockerDefaults bool `json:",omitempty"`
 }
 
 // Values of Isolation.Stdin.

@@ -118,8 +118,8 @@ func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec ho
 }
 
 // examine completes the records of generations. It settles those that have ended, and
-// checks that running ones are in the pod's current network namespace.
-func (c *Containers) examine(ctx context.Context, pod host.PodSandbox, have []record) ([]record, error) {
+// checks that running ones are in the current network namespace at the path netns.
+func (c *Containers) examine(ctx context.Context, netns string, have []record) ([]record, error) {
 	for n := range have {
 		switch have[n].Phase {
 		case phaseStopped:
@@ -129,10 +129,18 @@ func (c *Containers) examine(ctx context.Context, pod host.PodSandbox, have []re
 			}
 			have[n] = settled
 		case phaseRunning, phaseCreated:
-			have[n].Stale = elsewhere(have[n].PID, pod.NetNS)
+			have[n].Stale = elsewhere(have[n].PID, netns)
 		}
 	}
 	return have, nil
+}
+
+// networkOf returns the path of the network namespace that a container joins, or "".
+func networkOf(pod host.PodSandbox, spec host.ContainerSpec) string {
+	if spec.Isolation.NoNetwork {
+		return ""
+	}
+	return pod.NetNS
 }
 
 // elsewhere reports whether a process is in another network namespace than the one at path.

@@ -58,6 +58,12 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 	if err := os.MkdirAll(c.logDir(pod.ID, spec.Name), 0o755); err != nil {
 		return nil, fmt.Errorf("make the container's log directory: %w", err)
 	}
+	volumes, err := c.imageVolumes(ctx, pod.ID, spec, image)
+	if err != nil {
+		return nil, err
+	}
+	spec.Mounts = append(volumes, spec.Mounts...)
+	pod.NetNS = networkOf(pod, spec)
 	container, err := c.define(ctx, pod, spec, rec, image)
 	if err != nil {
 		return nil, err

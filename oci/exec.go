@@ -17,6 +17,7 @@ import (
 	specs "github.com/opencontainers/runtime-spec/specs-go"
 
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/oci/users"
 )
 
 // ExecSpec describes a command to run in a running container.
@@ -29,6 +30,11 @@ type ExecSpec struct {
 	Stdout, Stderr io.Writer // nil drops the output
 	// Resize delivers the terminal's size, at the start and after each change; may be nil.
 	Resize <-chan TerminalSize
+	// User, as USER or USER:GROUP, and WorkDir replace the container's. Env adds variables, as NAME=value. All are optional.
+	User, WorkDir string
+	Env           []string
+	// KillChildren makes the end of the context also kill the processes that the command has started.
+	KillChildren bool
 }
 
 // TerminalSize is a terminal's size in characters.
@@ -59,6 +65,11 @@ func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec)
 	if err != nil {
 		return 0, r.execFailure(container, e, err)
 	}
+	if e.User != "" {
+		if spec.Process.User, err = users.Lookup(task.Pid(), e.User); err != nil {
+			return 0, r.execFailure(container, e, err)
+		}
+	}
 	pipes, err := datadir.Of(r.cfg.Namespace).Pipes()
 	if err != nil {
 		return 0, r.execFailure(container, e, err)
@@ -80,7 +91,11 @@ func (r *Runtime) Exec(ctx context.Context, podID, container string, e ExecSpec)
 	if err := process.Start(starting); err != nil {
 		return 0, r.execFailure(container, e, err)
 	}
-	return r.attend(inside, process, e, stdin, ended)
+	code, err := r.attend(inside, process, e, stdin, ended)
+	if err != nil && e.KillChildren {
+		killSession(process.Pid(), task.Pid())
+	}
+	return code, err
 }
 
 // Signal sends a signal to a container's program, if it runs.
@@ -113,8 +128,15 @@ func processSpec(own *specs.Process, e ExecSpec) *specs.Process {
 	process := *own
 	process.Args = e.Args
 	process.Terminal = e.TTY
+	process.Cwd = cmp.Or(e.WorkDir, own.Cwd)
+	process.Env = slices.Clone(own.Env)
 	if e.TTY && !slices.ContainsFunc(own.Env, func(v string) bool { return strings.HasPrefix(v, "TERM=") }) {
-		process.Env = append(slices.Clone(own.Env), "TERM=xterm")
+		process.Env = append(process.Env, "TERM=xterm")
+	}
+	for _, variable := range e.Env {
+		name, _, _ := strings.Cut(variable, "=")
+		process.Env = slices.DeleteFunc(process.Env, func(old string) bool { return strings.HasPrefix(old, name+"=") })
+		process.Env = append(process.Env, variable)
 	}
 	return &process
 }

@@ -33,6 +33,8 @@ type hashed struct {
 	Runtime   string            `json:"runtime,omitempty"`
 	Logs      int64             `json:"logs,omitempty"`
 	Isolation host.Isolation    `json:"isolation,omitzero"`
+
+	SkipEntrypoint bool `json:"skipEntrypoint,omitempty"`
 }
 
 type hashedMount struct {
@@ -40,6 +42,8 @@ type hashedMount struct {
 	Target   string `json:"target"`
 	ReadOnly bool   `json:"readonly,omitempty"`
 	Files    string `json:"files,omitempty"`
+
+	Root host.Attributes `json:"root,omitzero"`
 }
 
 // specHash returns the hash that identifies a container's spec within its pod.
@@ -49,12 +53,13 @@ func specHash(pod host.PodSandbox, spec host.ContainerSpec) string {
 		Image: spec.Digest, Command: spec.Command, Args: spec.Args, Env: spec.Env, EnvFile: spec.EnvFile,
 		WorkDir: spec.WorkDir, User: spec.User, CPU: spec.CPU, Memory: spec.Memory, Disk: spec.Disk,
 		Procs: spec.Processes, Runtime: spec.Runtime, Logs: spec.Logs, Isolation: spec.Isolation,
+		SkipEntrypoint: spec.SkipEntrypoint,
 	}
 	if h.Image == "" {
 		h.Image = spec.Image
 	}
 	for _, m := range spec.Mounts {
-		h.Mounts = append(h.Mounts, hashedMount{m.Source, m.Target, m.ReadOnly, m.Files})
+		h.Mounts = append(h.Mounts, hashedMount{m.Source, m.Target, m.ReadOnly, m.Files, m.Root})
 	}
 	text, err := json.Marshal(h)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 func (c *Containers) ensureInOrder(ctx context.Context, pod host.PodSandbox, specs []host.ContainerSpec, have map[string][]record) (all []host.ContainerStatus, err error) {
 	roles, exits := map[string][]host.ContainerSpec{}, map[string]*exitLabel{}
 	for _, s := range specs {
-		if have[s.Name], err = c.examine(ctx, pod, have[s.Name]); err != nil {
+		if have[s.Name], err = c.examine(ctx, networkOf(pod, s), have[s.Name]); err != nil {
 			return nil, err
 		}
 		roles[s.Role], exits[s.Name] = append(roles[s.Role], s), decide(specHash(pod, s), s.Restart, have[s.Name]).exited

@@ -80,11 +80,12 @@ func holds(path, content string) bool {
 }
 
 // etcMounts mounts the pod's files into a container, except where the container has its own
-// mount.
-func (r *Runtime) etcMounts(pod host.PodSandbox, own []host.Mount) []specs.Mount {
-	taken := map[string]bool{"/etc": false}
-	for _, m := range own {
-		taken[filepath.Clean(m.Target)] = true
+// mount. With Docker's defaults, they also lie on top of a writable /etc, and are read-only if the image's files are.
+func (r *Runtime) etcMounts(pod host.PodSandbox, spec host.ContainerSpec) []specs.Mount {
+	taken := map[string]bool{}
+	for _, m := range spec.Mounts {
+		target := filepath.Clean(m.Target)
+		taken[target] = target != "/etc" || m.ReadOnly || !spec.Isolation.DockerDefaults
 	}
 	var mounts []specs.Mount
 	for _, name := range []string{"hostname", "hosts", "resolv.conf"} {
@@ -92,7 +93,7 @@ func (r *Runtime) etcMounts(pod host.PodSandbox, own []host.Mount) []specs.Mount
 		if taken[target] || taken["/etc"] {
 			continue
 		}
-		mounts = append(mounts, bind(filepath.Join(r.etcDir(pod.ID), name), target, false))
+		mounts = append(mounts, bind(filepath.Join(r.etcDir(pod.ID), name), target, spec.Isolation.DockerDefaults && spec.Isolation.ReadOnly))
 	}
 	return mounts
 }

@@ -3,10 +3,13 @@ package oci
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/core/containers"
@@ -26,14 +29,17 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	options := []oci.SpecOpts{
 		users.With(image, spec),
 		oci.WithEnv(environment(pod, spec)),
+		withPath,
 		oci.WithHostname(pod.Hostname),
 		oci.WithCgroup(rec.cgroup(r.cfg.Namespace)),
-		oci.WithMounts(r.etcMounts(pod, spec.Mounts)),
+		oci.WithMounts(r.etcMounts(pod, spec)),
 		oci.WithMounts(ownMounts(spec)),
 		withResources(spec),
 	}
 	if len(spec.Command) > 0 {
 		options = append(options, oci.WithProcessArgs(slices.Concat(spec.Command, spec.Args)...))
+	} else if spec.SkipEntrypoint {
+		options = append(options, withoutEntrypoint(image))
 	}
 	if i := spec.Isolation; i.Reaper || i.Stdin != "" {
 		options = append(options, withReaper(r.cfg.LoggerPath, i.Stdin))
@@ -44,10 +50,34 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if spec.WorkDir != "" {
 		options = append(options, oci.WithProcessCwd(spec.WorkDir))
 	}
-	if pod.NetNS != "" {
+	if pod.NetNS != "" || spec.Isolation.NoNetwork {
 		options = append(options, withNetwork(pod.NetNS))
 	}
 	return append(options, confine.With(spec.Isolation))
+}
+
+// withPath adds the usual PATH if neither the image nor the spec sets one.
+func withPath(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+	if !slices.ContainsFunc(s.Process.Env, func(v string) bool { return strings.HasPrefix(v, "PATH=") }) {
+		s.Process.Env = append(s.Process.Env, "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
+	}
+	return nil
+}
+
+// withoutEntrypoint removes the image's entrypoint from the beginning of the arguments.
+func withoutEntrypoint(image containerd.Image) oci.SpecOpts {
+	return func(ctx context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+		file, err := image.Spec(ctx)
+		if err != nil {
+			return fmt.Errorf("read the image's entrypoint: %w", err)
+		}
+
+		s.Process.Args = s.Process.Args[len(file.Config.Entrypoint):]
+		if len(s.Process.Args) == 0 {
+			return errors.New("without its entrypoint, the image has nothing to run; write a command")
+		}
+		return nil
+	}
 }
 
 // withReaper makes the peer's program, which is linked statically, the container's first process.
@@ -100,7 +130,7 @@ func withResources(spec host.ContainerSpec) oci.SpecOpts {
 	}
 }
 
-// withNetwork joins the pod's network namespace. Low ports and ping need no privilege
+// withNetwork joins the pod's network namespace, or a new one if path is empty. Low ports and ping need no privilege
 // there, because the namespace belongs to the pod.
 func withNetwork(path string) oci.SpecOpts {
 	return oci.Compose(

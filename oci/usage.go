@@ -69,8 +69,8 @@ type Layer struct {
 type Files struct{ Bytes, Inodes int64 }
 
 // Layers measures the files that the running containers have written to their own file
-// systems, and to those in /etc that the containers of a pod share. It has to walk through
-// all of them.
+// systems, to their images' volumes, and to those in /etc that the containers of a pod share.
+// It has to walk through all of them.
 func (r *Runtime) Layers(ctx context.Context) ([]Layer, error) {
 	ctx = r.in(ctx)
 	all, err := r.allRecords(ctx)
@@ -93,7 +93,12 @@ func (r *Runtime) Layers(ctx context.Context) ([]Layer, error) {
 		if err != nil {
 			return nil, fmt.Errorf("measure the files of pod %s in /etc: %w", rec.PodName, err)
 		}
-		list = append(list, Layer{rec.PodID, rec.PodNamespace, rec.PodName, rec.Container, Files{use.Size + etc.Bytes, use.Inodes + etc.Inodes}})
+		kept, err := DiskUse(ctx, r.imageVolumesDir(rec.PodID, rec.Container))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("measure the image's volumes of pod %s: %w", rec.PodName, err)
+		}
+		all := Files{use.Size + etc.Bytes + kept.Bytes, use.Inodes + etc.Inodes + kept.Inodes}
+		list = append(list, Layer{rec.PodID, rec.PodNamespace, rec.PodName, rec.Container, all})
 	}
 	return list, nil
 }

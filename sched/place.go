@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -37,6 +36,7 @@ type Need struct {
 	CPU, Memory int64
 	Ports       []uint16 // host ports, sorted
 	Require     map[string]string
+	Exclude     map[string][]string // values that a label must not have
 	// Previous is the pod's current machine. The pod stays there if it fits.
 	Previous string
 	// Prefer is a machine that comes even before that. Optional.
@@ -180,14 +180,8 @@ func refuse(need Need, m *Machine) string {
 	if m.Fault != "" && m.Name != need.Previous {
 		return m.Fault
 	}
-	for _, k := range slices.Sorted(maps.Keys(need.Require)) {
-		want := need.Require[k]
-		switch have, ok := m.Labels[k]; {
-		case !ok:
-			return fmt.Sprintf("has no label %s (needs %s=%s)", k, k, want)
-		case have != want:
-			return fmt.Sprintf("has %s=%s (needs %s=%s)", k, have, k, want)
-		}
+	if why := m.Mismatch(need.Require, need.Exclude); why != "" {
+		return why
 	}
 	if why := Short(need.CPU, need.Memory, m.CPU-m.UsedCPU, m.Memory-m.UsedMemory, m.CPU, m.Memory); why != "" {
 		return why

@@ -172,6 +172,7 @@ func (s *Server) execHere(ctx context.Context, p place, start *apiv1.ExecStart, 
 	out := &execWriter{stream: stream}
 	code, err := s.cfg.Runtime.Exec(ctx, p.id, p.container, oci.ExecSpec{
 		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize,
+		User: start.GetUser(), WorkDir: start.GetWorkdir(), Env: start.GetEnv(),
 		Stdout: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stdout: b}) }),
 		Stderr: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stderr: b}) }),
 	})

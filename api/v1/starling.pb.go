@@ -3371,12 +3371,16 @@ func (x *ExecInput) GetResize() *TerminalSize {
 }
 
 type ExecStart struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Container     string                 `protobuf:"bytes,2,opt,name=container,proto3" json:"container,omitempty"`
-	Args          []string               `protobuf:"bytes,3,rep,name=args,proto3" json:"args,omitempty"`
-	Tty           bool                   `protobuf:"varint,4,opt,name=tty,proto3" json:"tty,omitempty"`
-	Size          *TerminalSize          `protobuf:"bytes,5,opt,name=size,proto3" json:"size,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Key       *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Container string                 `protobuf:"bytes,2,opt,name=container,proto3" json:"container,omitempty"`
+	Args      []string               `protobuf:"bytes,3,rep,name=args,proto3" json:"args,omitempty"`
+	Tty       bool                   `protobuf:"varint,4,opt,name=tty,proto3" json:"tty,omitempty"`
+	Size      *TerminalSize          `protobuf:"bytes,5,opt,name=size,proto3" json:"size,omitempty"`
+	// The peers of version 0.1.0 ignore the following.
+	User          string   `protobuf:"bytes,6,opt,name=user,proto3" json:"user,omitempty"`       // USER or USER:GROUP; by default, the container's
+	Workdir       string   `protobuf:"bytes,7,opt,name=workdir,proto3" json:"workdir,omitempty"` // by default, the container's
+	Env           []string `protobuf:"bytes,8,rep,name=env,proto3" json:"env,omitempty"`         // further variables, as NAME=value
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3442,6 +3446,27 @@ func (x *ExecStart) GetTty() bool {
 func (x *ExecStart) GetSize() *TerminalSize {
 	if x != nil {
 		return x.Size
+	}
+	return nil
+}
+
+func (x *ExecStart) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *ExecStart) GetWorkdir() string {
+	if x != nil {
+		return x.Workdir
+	}
+	return ""
+}
+
+func (x *ExecStart) GetEnv() []string {
+	if x != nil {
+		return x.Env
 	}
 	return nil
 }
@@ -7178,13 +7203,16 @@ const file_starling_proto_rawDesc = "" +
 	"\x05stdin\x18\x02 \x01(\fR\x05stdin\x12\x1f\n" +
 	"\vclose_stdin\x18\x03 \x01(\bR\n" +
 	"closeStdin\x121\n" +
-	"\x06resize\x18\x04 \x01(\v2\x19.starling.v1.TerminalSizeR\x06resize\"\xa2\x01\n" +
+	"\x06resize\x18\x04 \x01(\v2\x19.starling.v1.TerminalSizeR\x06resize\"\xe2\x01\n" +
 	"\tExecStart\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x12\n" +
 	"\x04args\x18\x03 \x03(\tR\x04args\x12\x10\n" +
 	"\x03tty\x18\x04 \x01(\bR\x03tty\x12-\n" +
-	"\x04size\x18\x05 \x01(\v2\x19.starling.v1.TerminalSizeR\x04size\"w\n" +
+	"\x04size\x18\x05 \x01(\v2\x19.starling.v1.TerminalSizeR\x04size\x12\x12\n" +
+	"\x04user\x18\x06 \x01(\tR\x04user\x12\x18\n" +
+	"\aworkdir\x18\a \x01(\tR\aworkdir\x12\x10\n" +
+	"\x03env\x18\b \x03(\tR\x03env\"w\n" +
 	"\tCopyStart\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x12\n" +

@@ -36,7 +36,7 @@ func copyCommand(c *cli) *cobra.Command {
 			if in {
 				object, start.Path, start.Write = toObject, toPath, true
 			}
-			key, err := c.onePod(cmd.Context(), []string{object})
+			key, err := c.onePod(cmd.Context(), []string{object}, &start.Container)
 			if err != nil {
 				return err
 			}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path"
 	"strings"
 	"sync"
 
@@ -14,6 +16,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds/features"
 )
 
 func execCommand(c *cli) *cobra.Command {
@@ -22,11 +25,14 @@ func execCommand(c *cli) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "exec [-it] OBJ -- COMMAND", Short: "Run a command in a container",
 		Long:              "Run a command in a container, on any machine of the cluster, and exit with its exit code. For a deployment,\nthe command runs in one of its pods.",
-		Example:           "  peer exec -it web -- /bin/sh\n  peer exec web -- cat /etc/hosts",
+		Example:           "  peer exec -it web -- /bin/sh\n  peer exec -u postgres -e PGDATABASE=shop db -- psql -c 'select 1'",
 		Args:              execArgs,
 		ValidArgsFunction: c.completeObject,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if start.Key, err = c.onePod(cmd.Context(), args[:1]); err != nil {
+			if start.Key, err = c.onePod(cmd.Context(), args[:1], &start.Container); err != nil {
+				return err
+			}
+			if err := c.completeExec(cmd.Context(), start); err != nil {
 				return err
 			}
 			start.Args = args[1:]
@@ -36,7 +42,42 @@ func execCommand(c *cli) *cobra.Command {
 	cmd.Flags().StringVarP(&start.Container, "container", "c", "", "the container, if the pod has several")
 	cmd.Flags().BoolVarP(&stdin, "stdin", "i", false, "pass the standard input to the command")
 	cmd.Flags().BoolVarP(&start.Tty, "tty", "t", false, "allocate a terminal")
+	cmd.Flags().StringVarP(&start.User, "user", "u", "", "run as `USER` or USER:GROUP, by name or number (default: the container's)")
+	cmd.Flags().StringVarP(&start.Workdir, "workdir", "w", "", "run in this `DIRECTORY` (default: the container's)")
+	cmd.Flags().StringArrayVarP(&start.Env, "env", "e", nil, "set a variable as `NAME=VALUE`; NAME alone passes on its value here")
 	return cmd
+}
+
+// completeExec checks the user, directory and variables of a command, and adds the values of variables that have none.
+func (c *cli) completeExec(ctx context.Context, start *apiv1.ExecStart) error {
+	if dir := start.GetWorkdir(); dir != "" && !path.IsAbs(dir) {
+		return fmt.Errorf("--workdir: %q is not an absolute path", dir)
+	}
+
+	var env []string
+	for _, variable := range start.GetEnv() {
+		name, _, hasValue := strings.Cut(variable, "=")
+		if name == "" {
+			return errors.New("--env: a variable has no name; write NAME=VALUE")
+		}
+		if hasValue {
+			env = append(env, variable)
+		} else if value, set := os.LookupEnv(name); set {
+			env = append(env, name+"="+value)
+		}
+	}
+	start.Env = env
+
+	if start.GetUser() == "" && start.GetWorkdir() == "" && len(env) == 0 {
+		return nil
+	}
+	machines, err := c.peer().Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	for _, m := range machines.GetObjects() {
+		if features.Lacks(m.GetStatus(), features.Docker) && !m.GetDeleting() { // it would run the command without them
+			return fmt.Errorf("the peer of %s is too old for --user, --workdir and --env; run `peer upgrade`", m.GetKey().GetName())
+		}
+	}
+	return err
 }
 
 func execArgs(cmd *cobra.Command, args []string) error {

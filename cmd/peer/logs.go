@@ -38,7 +38,7 @@ func logsCommand(c *cli) *cobra.Command {
 			if all {
 				return c.allLogs(cmd.Context(), args, req, stamps)
 			}
-			if req.Key, err = c.onePod(cmd.Context(), args); err != nil {
+			if req.Key, err = c.onePod(cmd.Context(), args, &req.Container); err != nil {
 				return err
 			}
 			return c.logs(cmd.Context(), req, func(l *apiv1.LogLine) {
@@ -97,7 +97,7 @@ func (c *cli) receiveLogs(ctx context.Context, req *apiv1.LogsRequest, each func
 
 // allLogs prints the output of an object's current pods. It fails at the end if it lacks the output of a pod that has run.
 func (c *cli) allLogs(ctx context.Context, args []string, req *apiv1.LogsRequest, stamps bool) error {
-	key, err := c.oneObject(ctx, args)
+	key, err := c.oneWorkload(ctx, args, &req.Container)
 	if err != nil {
 		return err
 	}

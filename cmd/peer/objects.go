@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds"
 )
 
@@ -29,9 +31,10 @@ func (c *cli) oneObject(ctx context.Context, args []string) (*apiv1.Key, error) 
 	return client.KeyTo(key), nil
 }
 
-// onePod is like oneObject, but for a deployment it returns one of its pods, if possible a ready one.
-func (c *cli) onePod(ctx context.Context, args []string) (*apiv1.Key, error) {
-	key, err := c.oneObject(ctx, args)
+// onePod is like oneObject, but for a deployment it returns one of its pods, if possible a ready one. For a Compose
+// service that shares a pod, it also chooses the container, unless that is set.
+func (c *cli) onePod(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
+	key, err := c.oneWorkload(ctx, args, container)
 	if err != nil || kinds.Catalog().Table(key.GetKind()).HasContainers {
 		return key, err
 	}
@@ -44,6 +47,25 @@ func (c *cli) onePod(ctx context.Context, args []string) (*apiv1.Key, error) {
 		c.say("%s has %d pods; this is %s", client.KeyOf(key), of, client.KeyOf(pod))
 	}
 	return pod, nil
+}
+
+// oneWorkload is like oneObject, but also finds the Compose services that share a deployment, and chooses their container.
+func (c *cli) oneWorkload(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
+	key, err := c.oneObject(ctx, args)
+	named := client.KeyOf(key)
+	if err != nil { // it may be PROJECT/SERVICE
+		named, _ = kinds.Catalog().ParseKey("deployment/" + strings.Join(args, "/"))
+	}
+	if kinds.Catalog().Table(named.Kind).Children == "" {
+		return key, err
+	}
+
+	shared, own := compose.SharedPod(ctx, c.peer(), named)
+	if own == "" {
+		return key, err
+	}
+	*container = cmp.Or(*container, own)
+	return client.KeyTo(shared), nil
 }
 
 // anyObject is like oneObject, but without arguments it returns an empty key, which means all objects.

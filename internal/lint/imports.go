@@ -26,7 +26,10 @@ var (
 	wire     = []string{"connectrpc.com/connect", "google.golang.org/protobuf"}
 	kernel   = append([]string{"github.com/google/nftables", "github.com/vishvananda/netlink", "github.com/vishvananda/netns", "github.com/mdlayher/ndp", "github.com/mdlayher/netlink", "github.com/cilium/ebpf", "golang.zx2c4.com/wireguard", "golang.org/x/net"}, system...)
 	registry = []string{"github.com/google/go-containerregistry"}
-	runtimes = append([]string{"github.com/containerd", "github.com/moby/sys/signal", "github.com/opencontainers", "github.com/distribution/reference", "github.com/sirupsen/logrus"}, system...)
+	runtimes = append([]string{
+		"github.com/containerd", "github.com/moby/sys/signal", "github.com/moby/sys/user", "github.com/opencontainers",
+		"github.com/distribution/reference", "github.com/sirupsen/logrus",
+	}, system...)
 )
 
 // Rules returns the import rules of all packages. Imports that they don't list are forbidden.
@@ -147,7 +150,7 @@ func fileRules() []Rule {
 			Libraries: append([]string{"go.yaml.in/yaml/v4"}, wire...),
 		},
 		{
-			Of: "compose", Own: []string{"api", "api/v1", "client", "host", "internal/envfile", "internal/textfile", "kinds/..."},
+			Of: "compose", Own: []string{"api", "api/v1", "client", "host", "internal/envfile", "internal/textfile", "kinds/...", "sched"},
 			Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
 		},
 		{Of: "internal/textfile"},

@@ -122,10 +122,7 @@ func deriveMachines(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields)
 	v.Follow(api.Key{Kind: "Machine"})
 	silent := 0
 	for _, m := range v.Objects("Machine") {
-		lacks := func(label string) bool {
-			return m.Fields[api.Child("spec.labels", label)] != o.Fields[api.Child("spec.require", label)]
-		}
-		if !v.Belongs(m.Key.Name) || m.Fields.String("lifecycle.target") == api.TargetDrained || slices.ContainsFunc(o.Fields.Keys("spec.require"), lacks) {
+		if !v.Belongs(m.Key.Name) || m.Fields.String("lifecycle.target") == api.TargetDrained || !pod.Suits(m, o.Fields) {
 			continue
 		}
 		fields[fmt.Sprint("machines.", len(names))], names = api.Str(m.Key.Name), append(names, m.Key.Name)

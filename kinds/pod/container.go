@@ -32,11 +32,13 @@ func container() lifecycle.Loop {
 				"spec.containers.*.security", "spec.containers.*.groups", "spec.containers.*.devices", "spec.containers.*.ulimits",
 				"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin", "spec.host", "spec.sysctls", "spec.hostname", "spec.extraHosts",
 				"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
+				fieldDefaults, "spec.containers.*.skipEntrypoint",
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
 			},
 			Outputs: []string{
 				"status.containers", "status.running", "status.fence", "status.mounted", "status.setting", "status.confidential", fieldApplied,
+				fieldExposed,
 			},
 			Timeout: 2 * time.Minute,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: time.Minute},
@@ -79,6 +81,9 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		return nil, err
 	}
 	out := report(ctx, h, in, statuses)
+	if err := reportExposed(ctx, h, in.Fields, statuses, out); err != nil {
+		return nil, err
+	}
 	if fence != "" {
 		out["status.fence"] = fence
 	}
@@ -135,6 +140,9 @@ func started(in lifecycle.Inputs) lifecycle.Outputs {
 	for _, name := range in.Fields.Keys("spec.containers") {
 		at := api.Child("status.containers", name)
 		exit := at + ".exit"
+		if port, ok := in.Previous[api.Child(fieldExposed, name)]; ok {
+			out[api.Child(fieldExposed, name)] = port
+		}
 		for path, v := range in.Previous {
 			if api.Below(path, at) && (path != exit || roleOf(in.Fields, name) == host.RoleInit) {
 				out[path] = v
@@ -186,6 +194,7 @@ func containerSpec(f api.Fields, name string) host.ContainerSpec {
 		CPU: f.CPU(at + "resources.cpu"), Memory: f.Bytes(at + "resources.memory"), Processes: f.Int(at + "resources.processes"),
 		Role: roleOf(f, name), Restart: Restart(f, name), Runtime: f.String("spec.runtime"), Logs: f.Bytes(at + "resources.logs"), Isolation: isolation(f, name),
 		Disk: f.Bytes(at + "resources.disk"), Env: map[string]string{}, Ports: map[string]uint16{},
+		SkipEntrypoint: f.Bool(at + "skipEntrypoint"),
 	}
 	for _, k := range f.Keys(at + "env") {
 		if text := f.String(api.Child(at+"env", k)); len(references(text)) == 0 {

@@ -73,6 +73,7 @@ func provided(in lifecycle.Inputs) lifecycle.Outputs {
 		fixed, live := fmt.Sprintf("%q", referringEnv(in.Fields, container)), ""
 		for _, u := range uses {
 			fixed += fmt.Sprintf("%q %q %q", u.source, u.name, u.mount) + in.Fields[u.field(container, "executable")] + in.Fields[u.field(container, "unpack")]
+			fixed += in.Fields[u.field(container, "attributes")]
 			if versions := fmt.Sprintf("%q", u.versions(pins)); u.live {
 				live += versions
 			} else {
@@ -126,15 +127,11 @@ func provideOne(ctx context.Context, h host.Host, in lifecycle.Inputs, container
 		if values[u], err = provider.Values(ctx, u.key(in.Key.Namespace), u.versions(pins)); err != nil {
 			return err
 		}
-		if u.mount != "" {
-			var executable []string
-			content.Mounts[u.mount] = values[u]
-			if in.Fields.Bool(u.field(container, "unpack")) {
-				if content.Mounts[u.mount], executable, err = config.Unpack(values[u]); err != nil {
-					return api.Errorf(api.StepFailed, "%s: %v", u.source, err)
-				}
-			}
-			put(&content.Executable, u.mount, append(executable, in.Fields.Strings(u.field(container, "executable"))...))
+		if u.mount == "" {
+			continue
+		}
+		if err := addFiles(&content, in.Fields, container, u, values[u]); err != nil {
+			return api.Errorf(api.StepFailed, "%s: %v", u.source, err)
 		}
 	}
 	for variable, text := range content.Env {

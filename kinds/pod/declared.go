@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -20,6 +21,17 @@ const (
 	ImageCheck   = "check"
 	ImageCommand = "command"
 )
+
+// inheritable lists the values of spec.containers.*.probes.*.inherit.
+var inheritable = []string{"period", "timeout", "failures", "startPeriod"}
+
+var declaredFields = []api.Field{
+	{Path: "spec.containers.*.probes.*.startPeriod", Type: api.TypeDuration, Computed: "0s, or with fromImage the image's",
+		Since: features.Docker,
+		Doc:   "How long failures don't count after the container's start. It ends with the first success."},
+	{Path: "spec.containers.*.probes.*.inherit", Type: api.TypeStrings, Since: features.Docker,
+		Doc: "Which of period, timeout, failures and startPeriod come from the image's HEALTHCHECK, if that sets them."},
+}
 
 // With returns the probe, completed by a health check if it asks for one. Exec stays empty if the check has no command.
 func (p Probe) With(h host.Healthcheck) Probe {
@@ -33,14 +45,32 @@ func (p Probe) With(h host.Healthcheck) Probe {
 		p.Period, p.Timeout = max(cmp.Or(h.Interval, 30*time.Second), minPeriod), max(cmp.Or(h.Timeout, 30*time.Second), minPeriod)
 		p.Failures = cmp.Or(h.Retries, 3)
 	}
-	if p.Image != "" && p.Period > 0 { // the command is the image's, and so is the time that it needs
-		p.spare = int64((h.StartPeriod + p.Period - 1) / p.Period)
+	if p.Image != "" { // the command is the image's, and so is the time that it needs
+		p.StartPeriod = cmp.Or(p.StartPeriod, h.StartPeriod)
+	}
+
+	for _, name := range p.Inherit {
+		switch name {
+		case "period":
+			p.Period = max(cmp.Or(h.Interval, p.Period), minPeriod)
+		case "timeout":
+			p.Timeout = max(cmp.Or(h.Timeout, p.Timeout), minPeriod)
+		case "failures":
+			p.Failures = cmp.Or(h.Retries, p.Failures)
+		case "startPeriod":
+			p.StartPeriod = cmp.Or(h.StartPeriod, p.StartPeriod)
+		}
 	}
 	return p
 }
 
 // StartFailures returns how many bad answers make the probe fail before its first success.
-func (p Probe) StartFailures() int64 { return p.Failures + p.spare }
+func (p Probe) StartFailures() int64 {
+	if p.Period <= 0 {
+		return p.Failures
+	}
+	return p.Failures + int64((p.StartPeriod+p.Period-1)/p.Period)
+}
 
 // unmounted returns some of the volumes of a container's image that have no mount at, above or below them.
 func unmounted(ctx context.Context, h host.Host, f api.Fields, s host.ContainerStatus) []string {
@@ -71,7 +101,12 @@ func Notices(of *lifecycle.Object, pods []*lifecycle.Object) (list []string) {
 		for _, name := range status.Keys("status.containers") {
 			at := api.Child("status.containers", name)
 			if paths := status.Strings(at + ".unmounted"); len(paths) > 0 {
-				list = append(list, fmt.Sprintf("the image of container %s keeps data in %q, which is lost at each restart; save it with `peer cp`, and mount a volume there", name, paths))
+				when := "at each restart"
+				if hasDockerDefaults(o.Fields, name) {
+					when = "when the pod moves or is replaced"
+				}
+				list = append(list, fmt.Sprintf("the image of container %s keeps data in %q, which is lost %s; "+
+					"save it with `peer cp`, and mount a volume there", name, paths, when))
 			}
 			if status.Bool(at+".overDisk") && o.Fields.Has(FieldTicket) {
 				_, message := exitReason(status, name)

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/netstack"
 )
 
@@ -21,13 +22,15 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.security.drop", Type: api.TypeStrings,
 		Doc: "Capabilities to take away, or [ALL] for all that add doesn't name."},
 	{Path: "spec.containers.*.security.readonly", Type: api.TypeBool, Computed: "false",
-		Doc: "Whether the image's files are read-only. /run is a tmpfs then."},
+		Doc: "Whether the image's files are read-only. /run is a tmpfs then, except with Docker's defaults."},
 	{Path: "spec.containers.*.security.setuid", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether programs such as sudo can gain privileges."},
 	{Path: "spec.containers.*.security.anySyscall", Type: api.TypeBool, Computed: "false",
 		Doc: "Turns off the filter of system calls (seccomp)."},
 	{Path: "spec.containers.*.security.privileged", Type: api.TypeBool, Computed: "false",
 		Doc: "Gives the container all capabilities, devices and system calls. It can then take over its machine, and so the cluster."},
+	{Path: "spec.containers.*.security.noNetwork", Type: api.TypeBool, Computed: "false", Since: features.Docker,
+		Doc: "Gives the container only a loopback interface of its own, instead of the pod's network."},
 	{Path: "spec.containers.*.reaper", Type: api.TypeBool, Computed: "false",
 		Doc: "Runs the program under a first process that passes signals on and collects orphans. Its memory counts as the container's."},
 	{Path: "spec.containers.*.stdin", Type: api.TypeString, Enum: []string{host.StdinOpen, host.StdinTerminal},
@@ -127,6 +130,9 @@ func isolationRules(f api.Fields, at string, add api.Report) {
 			}
 		}
 	}
+	if f.Bool(at+".security.noNetwork") && (shares(f, "network") || len(f.Keys(at+".ports")) > 0) {
+		add(at+".security.noNetwork", "a container without a network has no ports, and doesn't share the machine's network")
+	}
 	for _, d := range f.Strings(at + ".devices") {
 		if !deviceForm.MatchString(d) {
 			add(at+".devices", "%q is not a device; write it as in /dev/kvm or /dev/sdb:/dev/disk:r", d)
@@ -158,6 +164,7 @@ func isolation(f api.Fields, container string) host.Isolation {
 		AnySyscall: f.Bool(at + "security.anySyscall"), Setuid: f.Bool(at + "security.setuid"), ReadOnly: f.Bool(at + "security.readonly"),
 		HostNetwork: shares(f, "network"), HostPID: shares(f, "pid"), Groups: f.Strings(at + "groups"),
 		Reaper: f.Bool(at + "reaper"), Stdin: f.String(at + "stdin"),
+		NoNetwork: f.Bool(at + "security.noNetwork"), DockerDefaults: hasDockerDefaults(f, container),
 	}
 	for _, d := range f.Strings(at + "devices") {
 		if m := deviceForm.FindStringSubmatch(d); m != nil {
@@ -174,6 +181,9 @@ func isolation(f api.Fields, container string) host.Isolation {
 	for _, name := range f.Keys(at + "mounts") {
 		if mount := at + "mounts." + name; f.Has(mount + ".tmpfs") {
 			put(&i.Tmpfs, f.String(mount+".path"), f.Bytes(mount+".tmpfs"))
+			if options := f.Strings(mount + ".options"); len(options) > 0 {
+				put(&i.TmpfsOptions, f.String(mount+".path"), options)
+			}
 		}
 	}
 	return i

@@ -59,7 +59,10 @@ type Probe struct {
 	Timeout   time.Duration
 	Failures  int64 // consecutive bad answers until it fails
 	Successes int64 // consecutive good answers until it passes
-	spare     int64 // further bad answers that are allowed before the first verdict
+	// StartPeriod is the time in which bad answers don't count, until the first success.
+	StartPeriod time.Duration
+	// Inherit names the settings that the image's check replaces; see [Probe.With].
+	Inherit []string
 }
 
 // Probes returns the probes of a container, sorted by name, from a pod's effective fields.
@@ -70,6 +73,7 @@ func Probes(f api.Fields, container string) (list []Probe) {
 		list = append(list, Probe{
 			Name: name, HTTP: f.String(at + ".http"), TCP: uint16(f.Int(at + ".tcp")), GRPC: uint16(f.Int(at + ".grpc")), Exec: f.Strings(at + ".exec"),
 			Image: f.String(at + ".fromImage"), Period: f.Duration(at + ".period"), Timeout: f.Duration(at + ".timeout"), Failures: f.Int(at + ".failures"), Successes: f.Int(at + ".successes"),
+			StartPeriod: f.Duration(at + ".startPeriod"), Inherit: f.Strings(at + ".inherit"),
 		})
 	}
 	return list

@@ -112,6 +112,12 @@ func probeRules(f api.Fields, at string, add api.Report) {
 	}
 	add.DurationRange(f, at+".period", minPeriod, maxGrace)
 	add.DurationRange(f, at+".timeout", minPeriod, maxGrace)
+	add.DurationRange(f, at+".startPeriod", 0, maxGrace)
+	for _, name := range f.Strings(at + ".inherit") {
+		if !slices.Contains(inheritable, name) {
+			add(at+".inherit", "%q is not one of %s", name, strings.Join(inheritable, ", "))
+		}
+	}
 	for _, count := range []string{".failures", ".successes"} {
 		if n := f.Int(at + count); f.Has(at+count) && n < 1 {
 			add(at+count, "%d is too small; the minimum is 1", n)
@@ -165,6 +171,7 @@ func mountRules(f api.Fields, at string, add api.Report) {
 		case len(sources) == 0 && !slices.Contains(volumes, name):
 			add(mount, "the pod has no volume %q; add it to spec.volumes%s", name, api.DidYouMean(name, volumes))
 		}
+		attributeRules(f, mount, add)
 		where := f.String(mount + ".path")
 		if where == "" && !f.Has(mount+".path") {
 			continue

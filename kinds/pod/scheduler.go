@@ -29,6 +29,7 @@ func scheduler() lifecycle.Loop {
 			Reads: []string{
 				"spec.containers.*.resources", "spec.containers.*.hostPorts", "spec.require", "spec.runtime", "home", "finished",
 				"spec.parent.object", "spec.parent.id", "spec.parent.slot", FieldMachine, FieldPrefer, "spec.spread", "status.refusals", "machine.standing",
+				fieldExclude,
 			},
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members"},
@@ -98,6 +99,7 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 		Require: in.Fields.Map("spec.require"), Refused: map[string]string{},
 		Previous: in.Previous.String("status.machine"), Prefer: in.Fields.String(FieldPrefer), Spread: in.Fields.String("spec.spread"),
 	}
+	addExcluded(&need.Exclude, in.Fields)
 	if need.Parent = in.Fields.String("spec.parent.id"); need.Parent != "" {
 		need.Slot = int(in.Fields.Int("spec.parent.slot"))
 	}
@@ -174,7 +176,7 @@ func verdict(need sched.Need, machines []sched.Machine, refusals []sched.Refusal
 	}
 	for _, k := range slices.Sorted(maps.Keys(need.Require)) {
 		want := need.Require[k]
-		if slices.ContainsFunc(machines, func(m sched.Machine) bool { return m.Labels[k] == want }) {
+		if slices.ContainsFunc(machines, func(m sched.Machine) bool { have, _ := m.Label(k); return have == want }) {
 			continue
 		}
 		return api.LabelMissing, missingLabel(k, want, machines)
@@ -196,6 +198,9 @@ func refusalOf(machine string, refusals []sched.Refusal) string {
 
 // missingLabel returns the message for a label that no machine has, with the nearest existing one.
 func missingLabel(k, want string, machines []sched.Machine) string {
+	if k == sched.LabelHostname {
+		return fmt.Sprintf("no machine is called %s; see `peer machine ls`", want)
+	}
 	var pairs []string
 	for _, m := range machines {
 		for name, value := range m.Labels { // sorted below

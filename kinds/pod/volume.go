@@ -156,7 +156,7 @@ func storage() lifecycle.Loop {
 			Timeout:   time.Minute,
 			Decide:    awaitVolumes,
 			Expect:    versions,
-		}},
+		}, imageVolumes()},
 	}
 }
 
@@ -205,6 +205,7 @@ func addVolumes(ctx context.Context, h host.Host, in lifecycle.Inputs, specs []h
 					return nil, fmt.Errorf("mount %s: %w", key, err)
 				}
 				dirs, m.FromImage = append(dirs, m.Source), f[at+".fromImage"] != "false"
+				ownVolumeRoot(f, specs[i].Name, at, &m)
 			}
 			specs[i].Mounts = append(specs[i].Mounts, m)
 		}
@@ -230,6 +231,10 @@ func asUser(o *lifecycle.Object) volume.User {
 	u := volume.User{Pod: o, Stuck: startedOnce(o), Once: startedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
 	u.Require = o.Fields.Map("spec.require")
 	u.Demand = fmt.Sprint(o.Deleted, Reservation(o.Fields), u.Require, o.Fields["spec.runtime"])
+	addExcluded(&u.Exclude, o.Fields)
+	if len(u.Exclude) > 0 {
+		u.Demand += fmt.Sprint(u.Exclude)
+	}
 	if r := o.Results["schedule"]; r.Phase == lifecycle.PhaseFailed {
 		u.Demand += fmt.Sprintf("%x", r.Reads)
 	}
@@ -263,6 +268,7 @@ func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (mach
 		need.Slot, keys, runtime = int(o.Fields.Int("spec.parent.slot")), append(keys, o.Key), cmp.Or(runtime, o.Fields.String("spec.runtime"))
 		need.Spread = o.Fields.String("spec.spread")
 		maps.Copy(need.Require, o.Fields.Map("spec.require"))
+		addExcluded(&need.Exclude, o.Fields)
 	}
 	for _, machine := range w.Avoid {
 		need.Refused[machine] = "has the data already"

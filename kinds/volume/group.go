@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched"
 )
 
 // Pods answers questions about the pods that use volumes.
@@ -27,6 +28,7 @@ type User struct {
 	Placed, Runs string
 	Images       []string
 	Require      map[string]string // labels
+	Exclude      map[string][]string
 	// Demand changes when the pod may fit other machines than before.
 	Demand string
 	// Stuck means that it runs, but could not start anywhere now.
@@ -189,10 +191,11 @@ func (g *group) essential() *group {
 func (g *group) suits(machine string) bool {
 	m, ok := g.c.Follow(api.Key{Kind: "Machine", Name: machine})
 	for _, u := range g.essential().users {
-		for label, value := range u.Require { // the order has no effect
-			if ok && !u.Pod.Deleted && m.Fields.String(api.Child("spec.labels", label)) != value {
-				return false
-			}
+		if !ok || u.Pod.Deleted {
+			continue
+		}
+		if (sched.Machine{Name: machine, Labels: m.Fields.Map("spec.labels")}).Mismatch(u.Require, u.Exclude) != "" {
+			return false
 		}
 	}
 	return true

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -74,45 +73,12 @@ func (d Dir) Write(id host.DataID, c host.Content) error {
 	}
 	env, err := json.Marshal(c.Env)
 	temp := filepath.Join(d.path(id), "new")
-	err = cmp.Or(err, os.MkdirAll(d.path(id), 0o700), replace(d.EnvFile(id), temp, string(env), 0o644))
+	readable := host.Attributes{Mode: 0o644, UID: os.Geteuid(), GID: os.Getegid()}
+	err = cmp.Or(err, os.MkdirAll(d.path(id), 0o700), replace(d.EnvFile(id), temp, string(env), readable))
 	for mount, files := range c.Mounts {
-		err = cmp.Or(err, d.writeDir(d.MountDir(id, mount), "", temp, files, c.Executable[mount]))
+		err = cmp.Or(err, d.write(d.MountDir(id, mount), temp, newMountFiles(files, c.Executable[mount], c.Attributes[mount]), "."))
 	}
 	return err
-}
-
-// writeDir makes dir hold exactly the files whose names have the prefix.
-func (d Dir) writeDir(dir, prefix, temp string, files map[string]string, executable []string) error {
-	err := cmp.Or(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o755))
-	written := map[string]bool{}
-	for name, content := range files {
-		rest, ok := strings.CutPrefix(name, prefix)
-		first, _, nested := strings.Cut(rest, "/")
-		if !ok || written[first] || !filepath.IsLocal(first) {
-			continue
-		}
-		written[first] = true
-		switch at := filepath.Join(dir, first); {
-		case nested:
-			err = cmp.Or(err, d.writeDir(at, prefix+first+"/", temp, files, executable))
-		case slices.Contains(executable, name):
-			err = cmp.Or(err, replace(at, temp, content, 0o755))
-		default:
-			err = cmp.Or(err, replace(at, temp, content, 0o644))
-		}
-	}
-	return cmp.Or(err, d.removeOthers(dir, func(name string) bool { return written[name] }))
-}
-
-// replace atomically replaces a file if its content differs. Any user of a container can read the file.
-func replace(file, temp, content string, mode os.FileMode) error {
-	if old, err := os.ReadFile(file); err == nil && string(old) == content {
-		return nil
-	}
-	if err := cmp.Or(os.WriteFile(temp, []byte(content), 0o644), os.Chmod(temp, mode)); err != nil {
-		return err
-	}
-	return os.Rename(temp, file)
 }
 
 // Prune implements host.Data.

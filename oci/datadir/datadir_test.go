@@ -68,3 +68,19 @@ func TestVariablesStayOutOfTheBundle(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
+
+func TestNothingIsWrittenThroughALink(t *testing.T) {
+	d, outside := tempDir(t), t.TempDir()
+	link := map[string]map[string]host.Attributes{"m": {"sub": {Mode: os.ModeSymlink, UID: os.Getuid(), GID: os.Getgid(), Link: outside}}}
+
+	must(t, d.Write(id, host.Content{Mounts: map[string]map[string]string{"m": nil}, Attributes: link}))
+	if target, _ := os.Readlink(d.MountDir(id, "m") + "/sub"); target != outside {
+		t.Fatalf("the link leads to %q", target)
+	}
+
+	must(t, d.Write(id, host.Content{Mounts: map[string]map[string]string{"m": {"sub/a": "1"}}, Attributes: link}))
+	content, _ := os.ReadFile(d.MountDir(id, "m") + "/sub/a")
+	if written, _ := os.ReadDir(outside); len(written) > 0 || string(content) != "1" {
+		t.Errorf("wrote %v outside, and %q inside", written, content)
+	}
+}

@@ -1,21 +1,14 @@
-// Package seed copies files of an image or a config into a volume, before a container starts. Other containers may
-// use the volume meanwhile, so no link in it can lead outside.
 package seed
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
-	"slices"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -34,7 +27,7 @@ const (
 
 // Fill prepares the volume of a mount. image is the container's root directory, and uid and gid are its user's.
 func Fill(m host.Mount, image string, uid, gid int) error {
-	if !m.FromImage && m.Files == "" {
+	if !m.FromImage && m.Files == "" && !m.Root.Mode.IsDir() {
 		return nil
 	}
 	dir, err := os.Open(m.Source)
@@ -48,7 +41,7 @@ func Fill(m host.Mount, image string, uid, gid int) error {
 	}
 	defer root.Close()
 	v := volume{root, dir}
-	if m.Files == "" && !v.isNew() {
+	if m.FromImage && m.Files == "" && !v.isNew() {
 		return nil
 	}
 	// The lock is on the parent, which no container can hold.
@@ -60,10 +53,17 @@ func Fill(m host.Mount, image string, uid, gid int) error {
 	if err := unix.Flock(int(parent.Fd()), unix.LOCK_EX); err != nil {
 		return err
 	}
-	if m.Files == "" {
-		return v.copyImage(image, m.Target)
+	if m.Root.Mode.IsDir() {
+		if err := v.ownRoot(m.Root, m.Exact); err != nil {
+			return err
+		}
 	}
-	if err := v.copyFiles(os.DirFS(m.Files), uid, gid); err != nil || m.File == "" {
+	if m.Files == "" && !m.FromImage {
+		return nil
+	} else if m.Files == "" {
+		return v.copyImage(image, m.Target, m.Root.Mode.IsDir())
+	}
+	if err := v.copyFiles(source{FS: os.DirFS(m.Files), exact: m.Exact, uid: uid, gid: gid}); err != nil || m.File == "" {
 		return err
 	}
 	return v.link(m.File, Source(m))
@@ -110,7 +110,9 @@ func (v volume) isNew() bool {
 	return end == io.EOF || err == nil
 }
 
-func (v volume) copyImage(image, target string) error {
+// copyImage copies a directory of the image into a new volume. If root owns the directory, the volume gets its mode only with
+// exact. Otherwise every user can still write to the volume.
+func (v volume) copyImage(image, target string, exact bool) error {
 	top, err := os.Open(image)
 	if err != nil {
 		return err
@@ -137,7 +139,7 @@ func (v volume) copyImage(image, target string) error {
 	entries := 0
 	err = fs.WalkDir(from.FS(), ".", func(name string, _ fs.DirEntry, err error) error {
 		entries++
-		return cmp.Or(err, v.copyEntry(from, name))
+		return cmp.Or(err, v.copyEntry(from, name, exact))
 	})
 	if err == nil && entries > 1 {
 		err = unix.Syncfs(int(v.dir.Fd()))
@@ -148,7 +150,7 @@ func (v volume) copyImage(image, target string) error {
 	return cmp.Or(v.Remove(unfinished), v.dir.Sync())
 }
 
-func (v volume) copyEntry(from *os.Root, name string) error {
+func (v volume) copyEntry(from *os.Root, name string, exact bool) error {
 	info, err := from.Lstat(name)
 	if err != nil {
 		return err
@@ -156,8 +158,8 @@ func (v volume) copyEntry(from *os.Root, name string) error {
 	stat := info.Sys().(*syscall.Stat_t)
 	uid, gid := int(stat.Uid), int(stat.Gid)
 	switch {
-	case name == "." && uid == 0 && gid == 0:
-		return nil // every user can still write to the volume
+	case name == "." && uid == 0 && gid == 0 && !exact:
+		return nil
 	case info.IsDir():
 		return cmp.Or(v.MkdirAll(name, 0o700), v.Lchown(name, uid, gid), v.Chmod(name, info.Mode()))
 	case info.Mode().Type() == fs.ModeSymlink:
@@ -188,84 +190,4 @@ func (v volume) write(name string, content io.Reader, mode fs.FileMode, uid, gid
 		return err
 	}
 	return v.Rename(temporary, name)
-}
-
-// maxRead is the size of the largest file that a config can unpack to.
-const maxRead = 32 << 20
-
-// read returns the beginning of a regular file, or nil.
-func (v volume) read(name string) (content []byte, mode fs.FileMode) {
-	f, err := v.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, 0
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
-		content, _ = io.ReadAll(io.LimitReader(f, maxRead))
-		mode = info.Mode()
-	}
-	return content, mode
-}
-
-func digest(content []byte, mode fs.FileMode) string {
-	return fmt.Sprintf("%x %o", sha256.Sum256(content), mode)
-}
-
-// isReplaceable reports whether a file is missing, or has the content of one of the digests. Its mode doesn't count, since
-// many images change it at each start.
-func (v volume) isReplaceable(name string, digests ...string) bool {
-	info, err := v.Lstat(name)
-	if err != nil {
-		return true // if it isn't missing, the write fails
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxRead {
-		return false
-	}
-
-	content, _ := v.read(name)
-	sum := fmt.Sprintf("%x ", sha256.Sum256(content))
-	return slices.ContainsFunc(digests, func(d string) bool { return strings.HasPrefix(d, sum) })
-}
-
-// copyFiles copies the files that differ from their last copy. It removes those that are gone. It neither replaces nor
-// removes a file that a container has written.
-func (v volume) copyFiles(from fs.FS, uid, gid int) error {
-	before, now := map[string]string{}, map[string]string{}
-	text, _ := v.read(ledger)
-	_ = json.Unmarshal(text, &before) // without it, every file counts as written by a container
-	err := fs.WalkDir(from, ".", func(name string, _ fs.DirEntry, walked error) error {
-		info, err := fs.Stat(from, name)
-		if err := cmp.Or(walked, err); err != nil {
-			return err
-		}
-		if info.IsDir() {
-			if _, err := v.Lstat(name); err == nil {
-				return nil
-			}
-			return cmp.Or(v.Mkdir(name, 0o755), v.Chmod(name, 0o755), v.Lchown(name, uid, gid))
-		}
-		content, err := fs.ReadFile(from, name)
-		if now[name] = digest(content, info.Mode()); err != nil || now[name] == before[name] {
-			return err
-		}
-
-		target := path.Join(incoming, name)
-		if v.isReplaceable(name, before[name], now[name]) {
-			_ = v.Remove(target) // an earlier conflict is over
-			target = name
-		} else if err := v.MkdirAll(path.Dir(target), 0o755); err != nil {
-			return err
-		}
-		return v.write(target, bytes.NewReader(content), info.Mode(), uid, gid, true)
-	})
-	if err != nil || maps.Equal(before, now) {
-		return err
-	}
-	for name, copied := range before {
-		if now[name] == "" && digest(v.read(name)) == copied {
-			err = cmp.Or(err, v.Remove(name))
-		}
-	}
-	text, _ = json.Marshal(now)
-	return cmp.Or(err, v.write(ledger, bytes.NewReader(text), 0o600, uid, gid, true))
 }

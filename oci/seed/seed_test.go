@@ -96,3 +96,47 @@ func TestFilesThatAContainerWroteStay(t *testing.T) {
 	m.Files = put(t, t.TempDir(), map[string]string{"sub/db": "4"})
 	fills(t, m, "", map[string]string{"sub/db": "4", incoming + "/sub/db": ""})
 }
+
+func TestLinksAndModesFollowTheirSource(t *testing.T) {
+	m := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"a": "1", "b": "2", "written": "3"}), Exact: true}
+	os.Symlink("a", m.Files+"/current")
+	os.Symlink("a", m.Files+"/gone")
+	fills(t, m, "", map[string]string{"current": "1", "gone": "1"})
+
+	put(t, m.Source, map[string]string{"written": "own"})
+	os.Remove(m.Files + "/gone")
+	os.Remove(m.Files + "/current")
+	os.Symlink("b", m.Files+"/current")
+	os.Chmod(m.Files+"/a", 0o600)
+	os.Chmod(m.Files+"/written", 0o600) // no conflict
+	fills(t, m, "", map[string]string{"current": "2", "gone": "", "written": "own", incoming + "/written": ""})
+
+	if info, _ := os.Stat(m.Source + "/a"); info.Mode() != 0o600 {
+		t.Errorf("the file has mode %v", info.Mode())
+	}
+}
+
+func TestRootKeepsWhatAContainerHasSet(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root, for trusted attributes")
+	}
+
+	m := host.Mount{Source: t.TempDir(), Exact: true}
+	gets := func(asked, want os.FileMode) {
+		t.Helper()
+		m.Root.Mode = os.ModeDir | asked
+		fills(t, m, "", nil)
+		if info, _ := os.Stat(m.Source); info.Mode().Perm() != want {
+			t.Errorf("asked for %o and got %o, want %o", asked, info.Mode().Perm(), want)
+		}
+	}
+
+	gets(0o755, 0o755)
+	gets(0o770, 0o770)
+	os.Chmod(m.Source, 0o700)
+	gets(0o775, 0o700)
+
+	m.Source = put(t, t.TempDir(), map[string]string{"data": "from before"})
+	os.Chmod(m.Source, 0o777)
+	gets(0o755, 0o777)
+}

@@ -49,6 +49,12 @@ func main() {
 		io.Copy(os.Stdout, os.Stdin)
 	case "fork":
 		fork(args)
+	case "nest":
+		nest(args)
+	case "write":
+		if err := os.WriteFile(args[0], []byte(args[1]), 0o644); err != nil {
+			panic(err)
+		}
 	case "terminal":
 		terminal()
 	default:
@@ -102,6 +108,18 @@ func fork(args []string) {
 			os.Exit(1)
 		}
 	}
+}
+
+// nest waits for a chain of processes, the last of which waits for a signal.
+func nest(args []string) {
+	depth, _ := strconv.Atoi(args[0])
+	if depth == 0 {
+		wait()
+		return
+	}
+	child := exec.Command("/bin/probe", "nest", strconv.Itoa(depth-1))
+	child.Stdout = os.Stdout
+	child.Run()
 }
 
 // count writes numbered lines of a given width.

@@ -1,0 +1,45 @@
+package compose
+
+import (
+	"regexp"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/sched"
+)
+
+var (
+	constraint = regexp.MustCompile(`^(?:node\.labels\.([^\s=!]+)|node\.hostname)\s*([=!]=)\s*(.+)$`)
+	// universal matches the constraints that every machine meets.
+	universal = regexp.MustCompile(`^(node\.role\s*==\s*manager|node\.platform\.os\s*==\s*linux)$`)
+)
+
+func (s *service) placement() {
+	const field = "deploy.placement.constraints"
+
+	for _, text := range take(&s.in.Deploy.Placement.Constraints) {
+		m := constraint.FindStringSubmatch(strings.TrimSpace(text))
+		if m == nil {
+			if !universal.MatchString(text) {
+				s.refuse(field, "%s has no counterpart; compare node.hostname or node.labels.NAME, with == or !=", text)
+			}
+			continue
+		}
+
+		label, value := m[1], m[3]
+		if label == "" { // a machine's name is the first part of its host name
+			label = sched.LabelHostname
+			value, _, _ = strings.Cut(strings.ToLower(value), ".")
+		}
+
+		required, excluded := api.Child("spec.require", label), api.Child("spec.exclude", label)
+		switch {
+		case m[2] == "!=":
+			s.out[excluded] = api.List(unique(append(s.out.Strings(excluded), value))...)
+		case s.out.Has(required) && s.out.String(required) != value:
+			s.refuse(field, "no machine has two values for %s; remove one of them", label)
+		default:
+			s.out[required] = api.Str(value)
+		}
+	}
+}

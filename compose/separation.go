@@ -1,0 +1,96 @@
+package compose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+)
+
+// networksOf returns the networks of a service as the files have them. Docker's own bridge counts as one.
+func networksOf(s types.ServiceConfig) []string {
+	if s.NetworkMode == "bridge" || s.NetworkMode == "default" {
+		return []string{"docker-bridge"}
+	}
+	return slices.Sorted(maps.Keys(s.Networks))
+}
+
+// isSeparated reports whether some services have no network in common. Those that are not selected count, since they may run.
+func isSeparated(project *types.Project) bool {
+	var all [][]string
+	for _, s := range project.AllServices() {
+		if own := networksOf(s); len(own) > 0 {
+			all = append(all, own)
+		}
+	}
+
+	for i, own := range all {
+		for _, theirs := range all[:i] {
+			if !slices.ContainsFunc(own, func(name string) bool { return slices.Contains(theirs, name) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// separation converts the service's networks. If they keep any services apart, each becomes an Allow among its members.
+func (s *service) separation() {
+	written := s.source.AllServices()[s.in.Name]
+	own := networksOf(written)
+
+	if len(own) > 0 && !slices.ContainsFunc(own, func(name string) bool { return !s.source.Networks[name].Internal }) {
+		s.refuse("networks", "%s is internal, but every pod can connect to the world outside the cluster; %s", own[0], withoutIsolation)
+	}
+
+	for _, name := range own {
+		n := s.source.Networks[name]
+		if take(&n.External) {
+			s.note("networks.%s is external; services of other projects have names of the form SERVICE.PROJECT", name)
+		}
+		if n.DriverOpts["com.docker.network.bridge.enable_icc"] == "false" {
+			s.refuse("networks", "%s keeps its own members apart, which has no counterpart; give each a network of its own", name)
+		}
+		n.Name, n.Attachable, n.EnableIPv6, n.Internal = "", false, nil, false
+		accept(&n.Driver, "bridge", "overlay")
+		place{s.conversion, "networks"}.rest(name, n)
+
+		if s.separated {
+			label := nameOf("compose-network-" + name)
+			allow := s.object(s.key("Allow", "network-"+name), "networks."+name)
+			for _, at := range []string{"spec.from.labels.", "spec.to.labels."} {
+				allow[at+label] = api.Str("member")
+			}
+			s.out["spec.labels."+label] = api.Str("member")
+		}
+	}
+
+	if s.separated {
+		s.admitClients(s.hostOf(written).Name)
+		s.note("the networks keep services apart, so they become Allows; a connection to or from another project needs one, too")
+	}
+}
+
+// admitClients opens the ports that are published, or that a site leads to, to everyone. owner is the service with the pod.
+func (s *service) admitClients(owner string) {
+	ports := slices.Clone(s.routed)
+	for _, p := range pod.HostPorts(s.out) {
+		ports = append(ports, int(p.Pod))
+	}
+	if len(ports) == 0 {
+		return
+	}
+
+	allow := s.object(s.key("Allow", "clients-"+s.in.Name), s.path)
+	allow["spec.from.namespace"], allow["spec.to.labels."+serviceLabel] = api.Str("*"), api.Str(nameOf(owner))
+	for _, port := range ports {
+		for _, protocol := range []string{"tcp", "udp"} {
+			at := fmt.Sprint("spec.ports.", protocol, "-", port)
+			allow[at+".port"], allow[at+".protocol"] = api.Int(port), api.Str(protocol)
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// docker is a Docker daemon of a test's own.
+type docker struct{ socket string }
+
+// startDocker runs Debian's dockerd in new namespaces. Its network has no way out, it sees no other containerd, and its
+// processes and mounts end with it.
+func startDocker(t *testing.T) docker {
+	t.Helper()
+	for _, program := range []string{"dockerd", "docker", "docker-compose"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skipf("%s is missing; run scripts/packages test", program)
+		}
+	}
+
+	dir, err := os.MkdirTemp("", "docker") // the paths of sockets are limited
+	check(t, err)
+	d, cgroup := docker{filepath.Join(dir, "socket")}, filepath.Base(dir)
+	check(t, os.WriteFile(dir+"/daemon.json", []byte(`{"deprecated-key-path": "`+dir+`/key.json"}`), 0o600))
+	log, err := os.Create(dir + "/log")
+	check(t, err)
+
+	daemon := exec.Command("sh", "-ec", `mount --make-rprivate /; mount -t proc proc /proc; mount -t tmpfs tmpfs /run; ip link set lo up
+		dockerd "$@" & wait`, "sh",
+		"--config-file", dir+"/daemon.json", "--data-root", dir+"/data", "--host", "unix://"+d.socket,
+		"--exec-opt", "native.cgroupdriver=cgroupfs", "--cgroup-parent", "/"+cgroup)
+	daemon.Stdout, daemon.Stderr = log, log
+	daemon.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
+	}
+	check(t, daemon.Start())
+
+	t.Cleanup(func() {
+		check(t, daemon.Process.Kill())
+		_ = daemon.Wait() // it reports the signal
+		if text, _ := os.ReadFile(log.Name()); t.Failed() {
+			t.Logf("the end of Docker's log:\n%s", text[max(len(text)-1500, 0):])
+		}
+
+		for _, pattern := range []string{"/*/" + cgroup + "/*", "/*/" + cgroup, "/" + cgroup + "/*", "/" + cgroup} {
+			found, _ := filepath.Glob("/sys/fs/cgroup" + pattern)
+			for _, path := range found {
+				_ = syscall.Rmdir(path) // most are files
+			}
+		}
+		check(t, log.Close())
+		check(t, os.RemoveAll(dir))
+	})
+
+	until(t, "Docker answers", func() bool { return d.command("docker", "version").Run() == nil })
+	return d
+}
+
+func (d docker) command(program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + filepath.Dir(d.socket), "DOCKER_HOST=unix://" + d.socket}
+	return cmd
+}
+
+// must runs docker or docker-compose, and returns its output.
+func (d docker) must(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	a := finish(t, d.command(program, args...))
+	if a.code != 0 {
+		t.Fatalf("%s %s: %v", program, strings.Join(args, " "), a)
+	}
+	return a.out
+}

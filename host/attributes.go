@@ -1,0 +1,18 @@
+package host
+
+import "io/fs"
+
+// Attributes describe a file, directory or symbolic link apart from its content. Their JSON is part of the hash by which
+// a peer adopts running containers.
+type Attributes struct {
+	Mode     fs.FileMode // the type, the permissions and the sticky bit
+	UID, GID int
+	Link     string `json:",omitempty"` // the target of a symbolic link
+}
+
+// ImageVolumes is the part of [Containers] that keeps the directories for the VOLUMEs of a pod's images. They outlive
+// [Containers.Remove], so that a pod that was stopped finds them again. It is optional.
+type ImageVolumes interface {
+	// RemoveImageVolumes removes those of a pod. It is idempotent.
+	RemoveImageVolumes(podID string) error
+}

@@ -1,0 +1,97 @@
+package oci
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"starling.dev/starling/oci/testimage"
+)
+
+func TestContainerSeesItsLimits(t *testing.T) {
+	f := newFixture(t)
+	spec := app()
+	spec.Memory = 64 << 20
+	f.ensure(spec)
+
+	unified, _ := f.output("app", "/bin/probe", "cat", "/sys/fs/cgroup/memory.max")
+	separate, _ := f.output("app", "/bin/probe", "cat", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
+	if want := fmt.Sprintln(spec.Memory); unified != want && separate != want {
+		t.Errorf("it reads %q and %q", unified, separate)
+	}
+}
+
+// onOutput calls a function at each write.
+type onOutput func()
+
+func (call onOutput) Write(p []byte) (int, error) {
+	call()
+	return len(p), nil
+}
+
+// The container's first process collects no orphans, so a zombie would stay.
+func TestKilledCheckLeavesNoProcess(t *testing.T) {
+	f := newFixture(t)
+	pid := f.ensure(app())[0].PID
+
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	check := ExecSpec{Args: []string{"/bin/probe", "nest", "2"}, Stdout: onOutput(cancel), KillChildren: true}
+	if _, err := f.Exec(ctx, f.pod.ID, "app", check); err == nil {
+		t.Fatal("the command has ended by itself")
+	}
+
+	entries, err := os.ReadDir(fmt.Sprintf("/proc/%d/root/proc", pid))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		if name := e.Name(); name != "1" && strings.Trim(name, "0123456789") == "" {
+			t.Errorf("process %s is left", name)
+		}
+	}
+}
+
+func TestImageVolumeLastsAsLongAsItsPod(t *testing.T) {
+	f := newBareFixture(t)
+	var archive bytes.Buffer
+	image := testimage.Options{Ref: "localhost/probe:1", Binary: shared.binary, Config: v1.Config{Volumes: map[string]struct{}{"/data": {}}}}
+	if err := testimage.Build(f.ctx, &archive, image); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.Images().Import(f.ctx, &archive); err != nil {
+		t.Fatal(err)
+	}
+
+	spec := app("wait")
+	spec.Isolation.DockerDefaults = true
+	kept := func() bool {
+		f.ensure(spec)
+		out, _ := f.output("app", "/bin/probe", "cat", "/data/file")
+		return out == "written"
+	}
+
+	pid, exits := f.ensure(spec)[0].PID, f.watch()
+	f.output("app", "/bin/probe", "write", "/data/file", "written")
+	syscall.Kill(int(pid), syscall.SIGKILL)
+	f.next(exits)
+	if !kept() {
+		t.Error("a crash has emptied it")
+	}
+
+	if err := f.Containers().Remove(f.ctx, f.pod.ID); err != nil || !kept() {
+		t.Errorf("a stop has emptied it: %v", err)
+	}
+
+	err := errors.Join(f.Containers().Remove(f.ctx, f.pod.ID), f.SweepImageVolumes(func(string) bool { return false }))
+	if err != nil || kept() {
+		t.Errorf("it has outlived its pod: %v", err)
+	}
+}

@@ -1,0 +1,174 @@
+package seed
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// maxRead is the size of the largest file that a config can unpack to.
+const maxRead = 32 << 20
+
+// entry is a file, a directory or a link.
+type entry struct {
+	content  []byte // of a link, its target
+	mode     fs.FileMode
+	uid, gid int
+}
+
+// digest identifies the content and the mode.
+func (e entry) digest() string { return fmt.Sprintf("%x %o", sha256.Sum256(e.content), e.mode) }
+
+// sameContent reports whether two digests differ at most in the mode and the owner.
+func sameContent(a, b string) bool {
+	sum, _, _ := strings.Cut(a, " ")
+	return strings.HasPrefix(b, sum+" ")
+}
+
+// source is the directory with the files of a config.
+type source struct {
+	fs.FS
+	exact    bool // the files keep their owners, instead of getting uid and gid
+	uid, gid int
+}
+
+func (s source) read(name string) (entry, error) {
+	info, err := fs.Lstat(s.FS, name)
+	if err != nil {
+		return entry{}, err
+	}
+
+	e := entry{mode: info.Mode(), uid: s.uid, gid: s.gid}
+	if stat := info.Sys().(*syscall.Stat_t); s.exact {
+		e.uid, e.gid = int(stat.Uid), int(stat.Gid)
+	}
+
+	switch info.Mode().Type() {
+	case fs.ModeDir:
+	case fs.ModeSymlink:
+		var target string
+		target, err = fs.ReadLink(s.FS, name)
+		e.content = []byte(target)
+	default:
+		e.content, err = fs.ReadFile(s.FS, name)
+	}
+	return e, err
+}
+
+// record returns the ledger's text for an entry.
+func (s source) record(e entry) string {
+	if !s.exact {
+		return e.digest()
+	}
+	return fmt.Sprintf("%s %d:%d", e.digest(), e.uid, e.gid)
+}
+
+// read returns a link, the beginning of a regular file, or the zero value.
+func (v volume) read(name string) (e entry) {
+	if target, err := v.Readlink(name); err == nil {
+		return entry{content: []byte(target), mode: fs.ModeSymlink | fs.ModePerm}
+	}
+
+	f, err := v.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return e
+	}
+	defer f.Close()
+
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+		e.content, _ = io.ReadAll(io.LimitReader(f, maxRead))
+		e.mode = info.Mode()
+	}
+	return e
+}
+
+// isReplaceable reports whether a file or link is missing, or has the content of one of the digests. Its mode doesn't count,
+// since many images change it at each start.
+func (v volume) isReplaceable(name string, digests ...string) bool {
+	info, err := v.Lstat(name)
+	if err != nil {
+		return true // if it isn't missing, the write fails
+	}
+	if info.Mode().Type()&^fs.ModeSymlink != 0 || info.Size() > maxRead {
+		return false
+	}
+
+	have := v.read(name).digest()
+	return slices.ContainsFunc(digests, func(d string) bool { return sameContent(have, d) })
+}
+
+// copyFiles copies the files and links that differ from their last copy. It removes those that are gone. It neither replaces
+// nor removes one that a container has written. A directory gets its mode and owner when it is created.
+func (v volume) copyFiles(from source) error {
+	before, now := map[string]string{}, map[string]string{}
+	_ = json.Unmarshal(v.read(ledger).content, &before) // without it, every file counts as written by a container
+
+	err := fs.WalkDir(from.FS, ".", func(name string, _ fs.DirEntry, walked error) error {
+		e, err := from.read(name)
+		if err := cmp.Or(walked, err); err != nil {
+			return err
+		}
+
+		if e.mode.IsDir() {
+			if _, err := v.Lstat(name); err == nil {
+				return nil
+			}
+			return cmp.Or(v.Mkdir(name, 0o700), v.Lchown(name, e.uid, e.gid), v.Chmod(name, e.mode))
+		}
+
+		now[name] = from.record(e)
+		if now[name] == before[name] || e.digest() == before[name] { // an older copy keeps the container's user as its owner
+			return nil
+		}
+		return v.update(name, e, before[name])
+	})
+	if err != nil || maps.Equal(before, now) {
+		return err
+	}
+
+	for name, copied := range before {
+		if now[name] == "" && strings.HasPrefix(copied+" ", v.read(name).digest()+" ") {
+			err = cmp.Or(err, v.Remove(name))
+		}
+	}
+	text, _ := json.Marshal(now)
+	return cmp.Or(err, v.write(ledger, bytes.NewReader(text), 0o600, from.uid, from.gid, true))
+}
+
+// update replaces a file or link whose last copy has a digest. If a container has written it, the new one is set aside.
+func (v volume) update(name string, e entry, copied string) error {
+	target := path.Join(incoming, name)
+	switch {
+	case v.isReplaceable(name, copied, e.digest()):
+		_ = v.Remove(target) // an earlier conflict is over
+		target = name
+	case sameContent(e.digest(), copied):
+		return nil
+	default:
+		if err := v.MkdirAll(path.Dir(target), 0o755); err != nil {
+			return err
+		}
+	}
+
+	if e.mode.IsRegular() {
+		return v.write(target, bytes.NewReader(e.content), e.mode, e.uid, e.gid, true)
+	}
+
+	_ = v.Remove(temporary)
+	if err := cmp.Or(v.Symlink(string(e.content), temporary), v.Lchown(temporary, e.uid, e.gid)); err != nil {
+		return err
+	}
+	return v.Rename(temporary, target)
+}
