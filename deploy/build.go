@@ -119,10 +119,9 @@ func (s Session) run(ctx context.Context, b compose.Build, tag, archive string) 
 	if err := cmp.Or(unreachable, err); err != nil {
 		return err
 	}
-	build, save := append([]string{"build", "--tag=" + tag}, b.Flags...), []string{"save", "--output=" + archive, tag}
+	build := append([]string{"build", "--tag=" + tag}, b.Flags...)
 	if builder != "docker" {
 		build = append(build, "--layers", "--format=docker") // the other format drops HEALTHCHECK
-		save = []string{"push", "--quiet", tag, "docker-archive:" + archive}
 	}
 	if architecture != "" && architecture != runtime.GOARCH {
 		build = append(build, "--platform=linux/"+architecture)
@@ -131,13 +130,33 @@ func (s Session) run(ctx context.Context, b compose.Build, tag, archive string) 
 		build = append(build, "--file=-")
 	}
 	s.Say("building %s with %s", b.Image, builder)
-	for _, args := range [][]string{append(build, "--", b.Context), save} {
-		cmd := exec.CommandContext(ctx, builder, args...)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), s.Log, s.Log
-		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
-		if err := cmd.Run(); err != nil {
-			return fmt.Errorf("`%s %s` failed for %s, so nothing was deployed: %w", builder, args[0], b.Image, err)
-		}
+	if err := s.call(ctx, b, s.Log, builder, append(build, "--", b.Context)...); err != nil {
+		return err
+	}
+	if builder != "docker" {
+		return s.call(ctx, b, s.Log, builder, "push", "--quiet", tag, "docker-archive:"+archive)
+	}
+	return s.save(ctx, b, tag, archive)
+}
+
+// save copies the output of `docker save` to an archive. A confined docker, such as Ubuntu's snap, can write to a
+// pipe, but neither to our directory nor to a file that we have opened.
+func (s Session) save(ctx context.Context, b compose.Build, tag, archive string) error {
+	file, err := os.Create(archive)
+	if err != nil {
+		return err
+	}
+	pipe := struct{ io.Writer }{file} // a command would inherit the file itself
+	return errors.Join(s.call(ctx, b, pipe, "docker", "save", tag), file.Close())
+}
+
+// call runs a command of the builder.
+func (s Session) call(ctx context.Context, b compose.Build, out io.Writer, builder string, args ...string) error {
+	cmd := exec.CommandContext(ctx, builder, args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), out, s.Log
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("`%s %s` failed for %s, so nothing was deployed: %w", builder, args[0], b.Image, err)
 	}
 	return nil
 }
