@@ -48,11 +48,7 @@ func Install(ctx context.Context, out io.Writer, data string, flags []string) er
 	if err := errors.Join(installUnit(ctx, out, program, data), write(dropIn, command(program, data, flags), 0o644)); err != nil {
 		return fmt.Errorf("write the unit: %w", err)
 	}
-	restart, err := linux.SetUpNetworkd("/")
-	if restart {
-		err = systemctl(ctx, "try-restart", "systemd-networkd.service")
-	}
-	if err != nil {
+	if err := setUpNetworkd(out, "/"); err != nil {
 		return err
 	}
 	if err := systemctl(ctx, "reenable", service); err != nil { // also reloads the units
@@ -64,6 +60,16 @@ func Install(ctx context.Context, out io.Writer, data string, flags []string) er
 	}
 	fmt.Fprintln(out, "The service starling is running, and will start at boot. See `systemctl status starling`.")
 	return nil
+}
+
+// setUpNetworkd keeps systemd-networkd from removing the peer's routes. It doesn't restart it, because that would drop
+// addresses that a person has added by hand.
+func setUpNetworkd(out io.Writer, root string) error {
+	pending, err := linux.SetUpNetworkd(root)
+	if pending {
+		fmt.Fprintln(out, "systemd-networkd leaves the peer's routes alone from its next start. Until then the peer restores any that it removes.")
+	}
+	return err
 }
 
 // installProgram copies the running program, unless it is installed already. It returns the installed path.

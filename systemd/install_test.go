@@ -71,3 +71,17 @@ func TestUnitFitsInstall(t *testing.T) {
 		t.Errorf("the peer's own containerd would inherit %s", found)
 	}
 }
+
+// A restart of systemd-networkd would drop addresses that were added by hand.
+func TestNetworkdIsNotRestarted(t *testing.T) {
+	root := t.TempDir()
+	if err := write(root+"/run/systemd/netif/state", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", root) // any call of systemctl fails
+
+	var out strings.Builder
+	if err := setUpNetworkd(&out, root); err != nil || !strings.Contains(out.String(), "from its next start") {
+		t.Errorf("%v; it said %q", err, &out)
+	}
+}
