@@ -89,11 +89,15 @@ func (c conntrack) finding() (f Finding, ok bool) {
 		" (on the computer itself, and in /etc/sysctl.d to make it permanent), and find the source of the connections with `conntrack -L`"
 	switch {
 	case c.room > 0 && c.entries*100 >= c.room*tightPercent:
-		return Finding{"conntrack", fmt.Sprintf("the connection tracking table has %d of at most %d entries: when it is full, new connections are dropped", c.entries, c.room), remedy}, true
+		f.Problem = fmt.Sprintf("the connection tracking table has %d of at most %d entries: when it is full, new connections are dropped",
+			c.entries, c.room)
 	case c.dropped > 0:
-		return Finding{"conntrack", fmt.Sprintf("the connection tracking table was full (%d entries), so %d packets were dropped", c.room, c.dropped), remedy}, true
+		f.Problem = fmt.Sprintf("the connection tracking table was full (%d entries), so %d packets were dropped", c.room, c.dropped)
+	default:
+		return f, false
 	}
-	return f, false
+	f.Check, f.Remedy = "conntrack", remedy
+	return f, true
 }
 
 // checkConntrack reports a connection table that is nearly full or has dropped packets.

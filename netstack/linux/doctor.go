@@ -19,9 +19,10 @@ import (
 
 // Finding is a problem on the machine that breaks the network of pods.
 type Finding struct {
-	Check   string // firewall | forwarding | ipv6 | rp_filter | range | networkd | uplink | conntrack
+	Check   string // firewall | forwarding | ipv6 | rp_filter | range | networkd | uplink | conntrack | mtu | pool
 	Problem string // one sentence that says what is wrong and where
 	Remedy  string // a command or an action
+	Fix     string // shell commands that carry out the remedy, one per line; empty if it needs a person
 }
 
 // String prints the finding in one line.
@@ -42,7 +43,7 @@ func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]Finding, 
 	var found []Finding
 	uplinks, err := n.uplinks(state.links, state.defaults)
 	if err != nil {
-		found = append(found, Finding{"uplink", err.Error(), "check `ip link` and the machine's cabling"})
+		found = append(found, Finding{Check: "uplink", Problem: err.Error(), Remedy: "check `ip link` and the machine's cabling"})
 	}
 	found = append(found, n.checkSysctls(uplinks)...)
 	found = append(found, n.checkRange(state)...)
@@ -69,13 +70,16 @@ func (n *Network) checkFirewall(state machineState, uplinks []string, peer []fir
 	for _, name := range uplinks {
 		links = append(links, firewall.Link{Name: name, Index: state.byName[name]})
 	}
+	if index, ok := state.byName[netstack.TunnelLink]; ok && len(links) > 0 {
+		links = append(links, firewall.Link{Name: netstack.TunnelLink, Index: index})
+	}
 	conn, err := nft.Open(n.host.fd)
 	if err != nil {
 		return nil, err
 	}
 	list, err := firewall.Check(conn, links, peer)
 	for _, f := range list {
-		found = append(found, Finding{"firewall", f.Problem, f.Remedy})
+		found = append(found, Finding{Check: "firewall", Problem: f.Problem, Remedy: f.Remedy, Fix: f.Fix})
 	}
 	return found, err
 }
@@ -87,7 +91,10 @@ func Examine(ctx context.Context, peer []firewall.Port) ([]Finding, error) {
 	cluster := netstack.ClusterPrefix(nobody[:])
 	n, err := New(Config{Cluster: cluster, Own: netstack.MachinePrefix(cluster, nobody[:]), Scope: "doctor", Log: slog.New(slog.DiscardHandler)})
 	if errors.Is(err, ErrNoIPv6) {
-		return []Finding{{"ipv6", "this kernel has no IPv6, which pods and machines need to reach each other", "boot it without ipv6.disable=1"}}, nil
+		return []Finding{{
+			Check: "ipv6", Problem: "this kernel has no IPv6, which pods and machines need to reach each other",
+			Remedy: "boot it without ipv6.disable=1",
+		}}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -126,7 +133,8 @@ func (n *Network) checkSysctls(uplinks []string) []Finding {
 	var found []Finding
 	for _, w := range want {
 		if have[w.key] == w.bad {
-			found = append(found, Finding{w.check, w.why, "run: sysctl -w " + netstack.Sysctl{Key: w.key, Value: w.good}.Setting()})
+			remedy := "run: sysctl -w " + netstack.Sysctl{Key: w.key, Value: w.good}.Setting()
+			found = append(found, Finding{Check: w.check, Problem: w.why, Remedy: remedy})
 		}
 	}
 	return found
@@ -138,9 +146,9 @@ func (n *Network) checkRange(state machineState) []Finding {
 	for _, a := range state.addresses {
 		if a.Prefix.Addr().Is4() && podIPv4.Contains(a.Prefix.Addr()) {
 			found = append(found, Finding{
-				"range",
-				fmt.Sprintf("link %s has address %s, in the range %s that pods use on this machine", a.Link, a.Prefix, podIPv4),
-				"give the link an address outside of this range, which can't be changed",
+				Check:   "range",
+				Problem: fmt.Sprintf("link %s has address %s, in the range %s that pods use on this machine", a.Link, a.Prefix, podIPv4),
+				Remedy:  "give the link an address outside of this range, which can't be changed",
 			})
 		}
 	}
@@ -195,8 +203,8 @@ func (n *Network) checkNetworkd() []Finding {
 		}
 	}
 	return []Finding{{
-		"networkd", "systemd-networkd removes the routes to other machines whenever it restarts",
-		`write "[Network]" and "` + networkdSetting + `" to /` + networkdFile + ` (as ` + "`peer install`" + ` does) and run: systemctl restart systemd-networkd`,
+		Check: "networkd", Problem: "systemd-networkd removes the routes to other machines whenever it restarts",
+		Remedy: `write "[Network]" and "` + networkdSetting + `" to /` + networkdFile + ", as `peer install` does",
 	}}
 }
 

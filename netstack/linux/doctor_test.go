@@ -30,17 +30,20 @@ var trouble = map[string]struct {
 	"firewalld's last rule": {
 		`nft 'table inet firewalld { chain filter_FORWARD { type filter hook forward priority 10; ct state established accept; jump zones; reject with icmpx admin-prohibited; };
 			chain zones { iifname "lo" accept; oifname "eth0" ip daddr 192.0.2.0/24 accept; }; }'`,
-		[]string{"rule 3 (handle ", "of chain filter_FORWARD in table inet firewalld", "firewall-cmd --permanent --zone=trusted --add-interface=slp+"},
+		[]string{"rule 3 (handle ", "of chain filter_FORWARD in table inet firewalld", "--zone=starling --change-interface=slp+"},
 	},
 	"a rule in a chain that is jumped to": {
 		`nft 'table inet site { chain fw { type filter hook forward priority 0; goto lan; }; chain lan { iifname != "eth0" drop; }; }'`,
-		[]string{"rule 1 (handle ", "of chain lan in table inet site", `nft insert rule inet site fw iifname '"slp*"' accept`},
+		[]string{"rule 1 (handle ", "of chain lan in table inet site", `nft 'insert rule inet site fw iifname "slp*" accept'`},
 	},
 	"a policy for what comes in": {
 		`nft 'table inet site { chain in { type filter hook input priority 0; policy drop; ct state established,related accept; iifname "lo" accept; tcp dport { 22, 80-90 } accept; }; }'`,
 		[]string{
 			"policy drop of chain in in table inet site drops packets from other machines to TCP port 7946, packets from other machines to UDP port 7946, packets from other machines to TCP port 7947",
-			"neighbour discovery of IPv6, DNS queries of pods (UDP port 53)", "nft insert rule inet site in tcp dport 7947 accept", `nft insert rule inet site in iifname '"slp*"' udp dport 53 accept`,
+			"neighbour discovery of IPv6, DNS queries of pods (UDP port 53)",
+			"nft 'insert rule inet site in tcp dport 7947 accept'",
+			`nft 'insert rule inet site in iifname "slp*" udp dport 53 accept'`,
+			"# and add these rules to the file that defines table inet site",
 		},
 	},
 	"a policy for what comes in, and a rule for a link by its index": {
@@ -130,7 +133,8 @@ func TestDoctorAcceptsFirewallsThatLetPodsThrough(t *testing.T) {
 	m := newCluster(t, 1).machines[0]
 	check(t, m.Routes(t.Context(), m.plan()))
 	for name, script := range map[string]string{
-		"Docker with the remedy": `table ip filter { chain DOCKER-USER { iifname "slp*" counter accept; oifname "slp*" counter accept; };
+		"Docker with the remedy": `table ip filter { chain DOCKER-USER { iifname "slp*" counter accept; oifname "slp*" counter accept;
+			iifname "slnat64" accept; oifname "slnat64" accept; };
 			chain FORWARD { type filter hook forward priority 0; policy drop; jump DOCKER-USER; }; }`,
 		"drops others only": `table inet site { chain fw { type filter hook forward priority 0; iifname "eth7" drop; ip saddr 192.0.2.0/24 drop; meta nfproto ipv4 iifname "docker*" drop; }; }`,
 		"input with all that is needed": `table inet site { set peers { type ipv4_addr; elements = { 192.0.2.7 }; }; chain in { type filter hook input priority 0; policy drop;
@@ -181,7 +185,7 @@ func TestRemedyWorks(t *testing.T) {
 	}
 	found, err := m.Doctor(t.Context(), peerPorts)
 	check(t, err)
-	if len(found) != 2 {
+	if len(found) != 1 {
 		t.Fatalf("found %v", found)
 	}
 	for _, f := range found {
@@ -223,4 +227,17 @@ func doctor(t *testing.T, m *machine) string {
 		b.WriteString(f.String() + "\n")
 	}
 	return b.String()
+}
+
+// A rule for some addresses opens a port only to those machines.
+func TestDoctorKnowsWhichMachinesARuleAccepts(t *testing.T) {
+	m := newCluster(t, 1).machines[0]
+	check(t, m.Routes(t.Context(), m.plan()))
+	m.sh(t, `nft 'table ip site { chain in { type filter hook input priority 0; policy drop; ip saddr 192.0.2.0/24 accept; }; }'`)
+	for from, open := range map[string]bool{"192.0.2.7": true, "198.51.100.7": false} {
+		port := firewall.Port{Protocol: "tcp", Number: 7947, Address: m.node.IPv4.Addr(), From: netip.MustParseAddr(from)}
+		if found, err := m.Doctor(t.Context(), []firewall.Port{port}); err != nil || open != (len(found) == 0) {
+			t.Errorf("from %s: %v, %v", from, found, err)
+		}
+	}
 }

@@ -2,7 +2,8 @@
 //
 // [Check] reads the nftables tables of other programs, which include those of iptables, and follows
 // a few typical packets through their rules. It changes nothing: it names the rule that drops a
-// packet, and the command that lets the packet through.
+// packet, and the lasting commands that let the packet through, for the program that manages the table.
 //
-// Start reading at firewall.go. match.go tests one rule against one packet.
+// Start reading at firewall.go. needs.go lists the packets, match.go tests one rule against one
+// packet, and remedy.go writes the commands.
 package firewall

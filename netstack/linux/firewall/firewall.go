@@ -2,6 +2,7 @@ package firewall
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -33,7 +34,8 @@ type ruleset struct {
 // Finding is a rule or policy of another program that drops packets which the machine needs.
 type Finding struct {
 	Problem string // one sentence that names the rule and the packets
-	Remedy  string // a command
+	Remedy  string // "run: " and a command line
+	Fix     string // the remedy's commands, one per line
 }
 
 // Check reports chains of other programs that drop packets which the machine forwards for its pods
@@ -48,21 +50,18 @@ func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 	if len(links) == 0 {
 		links = []Link{{Name: "eth0"}}
 	}
-	pod := Link{Name: netstack.PodLinkPrefix + "000000000000"}
+	all := needs(links, peer)
 	var found []Finding
 	for _, set := range sets {
-		for _, family := range families(set.table.Family) {
-			for _, link := range links {
-				for _, way := range [][2]Link{{pod, link}, {link, pod}} {
-					p := packet{hook: nftables.ChainHookForward, in: way[0], out: way[1], family: family}
-					base, by := set.judge(p)
-					if f := set.finding(base, by, "traffic that this machine forwards for its pods", podsRemedy); base != nil && !slices.Contains(found, f) {
-						found = append(found, f)
-					}
-				}
+		var list []blocked
+		for _, n := range all {
+			if d, ok := set.judge(n.packet); ok {
+				list = append(list, blocked{n, d})
 			}
 		}
-		found = append(found, set.judgeInput(entries(links[0], pod, peer))...)
+		if len(list) > 0 {
+			found = append(found, set.finding(list))
+		}
 	}
 	return found, nil
 }
@@ -94,10 +93,7 @@ func foreignTables(conn *nftables.Conn) ([]ruleset, error) {
 			return s.table.Name == c.Table.Name && s.table.Family == c.Table.Family
 		})
 		if i < 0 {
-			sets = append(sets, ruleset{c.Table, map[string]*nftables.Chain{}, map[string][]*nftables.Rule{}, func(name string) []nftables.SetElement {
-				list, _ := conn.GetSetElements(&nftables.Set{Table: c.Table, Name: name})
-				return list
-			}})
+			sets = append(sets, ruleset{c.Table, map[string]*nftables.Chain{}, map[string][]*nftables.Rule{}, setsOf(conn, c.Table)})
 			i = len(sets) - 1
 		}
 		rules, err := conn.GetRules(c.Table, c)
@@ -109,27 +105,54 @@ func foreignTables(conn *nftables.Conn) ([]ruleset, error) {
 	return sets, nil
 }
 
+// setsOf returns a function that reads each set of the table once.
+func setsOf(conn *nftables.Conn, table *nftables.Table) func(name string) []nftables.SetElement {
+	read := map[string][]nftables.SetElement{}
+	return func(name string) []nftables.SetElement {
+		if _, ok := read[name]; !ok {
+			read[name], _ = conn.GetSetElements(&nftables.Set{Table: table, Name: name})
+		}
+		return read[name]
+	}
+}
+
 // isOurs reports whether a table is "starling" or one of its companions.
 func isOurs(table string) bool {
 	return table == netstack.TableName || strings.HasPrefix(table, netstack.TableName+"-")
 }
 
-// judge follows a packet through the table's chains at its hook. It returns the base chain that
-// drops the packet, and the responsible rule or policy. It returns nil if no chain drops it.
-func (s ruleset) judge(p packet) (base *nftables.Chain, by string) {
-	for _, c := range s.chains {
+// drop is the place where a table drops a packet.
+type drop struct {
+	base, chain string // the base chain, and the chain that has the rule or policy
+	by          string // describes the rule or policy
+}
+
+// blocked is a need whose packets a table drops.
+type blocked struct {
+	need
+	drop
+}
+
+// judge follows a packet through the table's chains at its hook, and reports whether one drops it.
+func (s ruleset) judge(p packet) (drop, bool) {
+	if !slices.Contains(families(s.table.Family), p.family) {
+		return drop{}, false
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.chains)) {
+		c := s.chains[name]
 		if c.Hooknum == nil || *c.Hooknum != *p.hook || c.Type != nftables.ChainTypeFilter {
 			continue
 		}
-		result, by := s.follow(c.Name, p, 0)
+		result, d := s.follow(name, p, 0)
 		if result == unsettled && c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop {
-			result, by = dropped, fmt.Sprintf("policy drop of chain %s", c.Name)
+			result, d = dropped, drop{chain: name, by: "policy drop of chain " + name}
 		}
 		if result == dropped {
-			return c, by
+			d.base = name
+			return d, true
 		}
 	}
-	return nil, ""
+	return drop{}, false
 }
 
 // maxJumps is the maximum depth of jumps in nftables.
@@ -139,9 +162,9 @@ const maxJumps = 16
 // because they test something that is not known here. For forwarded packets, follow skips such
 // rules, because most packets of pods don't match them. For incoming packets, it assumes that such
 // a rule accepts the packet, because rules often list the machines that may connect.
-func (s ruleset) follow(chain string, p packet, depth int) (fate, string) {
+func (s ruleset) follow(chain string, p packet, depth int) (fate, drop) {
 	if depth > maxJumps {
-		return unsettled, ""
+		return unsettled, drop{}
 	}
 	for i, rule := range s.rules[chain] {
 		verdict, matches := p.match(rule.Exprs, s.set)
@@ -151,13 +174,13 @@ func (s ruleset) follow(chain string, p packet, depth int) (fate, string) {
 		}
 		switch verdict.Kind {
 		case expr.VerdictAccept:
-			return accepted, ""
+			return accepted, drop{}
 		case expr.VerdictDrop:
 			if sure {
-				return dropped, fmt.Sprintf("rule %d (handle %d) of chain %s", i+1, rule.Handle, chain)
+				return dropped, drop{chain: chain, by: fmt.Sprintf("rule %d (handle %d) of chain %s", i+1, rule.Handle, chain)}
 			}
 		case expr.VerdictReturn:
-			return unsettled, ""
+			return unsettled, drop{}
 		case expr.VerdictJump, expr.VerdictGoto:
 			result, by := s.follow(verdict.Chain, p, depth+1)
 			if result == accepted || sure && (result == dropped || verdict.Kind == expr.VerdictGoto) {
@@ -165,48 +188,34 @@ func (s ruleset) follow(chain string, p packet, depth int) (fate, string) {
 			}
 		}
 	}
-	return unsettled, ""
+	return unsettled, drop{}
 }
 
-func (s ruleset) finding(base *nftables.Chain, by, what string, remedy func(s ruleset, family, chain string) string) Finding {
-	if base == nil {
-		return Finding{}
-	}
+// name returns the table's family and name, as nft(8) writes them.
+func (s ruleset) name() string {
 	family := map[nftables.TableFamily]string{
 		nftables.TableFamilyIPv4: "ip", nftables.TableFamilyIPv6: "ip6", nftables.TableFamilyINet: "inet",
 	}[s.table.Family]
-	return Finding{
-		Problem: fmt.Sprintf("%s in table %s %s drops %s", by, family, s.table.Name, what),
-		Remedy:  "run: " + remedy(s, family, base.Name),
-	}
+	return family + " " + s.table.Name
 }
 
-// iptables returns the command that edits a table made by iptables, or "" for other tables.
-func (s ruleset) iptables(family string) string {
-	switch {
-	case s.table.Name != "filter" || family == "inet":
-		return ""
-	case family == "ip6":
-		return "ip6tables"
+// finding describes the packets that the table drops, by rule.
+func (s ruleset) finding(list []blocked) Finding {
+	var rules, problems []string
+	what := map[string][]string{}
+	for _, b := range list {
+		rules, what[b.by] = appendNew(rules, b.by), appendNew(what[b.by], b.what)
 	}
-	return "iptables"
-}
+	for _, by := range rules {
+		problems = append(problems, fmt.Sprintf("%s in table %s drops %s", by, s.name(), strings.Join(what[by], ", ")))
+	}
 
-// podsRemedy returns the command that lets pods' packets through, for the tool that made the table.
-func podsRemedy(s ruleset, family, chain string) string {
-	const pods = netstack.PodLinkPrefix
-	tool := s.iptables(family)
-	if _, docker := s.chains["DOCKER-USER"]; docker {
-		chain = "DOCKER-USER"
+	r := s.remedy(list)
+	f := Finding{Problem: strings.Join(problems, "; "), Fix: strings.Join(r.commands, "\n")}
+	f.Remedy = "run: " + strings.Join(r.commands, " && ")
+	if r.manual != "" {
+		f.Remedy += " # and " + r.manual
+		f.Fix += "\n# These last until a reboot: " + r.manual + "."
 	}
-	switch {
-	case tool != "":
-		return fmt.Sprintf("%s -I %s -i %s+ -j ACCEPT && %s -I %s -o %s+ -j ACCEPT", tool, chain, pods, tool, chain, pods)
-	case s.table.Name == "firewalld":
-		return fmt.Sprintf("firewall-cmd --permanent --zone=trusted --add-interface=%s+ && firewall-cmd --reload", pods)
-	}
-	rule := func(match string) string {
-		return fmt.Sprintf("nft insert rule %s %s %s %s '\"%s*\"' accept", family, s.table.Name, chain, match, pods)
-	}
-	return strings.Join([]string{rule("iifname"), rule("oifname")}, " && ")
+	return f
 }

@@ -3,6 +3,7 @@ package firewall
 import (
 	"bytes"
 	"encoding/binary"
+	"net/netip"
 	"slices"
 
 	"github.com/google/nftables"
@@ -10,6 +11,8 @@ import (
 	"github.com/google/nftables/expr"
 	"github.com/google/nftables/xt"
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/netstack/linux/nft"
 )
 
 // Link is a link of the machine. A rule names it by its name or by its index.
@@ -26,6 +29,10 @@ type packet struct {
 	protocol byte   // 0: any
 	port     uint16 // destination port
 	icmp     byte   // the type of an ICMPv6 message
+
+	source, destination netip.Prefix // the known bytes of the addresses
+	redirected          bool         // by destination NAT
+	isReply             bool         // the packet answers the first one
 }
 
 // field is a value that a rule loads from a packet. Bytes with mask 0 are unknown.
@@ -65,10 +72,7 @@ func (p packet) match(exprs []expr.Any, set func(name string) []nftables.SetElem
 		case *expr.Payload:
 			loaded = p.payload(e)
 		case *expr.Ct:
-			loaded = unknown(4)
-			if e.Key == expr.CtKeySTATE {
-				loaded = known(binaryutil.NativeEndian.PutUint32(expr.CtStateBitNEW))
-			}
+			loaded = p.tracked(e.Key)
 		case *expr.Bitwise:
 			loaded = loaded.bitwise(e)
 		case *expr.Cmp:
@@ -103,6 +107,21 @@ func (p packet) match(exprs []expr.Any, set func(name string) []nftables.SetElem
 	return nil, matches
 }
 
+// tracked returns a property of the packet's connection.
+func (p packet) tracked(key expr.CtKey) field {
+	switch {
+	case key == expr.CtKeySTATE && p.isReply:
+		return known(binaryutil.NativeEndian.PutUint32(expr.CtStateBitESTABLISHED))
+	case key == expr.CtKeySTATE:
+		return known(binaryutil.NativeEndian.PutUint32(expr.CtStateBitNEW))
+	case key == expr.CtKeySTATUS && p.redirected:
+		return known(binaryutil.NativeEndian.PutUint32(nft.Translated))
+	case key == expr.CtKeySTATUS:
+		return known(make([]byte, 4))
+	}
+	return unknown(4)
+}
+
 func (p packet) meta(key expr.MetaKey) field {
 	name := func(s string) field { return known(append([]byte(s), make([]byte, unix.IFNAMSIZ-len(s))...)) }
 	switch {
@@ -122,12 +141,22 @@ func (p packet) meta(key expr.MetaKey) field {
 	return unknown(unix.IFNAMSIZ)
 }
 
-// payload returns a header field: the protocol, the destination port, or an ICMPv6 type.
+// payload returns a header field: an address, the protocol, the destination port, or an ICMPv6 type.
 func (p packet) payload(e *expr.Payload) field {
 	header := unknown(max(e.Offset+e.Len, 40))
 	know := func(at int, value ...byte) {
 		copy(header.value[at:], value)
 		copy(header.mask[at:], bytes.Repeat([]byte{0xff}, len(value)))
+	}
+	for i, a := range []netip.Prefix{p.source, p.destination} {
+		if e.Base != expr.PayloadBaseNetworkHeader || !a.IsValid() || a.Addr().Is4() != (p.family == unix.NFPROTO_IPV4) {
+			continue
+		}
+		at := nft.Source6 + 16*i
+		if a.Addr().Is4() {
+			at = nft.Destination4 - 4 + 4*i
+		}
+		know(at, a.Addr().AsSlice()[:a.Bits()/8]...)
 	}
 	switch {
 	case p.protocol == 0:
@@ -137,7 +166,7 @@ func (p packet) payload(e *expr.Payload) field {
 		know(6, p.protocol)
 	case e.Base == expr.PayloadBaseTransportHeader && p.protocol == unix.IPPROTO_ICMPV6:
 		know(0, p.icmp)
-	case e.Base == expr.PayloadBaseTransportHeader:
+	case e.Base == expr.PayloadBaseTransportHeader && p.port != 0:
 		know(2, binary.BigEndian.AppendUint16(nil, p.port)...)
 	}
 	return field{header.value[e.Offset : e.Offset+e.Len], header.mask[e.Offset : e.Offset+e.Len]}
@@ -213,7 +242,7 @@ func (f field) isIn(set []nftables.SetElement, not bool) answer {
 // matchXT tests matches of iptables that have no nftables expression.
 func (p packet) matchXT(m *expr.Match) answer {
 	ports := func(protocol byte, in [2]uint16, plain bool) answer {
-		if p.protocol == 0 || !plain {
+		if p.protocol == 0 || (p.port == 0 && p.protocol == protocol) || !plain {
 			return maybe
 		}
 		return answerOf(p.protocol == protocol && in[0] <= p.port && p.port <= in[1])
@@ -222,15 +251,51 @@ func (p packet) matchXT(m *expr.Match) answer {
 	case *xt.Comment:
 		return yes
 	case *xt.ConntrackMtinfo3:
-		const isNew = 1 << 3 // XT_CONNTRACK_STATE_BIT(IP_CT_NEW)
 		if info.MatchFlags != uint16(xt.ConntrackState) || info.InvertFlags != 0 {
 			return maybe
 		}
-		return answerOf(info.StateMask&isNew != 0)
+		return answerOf(info.StateMask&p.xtState() != 0)
 	case *xt.Tcp:
 		return ports(unix.IPPROTO_TCP, info.DstPorts, info.InvFlags == 0)
 	case *xt.Udp:
 		return ports(unix.IPPROTO_UDP, info.DstPorts, info.InvFlags == 0)
+	case *xt.Unknown:
+		if m.Name == "multiport" && m.Rev == 1 {
+			return p.matchMultiport(*info)
+		}
 	}
 	return maybe
+}
+
+// xtState returns the state of the packet's connection, in the bits of iptables' match "conntrack".
+func (p packet) xtState() uint16 {
+	const established, isNew, redirected = 1 << 1, 1 << 3, 1 << 7
+	state := uint16(isNew)
+	if p.isReply {
+		state = established
+	}
+	if p.redirected {
+		state |= redirected
+	}
+	return state
+}
+
+// matchMultiport tests a list of ports and ranges, which ufw writes for profiles such as "Nginx Full".
+func (p packet) matchMultiport(raw []byte) answer {
+	var m struct { // struct xt_multiport_v1
+		Flags, Count uint8
+		Ports        [15]uint16
+		BeginsRange  [15]bool
+		Invert       bool
+	}
+	const destinationPorts = 1 // XT_MULTIPORT_DESTINATION
+	if _, err := binary.Decode(raw, binary.NativeEndian, &m); err != nil || m.Flags != destinationPorts || p.port == 0 {
+		return maybe
+	}
+	found := false
+	for i, port := range m.Ports[:min(int(m.Count), len(m.Ports))] {
+		inRange := i > 0 && m.BeginsRange[i-1] && m.Ports[i-1] <= p.port && p.port <= port
+		found = found || port == p.port || inRange
+	}
+	return answerOf(found != m.Invert)
 }

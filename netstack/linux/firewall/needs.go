@@ -1,0 +1,132 @@
+package firewall
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/google/nftables"
+	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/netstack"
+)
+
+// Port is a port of the machine that others must reach.
+type Port struct {
+	Protocol string // tcp | udp
+	Number   uint16
+	Address  netip.Addr // the machine's address that they use; if it is unknown, the family is enough
+	// From is the address of a machine that connects. Without it, a rule that accepts any one address will do.
+	From netip.Addr
+	// Site is true for a port of sites, which visitors and pods use.
+	Site bool
+	// Pods is set for a published port. It is the prefix of the pods on other machines to which the port is forwarded.
+	Pods netip.Prefix
+}
+
+// need is a kind of packet that the machine must receive or forward.
+type need struct {
+	packet
+	what string // names the packets in a finding
+	opening
+}
+
+// opening is a rule that accepts a need's packets, in no firewall's language. Zero fields match everything.
+type opening struct {
+	forward         bool
+	inName, outName string // of links; a trailing '+' matches any suffix
+	protocolName    string // tcp | udp | ipv6-icmp
+	number          uint16 // destination port
+	to              netip.Prefix
+	established     bool
+}
+
+// anyPod matches the links of all pods, and somePod is one of them.
+const anyPod = netstack.PodLinkPrefix + "+"
+
+var somePod = Link{Name: netstack.PodLinkPrefix + "000000000000"}
+
+// needs returns the packets that the machine must forward and receive. Other machines reach it by the first link.
+func needs(links []Link, ports []Port) []need {
+	list := forwarded(links)
+	for _, p := range ports {
+		list = append(list, p.needs(links)...)
+	}
+
+	neighbours := incoming(links[0], unix.NFPROTO_IPV6, "ipv6-icmp", 0, "neighbour discovery of IPv6")
+	neighbours.icmp = 135 // neighbour solicitation
+	list = append(list, neighbours)
+
+	for _, protocol := range []string{"udp", "tcp"} {
+		what := fmt.Sprintf("DNS queries of pods (%s port 53)", strings.ToUpper(protocol))
+		queries := incoming(somePod, unix.NFPROTO_IPV6, protocol, 53, what)
+		queries.inName = anyPod
+		list = append(list, queries)
+	}
+	return list
+}
+
+// forwarded returns the traffic between the other links and those of pods or of the NAT64.
+func forwarded(links []Link) (list []need) {
+	add := func(in, out Link, family byte, redirected bool, o opening) {
+		o.forward = true
+		p := packet{hook: nftables.ChainHookForward, in: in, out: out, family: family, redirected: redirected}
+		list = append(list, need{p, "traffic that this machine forwards for its pods", o})
+	}
+	translator := Link{Name: netstack.TranslatorLink}
+	for _, link := range links {
+		for _, family := range []byte{unix.NFPROTO_IPV6, unix.NFPROTO_IPV4} {
+			add(somePod, link, family, false, opening{inName: anyPod})
+			add(link, somePod, family, family == unix.NFPROTO_IPV4, opening{outName: anyPod}) // IPv4 arrives by host ports only
+			add(translator, link, family, family == unix.NFPROTO_IPV6, opening{inName: translator.Name})
+		}
+		add(link, translator, unix.NFPROTO_IPV4, true, opening{outName: translator.Name})
+	}
+	add(somePod, somePod, unix.NFPROTO_IPV6, false, opening{inName: anyPod})
+	add(somePod, translator, unix.NFPROTO_IPV6, false, opening{inName: anyPod})
+	return list
+}
+
+// needs returns the packets that reach the port.
+func (p Port) needs(links []Link) (list []need) {
+	name := fmt.Sprintf("%s port %d", strings.ToUpper(p.Protocol), p.Number)
+	family := byte(unix.NFPROTO_IPV6)
+	if p.Address.Is4() {
+		family = unix.NFPROTO_IPV4
+	}
+	switch {
+	case p.Pods.IsValid():
+		const what = "traffic between published ports and pods of other machines"
+		for _, link := range links {
+			on := packet{hook: nftables.ChainHookForward, in: links[0], out: link, family: unix.NFPROTO_IPV6, redirected: true}
+			on.protocol, on.destination = protocols[p.Protocol], p.Pods
+			back := on
+			back.in, back.out, back.source, back.destination, back.isReply = on.out, on.in, p.Pods, netip.Prefix{}, true
+			list = append(list, need{on, what, opening{forward: true, to: p.Pods}}, need{back, what, opening{forward: true, established: true}})
+		}
+	case p.Site:
+		list = append(list,
+			incoming(links[0], family, p.Protocol, p.Number, "requests to sites at "+name),
+			incoming(somePod, family, p.Protocol, p.Number, "pods' requests to sites at "+name))
+	default:
+		n := incoming(links[0], family, p.Protocol, p.Number, "packets from other machines to "+name)
+		n.source, n.destination = single(p.From), single(p.Address)
+		list = append(list, n)
+	}
+	return list
+}
+
+var protocols = map[string]byte{"tcp": unix.IPPROTO_TCP, "udp": unix.IPPROTO_UDP, "ipv6-icmp": unix.IPPROTO_ICMPV6}
+
+func incoming(link Link, family byte, protocol string, port uint16, what string) need {
+	p := packet{hook: nftables.ChainHookInput, in: link, family: family, protocol: protocols[protocol], port: port}
+	return need{p, what, opening{protocolName: protocol, number: port}}
+}
+
+// single returns the prefix of one address, or the zero prefix if the address is unknown.
+func single(a netip.Addr) netip.Prefix {
+	if a.IsUnspecified() {
+		return netip.Prefix{}
+	}
+	return netip.PrefixFrom(a, a.BitLen())
+}

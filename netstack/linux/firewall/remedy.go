@@ -1,0 +1,235 @@
+package firewall
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/google/nftables"
+
+	"starling.dev/starling/netstack"
+)
+
+// remedy is what opens a firewall.
+type remedy struct {
+	commands []string // for a shell
+	// manual is what a person has to do so that the commands' effect lasts through a reboot; empty if it does.
+	manual string
+}
+
+// run adds a command, unless the remedy has it.
+func (r *remedy) run(format string, args ...any) {
+	r.commands = appendNew(r.commands, fmt.Sprintf(format, args...))
+}
+
+func appendNew(list []string, s string) []string {
+	if slices.Contains(list, s) {
+		return list
+	}
+	return append(list, s)
+}
+
+// remedy returns the commands that accept the dropped packets, for the program that manages the table.
+func (s ruleset) remedy(list []blocked) (r remedy) {
+	switch {
+	case s.table.Name == "firewalld":
+		r.firewalld(list)
+	case s.table.Name != "filter" || s.table.Family == nftables.TableFamilyINet || s.chains[strings.ToUpper(list[0].base)] == nil:
+		r.nftables(s.name(), list)
+	default:
+		r.xtables(s, list)
+	}
+	return r
+}
+
+// xtables handles a table of iptables, which ufw, Docker and a person may share.
+func (r *remedy) xtables(s ruleset, list []blocked) {
+	tool, ufw := "iptables", "ufw"
+	if s.table.Family == nftables.TableFamilyIPv6 {
+		tool, ufw = "ip6tables", "ufw6"
+	}
+	var docker, plain []blocked
+	for _, b := range list {
+		isLast := b.chain == b.base                               // ufw's rules came before
+		isPlain := b.protocolName == "ipv6-icmp" || b.established // ufw has no command for these
+		switch {
+		case s.chains[ufw+"-user-input"] != nil && !isPlain && (isLast || strings.HasPrefix(b.chain, ufw)):
+			r.ufw(b)
+		case s.chains["DOCKER-USER"] != nil && b.forward:
+			docker = append(docker, b)
+		default:
+			plain = append(plain, b)
+		}
+	}
+	r.docker(tool, docker)
+	r.iptables(tool, plain)
+}
+
+// ufw stores its rules itself, for both families.
+func (r *remedy) ufw(b blocked) {
+	route, match := "", fmt.Sprintf("%d/%s", b.number, b.protocolName)
+	switch {
+	case b.to.IsValid():
+		route, match = "route ", "to "+b.to.String()
+	case b.forward && b.inName != "":
+		route, match = "route ", "in on "+b.inName
+	case b.forward:
+		route, match = "route ", "out on "+b.outName
+	case b.inName != "":
+		match = fmt.Sprintf("in on %s to any port %d proto %s", b.inName, b.number, b.protocolName)
+	}
+	if strings.Contains(b.chain, "-user-") {
+		// A person's rule denies it. Prepending beats a wider rule, and the next command replaces an equal one.
+		r.run("ufw %sprepend allow %s", route, match)
+	}
+	r.run("ufw %sallow %s", route, match)
+}
+
+// dockerUnit extends Docker's service.
+const dockerUnit = "/etc/systemd/system/docker.service.d"
+
+// docker adds rules to the chain that Docker leaves to its users. Nothing stores that chain, so Docker's service adds
+// them again whenever it starts.
+func (r *remedy) docker(tool string, list []blocked) {
+	if len(list) == 0 {
+		return
+	}
+	var matches []string
+	for _, b := range list {
+		r.run("%s -I DOCKER-USER %s -j ACCEPT", tool, b.forIPTables())
+		matches = appendNew(matches, "'"+b.forIPTables()+"'")
+	}
+	line := fmt.Sprintf(`ExecStartPost=-sh -c "%[1]s -C $$0 || %[1]s -I $$0" "DOCKER-USER %%s -j ACCEPT"`, tool)
+	r.run("mkdir -p %s", dockerUnit)
+	r.run(`printf '[Service]\n%s\n' %s >>%s/starling.conf`, line, strings.Join(matches, " "), dockerUnit)
+}
+
+func (r *remedy) iptables(tool string, list []blocked) {
+	if len(list) == 0 {
+		return
+	}
+	for _, b := range list {
+		r.run("%s -I %s %s -j ACCEPT", tool, b.base, b.forIPTables())
+	}
+	if _, err := exec.LookPath("netfilter-persistent"); err == nil {
+		r.run("netfilter-persistent save")
+		return
+	}
+	r.manual = "add these rules to whatever sets up " + tool + " at boot"
+}
+
+// nftablesFile is what Debian's nftables.service loads at boot.
+const nftablesFile = "/etc/nftables.conf"
+
+// nftables inserts rules into a table, such as "inet filter", and appends the same to the file that defines it.
+func (r *remedy) nftables(table string, list []blocked) {
+	// The file is loaded as a whole or not at all. These lines can't fail, even after a person has removed the table.
+	lines := []string{"'add table " + table + "'"}
+	for _, b := range list {
+		rule := fmt.Sprintf("'insert rule %s %s %s accept'", table, b.base, b.forNFTables())
+		r.run("nft %s", rule)
+		lines = appendNew(appendNew(lines, fmt.Sprintf("'add chain %s %s'", table, b.base)), rule)
+	}
+	text, _ := os.ReadFile(nftablesFile) // without the file, something else defines the table
+	if regexp.MustCompile(`(?m)^\s*(add )?table ` + regexp.QuoteMeta(table) + `(\s|$)`).Match(text) {
+		r.run(`printf '\n%%s' %s '' >>%s`, strings.Join(lines, " "), nftablesFile)
+		return
+	}
+	r.manual = "add these rules to the file that defines table " + table
+}
+
+// zone is firewalld's zone for our links, and the prefix of the policies that forward to and from it.
+const zone = "starling"
+
+// firewalld gives our links a zone of their own. The zone "trusted" would open all ports of the machine to pods.
+func (r *remedy) firewalld(list []blocked) {
+	const change = "firewall-cmd --permanent"
+	create := func(kind, name string) {
+		r.run("{ %[1]s --info-%[2]s=%[3]s >/dev/null 2>&1 || %[1]s --new-%[2]s=%[3]s; }", change, kind, name)
+	}
+	policy := func(name, from, to string) {
+		create("policy", name)
+		r.run("%s --policy=%s --set-target=ACCEPT", change, name)
+		r.run("%s --policy=%s --add-ingress-zone=%s", change, name, from)
+		r.run("%s --policy=%s --add-egress-zone=%s", change, name, to)
+	}
+
+	options := map[string][]string{} // by zone; "" is the default one
+	for _, b := range list {
+		in, named := strings.CutPrefix(b.chain, "filter_IN_")
+		if b.forward || b.in == somePod {
+			in = zone
+		} else if !named || strings.HasPrefix(in, "policy_") {
+			in = ""
+		}
+		in = zoneSuffix.ReplaceAllString(in, "")
+		options[in] = appendNew(options[in], b.forFirewalld())
+	}
+	if options[zone] != nil {
+		create("zone", zone)
+		for _, link := range []string{anyPod, netstack.TranslatorLink} {
+			r.run("%s --zone=%s --change-interface=%s", change, zone, link)
+		}
+		policy(zone+"-out", zone, "ANY")
+		policy(zone+"-in", "ANY", zone)
+	}
+	for _, in := range slices.Sorted(maps.Keys(options)) {
+		if in != "" {
+			r.run("%s --zone=%s %s", change, in, strings.Join(options[in], " "))
+		} else {
+			r.run("%s %s", change, strings.Join(options[in], " "))
+		}
+	}
+	r.run("firewall-cmd --reload")
+}
+
+// zoneSuffix ends the names of the chains into which firewalld divides a zone's rules.
+var zoneSuffix = regexp.MustCompile(`_(pre|deny|post)$`)
+
+func (o opening) forFirewalld() string {
+	switch {
+	case o.forward || o.number == 53: // policies accept forwarded traffic, but pods that move to a new zone need DNS there
+		return "--add-port=53/udp --add-port=53/tcp"
+	case o.number == 0:
+		return "--add-protocol=" + o.protocolName
+	}
+	return fmt.Sprintf("--add-port=%d/%s", o.number, o.protocolName)
+}
+
+func (o opening) forIPTables() string {
+	if o.established {
+		return "-m conntrack --ctstate ESTABLISHED,RELATED"
+	}
+	return o.format("-i %s", "-o %s", "-d %s", "-p %s", "--dport %d")
+}
+
+func (o opening) forNFTables() string {
+	if o.established {
+		return "ct state established,related"
+	}
+	protocol := "%s"
+	if o.number == 0 {
+		protocol = "meta l4proto %s"
+	}
+	return strings.ReplaceAll(o.format(`iifname "%s"`, `oifname "%s"`, "ip6 daddr %s", protocol, "dport %d"), "+", "*")
+}
+
+// format prints the fields that are set, each in its own format.
+func (o opening) format(in, out, to, protocol, port string) string {
+	var words []string
+	add := func(isSet bool, format string, value any) {
+		if isSet {
+			words = append(words, fmt.Sprintf(format, value))
+		}
+	}
+	add(o.inName != "", in, o.inName)
+	add(o.outName != "", out, o.outName)
+	add(o.to.IsValid(), to, o.to)
+	add(o.protocolName != "", protocol, o.protocolName)
+	add(o.number != 0, port, o.number)
+	return strings.Join(words, " ")
+}
