@@ -14,10 +14,9 @@ import (
 // DefaultPort is WireGuard's usual UDP port.
 const DefaultPort = 51820
 
-// Sizes in bytes. A packet in a tunnel grows by the headers of WireGuard (32), UDP (8) and IPv6
-// (40). An IPv4 header would be half as long.
+// Sizes in bytes.
 const (
-	overhead     = 80
+	overhead     = netstack.TunnelOverhead
 	minMTU       = 1280 // RFC 8200
 	underlayGood = minMTU + overhead
 )
@@ -50,7 +49,7 @@ type Config struct {
 	Port uint16
 	// Private is the machine's private key. Required.
 	Private Key
-	// Underlay returns the MTU of the links below the tunnels. Required.
+	// Underlay returns the MTU of the links below the tunnels, for a device that has no route to a peer. Required.
 	Underlay func() (int, error)
 	// InProcess disables the kernel's WireGuard.
 	InProcess bool

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -155,6 +156,25 @@ func (d *Device) on() error {
 	} else if _, own := d.backend.(*process); own && d.mode == Auto {
 		return errNoKernel
 	}
+	return d.fitLink()
+}
+
+// fitLink sets up the link with an MTU that fits the routes to all peers. They may use another link than the default
+// route. Over a route that is too narrow even for IPv6's minimum, the kernel fragments. The caller holds mu.
+func (d *Device) fitLink() error {
+	peers, err := d.backend.peers()
+	if err != nil {
+		return err
+	}
+	var mtus []int
+	for _, p := range peers {
+		if mtu, err := linux.RouteMTU(p.Endpoint.Addr()); err == nil { // without a route, the peer gets no packets
+			mtus = append(mtus, mtu)
+		}
+	}
+	if len(mtus) > 0 {
+		d.mtu = max(slices.Min(mtus)-overhead, minMTU)
+	}
 	return setUpLink(d.cfg.Link, d.mtu)
 }
 
@@ -227,7 +247,10 @@ func (d *Device) SetPeers(peers []Peer) error {
 		if err != nil {
 			return err
 		}
-		return d.backend.configure(d.cfg.Private, d.cfg.Port, plan(have, d.wanted, wanted, d.now()))
+		if err := d.backend.configure(d.cfg.Private, d.cfg.Port, plan(have, d.wanted, wanted, d.now())); err != nil {
+			return err
+		}
+		return d.fitLink()
 	})
 	if err != nil {
 		return fmt.Errorf("set WireGuard's peers: %w", err)

@@ -260,3 +260,26 @@ func TestPrefixesAreAddedAndRemoved(t *testing.T) {
 		}
 	}
 }
+
+// TestMTUFitsTheRouteToThePeers shows that the link to the other machines counts, not that of the default route.
+func TestMTUFitsTheRouteToThePeers(t *testing.T) {
+	x, y := space(t, "a"), space(t, "b")
+	connect(t, x, "private", "192.0.2.1/24", y, "private", "192.0.2.2/24")
+	a, b := newMachine(t, 1, x, "192.0.2.1"), newMachine(t, 2, y, "192.0.2.2")
+	for _, tt := range []struct {
+		script string
+		want   int
+	}{
+		{"ip link set private mtu 1450", 1370},
+		{"ip route add 192.0.2.2 dev private mtu 1400", 1320},
+		{"ip route del 192.0.2.2; ip link set private mtu 1280", 1280},
+	} {
+		run(t, x, tt.script)
+		a.meet(b)
+		run(t, x, fmt.Sprintf("ip link show slwg | grep 'mtu %d '", tt.want))
+		check(t, a.device.Repair())
+		if facts, _ := a.device.Facts(); facts.MTU != tt.want {
+			t.Errorf("after %q and a repair, the MTU is %d, want %d", tt.script, facts.MTU, tt.want)
+		}
+	}
+}

@@ -1,0 +1,34 @@
+package linux_test
+
+import (
+	"strings"
+	"testing"
+
+	"starling.dev/starling/netstack"
+)
+
+// TestPathThatDropsLargePackets shows that such a path is found, and that the remedy repairs it.
+func TestPathThatDropsLargePackets(t *testing.T) {
+	c := newCluster(t, 3)
+	c.routeAll()
+	m, others := c.machines[0], []string{"m2", "m3"}
+	for _, other := range c.machines[1:] {
+		reaches(t, m.node.Namespace, serve(t, other.node.Namespace, netstack.MachineAddress(other.own)), netstack.MachineAddress(m.own))
+	}
+	if found, err := m.CheckPaths(others); err != nil || len(found) > 0 {
+		t.Fatalf("on a sound network: %v, %v", found, err)
+	}
+
+	c.machines[1].sh(t, `nft 'table netdev wire { chain in { type filter hook ingress device eth0 priority 0; meta length > 1410 drop; }; }'`)
+	found, err := m.CheckPaths(others)
+	check(t, err)
+	if len(found) != 1 || !strings.Contains(found[0].Problem, "path to m2 drops") || !strings.Contains(found[0].Remedy, " to 1400 ") {
+		t.Fatalf("found %v", found)
+	}
+
+	m.sh(t, "ip link set eth0 mtu 1400")
+	c.routeAll()
+	if found, err := m.CheckPaths(others); err != nil || len(found) > 0 {
+		t.Errorf("after the remedy: %v, %v", found, err)
+	}
+}
