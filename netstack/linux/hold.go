@@ -23,16 +23,28 @@ import (
 const (
 	holdLife  = 4 * time.Second
 	holdRenew = time.Second
+	// holdConflict is how long an address must be in use to be reported. Until then its user may be the previous holder.
+	holdConflict = 2 * holdLife
+	// holdRetry is the pause between probes until then, and so the longest time in which nobody answers.
+	holdRetry = 200 * time.Millisecond
 )
 
 // Holder makes the machine answer for the addresses of load balancers in the LAN. It adds them to
-// the uplink with a short lifetime, and advertises each new one. Its methods may be called
-// concurrently.
+// the uplink with a short lifetime, and advertises each new one. It takes no address that this
+// machine or another computer uses. Its methods may be called concurrently.
 type Holder struct {
-	n *Network
+	n       *Network
+	refused chan struct{} // capacity 1: an address was found in use
 
-	mu   sync.Mutex              // guards held; held while the kernel is changed
-	held map[netip.Addr]*holding // by address
+	mu      sync.Mutex              // guards the fields below; held while the kernel is changed
+	held    map[netip.Addr]*holding // by address
+	blocked map[netip.Addr]conflict // wanted, but in use
+}
+
+// conflict says who uses an address.
+type conflict struct {
+	by    string
+	since time.Time
 }
 
 type holding struct {
@@ -41,7 +53,9 @@ type holding struct {
 }
 
 // NewHolder returns a Holder without addresses.
-func (n *Network) NewHolder() *Holder { return &Holder{n: n, held: map[netip.Addr]*holding{}} }
+func (n *Network) NewHolder() *Holder {
+	return &Holder{n: n, refused: make(chan struct{}, 1), held: map[netip.Addr]*holding{}, blocked: map[netip.Addr]conflict{}}
+}
 
 // Set makes the machine answer for exactly these addresses.
 func (h *Holder) Set(want []netip.Addr) error {
@@ -53,12 +67,105 @@ func (h *Holder) Set(want []netip.Addr) error {
 			errs = append(errs, h.drop(a, have))
 		}
 	}
-	for _, a := range want {
-		if h.held[a] == nil {
-			errs = append(errs, h.take(a))
+	maps.DeleteFunc(h.blocked, func(a netip.Addr, _ conflict) bool { return !slices.Contains(want, a) })
+	fresh := slices.DeleteFunc(slices.Clone(want), func(a netip.Addr) bool {
+		c, blocked := h.blocked[a]
+		return h.held[a] != nil || (blocked && time.Since(c.since) > holdConflict) // Run retries those
+	})
+	return errors.Join(append(errs, h.takeFree(fresh))...)
+}
+
+// takeFree takes those of the addresses that nobody uses, and records the others as blocked.
+func (h *Holder) takeFree(list []netip.Addr) error {
+	users, errs := make([]string, len(list)), make([]error, len(list))
+	var probes sync.WaitGroup
+	for i, a := range list {
+		probes.Go(func() { users[i], errs[i] = h.userOf(a) })
+	}
+	probes.Wait()
+
+	for i, a := range list {
+		switch {
+		case errs[i] != nil:
+			errs[i] = fmt.Errorf("find out whether %s is in use: %w", a, errs[i])
+		case users[i] == "":
+			delete(h.blocked, a)
+			errs[i] = h.take(a)
+		case h.blocked[a].by == "":
+			h.blocked[a] = conflict{users[i], time.Now()}
+			wake.Signal(h.refused)
+			h.n.log.Info("the address of a load balancer is in use; waiting", "address", a, "by", users[i])
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// userOf describes the computer that uses an address, or returns "".
+func (h *Holder) userOf(a netip.Addr) (string, error) {
+	own, leased, err := h.addresses()
+	switch {
+	case err != nil:
+		return "", err
+	case slices.Contains(own, a):
+		return "this machine", nil
+	case slices.Contains(leased, a): // by the previous run of the peer
+		return "", nil
+	}
+	link, err := h.linkFor(a)
+	if err != nil {
+		return "", err
+	}
+	mac, err := h.n.probe(a, link)
+	if mac == nil {
+		return "", err
+	}
+	return "the computer with the link-layer address " + mac.String(), nil
+}
+
+// Own returns the addresses that the machine has for itself, and not for a load balancer.
+func (h *Holder) Own() ([]netip.Addr, error) {
+	own, _, err := h.addresses()
+	return own, err
+}
+
+func (h *Holder) addresses() (own, leased []netip.Addr, err error) {
+	list, err := h.n.host.nl.AddrList(nil, netlink.FAMILY_ALL)
+	if err != nil {
+		return nil, nil, fmt.Errorf("list addresses: %w", err)
+	}
+	for _, have := range list {
+		a, _ := netip.AddrFromSlice(have.IP)
+		if ones, bits := have.Mask.Size(); ones == bits && have.PreferedLft == 0 && have.ValidLft <= int(holdLife/time.Second) {
+			leased = append(leased, a.Unmap())
+		} else {
+			own = append(own, a.Unmap())
+		}
+	}
+	return own, leased, nil
+}
+
+// Findings reports the addresses that the machine should answer for, but that have been in use for some time.
+func (h *Holder) Findings() (found []Finding) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, a := range slices.SortedFunc(maps.Keys(h.blocked), netip.Addr.Compare) {
+		if c := h.blocked[a]; time.Since(c.since) > holdConflict {
+			found = append(found, Finding{
+				Check: "pool", Problem: fmt.Sprintf("a service can't be reached at %s, because %s uses this address", a, c.by),
+				Remedy: "take the address out of the pool; see `peer get pools`",
+			})
+		}
+	}
+	return found
+}
+
+// retry probes the blocked addresses again.
+func (h *Holder) retry() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err := h.takeFree(slices.Collect(maps.Keys(h.blocked))); err != nil {
+		h.n.log.Warn("take the address of a load balancer", "err", err)
+	}
 }
 
 // Held returns the addresses that the machine answers for, sorted.
@@ -74,8 +181,28 @@ func (h *Holder) Held() []netip.Addr {
 func (h *Holder) Run(ctx context.Context) error {
 	ticker := time.NewTicker(holdRenew)
 	defer ticker.Stop()
-	for wake.On(ctx, ticker.C) {
-		h.tick()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+			h.tick()
+		case <-h.refused:
+			continue
+		case <-h.handover():
+		}
+		h.retry()
+	}
+}
+
+// handover returns when to probe again for an address that may be changing hands, or nil if there is none.
+func (h *Holder) handover() <-chan time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, c := range h.blocked {
+		if time.Since(c.since) <= holdConflict {
+			return time.After(holdRetry)
+		}
 	}
 	return nil
 }
