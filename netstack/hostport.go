@@ -14,6 +14,8 @@ type HostPort struct {
 	Port uint16     // the port that the pod listens on
 	// Remote is true if the pod is on another machine. IPv4 is then the NAT64's address for [MachineStandIn].
 	Remote bool
+	// InRange is true for a port of a range. Those don't answer at the loopback addresses, where each would need sockets.
+	InRange bool
 }
 
 // String prints "host port 80 to [fd00::1]:8080 and 10.63.0.7:8080".

@@ -29,6 +29,10 @@ type Peer struct {
 	Home netip.Prefix
 }
 
+// MachineIPv4 is the IPv4 address at which a pod reaches its own machine, whichever that is. Like [SelfIPv4], it is
+// of the range that RFC 7335 keeps from every network.
+var MachineIPv4 = netip.MustParseAddr("192.0.0.7")
+
 // MachinePlan returns the plan by which a machine's pods reach the cluster and the rest of the
 // world. Peers must be sorted by prefix.
 //
@@ -38,6 +42,9 @@ func MachinePlan(m Machine) Plan {
 	plan := Plan{Table: machineTable(m), Sysctls: machineSysctls(m)}
 	plan.Table.Chains = append(plan.Table.Chains, m.Transit.chains()...)
 	plan.Addresses = []Address{{Link: "lo", Prefix: single(MachineAddress(m.Own))}}
+	if m.IPv4.IsValid() {
+		plan.Addresses = append(plan.Addresses, Address{Link: "lo", Prefix: single(MachineIPv4)})
+	}
 	// The addresses of services and the stand-ins of load balancers are local, so that the machine
 	// itself has a route to them. Destination NAT replaces them with the addresses of pods, or the
 	// rules refuse them.
@@ -127,7 +134,7 @@ func machineTable(m Machine) *Table {
 	if m.IPv4.IsValid() {
 		forward = append(forward, Rule{
 			In: LinkMatch{Name: anyPodLink}, Out: LinkMatch{Name: anyPodLink},
-			IPv4: true, Verdict: Drop, Why: "pods reach each other over IPv6 only",
+			IPv4: true, Direct: true, Verdict: Drop, Why: "pods reach each other over IPv6 only",
 		}, Rule{
 			Out: LinkMatch{Name: anyPodLink}, IPv4: true, Direct: true, New: true,
 			Verdict: Drop, Why: "IPv4 reaches pods by host ports only",
@@ -135,6 +142,10 @@ func machineTable(m Machine) *Table {
 		nat = append(nat, Rule{
 			In: LinkMatch{Name: anyPodLink}, Out: LinkMatch{anyPodLink, true}, IPv4: true,
 			Verdict: Masquerade, Why: "pods reach IPv4 outside",
+		}, Rule{
+			// Otherwise the answer to an alias, or to the pod itself, would miss the reverse translation.
+			In: LinkMatch{Name: anyPodLink}, IPv4: true, Redirected: true,
+			Verdict: Masquerade, Why: "pods reach host ports of their own machine",
 		})
 	}
 	sources := []Rule{{

@@ -176,7 +176,7 @@ func TestForeignTablesStay(t *testing.T) {
 			t.Errorf("%q is missing from %q", want, tables)
 		}
 	}
-	if rules := nft("list", "table", "ip", "starling-slnat64"); strings.Count(rules, "masquerade") != 1 {
+	if rules := nft("list", "table", "ip", "starling-slnat64"); strings.Count(rules, "masquerade") != 2 {
 		t.Errorf("the table after a second start:\n%s", rules)
 	}
 }
@@ -194,4 +194,13 @@ func TestSavedTableLoads(t *testing.T) {
 	})
 	w.start()
 	w.machine.within(linuxtest.Reload)
+}
+
+// Otherwise the peer would take the machine for a router.
+func TestForwardingIsLeftAlone(t *testing.T) {
+	w := newWorld(t, 0, 1500)
+	w.stop()
+	w.machine.sysctl("net/ipv4/ip_forward", "0")
+	w.start()
+	w.machine.within(func() error { return exec.Command("grep", "-qx", "0", "/proc/sys/net/ipv4/ip_forward").Run() })
 }

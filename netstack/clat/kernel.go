@@ -62,7 +62,7 @@ func openMachineLink(cfg Config) (t *tun, err error) {
 
 // setUpMachine routes the NAT64 prefix and the pods' IPv4 range to the machine's link. The kernel
 // needs the address as the source of its own ICMP errors. The table comes first, so that nothing is
-// forwarded without the firewall.
+// forwarded without the firewall. Package linux turns forwarding on, after it has noted whether it was.
 func setUpMachine(cfg Config) error {
 	if err := setUpTable(); err != nil {
 		return err
@@ -73,7 +73,6 @@ func setUpMachine(cfg Config) error {
 			{Key: "net/ipv6/conf/" + machineLink + "/disable_ipv6", Value: "0"},
 			{Key: "net/ipv6/conf/" + machineLink + "/accept_ra", Value: "0"},
 			{Key: "net/ipv6/conf/" + machineLink + "/addr_gen_mode", Value: "1"}, // no link-local address, and so no multicast
-			{Key: "net/ipv4/ip_forward", Value: "1"},
 		},
 		Addresses: []netstack.Address{{Link: machineLink, Prefix: netip.PrefixFrom(own, 32)}},
 		Routes:    []netstack.Route{{Prefix: cfg.Prefix, Link: machineLink}, {Prefix: ipv4, Link: machineLink}},

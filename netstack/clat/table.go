@@ -32,11 +32,14 @@ func tableOf(hash string) nft.Content {
 			Hooknum: nftables.ChainHookPostrouting, Priority: nftables.ChainPriorityNATSource,
 		}},
 		Rules: []nft.Rule{
-			{Chain: "forward", Comment: "pods don't reach each other through NAT64 (" + hash + ")", Exprs: slices.Concat(in, out, drop)},
+			{Chain: "forward", Comment: "pods don't reach each other through NAT64 (" + hash + ")",
+				Exprs: slices.Concat(in, out, notLed(), drop)},
 			{Chain: "forward", Comment: "other hosts can't open connections through NAT64", Exprs: slices.Concat(out, notEstablished(), notLed(), drop)},
 			{Chain: "forward", Comment: "published pods can't open connections through NAT64", Exprs: slices.Concat(in, from(leadRange), notEstablished(), drop)},
 			{Chain: "postrouting", Comment: "pods reach IPv4 outside",
 				Exprs: slices.Concat(from(ipv4), linkIs(expr.MetaKeyOIFNAME, expr.CmpOpNeq, machineLink), []expr.Any{&expr.Masq{}})},
+			{Chain: "postrouting", Comment: "pods reach host ports of their own machine",
+				Exprs: slices.Concat(from(ipv4), nft.Tracked(expr.CtKeySTATUS, nft.Translated, expr.CmpOpNeq), []expr.Any{&expr.Masq{}})},
 		},
 	}
 }

@@ -78,6 +78,7 @@ func newWorldWith(t testing.TB, pods, narrow int, cfg clat.Config) *world {
 	w.server.ip("addr add 198.51.100.2/24 dev eth0", "route add default via 198.51.100.1")
 	w.router.sysctl("net/ipv4/ip_forward", "1")
 	w.machine.sysctl("net/ipv6/conf/all/forwarding", "1")
+	w.machine.sysctl("net/ipv4/ip_forward", "1")
 	for i := range pods {
 		w.addPod(i + 1)
 	}

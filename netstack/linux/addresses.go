@@ -62,6 +62,9 @@ func kernelAddr(a netstack.Address) *netlink.Addr {
 	if a.Prefix.Addr().Is6() {
 		addr.Flags = unix.IFA_F_NODAD
 	}
+	if a.Prefix.Addr() == netstack.MachineIPv4 {
+		addr.Scope = unix.RT_SCOPE_HOST // never the source of a connection
+	}
 	return addr
 }
 

@@ -7,8 +7,8 @@
 //
 // The package changes and removes only its own objects: links whose name begins with "slp", routes
 // of protocol 83, the nftables table "inet starling", namespaces named "starling.SCOPE.POD",
-// addresses of the cluster's prefix on lo, and the address that netstack.LinkLocal derives from the
-// machine's prefix.
+// addresses of the cluster's prefix and 192.0.0.7 on lo, and the address that netstack.LinkLocal
+// derives from the machine's prefix.
 //
 // It works in the machine's network namespace: that of the process, or the one that Config names. A
 // thread enters another namespace only while it is locked to its own goroutine ([Within]).

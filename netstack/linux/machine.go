@@ -126,7 +126,7 @@ func (n *Network) oursOnMachine(a netstack.Address) bool {
 		return false
 	}
 	return a.Prefix.Addr() == netstack.LinkLocal(n.cfg.Own) ||
-		(a.Link == "lo" && a.Prefix.IsSingleIP() && n.cfg.Cluster.Contains(a.Prefix.Addr()))
+		(a.Link == "lo" && a.Prefix.IsSingleIP() && (n.cfg.Cluster.Contains(a.Prefix.Addr()) || a.Prefix.Addr() == netstack.MachineIPv4))
 }
 
 // keepRoutes adds the routes of an earlier run to the wanted ones.

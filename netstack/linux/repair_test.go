@@ -168,7 +168,8 @@ func TestForeignThingsAreNotTouched(t *testing.T) {
 		nft add table inet starlings; nft add chain inet starlings forward '{ type filter hook forward priority 0; }'
 		nft add table ip starling; nft add chain ip starling x`)
 	look := func() string {
-		return m.sh(t, `ip -br link | grep -v '^slp[0-9a-f]\{12\}'; ip -br -4 address; ip -6 address show dev eth0 to fd77::/64
+		return m.sh(t, `ip -br link | grep -v '^slp[0-9a-f]\{12\}'
+			ip -br -4 address | sed 's, 192.0.0.7/32,,'; ip -6 address show dev eth0 to fd77::/64
 			ip -6 route show table all | grep -v 'proto 83\|slp[0-9a-f]\{12\}\|fd[0-9a-f]*:[0-9a-f]*:[0-9a-f]*:[0-9a-f]*:\|fe80\|multicast\|anycast'; ip -6 route show table 99; ip -4 route | grep -v 'proto 83'
 			ip -6 rule; nft list table inet starlings; nft list table ip starling`)
 	}
@@ -186,7 +187,10 @@ func TestForeignThingsAreNotTouched(t *testing.T) {
 			t.Fatalf("before:\n%s\nafter:\n%s", before, now)
 		}
 	}
-	for _, ours := range []string{"ip -6 route show proto 83", "ip -6 address show dev lo scope global", "nft list tables | grep 'inet starling$' || true"} {
+	for _, ours := range []string{
+		"ip -6 route show proto 83", "ip -6 address show dev lo scope global", "ip address show to 192.0.0.7",
+		"nft list tables | grep 'inet starling$' || true",
+	} {
 		if out := m.sh(t, ours); strings.TrimSpace(out) != "" {
 			t.Errorf("%s, after the purge: %s", ours, out)
 		}

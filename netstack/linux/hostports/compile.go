@@ -39,10 +39,8 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 	for _, p := range e.Ports {
 		for _, protocol := range []byte{unix.IPPROTO_TCP, unix.IPPROTO_UDP} {
 			to6.Elements = append(to6.Elements, toElement(protocol, p.Host, p.Pod, p.Port))
-			if p.IPv4.IsValid() && p.Remote {
-				to4.Elements = append(to4.Elements, toElement(protocol, p.Host, p.IPv4, p.Host))
-			} else if p.IPv4.IsValid() {
-				to4.Elements = append(to4.Elements, toElement(protocol, p.Host, p.IPv4, p.Port))
+			if p.IPv4.IsValid() {
+				to4.Elements = append(to4.Elements, toElement(protocol, p.Host, p.IPv4, target4(p).Port()))
 			}
 		}
 		if !pods[p.Pod] {
@@ -69,6 +67,15 @@ func compile(cfg Config, e netstack.Entrances, hash string) nft.Content {
 		Sets:  []nft.Set{to4, to6, at4(e.Fronts), balancers(e.Fronts), self, remote},
 		Rules: rules,
 	}
+}
+
+// target4 returns where IPv4 packets to a host port are sent. Those for another machine's pod keep their port through
+// the NAT64, and are forwarded again as IPv6.
+func target4(p netstack.HostPort) netip.AddrPort {
+	if p.Remote {
+		return netip.AddrPortFrom(p.IPv4, p.Host)
+	}
+	return netip.AddrPortFrom(p.IPv4, p.Port)
 }
 
 // portUnreachable is code 3 of ICMP's destination unreachable (RFC 792).

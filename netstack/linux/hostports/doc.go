@@ -18,5 +18,6 @@
 // loopback addresses this process itself serves them, over TCP.
 //
 // The table is written as a whole, in one transaction, and only if it differs from the kernel's.
+// UDP flows that began before then follow the change.
 // [Table.Listeners] returns the ports that other programs use.
 package hostports

@@ -170,3 +170,61 @@ func TestSavedTableWorks(t *testing.T) {
 	linuxtest.Check(t, table.Sync(leadTo(1)))
 	answers("pod1")
 }
+
+// TestSteadyUDPSender shows that a sender that keeps its port follows the host port: to a pod that appears, to another
+// pod, and back to a program of the machine.
+func TestSteadyUDPSender(t *testing.T) {
+	for _, a := range []netip.Addr{linuxtest.LAN4, linuxtest.LAN6} {
+		w, table := world(t, 2)
+		w.ServeUDP(0, 8514)
+		w.ServeUDP(1, 8514)
+		w.ServeUDPAs(w.Machine, "machine", 514)
+		sender, err := w.Dial(w.Stranger(), "udp", netip.AddrPortFrom(a, 514))
+		linuxtest.Check(t, err)
+		defer sender.Close()
+		for _, want := range []string{"machine", "pod0", "pod1", "machine"} {
+			var e netstack.Entrances
+			for _, p := range w.Pods {
+				if p.Name == want {
+					e.Ports = []netstack.HostPort{{Host: 514, Pod: p.Address, IPv4: p.IPv4, Port: 8514}}
+				}
+			}
+			linuxtest.Check(t, table.Set(e))
+			if got, err := linuxtest.Say(sender); got != want {
+				t.Errorf("at %s: %q answers, %v; want %s", a, got, err, want)
+			}
+		}
+	}
+}
+
+// TestPodsReachHostPortsOverIPv4 shows that a pod reaches a host port at its own machine's IPv4 address, even its own.
+func TestPodsReachHostPortsOverIPv4(t *testing.T) {
+	w, table := world(t, 2)
+	w.Serve(0, 8080)
+	to := w.Pods[0]
+	linuxtest.Check(t, table.Set(netstack.Entrances{Ports: []netstack.HostPort{{Host: 80, Pod: to.Address, IPv4: to.IPv4, Port: 8080}}}))
+	w.ServeAs(w.Machine, "machine", 81)
+	for _, from := range w.Pods {
+		for _, a := range []netip.Addr{netip.MustParseAddr("192.0.2.5"), netstack.MachineIPv4} {
+			for port, want := range map[uint16]string{80: to.Name, 81: "machine"} {
+				if name, _, err := w.Ask(from.Space, netip.AddrPortFrom(a, port)); err != nil || name != want {
+					t.Errorf("from %s to port %d of %s: %q, %v", from.Name, port, a, name, err)
+				}
+			}
+		}
+	}
+}
+
+// TestRangeOfThousands shows that the last port of a long range leads to the pod.
+func TestRangeOfThousands(t *testing.T) {
+	w, table := world(t, 1)
+	var e netstack.Entrances
+	for port := uint16(10000); port <= 20000; port++ {
+		e.Ports = append(e.Ports, netstack.HostPort{Host: port, Pod: w.Pods[0].Address, IPv4: w.Pods[0].IPv4, Port: port, InRange: true})
+	}
+	w.Serve(0, 20000)
+	linuxtest.Check(t, table.Set(e))
+	if name, _, err := w.Ask(w.Stranger(), netip.AddrPortFrom(linuxtest.LAN4, 20000)); err != nil || name != "pod0" {
+		t.Errorf("%q, %v", name, err)
+	}
+}

@@ -28,6 +28,9 @@ type relay struct{ at, to netip.AddrPort }
 func (l *loopback) set(ports []netstack.HostPort) error {
 	wanted := map[relay]bool{}
 	for _, p := range ports {
+		if p.InRange {
+			continue
+		}
 		for _, a := range []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()} {
 			wanted[relay{netip.AddrPortFrom(a, p.Host), netip.AddrPortFrom(p.Pod, p.Port)}] = true
 		}

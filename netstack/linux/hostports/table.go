@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -32,6 +34,12 @@ type Table struct {
 	*nft.Mirror
 	cfg   Config
 	local loopback
+
+	mu   sync.Mutex         // guards the fields below; held while the kernel is changed
+	last netstack.Entrances // the content with which the kernel's UDP flows agree
+	// swept is the number of the Mirror's writes at that time.
+	swept   int64
+	applied bool // the latest change has succeeded
 }
 
 // New opens the table. It changes nothing. The caller must call Close, which changes nothing
@@ -45,7 +53,7 @@ func New(cfg Config) (*Table, error) {
 		return nil, fmt.Errorf("open the machine's network: %w", err)
 	}
 	kernel := nft.Table{Namespace: fd, Family: unix.NFPROTO_INET, Name: TableName}
-	return &Table{nft.NewMirror(kernel), cfg, loopback{fd: fd, open: map[relay]net.Listener{}}}, nil
+	return &Table{Mirror: nft.NewMirror(kernel), cfg: cfg, local: loopback{fd: fd, open: map[relay]net.Listener{}}}, nil
 }
 
 // Close closes the namespace. The table stays, but the loopback addresses don't answer any more.
@@ -53,12 +61,31 @@ func (t *Table) Close() error { return errors.Join(t.local.set(nil), t.Mirror.Cl
 
 // Set forwards exactly these ports. It is cheap if nothing has changed since the last call.
 func (t *Table) Set(e netstack.Entrances) error {
-	return errors.Join(t.Mirror.Set(e.String(), t.compile(e)), t.local.set(e.Ports))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.applied && slices.Equal(e.Ports, t.last.Ports) && slices.Equal(e.Fronts, t.last.Fronts) {
+		return t.local.set(e.Ports) // the text of a range would have thousands of lines
+	}
+	return t.apply(e, t.Mirror.Set)
 }
 
 // Sync is like Set, but compares with the kernel, and so repairs changes by others.
 func (t *Table) Sync(e netstack.Entrances) error {
-	return errors.Join(t.Mirror.Sync(e.String(), t.compile(e)), t.local.set(e.Ports))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.apply(e, t.Mirror.Sync)
+}
+
+func (t *Table) apply(e netstack.Entrances, write func(string, nft.Compile) error) error {
+	err := write(e.String(), t.compile(e))
+	if err == nil && t.Writes() != t.swept {
+		err = t.forgetFlows(t.last, e)
+	}
+	t.applied = err == nil
+	if t.applied {
+		t.last, t.swept = e, t.Writes()
+	}
+	return errors.Join(err, t.local.set(e.Ports))
 }
 
 func (t *Table) compile(e netstack.Entrances) nft.Compile {

@@ -152,11 +152,13 @@ func (w *World) ServeAs(path, name string, port uint16) {
 }
 
 // ServeUDP answers each packet to a pod's port with the pod's name.
-func (w *World) ServeUDP(i int, port uint16) {
-	p := w.Pods[i]
+func (w *World) ServeUDP(i int, port uint16) { w.ServeUDPAs(w.Pods[i].Space, w.Pods[i].Name, port) }
+
+// ServeUDPAs is like ServeUDP, for any namespace and name.
+func (w *World) ServeUDPAs(path, name string, port uint16) {
 	var c net.PacketConn
-	Check(w.T, w.In(p.Space, func() (err error) {
-		c, err = net.ListenPacket("udp6", fmt.Sprintf("[::]:%d", port))
+	Check(w.T, w.In(path, func() (err error) {
+		c, err = net.ListenPacket("udp", fmt.Sprintf(":%d", port))
 		return err
 	}))
 	w.T.Cleanup(func() { c.Close() })
@@ -167,7 +169,7 @@ func (w *World) ServeUDP(i int, port uint16) {
 			if err != nil {
 				return
 			}
-			_, _ = c.WriteTo([]byte(p.Name), from)
+			_, _ = c.WriteTo([]byte(name), from)
 		}
 	}()
 }
