@@ -20,15 +20,15 @@ import (
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/netstack/relay"
+	"starling.dev/starling/netstack/wireguard"
 )
 
 // Examine reports problems on this machine that would keep a peer from working. It is used when no peer runs.
 func Examine(ctx context.Context) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{View: &apiv1.View{Machine: "this machine"}}
-	list, err := linux.Examine(ctx, peerPorts(Config{}.withDefaults(), netip.IPv4Unspecified()))
-	for _, f := range list {
-		out.Findings = append(out.Findings, &apiv1.Finding{What: f.Check, Rule: f.Problem, Remedy: f.Remedy})
-	}
+	tunnels := firewall.Port{Protocol: "udp", Number: wireguard.DefaultPort, Address: netip.IPv4Unspecified()}
+	list, err := linux.Examine(ctx, append(peerPorts(Config{}.withDefaults(), tunnels.Address), tunnels))
+	out.Findings = append(networkFindings(list), cgroupFindings(os.DirFS(cgroupRoot))...)
 	out.Findings = append(out.Findings, takenPorts(peerPorts(Config{}.withDefaults(), netip.IPv6Unspecified()))...)
 	if r, err := roomIn(filepath.Dir(DefaultData)); err == nil && r.lacks(false) != "" {
 		out.Findings = append(out.Findings, &apiv1.Finding{What: "disk", Rule: "the disk of " + DefaultData + " has almost no free " + r.lacks(false), Remedy: "free some space there"})
@@ -40,6 +40,13 @@ func Examine(ctx context.Context) (*apiv1.DoctorResponse, error) {
 		out.Findings = append(out.Findings, &apiv1.Finding{What: "kernel", Rule: "Linux " + strings.TrimSpace(string(kernel)) + " is older than 6.1", Remedy: "install a newer kernel"})
 	}
 	return out, err
+}
+
+func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
+	for _, f := range list {
+		out = append(out, &apiv1.Finding{What: f.Check, Rule: f.Problem, Remedy: f.Remedy, Fix: f.Fix})
+	}
+	return out
 }
 
 func tooOld(kernel string) bool {
@@ -73,6 +80,50 @@ func takenPorts(ports []firewall.Port) (found []*apiv1.Finding) {
 // peerPorts returns the ports at which other machines reach a peer.
 func peerPorts(cfg Config, at netip.Addr) []firewall.Port {
 	return []firewall.Port{{Protocol: "udp", Number: cfg.GossipPort, Address: at}, {Protocol: "tcp", Number: cfg.StreamPort, Address: at}}
+}
+
+// ports returns the ports at which other machines and visitors reach this machine.
+func (d *Daemon) ports() (list []firewall.Port) {
+	var at netip.Addr
+	if a := d.facts.address.Load(); a != nil {
+		at = *a
+	}
+	own := peerPorts(d.cfg, at)
+	if facts, on := d.tunnels.Facts(); on {
+		own = append(own, firewall.Port{Protocol: "udp", Number: facts.Port, Address: at})
+	}
+	list = slices.Clone(own)
+	for _, m := range d.follower.Directory().Machines() {
+		for _, p := range own {
+			if m.Name != d.selfKey().Name && m.Address.IsValid() {
+				p.From = m.Address
+				list = append(list, p)
+			}
+		}
+	}
+
+	sites, forwards := d.follower.OpenPorts()
+	for _, number := range sites {
+		list = append(list, firewall.Port{Protocol: "tcp", Number: number, Address: at, Site: true})
+	}
+	if forwards {
+		pods := d.facts.cluster
+		if lan := d.facts.lanKnown.Load(); lan != nil {
+			pods = *lan
+		}
+		list = append(list, firewall.Port{Protocol: "tcp", Pods: pods})
+	}
+	return list
+}
+
+// machinesAlive returns the names of the machines that answer this one.
+func (d *Daemon) machinesAlive() (names []string) {
+	for _, m := range d.follower.Directory().Machines() {
+		if !m.Doubtful && !m.Silent {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // unheard finds pods of this machine whose program accepts no IPv6 connections from outside the pod. They look

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/netstack/linux"
-	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
@@ -94,10 +92,9 @@ func (n serverNetwork) State(ctx context.Context) (string, error) {
 
 func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 	list, err := n.d.network.Doctor(ctx, n.d.ports())
-	out := slices.Concat(n.d.cloneFindings(), n.d.withdrawalFindings(), n.unheard())
-	for _, f := range list {
-		out = append(out, &apiv1.Finding{What: f.Check, Rule: f.Problem, Remedy: f.Remedy})
-	}
+	paths, unprobed := n.d.network.CheckPaths(n.d.machinesAlive())
+	out := slices.Concat(n.d.cloneFindings(), n.d.withdrawalFindings(), n.unheard(),
+		networkFindings(slices.Concat(list, paths, n.d.follower.PoolFindings())), cgroupFindings(os.DirFS(cgroupRoot)))
 	found := n.d.facts.found()
 	if found.runtime != "" {
 		out = append(out, &apiv1.Finding{What: "container runtime", Rule: found.runtime, Remedy: "start containerd with `systemctl start containerd`"})
@@ -105,20 +102,7 @@ func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 	if found.disk != "" {
 		out = append(out, &apiv1.Finding{What: "disk", Rule: found.disk, Remedy: "free some space there"})
 	}
-	return out, err
-}
-
-// ports returns the ports at which other machines reach this one.
-func (d *Daemon) ports() []firewall.Port {
-	var at netip.Addr
-	if a := d.facts.address.Load(); a != nil {
-		at = *a
-	}
-	list := peerPorts(d.cfg, at)
-	if facts, on := d.tunnels.Facts(); on {
-		list = append(list, firewall.Port{Protocol: "udp", Number: facts.Port, Address: at})
-	}
-	return list
+	return out, errors.Join(err, unprobed)
 }
 
 // dialTimeout bounds connecting to a port of a pod on this machine.

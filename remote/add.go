@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protojson"
+
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 )
@@ -21,6 +23,8 @@ type Installer struct {
 	Name, Replace string
 	// SkipChecks adds a host although `peer doctor` finds problems there.
 	SkipChecks bool
+	// Fix, if set, is asked whether `peer doctor --fix` may run these commands on a host, to open its firewall.
+	Fix func(h Host, commands string) bool
 	// Backup, if set, holds the cluster that Create restores. It is not encrypted.
 	Backup io.Reader
 	// Say reports progress. Required.
@@ -54,6 +58,12 @@ func (in Installer) Create(ctx context.Context, all *Contexts, name string) erro
 	if err := all.checkNew(name); err != nil {
 		return fmt.Errorf("%w (--new NAME)", err)
 	}
+	ctx, end, err := shareLogins(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+
 	if err := in.begin(ctx, in.hosts[0]); err != nil {
 		return err
 	}
@@ -70,6 +80,12 @@ func (in Installer) Create(ctx context.Context, all *Contexts, name string) erro
 
 // Add adds the hosts to the cluster of a peer, and to the context of that name, if there is one.
 func (in Installer) Add(ctx context.Context, all *Contexts, name string, peer *client.Client) error {
+	ctx, end, err := shareLogins(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+
 	for _, h := range in.hosts {
 		if err := in.join(ctx, h, peer); err != nil {
 			return err
@@ -192,10 +208,37 @@ func (in Installer) prepare(ctx context.Context, h Host, ahead time.Duration) er
 	if err != nil || in.SkipChecks {
 		return err
 	}
-	if out, err = h.run(ctx, nil, "peer doctor"); err != nil && out != "" {
-		return fmt.Errorf("%s was not added, because it has these problems:\n%sFix them and run this command again, or use --skip-checks", h, out)
+	return in.check(ctx, h)
+}
+
+// check fails if `peer doctor` finds problems on the host that Fix doesn't get rid of.
+func (in Installer) check(ctx context.Context, h Host) error {
+	out, err := h.run(ctx, nil, "peer doctor")
+	if err == nil || out == "" {
+		return err
 	}
-	return err
+	advice := "Fix them and run this command again"
+	if commands := h.fixes(ctx); commands != "" && in.Fix != nil && in.Fix(h, commands) {
+		in.Say("%s: opening the firewall", h)
+		if out, err = h.run(ctx, nil, "peer doctor --fix --yes"); err == nil || out == "" {
+			return err
+		}
+	} else if commands != "" {
+		advice = "Run this command again with --fix, which opens the firewall"
+	}
+	return fmt.Errorf("%s was not added, because it has these problems:\n%s%s, or use --skip-checks", h, out, advice)
+}
+
+// fixes returns the commands that `peer doctor --fix` would run on the host, one per line, or "".
+func (h Host) fixes(ctx context.Context) (commands string) {
+	const mark = "findings:"                                        // a login script may print text before it
+	out, _ := h.run(ctx, nil, "echo "+mark+"; peer doctor -o json") // fails, since there are findings
+	_, out, _ = strings.Cut(out, mark)
+	var got apiv1.DoctorResponse
+	if (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal([]byte(out), &got) != nil {
+		return ""
+	}
+	return strings.Join(client.Fixes(&got), "\n")
 }
 
 func copyProgram(ctx context.Context, h Host) error {

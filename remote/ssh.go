@@ -49,7 +49,8 @@ func quote(words ...string) (line string) {
 func (h Host) command(ctx context.Context, script string) *exec.Cmd {
 	const asRoot = `[ "$(id -u)" = 0 ] && exec sh -ec "$0"; exec sudo -n sh -ec "$0"`
 	script = fmt.Sprintf("export %[1]s=${%[1]s:-%s}; %s", client.SocketEnv, client.DefaultSocket, script)
-	cmd := exec.CommandContext(ctx, "ssh", "-T", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10", "--", scheme+string(h), quote("sh", "-c", asRoot, script))
+	args := append(sharing(ctx), "-T", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10")
+	cmd := exec.CommandContext(ctx, "ssh", append(args, "--", scheme+string(h), quote("sh", "-c", asRoot, script))...)
 	cmd.WaitDelay = time.Second // a ControlMaster may keep the pipes open
 	return cmd
 }

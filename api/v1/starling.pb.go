@@ -4841,6 +4841,7 @@ type Finding struct {
 	What          string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"`
 	Rule          string                 `protobuf:"bytes,2,opt,name=rule,proto3" json:"rule,omitempty"`
 	Remedy        string                 `protobuf:"bytes,3,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Fix           string                 `protobuf:"bytes,4,opt,name=fix,proto3" json:"fix,omitempty"` // shell commands that carry out the remedy, one per line; empty if it needs a person
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4892,6 +4893,13 @@ func (x *Finding) GetRule() string {
 func (x *Finding) GetRemedy() string {
 	if x != nil {
 		return x.Remedy
+	}
+	return ""
+}
+
+func (x *Finding) GetFix() string {
+	if x != nil {
+		return x.Fix
 	}
 	return ""
 }
@@ -7312,11 +7320,12 @@ const file_starling_proto_rawDesc = "" +
 	"containers\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x121\n" +
 	"\avolumes\x18\x03 \x03(\v2\x17.starling.v1.VolumeDataR\avolumes\"\x0f\n" +
-	"\rDoctorRequest\"I\n" +
+	"\rDoctorRequest\"[\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x12\n" +
 	"\x04rule\x18\x02 \x01(\tR\x04rule\x12\x16\n" +
-	"\x06remedy\x18\x03 \x01(\tR\x06remedy\"i\n" +
+	"\x06remedy\x18\x03 \x01(\tR\x06remedy\x12\x10\n" +
+	"\x03fix\x18\x04 \x01(\tR\x03fix\"i\n" +
 	"\x0eDoctorResponse\x120\n" +
 	"\bfindings\x18\x01 \x03(\v2\x14.starling.v1.FindingR\bfindings\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x0e\n" +

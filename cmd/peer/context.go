@@ -62,6 +62,7 @@ func relayCommand(c *cli) *cobra.Command {
 func machineAddCommand(c *cli) *cobra.Command {
 	in := remote.Installer{Say: c.say}
 	var begin string
+	var fix bool
 	cmd := &cobra.Command{
 		Use: "add USER@HOST... [-- FLAGS OF up]", Short: "Install the program on machines over SSH, and add them to the cluster",
 		Long: "Install containerd and this program where they are missing, check each machine, and add it to the cluster.\n" +
@@ -71,6 +72,10 @@ func machineAddCommand(c *cli) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := in.Parse(args, cmd.ArgsLenAtDash()); err != nil {
 				return err
+			}
+			in.Fix = func(h remote.Host, commands string) bool {
+				c.say("The firewall of %s drops the cluster's traffic. These commands open it:\n\n%s\n", h, commands)
+				return fix || (c.hasTerminal() && c.confirm(cmd.Context(), "Run them there?"))
 			}
 			all, err := remote.Load(c.env)
 			on, _, unknown := c.context()
@@ -89,6 +94,7 @@ func machineAddCommand(c *cli) *cobra.Command {
 	cmd.Flags().StringVar(&begin, "new", "", "create another cluster, with a context of this `NAME`")
 	cmd.Flags().StringVar(&in.Name, "name", "", "the machine's name (default: the host's name)")
 	cmd.Flags().StringVar(&in.Replace, "replace", "", "`NAME` of a failed machine that this one replaces")
+	cmd.Flags().BoolVar(&fix, "fix", false, "open a machine's firewall for the cluster without asking")
 	cmd.Flags().BoolVar(&in.SkipChecks, "skip-checks", false, "add a machine although its checks find problems")
 	return cmd
 }

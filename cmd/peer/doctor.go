@@ -1,7 +1,11 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,22 +16,30 @@ import (
 
 func doctorCommand(c *cli) *cobra.Command {
 	var output string
+	var fix, yes bool
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Check this machine for problems that affect the cluster",
-		Long:    "Check this machine for problems that affect the cluster, such as firewall rules and kernel settings. The exit code\nis 1 if there are any.",
-		Example: "  peer doctor",
+		Long: "Check this machine for problems that affect the cluster, such as firewall rules and kernel settings. The exit code\n" +
+			"is 1 if there are any. With --fix, show the commands that open the firewall, and run them if you agree.",
+		Example: "  peer doctor\n  peer doctor --fix",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			got, err := c.peer().Doctor(cmd.Context(), &apiv1.DoctorRequest{})
-			if none := (*client.NoPeerError)(nil); errors.As(err, &none) && none.Socket != "" && c.lab == "" {
-				c.say("no peer is running here, so only the machine itself was checked")
-				got, err = daemon.Examine(cmd.Context())
+			ctx := cmd.Context()
+			if _, on, _ := c.context(); fix && (c.lab != "" || len(on.Hosts) > 0) {
+				return errors.New("--fix changes the computer on which it runs; log in to the machine, and run `peer doctor --fix` there")
+			}
+			got, err := c.examine(ctx)
+			if err == nil && fix {
+				got, err = c.fix(ctx, got, yes)
 			}
 			if err != nil {
 				return err
 			}
 			if err := c.show(got, output, c.style().Findings(got)); err != nil {
 				return err
+			}
+			if !fix && len(client.Fixes(got)) > 0 {
+				c.say("`peer doctor --fix` on %s opens the firewall", got.GetView().GetMachine())
 			}
 			if len(got.GetFindings()) > 0 {
 				return &exitStatus{code: exitError}
@@ -36,5 +48,41 @@ func doctorCommand(c *cli) *cobra.Command {
 		},
 	}
 	outputFlag(cmd, &output)
+	cmd.Flags().BoolVar(&fix, "fix", false, "open the firewall, after asking")
+	cmd.Flags().BoolVar(&yes, "yes", false, "with --fix: don't ask")
 	return cmd
+}
+
+// examine returns the findings of the peer, or those about this machine if no peer runs here.
+func (c *cli) examine(ctx context.Context) (*apiv1.DoctorResponse, error) {
+	got, err := c.peer().Doctor(ctx, &apiv1.DoctorRequest{})
+	if none := (*client.NoPeerError)(nil); errors.As(err, &none) && none.Socket != "" && c.lab == "" {
+		c.say("no peer is running here, so only the machine itself was checked")
+		return daemon.Examine(ctx)
+	}
+	return got, err
+}
+
+// fix runs the findings' commands if the person agrees, and returns the findings that remain.
+func (c *cli) fix(ctx context.Context, got *apiv1.DoctorResponse, agreed bool) (*apiv1.DoctorResponse, error) {
+	commands := client.Fixes(got)
+	if len(commands) == 0 {
+		return got, nil
+	}
+	for _, f := range got.GetFindings() {
+		if f.GetFix() != "" {
+			c.say("%s: %s", f.GetWhat(), f.GetRule())
+		}
+	}
+	c.say("\n  %s\n", strings.Join(commands, "\n  "))
+	if !agreed && !c.confirm(ctx, "Run these commands?") {
+		return nil, &exitStatus{exitError, errors.New("nothing was changed")}
+	}
+
+	for _, line := range commands {
+		if out, err := exec.CommandContext(ctx, "sh", "-c", line).CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("`%s` failed: %w\n%s", line, err, out)
+		}
+	}
+	return c.examine(ctx)
 }

@@ -42,6 +42,10 @@ func (f *Follower) weigh() (all, mine []netip.Addr) {
 	if len(f.pools) == 0 && !b.active {
 		return nil, nil
 	}
+	own, err := b.holder.Own()
+	if err != nil {
+		f.cfg.Log.Warn("can't compare the addresses of pools with this machine's own", "error", err)
+	}
 	for _, s := range f.directory.Services() {
 		if len(s.External) == 0 {
 			continue
@@ -54,6 +58,9 @@ func (f *Follower) weigh() (all, mine []netip.Addr) {
 			}
 			if !first.IsZero() {
 				watch = append(watch, first)
+			}
+			if slices.Contains(own, a) {
+				continue // the tables would close the machine's own ports there
 			}
 			if a.Is6() {
 				all = append(all, a)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -46,17 +47,22 @@ func serve(conn net.Conn, cfg *ssh.ServerConfig, user string, env []string) {
 		return
 	}
 	go ssh.DiscardRequests(global)
+	env = append(slices.Clone(env), "SSH_CLIENT="+conn.RemoteAddr().String())
 	for asked := range channels {
 		session, requests, err := asked.Accept()
 		if err != nil {
 			return
 		}
-		for r := range requests {
-			var line struct{ Text string }
-			ok := r.Type == "exec" && ssh.Unmarshal(r.Payload, &line) == nil
-			if r.Reply(ok, nil) == nil && ok {
-				go run(session, line.Text, env)
-			}
+		go answer(session, requests, env)
+	}
+}
+
+func answer(session ssh.Channel, requests <-chan *ssh.Request, env []string) {
+	for r := range requests {
+		var line struct{ Text string }
+		ok := r.Type == "exec" && ssh.Unmarshal(r.Payload, &line) == nil
+		if r.Reply(ok, nil) == nil && ok {
+			go run(session, line.Text, env)
 		}
 	}
 }
