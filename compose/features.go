@@ -10,11 +10,12 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/pod"
 )
 
 // essential lists the patterns of new fields without which a service must not run, such as those that isolate it. They are
 // never left out, so a cluster with an older peer refuses the project.
-var essential = []string{"spec.containers.*.security.noNetwork", "spec.exclude.*"}
+var essential = []string{"spec.containers.*.security.noNetwork", "spec.exclude.*", "spec.apart", pod.FieldPortRanges}
 
 // fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then means what it meant to that
 // release.

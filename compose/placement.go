@@ -17,6 +17,7 @@ var (
 func (s *service) placement() {
 	const field = "deploy.placement.constraints"
 
+	s.apart()
 	for _, text := range take(&s.in.Deploy.Placement.Constraints) {
 		m := constraint.FindStringSubmatch(strings.TrimSpace(text))
 		if m == nil {
@@ -41,5 +42,19 @@ func (s *service) placement() {
 		default:
 			s.out[required] = api.Str(value)
 		}
+	}
+}
+
+// apart converts x-apart, which names a group of services that never share a machine, and its counterpart for one service.
+func (s *service) apart() {
+	if limit := &s.in.Deploy.Placement.MaxReplicas; *limit == 1 {
+		s.out["spec.apart"], *limit = api.Str(nameOf(s.in.Name)), 0
+	}
+	switch group := s.in.Extensions["x-apart"].(type) {
+	case nil:
+	case string:
+		s.set("spec.apart", api.Str(group))
+	default:
+		s.refuse("x-apart", "%v is not the name of a group; write the same word in all its services, as in x-apart: etcd", group)
 	}
 }

@@ -21,8 +21,12 @@ type Kind struct {
 	Uses func(spec api.Fields, source api.Key, changed func(name string) bool) []string
 	// Needs returns the volumes that an object with a spec needs. Optional.
 	Needs func(api.Key, api.Fields) []Need
-	// Exclusive returns the things of a spec that no other object of the kind may have, as people name them. Optional.
+	// Exclusive returns the things of a spec that no other object may have, as people name them. Children have those of
+	// their parents. Sharing tells people what to do instead. Both are optional.
 	Exclusive func(spec api.Fields) []string
+	Sharing   string
+	// Kin returns what a spec has in common with those whose pods should run on other machines, or "". See [Kinship]. Optional.
+	Kin func(spec api.Fields) string
 	// Unique returns a value of an object's status that no other object of any kind may have, or "". See [Holders]. Optional.
 	Unique func(*Object) string
 	// Works reports whether an object is up for those that depend on it. By default, it has to have converged.

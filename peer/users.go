@@ -68,29 +68,3 @@ func (c *Core) rejectDeletionInUse(edits []Edit) *api.Error {
 	}
 	return nil
 }
-
-// rejectTakeover refuses to give an object an exclusive thing that another one has and keeps.
-func (w *writes) rejectTakeover(edits []Edit) *api.Error {
-	for _, e := range edits {
-		exclusive := w.c.engine.Builtin(e.Key.Kind).Exclusive
-		if exclusive == nil || e.Kind != EditApply && e.Kind != EditPatch {
-			continue
-		}
-		now, then := w.after(e)
-		added := slices.DeleteFunc(exclusive(then), func(thing string) bool { return now != nil && slices.Contains(exclusive(now), thing) })
-		for _, o := range w.c.Objects(e.Key.Kind) {
-			kept := o.Fields
-			if i := slices.IndexFunc(edits, func(other Edit) bool { return other.Key == o.Key }); o.Deleted || i >= 0 && edits[i].Kind == EditDelete {
-				continue
-			} else if i >= 0 {
-				_, kept = w.after(edits[i])
-			}
-			for _, thing := range exclusive(o.Fields) {
-				if slices.Contains(added, thing) && slices.Contains(exclusive(kept), thing) {
-					return api.Errorf(api.AlreadyExists, "%s: %s belongs to %s; change or delete that first", e.Key, thing, o.Key)
-				}
-			}
-		}
-	}
-	return nil
-}

@@ -30,7 +30,12 @@ func (w *writes) withVolumes(edits []Edit) ([]Edit, *api.Error) {
 		return edits, nil
 	}
 	edits, fault := w.declare(slices.Clone(edits), list)
-	created := map[api.Key]*lifecycle.Object{}
+	created := map[api.Key]*lifecycle.Object{} // the new volumes, and the users, so that those of one kin get different homes
+	for _, d := range list {
+		if _, exists := w.c.engine.Live(crdt.Ref(d.user.Key)); !exists {
+			created[d.user.Key] = d.user
+		}
+	}
 	for i, e := range edits {
 		if !volume.Is(e.Key) || e.Kind != EditApply {
 			continue

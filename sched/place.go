@@ -22,6 +22,8 @@ type Machine struct {
 	// Pods is the number of other pods placed there. Siblings is the number of those with the same
 	// parent as the pod to place.
 	Pods, Siblings int
+	// Kin is the number of the pod's kin there, if the need has any.
+	Kin int
 	// Ports maps each taken host port to a sentence that names its holder: a pod or a program.
 	Ports map[uint16]string
 	// Standing is "ready", or the reason why the machine runs no pods: "is drained", "is silent".
@@ -49,6 +51,8 @@ type Need struct {
 	// Parent is the identity of the pod's parent, "" for none. Slot is the pod's number among its siblings.
 	Parent string
 	Slot   int
+	// Kin describes the pods to stay away from if possible. Optional.
+	Kin Kin
 	// Refused maps machines that refused the pod in this generation to their reasons.
 	Refused map[string]string
 }
@@ -66,7 +70,7 @@ type Placement struct {
 }
 
 // Place chooses a machine. A pod stays on its machine as long as it fits there. Otherwise Place
-// prefers the machines with the fewest siblings, then the largest free share after placing (the
+// prefers the machines with the fewest siblings, then other kin, then the largest free share after placing (the
 // lesser of CPU and memory), then the highest rendezvous hash.
 func Place(need Need, machines []Machine) Placement {
 	if slices.ContainsFunc(machines, func(m Machine) bool { return m.Name == need.Prefer && refuse(need, &m) == "" }) {
@@ -87,7 +91,7 @@ func Place(need Need, machines []Machine) Placement {
 	}
 	if len(fitting) > 0 {
 		fitting, need.Slot = emptiestZone(need, machines, fitting)
-		p.Machine = choose(need, fitting).Name
+		p.Machine = choose(need, amongKin(need.Kin, machines, fitting)).Name
 	}
 	slices.SortFunc(p.Refusals, func(a, b Refusal) int { return strings.Compare(a.Machine, b.Machine) })
 	return p
@@ -206,6 +210,9 @@ func Short(needCPU, needMemory, freeCPU, freeMemory, allCPU, allMemory int64) st
 	return strings.Join(short, "; ")
 }
 
+// maxNamed limits the ports that a reason names. A range has thousands.
+const maxNamed = 5
+
 // Taken returns who holds the wanted host ports, or "".
 func Taken(want []uint16, holders map[uint16]string) string {
 	var taken []string
@@ -213,6 +220,9 @@ func Taken(want []uint16, holders map[uint16]string) string {
 		if by, ok := holders[port]; ok {
 			taken = append(taken, by)
 		}
+	}
+	if more := len(taken) - maxNamed; more > 0 {
+		taken = append(taken[:maxNamed], fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(taken, "; ")
 }

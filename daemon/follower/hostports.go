@@ -17,19 +17,15 @@ import (
 
 // hostPortsOf returns the ports of this machine that lead to a pod connected here. Their IPv4 addresses are not set.
 func (f *Follower) hostPortsOf(o *lifecycle.Object) (list []netstack.HostPort) {
-	made := o.Results["network"]
-	if made.Executor != f.cfg.Self || len(made.Outputs.Keys("status.network.hostPorts")) == 0 {
+	if o.Results["network"].Executor != f.cfg.Self {
 		return nil
 	}
 	address, err := netip.ParseAddr(o.Status().String("status.address"))
 	if err != nil {
 		return nil
 	}
-	for _, p := range pod.HostPorts(o.Fields) {
-		// The spec may have been edited since. The output of the network step is what applies.
-		if made.Outputs.Int(api.Child("status.network.hostPorts", p.Name)) == int64(p.Host) {
-			list = append(list, netstack.HostPort{Host: p.Host, Pod: address, Port: p.Pod})
-		}
+	for _, p := range pod.ConnectedPorts(o) {
+		list = append(list, netstack.HostPort{Host: p.Host, Pod: address, Port: p.Pod, InRange: p.Name == ""})
 	}
 	return list
 }
@@ -52,7 +48,7 @@ type hostPorts struct {
 // update records a changed pod, or forgets one that is gone.
 func (h *hostPorts) update(k api.Key, o *lifecycle.Object) {
 	_, had := h.pods[k]
-	if o != nil && len(pod.HostPorts(o.Fields)) > 0 {
+	if o != nil && pod.HasHostPorts(o.Fields) {
 		h.pods[k] = o
 	} else if had {
 		delete(h.pods, k)
@@ -119,7 +115,7 @@ func (f *Follower) look(ctx context.Context) error {
 	}
 	f.host.looked = time.Now()
 	free := slices.DeleteFunc(slices.Clone(f.host.wanted), func(port uint16) bool {
-		return slices.ContainsFunc(f.host.led, func(p netstack.HostPort) bool { return p.Host == port })
+		return leadsTo(f.host.led, port).IsValid()
 	})
 	found, err := f.ports.Listeners(free)
 	if err != nil {
@@ -128,6 +124,15 @@ func (f *Follower) look(ctx context.Context) error {
 	f.host.used = found
 	f.cfg.Listening(ctx, found)
 	return nil
+}
+
+// leadsTo returns the pod to which a port leads, or the zero Addr. The list is sorted by port.
+func leadsTo(led []netstack.HostPort, port uint16) netip.Addr {
+	i, found := slices.BinarySearchFunc(led, port, func(p netstack.HostPort, port uint16) int { return cmp.Compare(p.Host, port) })
+	if !found {
+		return netip.Addr{}
+	}
+	return led[i].Pod
 }
 
 // published returns the free ports of this machine that lead to ready pods of other machines.
@@ -145,7 +150,7 @@ func (f *Follower) published() (list []netstack.HostPort) {
 		for _, p := range pod.HostPorts(fields) {
 			if !taken[p.Host] && f.host.used[p.Host] == "" {
 				taken[p.Host] = true
-				list = append(list, netstack.HostPort{Host: p.Host, Pod: to.Address, Port: p.Pod, Remote: true})
+				list = append(list, netstack.HostPort{Host: p.Host, Pod: to.Address, Port: p.Pod, Remote: true, InRange: p.Name == ""})
 			}
 		}
 	}
@@ -205,7 +210,7 @@ func (f *Follower) AdmitPorts(pod host.PodNetwork) error {
 	f.mu.Unlock()
 	var fresh []uint16
 	for _, p := range pod.HostPorts {
-		if !slices.ContainsFunc(leads, func(l netstack.HostPort) bool { return l.Host == p.Host && l.Pod == pod.Address }) {
+		if leadsTo(leads, p.Host) != pod.Address {
 			fresh = append(fresh, p.Host)
 		}
 	}

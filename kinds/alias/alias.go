@@ -91,6 +91,10 @@ func Assign(v lifecycle.View, in lifecycle.Inputs, out lifecycle.Outputs) error 
 	machines := slices.DeleteFunc(slices.Clone(v.Objects("Machine")), func(m *lifecycle.Object) bool {
 		return !v.Cluster().Belongs(m.Key.Name)
 	})
+	if a := inherited(v, in.Key, Range(machines)); a.IsValid() && !old.IsValid() {
+		out[Field] = api.Str(a.String())
+		return nil
+	}
 	own := slices.IndexFunc(machines, func(m *lifecycle.Object) bool { return m.Key.Name == in.Machine })
 	number, found := freeNumber(v, max(own, 0), max(len(machines), 1))
 	if !found {

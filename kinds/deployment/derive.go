@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
@@ -39,6 +40,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 	}
 	deriveAwaited(o, v, fields)
+	alias.DeriveSlots(o, children, fields)
 	machines := deriveMachines(o, v, fields)
 	deriveChildren(o, v, children, machines, trial, fields)
 	if loop := o.Fields.String("spec.scaling"); loop != "" {

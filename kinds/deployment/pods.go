@@ -19,19 +19,23 @@ import (
 
 // Kind returns the kind Deployment.
 func Kind() lifecycle.Kind {
+	address := service.WithAlias(service.Address("spec.containers.*.ports", hasPorts), pod.FieldAlias)
 	return lifecycle.Kind{
 		Table: table,
 		Targets: []lifecycle.Target{
 			{Name: api.TargetReady, Goal: true, Requires: []string{"pods", "address"}, Doc: "Every pod is up to date and ready, or has no ports and has completed."},
 			{Name: api.TargetStopped, Goal: true, Doc: "There are no pods."},
 		},
-		Loops:   []lifecycle.Loop{pods(), service.WithAlias(service.Address("spec.containers.*.ports", hasPorts), pod.FieldAlias)},
+		Loops:   []lifecycle.Loop{pods(), alias.WithSlots(address)},
 		Derive:  alias.WithRival(derive),
 		Uses:    pod.Effects,
 		Needs:   volumes,
 		Works:   works,
 		Unique:  alias.Unique,
+		Kin:     pod.Kin,
 		Rollout: &lifecycle.Rollout{Covers: own.Covers, Percent: FieldPercent, Paused: FieldPaused, Pace: pace, Child: newestPodSpec},
+
+		Exclusive: pod.Published, Sharing: pod.Sharing,
 	}
 }
 

@@ -21,9 +21,12 @@ func admission() lifecycle.Loop {
 			Name:     "admit",
 			Requires: []string{"schedule"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "spec.containers.*.resources", "spec.containers.*.hostPorts", "machine.capacity", "machine.listening"},
+			Reads: []string{
+				"status.machine", "spec.containers.*.resources", "spec.containers.*.hostPorts", "machine.capacity", "machine.listening",
+				FieldPortRanges, fieldApart,
+			},
 			Consults: []string{"Pod", "Machine"},
-			Outputs:  []string{"status.admission", "status.refusals"},
+			Outputs:  []string{"status.admission", "status.refusals", admittedApart},
 			Reserves: true,
 			Timeout:  5 * time.Second,
 			Decide:   admit,
@@ -41,6 +44,9 @@ func admit(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	if short == "" {
 		short = sched.Taken(hostNumbers(in.Fields), portHolders(v, in.Machine, in.Key, hostNumbers(in.Fields), held.Ports, in.Fields.Sub("machine.listening")))
 	}
+	if short == "" {
+		short = apartHere(v, in)
+	}
 	if short != "" {
 		r := refusal{rev: in.Rev, at: v.Now(), reason: "refused: " + short}
 		refusals[api.Join("status", "refusals", in.Machine)] = api.Str(r.String())
@@ -51,6 +57,9 @@ func admit(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	out["status.admission.machine"] = api.Str(in.Machine)
 	out["status.admission.cpu"] = api.CPU(need.CPU)
 	out["status.admission.memory"] = api.Bytes(need.Memory)
+	if in.Fields.Has(fieldApart) {
+		out[admittedApart] = in.Fields[fieldApart]
+	}
 	return out, nil
 }
 

@@ -25,7 +25,7 @@ func networking() lifecycle.Loop {
 			Where:    lifecycle.OnMachine,
 			Reads:    []string{"status.machine", "status.address", "spec.network", "spec.containers.*.ports", "spec.containers.*.hostPorts"},
 			Consults: []string{"Machine"}, // which may report that a port is free
-			Outputs:  []string{"status.network"},
+			Outputs:  []string{"status.network", connectedRanges},
 			Timeout:  30 * time.Second,
 			Do:       host.Do(attach),
 			Undo:     host.Undo(detach),
@@ -55,7 +55,12 @@ func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Ou
 	}
 	out := lifecycle.Outputs{"status.network.namespace": api.Str(path)}
 	for _, p := range ports {
-		out[api.Join("status", "network", "hostPorts", p.Name)] = api.Int(p.Host)
+		if p.Name != "" {
+			out[api.Join("status", "network", "hostPorts", p.Name)] = api.Int(p.Host)
+		}
+	}
+	if ranges, ok := in.Fields[FieldPortRanges]; ok {
+		out[connectedRanges] = ranges
 	}
 	return out, nil
 }

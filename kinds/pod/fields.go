@@ -89,6 +89,9 @@ var podFields = []api.Field{
 		Doc: "The value that the machine's label must have."},
 	{Path: "spec.spread", Type: api.TypeString,
 		Doc: "A label of machines, such as zone. The pods of one parent are spread evenly over its values when they are placed."},
+	{Path: fieldApart, Type: api.TypeString, Since: features.Docker,
+		Doc: "The name of a group, such as etcd. The pods of a namespace with the same name never share a machine; a pod waits instead. " +
+			"Without it, pods with the same image only prefer different machines."},
 	{Path: "spec.dependsOn", Type: api.TypeStrings,
 		Doc: "Objects that must be up before the pod's containers start. Running containers are not affected when one of them goes down."},
 	{Path: whenStarted, Type: api.TypeStrings, Since: features.Docker,
@@ -118,6 +121,8 @@ var podFields = []api.Field{
 		Doc: "The addresses of the name servers that the machine asks for this pod about names outside of the cluster. Their answers are not cached."},
 	{Path: "spec.network.publish", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether all other machines forward the pod's host ports to it while it is ready, unless they use these ports themselves."},
+	{Path: FieldPortRanges, Type: api.TypeStrings, Since: features.Docker,
+		Doc: "Ranges of host ports: 10000-20000, or 30000-30999:10000-10999 with the pod's ports last. They don't answer at localhost."},
 	{Path: "spec.network.interfaces.*.attach", Type: api.TypeString, Required: true,
 		Doc: "A link of the pod's machine. If it is a bridge, the pod becomes a port of it. On any other link the pod gets a macvlan interface, which reaches everything there except its own machine."},
 	{Path: "spec.network.interfaces.*.addresses", Type: api.TypeStrings,

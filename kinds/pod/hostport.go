@@ -11,13 +11,20 @@ import (
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/sched"
 )
 
-// HostPorts returns the host ports of a pod's spec, sorted by number.
+// HasHostPorts reports whether a pod's spec has a host port.
+func HasHostPorts(f api.Fields) bool {
+	return len(f.Strings(FieldPortRanges)) > 0 || mentions(f, ".hostPorts.")
+}
+
+// HostPorts returns the host ports of a pod's spec, sorted by number. Those of a range have no name.
 func HostPorts(f api.Fields) (list []host.HostPort) {
-	if !mentions(f, ".hostPorts.") {
+	if !HasHostPorts(f) {
 		return nil
 	}
+	list = rangePorts(f)
 	for _, name := range f.Keys("spec.containers") {
 		at := api.Child("spec.containers", name)
 		for _, port := range f.Keys(at + ".hostPorts") {
@@ -29,6 +36,32 @@ func HostPorts(f api.Fields) (list []host.HostPort) {
 	slices.SortFunc(list, func(a, b host.HostPort) int { return cmp.Compare(a.Host, b.Host) })
 	return list
 }
+
+// ConnectedPorts returns those host ports of a pod that its step network has applied. The spec may have been edited since.
+func ConnectedPorts(o *lifecycle.Object) []host.HostPort {
+	made := o.Results["network"].Outputs
+	rangesApply := made[connectedRanges] == o.Fields[FieldPortRanges]
+	return slices.DeleteFunc(HostPorts(o.Fields), func(p host.HostPort) bool {
+		if p.Name == "" {
+			return !rangesApply
+		}
+		return made.Int(api.Child("status.network.hostPorts", p.Name)) != int64(p.Host)
+	})
+}
+
+// Published implements [lifecycle.Kind.Exclusive]. Every machine forwards a published port, so the cluster has it only once.
+func Published(f api.Fields) (list []string) {
+	if !f.Bool("spec.network.publish") {
+		return nil
+	}
+	for _, port := range hostNumbers(f) {
+		list = append(list, fmt.Sprint("the published port ", port))
+	}
+	return list
+}
+
+// Sharing is the [lifecycle.Kind.Sharing] of published ports.
+const Sharing = "publish another port, or share ports 80 and 443 by host name (see `peer explain site`)"
 
 func hostNumbers(f api.Fields) (list []uint16) {
 	for _, p := range HostPorts(f) {
@@ -65,6 +98,17 @@ func portHolders(v lifecycle.View, machine string, pod api.Key, want []uint16, r
 	}
 	return holders
 }
+
+// isCrowded reports whether a pod shares a volume with siblings, one of which has its host port on the volume's machine.
+// No move of the volume can help then.
+func isCrowded(o *lifecycle.Object, need sched.Need, machines []sched.Machine) bool {
+	shares := slices.ContainsFunc(Volumes(o.Key, o.Fields), func(n lifecycle.Need) bool { return n.Fields == nil })
+	return shares && slices.ContainsFunc(machines, func(m sched.Machine) bool {
+		return m.Name == need.Data && m.Siblings > 0 && sched.Taken(need.Ports, m.Ports) != ""
+	})
+}
+
+const crowdedRemedy = "Pods that share a volume run on one machine: replace the host port with a Site, or run one pod"
 
 func portTaken(port uint16, by string) string {
 	return fmt.Sprintf("host port %d is taken by %s", port, by)

@@ -23,6 +23,9 @@ func Kind() lifecycle.Kind {
 		Needs:   Volumes,
 		Reserve: Reservation,
 		Unique:  alias.Unique,
+		Kin:     Kin,
+
+		Exclusive: Published, Sharing: Sharing,
 	}
 }
 
@@ -34,7 +37,10 @@ func Reservation(f api.Fields) (sum lifecycle.Reservation) {
 		sum = sum.Add(lifecycle.Reservation{CPU: f.CPU(at + "cpu"), Memory: f.Bytes(at + "memory")})
 	}
 	for _, p := range HostPorts(f) {
-		sum = sum.Add(lifecycle.Reservation{Ports: map[uint16]int{p.Host: 1}})
+		if sum.Ports == nil {
+			sum.Ports = map[uint16]int{}
+		}
+		sum.Ports[p.Host]++
 	}
 	return sum
 }

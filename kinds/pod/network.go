@@ -23,10 +23,11 @@ const (
 	maxMTU = 65535
 )
 
-// networkRules checks additional links and their routes.
+// networkRules checks ranges of ports, additional links and their routes.
 func networkRules(f api.Fields, add api.Report) {
 	aliasRules(f, add)
 
+	portRangeRules(f, add)
 	taken := map[netip.Addr]string{}
 	names := f.Keys("spec.network.interfaces")
 	for _, name := range names {

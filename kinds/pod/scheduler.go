@@ -29,7 +29,7 @@ func scheduler() lifecycle.Loop {
 			Reads: []string{
 				"spec.containers.*.resources", "spec.containers.*.hostPorts", "spec.require", "spec.runtime", "home", "finished",
 				"spec.parent.object", "spec.parent.id", "spec.parent.slot", FieldMachine, FieldPrefer, "spec.spread", "status.refusals", "machine.standing",
-				fieldExclude,
+				fieldExclude, fieldApart, FieldPortRanges,
 			},
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members"},
@@ -61,6 +61,11 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 		machines = slices.DeleteFunc(machines, func(m sched.Machine) bool { return m.Name != only })
 	}
 	ignoreStanding(&need, machines, stays(in))
+	o, known := v.Cluster().Object(in.Key)
+	if known {
+		countKin(v, o, &need, machines)
+		keepApart(v, o, &need)
+	}
 	p := sched.Place(need, machines)
 	if p.Machine != "" {
 		out["status.machine"] = api.Str(p.Machine)
@@ -70,6 +75,9 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 		out[api.Join("status", "refused", r.Machine)] = api.Str(r.Reason)
 	}
 	code, message := verdict(need, machines, p.Refusals)
+	if known && code == api.VolumesElsewhere && isCrowded(o, need, machines) {
+		code, message = api.NoMachineFits, message+". "+crowdedRemedy
+	}
 	return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: out}
 }
 

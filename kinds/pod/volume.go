@@ -274,6 +274,12 @@ func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (mach
 		need.Refused[machine] = "has the data already"
 	}
 	machines := candidates(v, append(keys, api.Key{}), runtime, need.Ports)
+	for _, o := range pods {
+		keepApart(v, o, &need)
+	}
+	if len(pods) > 0 && w.Only == "" {
+		countKin(v, pods[0], &need, machines)
+	}
 	p := sched.Place(need, machines)
 	if p.Machine != "" {
 		return p.Machine, ""

@@ -56,6 +56,7 @@ func Address(reads string, wants func(api.Fields) bool) lifecycle.Loop {
 			Reads:    []string{reads},
 			Consults: []string{"Machine"},
 			Outputs:  []string{"status.address"},
+			Lasting:  true,
 			Timeout:  5 * time.Second,
 			Decide: func(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 				return draw(v, in, wants(in.Fields))

@@ -32,8 +32,8 @@ func external() lifecycle.Loop {
 }
 
 // derive adds the fields that a service reads of its pool, below "pool.": its prefixes, and the
-// addresses that another service with a lower ID has as well. That happens if two parts of a
-// partitioned cluster gave out the same address.
+// addresses that a machine or another service with a lower ID has as well. The latter happens if two
+// parts of a partitioned cluster gave out the same address.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	pool := o.Fields.String("spec.pool")
 	if pool == "" {
@@ -55,10 +55,26 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 			}
 		}
 	}
+	for _, a := range machineAddresses(v) {
+		if slices.Contains(own, a.String()) {
+			lost = append(lost, a.String())
+		}
+	}
 	if len(lost) > 0 {
 		fields["pool.lost"] = api.List(lost...)
 	}
 	return fields
+}
+
+// machineAddresses returns the addresses at which the machines reach each other.
+func machineAddresses(v lifecycle.View) (list []netip.Addr) {
+	for _, m := range v.Objects("Machine") {
+		a, err := netip.ParseAddr(m.Select("status.address").String("status.address"))
+		if err == nil && v.Cluster().Belongs(m.Key.Name) {
+			list = append(list, a.Unmap())
+		}
+	}
+	return list
 }
 
 // Ranked sorts machines by their priority to answer for an address of a pool. Every machine
@@ -89,6 +105,9 @@ func takeExternal(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, err
 				taken[a] = true
 			}
 		}
+	}
+	for _, a := range machineAddresses(v) {
+		taken[a] = true
 	}
 	keep := keptExternal(in)
 	var got []string

@@ -90,3 +90,20 @@ func TestRankedMovesLittle(t *testing.T) {
 		}
 	}
 }
+
+// The machines a and b have 192.0.2.1 and 192.0.2.2.
+func TestPoolSkipsTheAddressesOfMachines(t *testing.T) {
+	c := kindtest.NewCluster()
+	in := poolInputs("web", "192.0.2.2/31")
+	in.Previous = api.Fields{"status.external": api.List("192.0.2.2")}
+	had := &lifecycle.Object{Key: in.Key, Fields: in.Fields, Results: map[string]lifecycle.Result{"external": {Outputs: in.Previous}}}
+	in.Fields["pool.lost"] = derive(had, c)["pool.lost"]
+	if out, err := takeExternal(c, in); err != nil || out["status.external"] != api.List("192.0.2.3") {
+		t.Errorf("took %v, %v", out, err)
+	}
+
+	_, err := takeExternal(c, poolInputs("web", "192.0.2.1/32"))
+	if e := kindtest.Failure(t, err); e.Code != api.PoolExhausted {
+		t.Errorf("from a pool of a machine's address: %v", e)
+	}
+}

@@ -59,6 +59,8 @@ func (e *Engine) run(t *tracked, snap *lifecycle.Object, run lifecycle.Run, v *v
 		e.disown(t, run)
 	case run.Step.Manage != nil:
 		e.manage(t, run, v)
+	case run.Undo && run.Step.Lasting && !snap.Deleted:
+		e.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads, Outputs: snap.Results[run.Step.Name].Outputs})
 	case run.Undo && run.Step.Undo == nil: // it made nothing outside, so only its outputs are dropped
 		e.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads})
 	case run.Step.Decide != nil:

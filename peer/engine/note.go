@@ -150,6 +150,7 @@ func (e *starter) seen(t *tracked) {
 		return
 	}
 	t.unseen = false
+	e.indexKin(t)
 	said, is := e.noteOf(t), e.facts(t)
 	if !is.Equal(&said) {
 		t.warm = nil // makes refresh account for the object again

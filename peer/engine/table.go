@@ -31,6 +31,8 @@ type table struct {
 	users index
 	// holders maps a value of [lifecycle.Kind.Unique] to the objects that have it.
 	holders index
+	// kin maps a kinTopic to the objects with that kin, except those of which only a note is known.
+	kin index
 	// evictable lists the cached objects that may be evicted, oldest first. limit is their number.
 	evictable []*tracked
 	limit     int
@@ -45,6 +47,7 @@ func newTable(cfg Config, t *turn.Turn, log *replica.Replica, silence *voters.Si
 	return &table{
 		agenda: newAgenda(), catalog: newCatalog(cfg.Kinds), turn: t, replica: log, silence: silence, limit: cfg.Warm,
 		objects: map[crdt.Ref]*tracked{}, lists: map[string][]*lifecycle.Object{}, names: crdt.NewNames(maxNames),
+		kin:    index{},
 		placed: index{}, usage: map[string]lifecycle.Reservation{}, children: index{}, users: index{}, feed: feed{base: cfg.Seed >> 2},
 		holders: index{},
 	}
@@ -69,6 +72,7 @@ type tracked struct {
 	needs     []string // its topics in table.users
 	unique    string   // its value in table.holders
 	asks      []string // machines about which it needs the voters' answers
+	kin       string   // its topic in table.kin
 	placed    string
 	reserved  lifecycle.Reservation
 	running   map[string]*action

@@ -80,6 +80,7 @@ func (e *world) refresh(t *tracked) {
 		e.wakeParent(t)
 	} else {
 		e.relate(t)
+		e.indexKin(t)
 	}
 	if !same || !slices.EqualFunc(pod.Mounted(old.snap), pod.Mounted(t.snap()), func(a, b lifecycle.Need) bool { return a.Key == b.Key }) {
 		e.indexNeeds(t)

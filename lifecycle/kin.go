@@ -1,0 +1,8 @@
+package lifecycle
+
+// Kinship is a [Cluster] that finds objects by their kin; see [Kind.Kin].
+type Kinship interface {
+	// Kin returns the objects of all kinds in a namespace that have this kin, sorted by key. It returns nil if there are
+	// so many that chance spreads them. Shortly after a start it may miss objects of other machines.
+	Kin(namespace, kin string) []*Object
+}

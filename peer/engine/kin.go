@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"slices"
+
+	"starling.dev/starling/lifecycle"
+)
+
+// maxKin bounds the objects that one placement looks at.
+const maxKin = 128
+
+func kinTopic(namespace, kin string) string {
+	if kin == "" {
+		return ""
+	}
+	return namespace + "/" + kin
+}
+
+// indexKin updates the index of kin.
+func (e *world) indexKin(t *tracked) {
+	topic := ""
+	if t.life != 0 && t.kind.Kin != nil {
+		topic = kinTopic(t.ref.Namespace, t.kind.Kin(t.snap().Fields))
+	}
+	if topic != t.kin {
+		e.kin.remove(t.kin, t)
+		t.kin = e.names.One(topic)
+		e.kin.add(t.kin, t)
+	}
+}
+
+// Kin implements [lifecycle.Kinship].
+func (v *view) Kin(namespace, kin string) (list []*lifecycle.Object) {
+	topic := kinTopic(namespace, kin)
+	if len(v.e.kin[topic]) > maxKin {
+		return nil
+	}
+	for _, t := range v.e.kin.sorted(topic) {
+		if o := t.snap(); o != nil && !o.Deleted {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// Kin implements [lifecycle.Kinship], with the objects as they will be.
+func (v *planView) Kin(namespace, kin string) []*lifecycle.Object {
+	if len(v.e.kin[kinTopic(namespace, kin)]) > maxKin || len(v.together) > maxKin {
+		return nil
+	}
+	list := slices.DeleteFunc(v.view.Kin(namespace, kin), func(o *lifecycle.Object) bool { return v.together[o.Key] != nil })
+	for key, o := range v.together {
+		if kinOf := v.e.builtin[key.Kind].Kin; kinOf != nil && o != nil && !o.Deleted && key.Namespace == namespace && kinOf(o.Fields) == kin {
+			list = append(list, o)
+		}
+	}
+	slices.SortFunc(list, func(a, b *lifecycle.Object) int { return a.Key.Compare(b.Key) })
+	return list
+}
