@@ -67,7 +67,7 @@ func Install(ctx context.Context, out io.Writer, data string, flags []string) er
 func setUpNetworkd(out io.Writer, root string) error {
 	pending, err := linux.SetUpNetworkd(root)
 	if pending {
-		fmt.Fprintln(out, "systemd-networkd leaves the peer's routes alone from its next start. Until then the peer restores any that it removes.")
+		fmt.Fprintln(out, "systemd-networkd keeps the peer's routes from its next start. Until then the peer restores any that it removes.")
 	}
 	return err
 }

@@ -83,7 +83,8 @@ func outerRules() []Rule {
 		{Of: "netstack/xlat"},
 		{Of: "netstack/dns64", Own: []string{"netstack/xlat"}, Libraries: []string{"github.com/miekg/dns"}},
 		{Of: "netstack/site", Own: []string{"api", "internal/lobby", "internal/wake"}, Libraries: []string{"golang.org/x/sync/errgroup"}},
-		{Of: "netstack/linux/firewall", Own: []string{"netstack"}, Libraries: append([]string{"github.com/google/nftables"}, system...)},
+		{Of: "netstack/linux/firewall", Own: []string{"netstack", "netstack/linux/nft"},
+			Libraries: append([]string{"github.com/google/nftables"}, system...)},
 		{Of: "netstack/...", Own: []string{"api", "host", "internal/lobby", "netstack/...", "internal/wake"}, Libraries: append([]string{"github.com/miekg/dns"}, kernel...)},
 		// Disk, connections and containerd.
 		{Of: "store", Own: []string{"api", "crdt", "internal/fsync"}, Libraries: append([]string{"github.com/dgraph-io/badger/v4"}, system...)},
@@ -124,7 +125,7 @@ func outerRules() []Rule {
 		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci", "oci/datadir", "volumes"}, Libraries: system},
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/wake", "release"}, Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
-		{Of: "remote", Own: []string{"api/v1", "client", "internal/fsync"}},
+		{Of: "remote", Own: []string{"api/v1", "client", "internal/fsync"}, Libraries: []string{"google.golang.org/protobuf"}},
 		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
 		{Of: "release/...", Own: []string{"release"}, Libraries: []string{"aead.dev/minisign"}},
 		{Of: "internal/fsync"},

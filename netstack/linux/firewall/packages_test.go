@@ -38,7 +38,8 @@ var firewalls = []struct{ name, program, setUp, boot string }{{
 	boot: `echo 0 >/proc/sys/net/ipv4/ip_forward # Docker drops forwarded traffic if it is the one to turn this on
 		dockerd --data-root /run/docker-data --storage-driver vfs >/dev/null 2>&1 &
 		await docker -H unix:///run/docker.sock info
-		cat /etc/systemd/system/docker.service.d/*.conf | sed -n 's/^ExecStartPost=-//p' | sed 's/"[^"]*"/'\''&'\''/; s/"//; s/"//; s/\$\$/$/g' | sh`,
+		cat /etc/systemd/system/docker.service.d/*.conf | sed -n 's/^ExecStartPost=-//p' |
+			sed 's/"[^"]*"/'\''&'\''/; s/"//; s/"//; s/\$\$/$/g' | sh`,
 }, {
 	name: "nftables", program: "nft",
 	setUp: `echo 'table inet filter {
