@@ -69,6 +69,8 @@ type PodSandbox struct {
 	Resolv    string // content of /etc/resolv.conf
 	Hosts     string // content of /etc/hosts
 	Stop      StopSpec
+	// Alias is the pod's IPv4 alias, or "". A change restarts the containers, which may have told it to others.
+	Alias string
 	// Rerun changes when a person asks for a restart. A change restarts the containers.
 	Rerun string
 	// Awaits reports whether a sidecar keeps the containers after it from starting. Optional.
@@ -199,6 +201,8 @@ type PodNetwork struct {
 	IPv4    string     // one of the IPv4 constants
 	// IPv4Names makes the pod's relay serve [netstack.Aliases].
 	IPv4Names bool
+	// Alias is the pod's IPv4 alias, or zero. It replaces the address of IPv4Masquerade.
+	Alias netip.Addr
 	// HostPorts are the ports of the machine that lead to the pod.
 	HostPorts []HostPort
 	// Interfaces are the pod's additional links, sorted by name. The machine finds out whether each
@@ -282,6 +286,8 @@ type MachineFacts struct {
 	Address      string // at which other machines reach this one
 	// LAN is the /64 of the LAN from which pods get their addresses. It is zero in mode routed.
 	LAN netip.Prefix
+	// IPv4Networks are the networks that the machine has routes to, apart from its default route and its pods.
+	IPv4Networks []netip.Prefix
 	// Delegated is true in mode cloud, where a custom loop assigns the pods' addresses.
 	Delegated bool
 	// Listening names the programs that listen on ports that pods want as host ports.

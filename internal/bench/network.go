@@ -14,6 +14,7 @@ import (
 var networkRuns = []struct{ packages, pattern, lasting string }{
 	{"./netstack/linux", "^Benchmark(Attach|Attach100|Adopt|Routes)$", "20x"},
 	{"./netstack/linux", "^BenchmarkFirstPacketLan$", "300x"},
+	{"./netstack/linux", "^BenchmarkAlias$", "1x"},
 	{"./netstack/linux/services", ".", "1x"},
 	{"./netstack/clat", "^BenchmarkEgress$", "1x"},
 	{"./netstack/clat", "^BenchmarkAdd$", "20x"},
@@ -50,6 +51,7 @@ var networkTargets = []target{
 	{"FirstPacketLan", "ms-median", true, 0.2},
 	{"AddService/of=30000", "add-ms", true, 5},
 	{"Connect", "ratio", true, 1.3},
+	{"Alias", "x-ipv6-cpu", false, 0.8},
 	{"Egress/nat64", "x-masquerade-cpu", false, 0.9},
 	{"Egress/clat", "x-masquerade-cpu", false, 0.9},
 	{"Egress/tun_nat64", "x-tayga-cpu", false, 6},

@@ -16,6 +16,7 @@ import (
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/fastpath"
 )
 
 // Network manages one machine's part of the cluster's network.
@@ -25,6 +26,8 @@ type Network struct {
 	host   *space // the machine's namespace
 	seed   maphash.Seed
 	writes atomic.Int64
+
+	aliases fastpath.Aliases
 
 	// podLocks serialise Attach, Detach and repair of one pod. The hash of the pod's ID selects the
 	// lock. Lock order: podLocks before mu.
@@ -78,7 +81,7 @@ func New(cfg Config) (*Network, error) {
 // Close closes the sockets. Pods' networks and routes stay.
 func (n *Network) Close() error {
 	n.host.close()
-	return nil
+	return n.aliases.Close()
 }
 
 // NamespacePath returns the path of a pod's network namespace, which may not exist.
@@ -162,9 +165,10 @@ func (n *Network) preparePod(ctx context.Context, pod host.PodNetwork, further [
 	}
 	var err error
 	if pod.IPv4 == "masquerade" {
-		if p.IPv4, err = n.chooseIPv4Locked(pod.ID); err != nil {
+		if p.IPv4, err = n.chooseIPv4Locked(pod.ID, pod.Alias); err != nil {
 			return netstack.PodState{}, err
 		}
+		p.Second = netstack.SecondAddress(n.cfg.Own.Addr(), pod.Alias)
 	} else if err = n.releaseIPv4Locked(pod.ID); err != nil {
 		return netstack.PodState{}, err
 	}
@@ -197,6 +201,9 @@ func (n *Network) applyPod(ctx context.Context, path string, want host.PodNetwor
 	inside := ends{pod, plan.Inside, theirs, fresh}
 	if err := inside.apply(); err != nil {
 		return fmt.Errorf("inside the pod: %w", err)
+	}
+	if err := n.translate(ours, want.Alias, fresh); err != nil {
+		return err
 	}
 	if err := (ends{n.host, plan.Outside, ours, fresh}).apply(); err != nil {
 		return err

@@ -77,12 +77,16 @@ func (e ends) syncAddresses(names map[int]*netlink.LinkAttrs, byName map[string]
 	return e.space.syncAddresses(have, e.plan.Addresses, ours, byName)
 }
 
-// chooseIPv4Locked returns the pod's IPv4 address. It chooses one if the pod has none.
-func (n *Network) chooseIPv4Locked(podID string) (netip.Addr, error) {
+// chooseIPv4Locked returns the pod's IPv4 address. It chooses one if the pod has neither one nor an alias.
+func (n *Network) chooseIPv4Locked(podID string, alias netip.Addr) (netip.Addr, error) {
 	if err := n.readIPv4Locked(); err != nil {
 		return netip.Addr{}, err
 	}
-	if a, ok := n.ipv4[podID]; ok {
+	if alias.IsValid() {
+		n.ipv4[podID] = alias
+		return alias, nil
+	}
+	if a := n.ipv4[podID]; podIPv4.Contains(a) {
 		return a, nil
 	}
 	used := make(map[netip.Addr]bool, len(n.ipv4))

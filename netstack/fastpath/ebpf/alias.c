@@ -8,7 +8,8 @@
  * Everything else passes unchanged. Both ends of a connection run these programs, which allows three simplifications:
  *
  *   - A UDP packet without a checksum stays without one.
- *   - The checksum of a fragmented echo message counts its length as zero, since no fragment tells the length.
+ *   - The checksum of a fragmented echo message counts its length as zero, since no fragment tells the length. Its flow
+ *     label says so, because a machine may reassemble it on the way.
  *   - An ICMP error quotes only the first eight bytes of the transport header, and their checksum is left as it is.
  *
  * Packets with IPv4 options or other extension headers than the fragment header are dropped.
@@ -76,6 +77,7 @@ enum { REPLY4 = 0, UNREACHABLE4 = 3, ECHO4 = 8, EXPIRED4 = 11 };
 enum { HOST4 = 1, PORT4 = 3, TOO_BIG4 = 4, PROHIBITED4 = 10 }; /* codes of UNREACHABLE4 */
 enum { UNREACHABLE6 = 1, TOO_BIG6 = 2, EXPIRED6 = 3, ECHO6 = 128, REPLY6 = 129 };
 enum { PROHIBITED6 = 1, HOST6 = 3, PORT6 = 4 }; /* codes of UNREACHABLE6 */
+enum { FLOW_LABEL = 0xfffff, WITHOUT_LENGTH = 1 };
 enum { OVERHEAD = IP6 - IP4 + sizeof(struct fragment) };
 
 /* plain is false for the numbers that mean something else in the other family. */
@@ -208,7 +210,10 @@ SEC("tc") int starling_to6(struct __sk_buff *skb)
 		new.next = FRAGMENT;
 		new.length = htons(length + sizeof f);
 		transport += sizeof f;
-		length = 0;
+		if (old.protocol == ICMP4) {
+			new.flow |= htonl(WITHOUT_LENGTH);
+			length = 0;
+		}
 	}
 	if (store_bytes(skb, ETH, &new, IP6, 0))
 		return DROP;
@@ -288,8 +293,9 @@ SEC("tc") int starling_to4(struct __sk_buff *skb)
 		old.next = f.next;
 		old.length = htons(length - sizeof f);
 		transport += sizeof f;
-		length = 0;
 	}
+	if ((ntohl(old.flow) & FLOW_LABEL) == WITHOUT_LENGTH)
+		length = 0;
 
 	u16 offset = ntohs(f.offset) >> 3;
 	if (old.next == ICMP6 && !offset) {

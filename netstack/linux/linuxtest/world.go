@@ -91,6 +91,26 @@ func (w *World) addPod(i int) {
 	w.Pods = append(w.Pods, Pod{name, path, address, w.network.PodIPv4(name)})
 }
 
+// MachineAlias is the IPv4 alias of the machine.
+var MachineAlias = netip.MustParseAddr("172.16.0.1")
+
+// SetAliases gives IPv4 aliases to the first pods, and takes them from the others.
+func (w *World) SetAliases(aliases ...string) {
+	seconds := map[netip.Addr]netip.Addr{MachineAlias: netstack.MachineAddress(w.Own)}
+	for i, p := range w.Pods {
+		pod := host.PodNetwork{ID: p.Name, Name: p.Name, Address: p.Address, IPv4: host.IPv4Masquerade}
+		if i < len(aliases) {
+			pod.Alias = netip.MustParseAddr(aliases[i])
+			seconds[pod.Alias] = netstack.SecondAddress(w.Own.Addr(), pod.Alias)
+		}
+
+		_, err := w.network.Attach(w.T.Context(), pod)
+		Check(w.T, err)
+		w.Pods[i].IPv4 = w.network.PodIPv4(p.Name)
+	}
+	Check(w.T, w.network.SetAliases(seconds, netstack.AliasRange(nil)))
+}
+
 // Addresses of the machine on the LAN that it shares with a stranger.
 var (
 	LAN4 = netip.MustParseAddr("192.0.2.1")
