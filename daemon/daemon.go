@@ -128,6 +128,7 @@ func (d *Daemon) buildNetwork(context.Context) (err error) {
 		return fmt.Errorf("prepare the machine's network: %w", err)
 	}
 	d.facts.delegated = linux.Mode(d.home.log.Genesis().Network) == linux.Cloud
+	d.facts.networks = d.network.IPv4Networks
 	if d.isLAN() {
 		d.facts.lan = d.network.LANPrefix
 	}

@@ -22,7 +22,7 @@ func (d *Daemon) buildFollower(context.Context) error {
 		return err
 	}
 	cfg := d.followerConfig()
-	cfg.Self, cfg.Holder = name, d.network.NewHolder()
+	cfg.Self, cfg.Holder, cfg.SetAliases = name, d.network.NewHolder(), d.network.SetAliases
 	d.follower, err = follower.New(cfg)
 	return err
 }

@@ -51,6 +51,8 @@ type facts struct {
 	delegated bool
 	// lan returns the LAN's prefix. It is nil unless the cluster's network mode is lan.
 	lan func() (netip.Prefix, error)
+	// networks returns the machine's IPv4 networks. Optional.
+	networks func() ([]netip.Prefix, error)
 	// lanKnown is the LAN's prefix in the last inventory.
 	lanKnown atomic.Pointer[netip.Prefix]
 	// listening names the programs on ports that pods want, by port.
@@ -76,6 +78,12 @@ func (f *facts) Probe(context.Context) (host.MachineFacts, error) {
 			return m, err
 		}
 		f.lanKnown.Store(&m.LAN)
+	}
+	if f.networks != nil {
+		var err error
+		if m.IPv4Networks, err = f.networks(); err != nil {
+			return m, err
+		}
 	}
 	m.Delegated = f.delegated
 	if l := f.listening.Load(); l != nil {

@@ -17,6 +17,7 @@ import (
 type hashed struct {
 	NetNS     string            `json:"netns,omitempty"`
 	Hostname  string            `json:"hostname,omitempty"`
+	Alias     string            `json:"alias,omitempty"`
 	Rerun     string            `json:"rerun,omitempty"`
 	Image     string            `json:"image,omitempty"` // digest, else reference
 	Command   []string          `json:"command,omitempty"`
@@ -49,7 +50,7 @@ type hashedMount struct {
 // specHash returns the hash that identifies a container's spec within its pod.
 func specHash(pod host.PodSandbox, spec host.ContainerSpec) string {
 	h := hashed{
-		NetNS: pod.NetNS, Hostname: pod.Hostname, Rerun: pod.Rerun,
+		NetNS: pod.NetNS, Hostname: pod.Hostname, Alias: pod.Alias, Rerun: pod.Rerun,
 		Image: spec.Digest, Command: spec.Command, Args: spec.Args, Env: spec.Env, EnvFile: spec.EnvFile,
 		WorkDir: spec.WorkDir, User: spec.User, CPU: spec.CPU, Memory: spec.Memory, Disk: spec.Disk,
 		Procs: spec.Processes, Runtime: spec.Runtime, Logs: spec.Logs, Isolation: spec.Isolation,

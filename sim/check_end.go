@@ -237,7 +237,7 @@ func (c *checker) addresses() string {
 			}
 		}
 	}
-	return ""
+	return c.aliases()
 }
 
 // running counts the pods that run at the end.

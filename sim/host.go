@@ -59,6 +59,7 @@ type instance struct {
 type container struct {
 	spec     host.ContainerSpec
 	rerun    string
+	alias    string
 	status   host.ContainerStatus
 	restarts uint32
 }
@@ -150,7 +151,7 @@ func (c hostContainers) Ensure(_ context.Context, pod host.PodSandbox, specs []h
 
 func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec) host.ContainerStatus {
 	old := in.containers[s.Name]
-	same := old != nil && old.rerun == pod.Rerun && fmt.Sprint(old.spec) == fmt.Sprint(s)
+	same := old != nil && old.rerun == pod.Rerun && old.alias == pod.Alias && fmt.Sprint(old.spec) == fmt.Sprint(s)
 	switch {
 	case same && !old.status.Exited:
 		return old.status
@@ -164,7 +165,7 @@ func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec
 	if old != nil && !old.status.Exited {
 		h.m.w.check.replaced(h.m, in, old)
 	}
-	next := &container{spec: s, rerun: pod.Rerun}
+	next := &container{spec: s, rerun: pod.Rerun, alias: pod.Alias}
 	in.containers[s.Name] = next
 	h.run(in, next)
 	return next.status

@@ -75,6 +75,9 @@ func (p *people) write(m *machine, what string, edits ...peer.Edit) {
 }
 
 func (p *people) ask(m *machine, what, author string, done func(peer.Answer), edits []peer.Edit) {
+	if p.w.weather.aliases {
+		addAliases(edits)
+	}
 	p.last++
 	p.waiting[p.last] = asked{m, what, done}
 	p.w.figures.Writes++

@@ -12,6 +12,8 @@ type weather struct {
 	realKeys bool // Ed25519 instead of the fast signatures
 	wire     bool // messages are encoded and decoded
 
+	aliases bool // pods have IPv4 aliases, and often choose the same
+
 	// network
 	delay      time.Duration // mean, exponential
 	loss       float64

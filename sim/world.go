@@ -141,6 +141,11 @@ func newWorld(cfg Config, h hooks) (*World, error) {
 	if err := w.watchRolls(); err != nil {
 		return nil, err
 	}
+	if w.weather.aliases {
+		if err := w.crowdAliases(); err != nil {
+			return nil, err
+		}
+	}
 	if err := w.found(cfg.Peers); err != nil {
 		return nil, fmt.Errorf("found the simulated cluster: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/lifecycle"
@@ -41,7 +42,7 @@ func inventory() lifecycle.Loop {
 			Outputs: []string{
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
-				digests.FieldSupported, features.Field,
+				digests.FieldSupported, features.Field, alias.FieldOverlaps,
 			},
 			Timeout: 10 * time.Second,
 			Do:      host.Do(probe),
@@ -76,6 +77,9 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	}
 	if inv.Delegated {
 		out["status.delegated"] = api.Bool(true)
+	}
+	if overlaps := alias.Overlaps(inv.IPv4Networks); len(overlaps) > 0 {
+		out[alias.FieldOverlaps] = api.List(overlaps...)
 	}
 	if inv.LAN.IsValid() {
 		out["status.lan"] = api.Str(inv.LAN.String())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/lifecycle"
 
 	"starling.dev/starling/host"
@@ -23,7 +24,9 @@ func networking() lifecycle.Loop {
 			Name:     "network",
 			Requires: []string{"address"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "status.address", "spec.network", "spec.containers.*.ports", "spec.containers.*.hostPorts"},
+			Reads: []string{
+				"status.machine", "status.address", alias.Field, "spec.network", "spec.containers.*.ports", "spec.containers.*.hostPorts",
+			},
 			Consults: []string{"Machine"}, // which may report that a port is free
 			Outputs:  []string{"status.network", connectedRanges},
 			Timeout:  30 * time.Second,
@@ -43,6 +46,7 @@ func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Ou
 		ID: in.ID, Name: in.Key.Name, Address: address, IPv4: in.Fields.String("spec.network.ipv4"), HostPorts: ports,
 		IPv4Names:  in.Fields.Bool("spec.network.ipv4Names"),
 		Interfaces: Interfaces(in.Fields),
+		Alias:      alias.In(in.Fields),
 	})
 	if other := (*host.PortInUse)(nil); errors.As(err, &other) {
 		return nil, &lifecycle.Error{Code: api.PortInUse, Message: other.Error() + " on " + in.Machine, Wait: true}

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )
@@ -95,6 +96,9 @@ func Notices(of *lifecycle.Object, pods []*lifecycle.Object) (list []string) {
 	for _, o := range pods {
 		if o.ID != of.ID && o.Fields.String("spec.parent.id") != of.ID {
 			continue
+		}
+		if lost := o.Results["address"].Outputs.String(alias.FieldReplaced); lost != "" {
+			list = append(list, fmt.Sprintf("%s got the new IPv4 alias %s, because %s", o.Key, alias.Of(o), lost))
 		}
 		list = append(list, StaleImages(o.Results["image"].Outputs)...)
 		status := o.Results["container"].Outputs

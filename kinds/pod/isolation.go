@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/netstack"
 )
@@ -198,10 +199,13 @@ func put[V any](m *map[string]V, key string, value V) {
 }
 
 // hostsFile returns the content of /etc/hosts, or "" for the default.
-func hostsFile(f api.Fields, machine netip.Addr) (text string) {
-	if name := f.String("spec.hostname"); name != "" && shares(f, "network") {
+func hostsFile(f api.Fields, pod string, machine netip.Addr) (text string) {
+	switch name := f.String("spec.hostname"); {
+	case f.Has(alias.Field):
+		text = fmt.Sprintln(f.String(alias.Field), cmp.Or(name, pod))
+	case name != "" && shares(f, "network"):
 		text = "127.0.1.1 " + name + "\n"
-	} else if name != "" {
+	case name != "":
 		text = fmt.Sprintln(netstack.SelfIPv4, name)
 	}
 	for _, name := range f.Keys("spec.extraHosts") {

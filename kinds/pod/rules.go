@@ -59,6 +59,11 @@ func CheckSpec(f api.Fields, add api.Report) {
 			}
 		}
 	}
+	for _, key := range f.Strings(whenStarted) {
+		if !slices.Contains(f.Strings(dependsOn), key) {
+			add(whenStarted, "%q is not in dependsOn; add it there, too", key)
+		}
+	}
 	add.DurationRange(f, "spec.stop.grace", 0, maxGrace)
 	add.DurationRange(f, "spec.grace", minGrace, maxGrace)
 	if n := f.Int("lifecycle.restart"); n < 0 {

@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/registry"
+)
+
+// addAliases gives an alias to each pod that some edits apply.
+func addAliases(edits []peer.Edit) {
+	for i, e := range edits {
+		if e.Kind == peer.EditApply && e.Key.Kind == pod.Kind().Table.Name {
+			edits[i].Fields = e.Fields.Clone()
+			edits[i].Fields[pod.FieldAlias] = "true"
+		}
+	}
+}
+
+// crowdAliases makes all machines choose the lowest free alias. Otherwise two would hardly ever choose the same.
+func (w *World) crowdAliases() (err error) {
+	kind := pod.Kind()
+	step := &kind.Loops[slices.IndexFunc(kind.Loops, func(l lifecycle.Loop) bool { return l.Name == pod.LoopAddress })].Steps[0]
+
+	decide := step.Decide
+	step.Decide = func(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+		if in.Fields.Has(alias.Rival) {
+			w.sometimes("two pods have chosen one alias")
+		}
+		return decide(&crowdedView{View: v, Holders: v.(lifecycle.Holders)}, in)
+	}
+
+	w.kinds[kind.Table.Name], err = registry.Compile(kind)
+	return err
+}
+
+// crowdedView hides the machines, between which aliases are shared out. The random numbers after that are zero.
+type crowdedView struct {
+	lifecycle.View
+	lifecycle.Holders
+	choosing bool
+}
+
+// Objects implements [lifecycle.View].
+func (v *crowdedView) Objects(string) []*lifecycle.Object {
+	v.choosing = true
+	return nil
+}
+
+// Random implements [lifecycle.View].
+func (v *crowdedView) Random() uint64 {
+	if v.choosing {
+		return 0
+	}
+	return v.View.Random()
+}
+
+// aliases checks invariant 8 for aliases: the containers of converged pods run with that of their status, and no two have the same.
+func (c *checker) aliases() string {
+	users := map[netip.Addr]string{}
+	for _, m := range c.w.members() {
+		for _, id := range sortedIDs(m.host.pods) {
+			in, a := m.host.pods[id], m.host.nets[id].Alias
+			if !a.IsValid() {
+				continue
+			}
+			if other, taken := users[a]; taken && other != id {
+				return fmt.Sprintf("%v is the alias of the pods %s and %s", a, id, other)
+			}
+			users[a] = id
+
+			for _, name := range sortedIDs(in.containers) {
+				if has := in.containers[name]; !has.status.Exited && has.alias != a.String() {
+					return fmt.Sprintf("%s has the alias %v, and its container %s was started with %q", in.name, a, name, has.alias)
+				}
+			}
+		}
+	}
+	return ""
+}
