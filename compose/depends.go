@@ -8,6 +8,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/api"
 )
 
 // takeDependencies removes depends_on from the services of the loader's model, and returns it by service.
@@ -73,4 +75,21 @@ func checkDependencies(project *types.Project, path []string, checked map[string
 
 	checked[name] = true
 	return nil
+}
+
+// awaitReady makes a pod wait until some of its dependencies are ready. The others only have to run.
+func awaitReady(f api.Fields, ready []string) {
+	delete(f, "spec.whenStarted")
+	if rest := without(f.Strings("spec.dependsOn"), ready); len(rest) > 0 {
+		f["spec.whenStarted"] = api.List(rest...)
+	}
+}
+
+// awaitedReady is the inverse of awaitReady.
+func awaitedReady(f api.Fields) []string {
+	return without(f.Strings("spec.dependsOn"), f.Strings("spec.whenStarted"))
+}
+
+func without(list, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })
 }

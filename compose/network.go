@@ -12,6 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
 )
 
 // serviceLabel is the label with the name of a pod's service.
@@ -23,6 +24,7 @@ const firstChosen, chosenPorts = 20000, 10000
 func (s *service) network() {
 	accept(&s.in.NetworkMode, "bridge")
 	java := slices.ContainsFunc(slices.Collect(maps.Values(s.out)), func(v string) bool { return strings.Contains(v, "preferIPv4Stack=true") })
+	s.set(pod.FieldAlias, api.Bool(!slices.Contains(s.out.Strings("spec.host"), "network") && !s.out.Has(app+"security.noNetwork")))
 	s.set("spec.network.ipv4Names", api.Bool(java || s.in.Extensions["x-ipv4-names"] == true))
 	for name, addresses := range take(&s.in.ExtraHosts) {
 		s.set(api.Child("spec.extraHosts", name), strings.ReplaceAll(api.List(addresses...), "host-gateway", "machine"))
@@ -41,7 +43,7 @@ func (s *service) network() {
 	// A Service without an address leads to all ports of the pods, as a name in Compose does.
 	for _, name := range s.names() {
 		f := s.object(s.key("Service", name), s.path)
-		f["spec.select."+serviceLabel] = api.Str(nameOf(s.in.Name))
+		f["spec.select."+serviceLabel], f["spec.unready"] = api.Str(nameOf(s.in.Name)), "true"
 		for port, number := range s.out.Sub(app + "ports") {
 			f["spec.ports."+port+".port"] = number
 		}

@@ -97,7 +97,9 @@ func (p *conversion) joinGuests() {
 		guest, owner := p.source.Services[name], p.hostOf(p.source.Services[name])
 		shared := p.Objects[p.workload(owner)]
 
+		ready := append(awaitedReady(shared), awaitedReady(p.guests[name])...)
 		p.joinPod(guest, owner.Name, shared)
+		awaitReady(shared, ready)
 		joinContainer(p.guests[name], api.Child("spec.containers", guestContainer(name))+".", shared)
 
 		if guest.DependsOn[owner.Name].Condition == types.ServiceConditionHealthy {

@@ -295,7 +295,7 @@ func (s *service) restarts() {
 }
 
 func (s *service) dependencies() {
-	var keys []string
+	var keys, ready []string
 	for name, on := range take(&s.in.DependsOn) {
 		other, ok := s.source.Services[name]
 		if !ok {
@@ -305,12 +305,16 @@ func (s *service) dependencies() {
 			continue // see networkMode
 		}
 		keys = append(keys, s.workload(other).String())
+		if on.Condition != types.ServiceConditionStarted {
+			ready = append(ready, s.workload(other).String())
+		}
 		linked := slices.ContainsFunc(s.in.Links, func(l string) bool { return strings.HasPrefix(l+":", name+":") })
 		if on.Restart && !linked { // the loader sets it for links
 			s.omit("depends_on."+name+".restart", "the service keeps running when %s restarts", name)
 		}
 	}
 	s.set("spec.dependsOn", api.List(unique(keys)...))
+	awaitReady(s.out, ready)
 }
 
 func (s *service) replicas() {

@@ -31,9 +31,12 @@ func (c *cluster) applySample(t *testing.T) {
 }
 
 // scaleInAMixedCluster adds pods to deployments with various executors, and removes them. Each of the five machines has
-// to see them converge, whichever program it runs.
+// to see them converge, whichever program it runs. A field that the old program lacks is refused.
 func (c *cluster) scaleInAMixedCluster(t *testing.T) {
 	t.Helper()
+	aliased := podSpec{name: "aliased", more: "  network: {alias: true}\n"}.String()
+	refuses(t, c.ask(t, 2, aliased, "apply", "-f", "-"), "is too old for spec.network.alias")
+
 	for _, name := range []string{"mixed-a", "mixed-b", "mixed-c", "mixed-d"} {
 		key := "deployment/" + name
 		c.apply(t, 2, "alice", "{kind: Deployment, name: "+name+`, spec: {containers: {app: {image: "localhost/sample:1"}}}}`)
