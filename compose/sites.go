@@ -68,7 +68,7 @@ func (s *service) traefik(router string, labels map[string]string) []string {
 	if rule == nil || labels[router+".middlewares"] != "" || strings.Contains(labels[router+".service"], "@") {
 		return nil
 	}
-	if port == 0 {
+	if port == 0 && (s.separated || s.out.Has("spec.host") || s.out.Has(app+"security.noNetwork")) { // an Allow needs the number
 		s.omit("labels."+router+".rule", "the service's port is unknown; name it in `expose`")
 		return used
 	}
@@ -97,7 +97,7 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 	return []string{site, proxy}
 }
 
-// route sends a host's requests below a path to a port of the service.
+// route sends a host's requests below a path to a port of the service, or with 0 to the port that its image exposes.
 func (s *service) route(name, prefix string, port int, tls bool) {
 	name = strings.ToLower(name)
 	site, at := s.object(s.key("Site", strings.Replace(name, "*", "any", 1)), "the host "+name), "spec"
@@ -105,11 +105,23 @@ func (s *service) route(name, prefix string, port int, tls bool) {
 		at = "spec.routes." + nameOf(prefix)
 		site[at+".path"] = api.Str(prefix)
 	}
-	site["spec.hosts"], site[at+".to"] = api.List(name), api.Str(nameOf(s.in.Name)+":"+s.listen(port))
-	s.routed = append(s.routed, port)
+	site["spec.hosts"], site[at+".to"] = api.List(name), api.Str(nameOf(s.in.Name)+":"+s.sitePort(port))
 	if email := s.source.Environment["ACME_EMAIL"]; tls && email != "" {
 		site["spec.tls.acme.email"] = api.Str(email)
 	} else if tls {
 		s.omit("labels", "%s has HTTP only; for a certificate, set ACME_EMAIL in .env, which accepts the terms of Let's Encrypt", name)
 	}
+}
+
+// sitePort declares a port for a site, and returns its name.
+func (s *service) sitePort(port int) string {
+	if port != 0 {
+		s.routed = append(s.routed, port)
+		return s.listen(port)
+	}
+
+	name := nameOf("exposed-" + s.in.Name) // the services of a shared pod have different ports
+	s.set(app+"imagePort", api.Str(name))
+	s.object(s.key("Service", s.in.Name), s.path)["spec.ports."+name+".port"] = api.Int(80) // if the image has none
+	return name
 }

@@ -3,11 +3,14 @@ package e2e
 import (
 	"cmp"
 	"crypto/rand"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
 // A Compose file runs: services find each other at undeclared ports, get their files and passwords, and are pruned.
@@ -63,4 +66,28 @@ services:
 	c.must(t, 1, "apply", "-f", file, "--prune")
 	c.awaitGone(t, 1, "deployment/cafe/web")
 	c.must(t, 1, "get", "volume/cafe/own-txt")
+}
+
+// A site whose labels name no port leads to the lowest TCP port that the image exposes.
+func TestComposeSiteAtTheImagesPort(t *testing.T) {
+	c, file := need(t), filepath.Join(t.TempDir(), "compose.yaml")
+	c.bringWith(t, 1, "localhost/exposing:1", v1.Config{ExposedPorts: map[string]struct{}{"53/udp": {}, "8080/tcp": {}, "9090/tcp": {}}})
+	check(t, os.WriteFile(file, []byte(`
+name: exposing
+services:
+  web:
+    image: localhost/exposing:1
+    labels: {traefik.http.routers.web.rule: 'Host("exposing.example.com")'}
+    deploy: {placement: {constraints: [node.hostname != m1, node.hostname != m3]}}
+`), 0o644))
+	c.must(t, 1, "apply", "-f", file)
+	defer c.must(t, 1, "delete", "-f", file)
+
+	l := c.lan(t)
+	client := clientAt(func(f func() error) error { return l.Within(3, f) }, netip.AddrPortFrom(c.lab.Address(1), 80))
+	until(t, "the site answers", func() bool {
+		_, err := get(client, "http://exposing.example.com/")
+		return err == nil
+	})
+	says(t, c.must(t, 1, "get", "pods", "-n", "exposing", "-o", "wide"), " m2 ")
 }

@@ -33,7 +33,7 @@ func container() lifecycle.Loop {
 				"spec.containers.*.security", "spec.containers.*.groups", "spec.containers.*.devices", "spec.containers.*.ulimits",
 				"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin", "spec.host", "spec.sysctls", "spec.hostname", "spec.extraHosts",
 				"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
-				fieldDefaults, "spec.containers.*.skipEntrypoint", alias.Field,
+				fieldDefaults, fieldImagePort, "spec.containers.*.skipEntrypoint", alias.Field,
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
 			},

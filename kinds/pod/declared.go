@@ -112,6 +112,7 @@ func Notices(of *lifecycle.Object, pods []*lifecycle.Object) (list []string) {
 				list = append(list, fmt.Sprintf("the image of container %s keeps data in %q, which is lost %s; "+
 					"save it with `peer cp`, and mount a volume there", name, paths, when))
 			}
+			list = append(list, unexposed(o.Fields, status, name)...)
 			if status.Bool(at+".overDisk") && o.Fields.Has(FieldTicket) {
 				_, message := exitReason(status, name)
 				list = append(list, message)

@@ -2,11 +2,7 @@ package pod
 
 import (
 	"context"
-	"fmt"
 	"io/fs"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -21,18 +17,15 @@ const DefaultsDocker = "docker"
 // StepImageVolumes is the step that owns the directories for the VOLUMEs of a pod's images.
 const StepImageVolumes = "image-volumes"
 
-const (
-	fieldDefaults = "spec.containers.*.defaults"
-	// fieldExposed has the lowest TCP port of the image's EXPOSE, by container.
-	fieldExposed = "status.loops." + LoopContainer + ".exposed"
-)
+const fieldDefaults = "spec.containers.*.defaults"
 
 var dockerFields = []api.Field{
 	{Path: fieldDefaults, Type: api.TypeString, Enum: []string{DefaultsDocker}, Since: features.Docker,
 		Doc: "With docker, the container gets Docker's defaults. Its soft limit of open files is the hard one, up to 1048576. " +
 			"A new volume has the mode and owner of the image's directory, or else 0755 and root. " +
-			"Each VOLUME of the image that has no mount lasts as long as the pod stays on its machine. " +
-			"If it has no ports, a Service's port named exposed-CONTAINER leads to the lowest TCP port of the image's EXPOSE."},
+			"Each VOLUME of the image that has no mount lasts as long as the pod stays on its machine."},
+	{Path: fieldImagePort, Type: api.TypeString, Since: features.Docker,
+		Doc: "A name for the lowest TCP port of the image's EXPOSE. A Service's port of this name leads there."},
 	{Path: "spec.containers.*.skipEntrypoint", Type: api.TypeBool, Computed: "false", Since: features.Docker,
 		Doc: "Whether args, or else the image's default arguments, run without the image's entrypoint."},
 }
@@ -65,33 +58,4 @@ func imageVolumes() lifecycle.Step {
 			return nil
 		}),
 	}
-}
-
-// ExposedPort returns the name of the port that a container's image exposes.
-func ExposedPort(container string) string { return "exposed-" + container }
-
-// reportExposed adds the exposed ports of the containers that have Docker's defaults and declare none.
-func reportExposed(ctx context.Context, h host.Host, f api.Fields, statuses []host.ContainerStatus, out lifecycle.Outputs) error {
-	inspector, ok := h.(host.Inspector)
-	for _, s := range statuses {
-		if !ok || s.Exited || !hasDockerDefaults(f, s.Name) || len(f.Keys(api.Child("spec.containers", s.Name)+".ports")) > 0 {
-			continue
-		}
-
-		d, err := inspector.Declared(ctx, s.ID)
-		if err != nil {
-			return fmt.Errorf("read the ports of the image of container %s: %w", s.Name, err)
-		}
-
-		var ports []int64
-		for text := range d.ExposedPorts { // the order has no effect
-			if port, err := strconv.ParseUint(strings.TrimSuffix(text, "/tcp"), 10, 16); err == nil && port > 0 {
-				ports = append(ports, int64(port))
-			}
-		}
-		if len(ports) > 0 {
-			out[api.Child(fieldExposed, s.Name)] = api.Int(slices.Min(ports))
-		}
-	}
-	return nil
 }

@@ -14,7 +14,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	status := o.Status()
 	p := service.Pod{
 		Key: o.Key, ID: o.ID, Machine: status.String("status.machine"), Labels: o.Fields.Map("spec.labels"),
-		Ports: Ports(o.Fields), IPv4: o.Fields.String("spec.network.ipv4"), Parent: o.Fields.String("spec.parent.object"),
+		Ports: servedPorts(o.Fields, status), IPv4: o.Fields.String("spec.network.ipv4"), Parent: o.Fields.String("spec.parent.object"),
 		Serving: Serving(o, g), IPv4Names: o.Fields.Bool("spec.network.ipv4Names"), Nameservers: o.Fields.Strings("spec.network.nameservers"),
 	}
 	p.Address, _ = netip.ParseAddr(status.String("status.address"))

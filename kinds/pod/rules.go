@@ -86,6 +86,9 @@ func containerRules(f api.Fields, at string, add api.Report) {
 	if s := f.String(at + ".user"); f.Has(at+".user") && !userPattern.MatchString(s) {
 		add(at+".user", "%q is not a user; write USER or USER:GROUP, by name or number", s)
 	}
+	if err := api.CheckName(f.String(at + ".imagePort")); f.Has(at+".imagePort") && err != nil {
+		add(at+".imagePort", "%v", err)
+	}
 	for _, name := range f.Keys(at + ".probes") {
 		probeRules(f, api.Child(at+".probes", name), add)
 		if name != ProbeReadiness && f.String("spec.restart") == host.RestartNever {
