@@ -1,12 +1,15 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"starling.dev/starling/lab"
 )
 
 // Init containers run in order, beside the sidecar. The sidecar ends with the pod's program, or with a failed init
@@ -78,4 +81,31 @@ func TestDiskLimit(t *testing.T) {
 	c.awaitReady(t, 1, "greedy")
 	c.ask(t, 1, "", "cp", filepath.Join(c.dir, "hello"), "pod/greedy:/tmp/large") // the container may be killed meanwhile
 	c.awaitText(t, 1, "pod/greedy", whyOnly("container app was killed: its files outside of mounts.*Raise resources.disk"))
+}
+
+// With Docker's defaults, the files in an image's VOLUME stay while their pod is stopped, and go with it.
+func TestImageVolumeGoesWithItsPod(t *testing.T) {
+	c, file := need(t), filepath.Join(t.TempDir(), "in-volume")
+	c.bringWith(t, 1, "localhost/keeping:1", v1.Config{Volumes: map[string]struct{}{"/data": {}}})
+	c.remove(t, "pod/keeping")
+	c.apply(t, 1, "alice", `{kind: Pod, name: keeping, spec: {containers: {app: {image: "localhost/keeping:1", defaults: docker}}}}`)
+	c.awaitReady(t, 1, "keeping")
+
+	check(t, os.WriteFile(file, nil, 0o644))
+	c.must(t, 1, "cp", file, "pod/keeping:/data")
+	for _, target := range []string{"stopped", "ready"} {
+		c.must(t, 1, "switch", "pod/keeping", target)
+		c.must(t, 1, "wait", "pod/keeping", "--for", target)
+	}
+	c.must(t, 1, "cp", "pod/keeping:/data/in-volume", file)
+
+	onDisk := func() int {
+		found, _ := filepath.Glob(filepath.Join(lab.DataDir, labName, "*/data/pods/volumes/*/app/*/in-volume"))
+		return len(found)
+	}
+	if n := onDisk(); n != 1 {
+		t.Fatalf("the machines have the file %d times", n)
+	}
+	c.must(t, 1, "delete", "pod/keeping")
+	until(t, "the file is gone", func() bool { return onDisk() == 0 })
 }

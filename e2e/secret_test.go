@@ -65,12 +65,14 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	c.whole(t)
 	says(t, c.apply(t, 1, "alice", withSecret).String(), "secret/db created", "held by")
 	reveal := func() string { return strings.TrimSpace(c.must(t, 2, "secret", "reveal", "db", "password")) }
-	gets := func(password string) seen {
+	gets := func(password string) (s seen) {
 		t.Helper()
-		return c.await(t, 1, "app", "running with the password", func(s seen) bool {
+		until(t, "app runs with the password", func() bool { // a pod may be ready before runc has executed its program
+			s = c.current(t, 1, "app")
 			return s.ready() && strings.Contains(s.sees("environ"), "URL=db://alice:"+password+"@db/${secret/x:y}\x00") &&
 				s.sees("root/run/db/password") == password && s.sees("root/etc/user") == "alice"
 		})
+		return s
 	}
 	first := reveal()
 	refuses(t, c.ask(t, 2, "", "secret", "reveal", "bd", "password"), "secret/bd does not exist")
