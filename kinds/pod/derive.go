@@ -26,6 +26,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	if HasVolumes(o.Fields) {
 		deriveVolumes(o, v, fields)
 	}
+	deriveKept(o.Fields, fields)
 	if !placed {
 		return fields
 	}

@@ -3,6 +3,7 @@ package pod
 import (
 	"context"
 	"io/fs"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -37,16 +38,26 @@ func hasDockerDefaults(f api.Fields, container string) bool {
 	return f.String(api.Child("spec.containers", container)+".defaults") == DefaultsDocker
 }
 
+// derivedKept is the derived field of a pod that keeps the VOLUMEs of an image.
+const derivedKept = "keepsImageVolumes"
+
+func deriveKept(spec, derived api.Fields) {
+	keeps := func(container string) bool { return hasDockerDefaults(spec, container) }
+	if mentions(spec, ".defaults") && slices.ContainsFunc(spec.Keys("spec.containers"), keeps) {
+		derived[derivedKept] = "true"
+	}
+}
+
 // imageVolumes removes the directories for the VOLUMEs of a pod's images when the pod leaves its machine. The runtime
 // creates them with the containers. A stopped pod keeps them, because it keeps its storage.
 func imageVolumes() lifecycle.Step {
 	return lifecycle.Step{
 		Name:       StepImageVolumes,
-		If:         []string{fieldDefaults},
+		If:         []string{derivedKept},
 		Requires:   []string{"admit"},
 		RequiredBy: []string{"storage"},
 		Where:      lifecycle.OnMachine,
-		Reads:      []string{"status.machine", fieldDefaults},
+		Reads:      []string{"status.machine", derivedKept},
 		Timeout:    10 * time.Minute,
 		Do: host.Do(func(context.Context, host.Host, lifecycle.Inputs) (lifecycle.Outputs, error) {
 			return lifecycle.Outputs{}, nil
