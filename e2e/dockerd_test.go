@@ -10,7 +10,10 @@ import (
 )
 
 // docker is a Docker daemon of a test's own.
-type docker struct{ socket string }
+type docker struct {
+	socket string
+	pid    int // of a process in its namespaces
+}
 
 // startDocker runs Debian's dockerd in new namespaces. Its network has no way out, it sees no other containerd, and its
 // processes and mounts end with it.
@@ -24,7 +27,7 @@ func startDocker(t *testing.T) docker {
 
 	dir, err := os.MkdirTemp("", "docker") // the paths of sockets are limited
 	check(t, err)
-	d, cgroup := docker{filepath.Join(dir, "socket")}, filepath.Base(dir)
+	d, cgroup := docker{socket: filepath.Join(dir, "socket")}, filepath.Base(dir)
 	check(t, os.WriteFile(dir+"/daemon.json", []byte(`{"deprecated-key-path": "`+dir+`/key.json"}`), 0o600))
 	log, err := os.Create(dir + "/log")
 	check(t, err)
@@ -38,6 +41,7 @@ func startDocker(t *testing.T) docker {
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
 	}
 	check(t, daemon.Start())
+	d.pid = daemon.Process.Pid
 
 	t.Cleanup(func() {
 		check(t, daemon.Process.Kill())
@@ -66,7 +70,7 @@ func (d docker) command(program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// must runs docker or docker-compose, and returns its output.
+// must runs a client of the daemon, and returns its output.
 func (d docker) must(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	a := finish(t, d.command(program, args...))

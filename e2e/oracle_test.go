@@ -31,10 +31,10 @@ type question struct {
 }
 
 var questions = []question{
-	{service: "plain", dial: []string{"plain:8080", "tuned:8080", "nickname:8080", "tuned:9", "files:8080"}},
+	{service: "plain", dial: []string{"plain:8080", "tuned:8080", "nickname:8080", "tuned:9", "!files:8080"}},
 	{service: "plain", flags: []string{"-u", "nobody", "-w", "/seen", "-e", "FROM_IMAGE=exec", "-e", "MORE=1"}},
 	{service: "tuned", dial: []string{"plain:8080", "files:8080", "files:8081"}},
-	{service: "files", dial: []string{"localhost:8081", "plain:8080"}},
+	{service: "files", dial: []string{"localhost:8081", "!plain:8080"}},
 	{service: "sealed", dial: []string{"localhost:8080"}},
 	{service: "guest", dial: []string{"localhost:8080", "tuned:8080"}},
 }
@@ -42,7 +42,9 @@ var questions = []question{
 // A container sees the same under Docker and under Starling, except for what the guide's table lists.
 func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	c := need(t)
-	d, image, file, listed := startDocker(t), witnessImage(t), oracleProject(t), listedDifferences(t)
+	witness := filepath.Join(t.TempDir(), "witness")
+	check(t, testimage.Compile(t.Context(), "..", "./e2e/testdata/witness", witness))
+	d, image, file, listed := startDocker(t), witnessImage(t, witness), oracleProject(t), listedDifferences(t)
 
 	c.remove(t, "secret/oracle/token", "secret/oracle/many-zip")
 	for _, volume := range []string{"written", "store", "empty", "missing", "of-root", "of-user", "new"} {
@@ -75,7 +77,11 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 		}
 	}()
 	until(t, "the containers see what they see in Docker", func() bool { // programs start, and names spread
-		unexpected = nil
+		published := []string{witness, "connect", "127.0.0.1:18084"}
+		theirs := d.must(t, "nsenter", append([]string{"--net", "--target", fmt.Sprint(d.pid)}, published...)...)
+		ours := c.program(t, "", append([]string{"lab", "exec", "--name", labName, "1", "--"}, published...)...)
+
+		unexpected = compareFacts(theirs, ours.out, listed)
 		for _, q := range questions {
 			unexpected = append(unexpected, q.differences(t, c, d, listed)...)
 		}
@@ -159,10 +165,9 @@ func (d difference) explains(fact, docker, starling string) bool {
 }
 
 // witnessImage returns the archive of an image that has a VOLUME, directories of two owners, and variables but no PATH.
-func witnessImage(t *testing.T) string {
+func witnessImage(t *testing.T, witness string) string {
 	dir := t.TempDir()
-	check(t, testimage.Compile(t.Context(), "..", "./e2e/testdata/witness", dir+"/witness"))
-	image, err := testimage.Image(testimage.Options{Binary: dir + "/witness"})
+	image, err := testimage.Image(testimage.Options{Binary: witness})
 	check(t, err)
 
 	var packed bytes.Buffer

@@ -9,6 +9,7 @@ services:
     restart: always
     networks: {front: {aliases: [nickname]}, back: {}}
     hostname: tuned
+    ports: ["18084:8080"]
     entrypoint: []
     user: "1000:1000"
     group_add: ["44"]

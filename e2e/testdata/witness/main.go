@@ -3,11 +3,13 @@
 //	witness serve           is the container's program
 //	witness wrap COMMAND    is the image's entrypoint, and also serves
 //	witness report ADDRESS  prints one fact a line: its name, a tab and its value
+//	witness connect ADDRESS prints only the facts about connections
 package main
 
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -20,19 +22,21 @@ import (
 )
 
 func main() {
-	if os.Args[1] != "report" {
+	switch os.Args[1] {
+	case "report":
+		process()
+		limits()
+		mounts()
+		files()
+		network(os.Args[2:])
+	case "connect":
+		connect(os.Args[2:])
+	default:
 		serve()
-		return
 	}
-
-	process()
-	limits()
-	mounts()
-	files()
-	network(os.Args[2:])
 }
 
-// serve accepts connections until a signal arrives, and notes that in the image's VOLUME.
+// serve tells clients their address until a signal arrives, and notes that in the image's VOLUME.
 func serve() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2)
@@ -41,6 +45,7 @@ func serve() {
 		go func() {
 			for {
 				if conn, err := l.Accept(); err == nil {
+					fmt.Fprint(conn, conn.RemoteAddr())
 					conn.Close()
 				}
 			}
@@ -135,18 +140,53 @@ func files() {
 }
 
 func network(addresses []string) {
-	links, _ := net.Interfaces()
-	say("has a network", slices.ContainsFunc(links, func(l net.Interface) bool { return l.Name == "eth0" }))
+	var own []string
+	if link, err := net.InterfaceByName("eth0"); err == nil {
+		all, _ := link.Addrs()
+		for _, a := range all {
+			own = append(own, a.(*net.IPNet).IP.String())
+		}
+	}
+	say("has a network", len(own) > 0)
 
+	if len(own) > 0 {
+		host, _ := os.Hostname()
+		found, _ := net.LookupHost(host)
+		say("own name leads to eth0", len(found) > 0 && slices.Contains(own, found[0]))
+	}
+	connect(addresses)
+}
+
+// connect tries addresses. One that begins with ! is in another network of the project.
+func connect(addresses []string) {
 	for _, address := range addresses {
+		address, apart := strings.CutPrefix(address, "!")
+		name, _, _ := net.SplitHostPort(address)
+		found, _ := net.LookupIP(name)
+
+		if apart {
+			say("name in another network", len(found) > 0)
+		} else if name != "localhost" {
+			var families []string
+			for _, ip := range found {
+				families = append(families, fmt.Sprint("IPv4 ", ip.To4() != nil, " private ", ip.IsPrivate()))
+			}
+			say("addresses of "+name, families)
+		}
+
 		conn, err := net.DialTimeout("tcp", address, time.Second)
-		if err == nil {
-			conn.Close()
+		if err != nil {
+			say("connection to "+address, "failed", !apart && errors.Is(err, syscall.ECONNREFUSED))
+			continue
 		}
-		if refused := errors.Is(err, syscall.ECONNREFUSED); refused && strings.HasSuffix(address, ":9") {
-			say("connection to "+address, "refused")
-		} else {
-			say("connection to "+address, err == nil)
+
+		conn.SetDeadline(time.Now().Add(time.Second))
+		client, _ := io.ReadAll(conn)
+		own, _, _ := net.SplitHostPort(conn.LocalAddr().String())
+		say("connection to "+address, "answered", len(client) > 0)
+		if net.ParseIP(name) == nil { // a published port may hide the client
+			say("server at "+address+" sees the client", strings.HasPrefix(string(client), own+":"))
 		}
+		conn.Close()
 	}
 }
