@@ -40,6 +40,14 @@ func Kin(f api.Fields) string {
 	return strings.Join(slices.Compact(images), " ")
 }
 
+// peek returns the whole pod that a step decides on. Fields that the step doesn't read, such as images, move no pod.
+func peek(v lifecycle.View, pod api.Key) (*lifecycle.Object, bool) {
+	if c, ok := v.Cluster().(lifecycle.Kinship); ok {
+		return c.Peek(pod)
+	}
+	return v.Cluster().Object(pod)
+}
+
 // countKin tells the scheduler where the kin of a pod are. The pod may also be a deployment, with the slot of a pod to come.
 // If all its kin are its siblings, the scheduler knows enough.
 func countKin(v lifecycle.View, pod *lifecycle.Object, need *sched.Need, machines []sched.Machine) {

@@ -61,7 +61,7 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 		machines = slices.DeleteFunc(machines, func(m sched.Machine) bool { return m.Name != only })
 	}
 	ignoreStanding(&need, machines, stays(in))
-	o, known := v.Cluster().Object(in.Key)
+	o, known := peek(v, in.Key)
 	if known {
 		countKin(v, o, &need, machines)
 		keepApart(v, o, &need)

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -57,3 +58,9 @@ func (v *planView) Kin(namespace, kin string) []*lifecycle.Object {
 	slices.SortFunc(list, func(a, b *lifecycle.Object) int { return a.Key.Compare(b.Key) })
 	return list
 }
+
+// Peek implements [lifecycle.Kinship].
+func (v *view) Peek(key api.Key) (*lifecycle.Object, bool) { return (&view{e: v.e}).Object(key) }
+
+// Peek implements [lifecycle.Kinship]. A plan records no reads anyway.
+func (v *planView) Peek(key api.Key) (*lifecycle.Object, bool) { return v.Object(key) }
