@@ -23,7 +23,7 @@ import (
 	"starling.dev/starling/netstack/linux"
 )
 
-// The server in this file has only IPv4. It is behind another machine, on a link with a smaller MTU than the
+// The server in this file has only IPv4. It is behind a router, on a link with a smaller MTU than the
 // pods' links.
 const (
 	onlyIPv4   = "198.51.100.2"
@@ -49,7 +49,7 @@ func TestPodReachesAServerWithoutIPv6(t *testing.T) {
 	c.apply(t, 1, "alice", podSpec{name: "translated", args: serve, more: "  network: {ipv4: clat}\n"}.String())
 	pod := c.awaitReady(t, 1, "translated")
 	n := pod.machine(t)
-	server := c.behind(t, n, n%machines+1)
+	server := c.behind(t, n)
 	c.answerNames(t, n)
 
 	var named string
@@ -99,36 +99,34 @@ func (c *cluster) showsTranslation(t *testing.T, n int) {
 	}
 }
 
-// behind creates the server in a network namespace behind machine via, and adds a route to it on machine n.
-func (c *cluster) behind(t *testing.T, n, via int) *far {
+// behind creates the server in a network namespace behind a router, to which machine n has a link of its own.
+func (c *cluster) behind(t *testing.T, n int) *far {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "only4")
-	fd, _, err := linux.MakeNamespace(path)
-	if err != nil {
-		t.Fatal(err)
+	server, router := filepath.Join(t.TempDir(), "only4"), filepath.Join(t.TempDir(), "router")
+	for _, path := range []string{server, router} {
+		fd, _, err := linux.MakeNamespace(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { unix.Close(fd); _ = linux.RemoveNamespace(path) })
 	}
-	t.Cleanup(func() { unix.Close(fd); _ = linux.RemoveNamespace(path) })
-	f := &far{t: t, path: path}
-	sh := func(n int, script string) {
+	sh := func(path, script string) {
 		t.Helper()
-		var out []byte
-		run := func() (err error) {
-			out, err = exec.Command("sh", "-ec", script).CombinedOutput()
-			return err
-		}
-		within := f.within
-		if n > 0 {
-			within = func(f func() error) error { return c.lab.Within(n, f) }
-		}
-		if err := within(run); err != nil {
+		if out, err := exec.Command("nsenter", "--net="+path, "sh", "-ec", script).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", script, err, out)
 		}
 	}
-	sh(via, fmt.Sprintf("ip link add only4 mtu %d type veth peer name eth0 netns /proc/%d/fd/%d; ip link set only4 up; ip addr add 198.51.100.1/24 dev only4; echo 1 >/proc/sys/net/ipv4/ip_forward", narrowMTU, os.Getpid(), fd))
-	t.Cleanup(func() { _ = c.lab.Within(via, exec.Command("ip", "link", "del", "only4").Run) })
-	sh(0, fmt.Sprintf("ip link set lo up; ip link set eth0 mtu %d up; ip addr add %s/24 dev eth0; ip route add default via 198.51.100.1", narrowMTU, onlyIPv4))
-	sh(n, fmt.Sprintf("ip route replace 198.51.100.0/24 via %s", c.lab.Address(via)))
-	t.Cleanup(func() { _ = c.lab.Within(n, exec.Command("ip", "route", "del", "198.51.100.0/24").Run) })
+
+	c.sh(t, n, "ip link add router type veth peer name eth0 netns "+router+`
+		ip link set router up; ip addr add 203.0.113.1/24 dev router; ip route replace 198.51.100.0/24 via 203.0.113.2`)
+	t.Cleanup(func() { _ = c.lab.Within(n, exec.Command("ip", "link", "del", "router").Run) })
+	sh(router, fmt.Sprintf(`ip link set eth0 up; ip addr add 203.0.113.2/24 dev eth0; echo 1 >/proc/sys/net/ipv4/ip_forward
+		ip link add only4 mtu %d type veth peer name eth0 netns %s
+		ip link set only4 up; ip addr add 198.51.100.1/24 dev only4`, narrowMTU, server))
+	sh(server, fmt.Sprintf(`ip link set lo up; ip link set eth0 mtu %d up
+		ip addr add %s/24 dev eth0; ip route add default via 198.51.100.1`, narrowMTU, onlyIPv4))
+
+	f := &far{t: t, path: server}
 	f.serve()
 	return f
 }
