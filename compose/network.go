@@ -29,9 +29,7 @@ func (s *service) network() {
 	for name, addresses := range take(&s.in.ExtraHosts) {
 		s.set(api.Child("spec.extraHosts", name), strings.ReplaceAll(api.List(addresses...), "host-gateway", "machine"))
 	}
-	for _, p := range take(&s.in.Ports) {
-		s.publish(p)
-	}
+	s.ports()
 	for _, e := range take(&s.in.Expose) { // others reach all ports anyway, so ranges need no names
 		if port, err := strconv.Atoi(strings.TrimRight(e, "/tcpud")); err == nil {
 			s.listen(port)
@@ -78,7 +76,7 @@ func (s *service) publish(p types.ServicePortConfig) {
 	first, _, _ := strings.Cut(p.Published, "-") // any port of a range will do
 	port, _ := strconv.Atoi(first)
 	owner := fmt.Sprintf("port %d of %s", p.Target, s.in.Name)
-	if !slices.Contains([]string{"", "0.0.0.0", "::"}, p.HostIP) {
+	if !onAllAddresses(p) {
 		s.omit("ports", "port %d can't be open on %s alone, so it is not published; use `peer forward`", p.Target, p.HostIP)
 		return
 	}

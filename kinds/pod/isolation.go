@@ -49,7 +49,8 @@ var isolationFields = []api.Field{
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
 		Doc: "The host name in the containers. Other pods don't know it."},
 	{Path: "spec.extraHosts.*", Type: api.TypeStrings,
-		Doc: "The addresses of one name. The word machine stands for the IPv6 address of the pod's machine."},
+		Doc: "The addresses of one name. The word machine stands for the pod's machine: its IPv6 address, " +
+			"or 192.0.0.7 in a pod with an alias."},
 }
 
 var isolationGroups = []api.Group{
@@ -203,6 +204,7 @@ func hostsFile(f api.Fields, pod string, machine netip.Addr) (text string) {
 	switch name := f.String("spec.hostname"); {
 	case f.Has(alias.Field):
 		text = fmt.Sprintln(f.String(alias.Field), cmp.Or(name, pod))
+		machine = netstack.MachineIPv4 // where host ports and programs without IPv6 answer
 	case name != "" && shares(f, "network"):
 		text = "127.0.1.1 " + name + "\n"
 	case name != "":

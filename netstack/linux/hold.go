@@ -26,7 +26,7 @@ const (
 	// holdConflict is how long an address must be in use to be reported. Until then its user may be the previous holder.
 	holdConflict = 2 * holdLife
 	// holdRetry is the pause between probes until then, and so the longest time in which nobody answers.
-	holdRetry = 200 * time.Millisecond
+	holdRetry = 100 * time.Millisecond
 )
 
 // Holder makes the machine answer for the addresses of load balancers in the LAN. It adds them to

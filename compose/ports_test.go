@@ -1,0 +1,29 @@
+package compose
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestLongRunsOfPortsBecomeRanges(t *testing.T) {
+	converts(t, `a: {image: a, ports: ["10000-14000:10000-14000/udp", "10000-10200:10000-10200", "30000-30200:2000-2200", "80-81:80-81"]}`,
+		map[string]string{
+			"Deployment/a spec.network.portRanges":              `["10000-14000","30000-30200:2000-2200"]`,
+			"Deployment/a spec.network.publish":                 "true",
+			"Deployment/a spec.containers.app.hostPorts.p81":    "81",
+			"Deployment/a spec.containers.app.hostPorts.p10000": "",
+		})
+}
+
+func TestPortsThatCannotWorkAreRefused(t *testing.T) {
+	for services, want := range map[string]string{
+		`a: {image: a, ports: ["1100:80"]}, b: {image: a, ports: ["1000-1200:1000-1200"]}`:                       "1100 leads to port 80 of a",
+		`a: {image: a, ports: ["1000-1200:1000-1200"]}, b: {image: a, ports: ["1100:80"]}`:                       "1100 leads to a range of a",
+		"a: {image: a, ports: ['8080:80'], volumes: ['html:/html'], deploy: {replicas: 2}}}\nvolumes: {html: {}": "and a Site",
+	} {
+		if _, err := read(t, services, Options{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", services, err, want)
+		}
+	}
+	converts(t, `a: {image: a, ports: ["8080:80"], volumes: [/cache], deploy: {replicas: 2}}`, nil)
+}
