@@ -161,3 +161,15 @@ func TestStopAndStartKeepAddresses(t *testing.T) {
 		t.Errorf("had %v, and has %v", before, now)
 	}
 }
+
+func TestPodOfADeadMachineStaysApart(t *testing.T) {
+	s := newScenario(t, 5, members("Deployment", "db", "apart: etcd, "+plain))
+	for range 2 {
+		s.hosts()[0].cutPower()
+		s.runFor(3 * time.Minute)
+		s.wantApart("db", 3)
+	}
+	if n := len(s.hosts()); n != 3 {
+		t.Errorf("%d pods run", n)
+	}
+}
