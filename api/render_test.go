@@ -25,6 +25,8 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.List("pid")
 	case "spec.network.nameservers":
 		return api.List("192.0.2.53")
+	case "spec.network.portRanges":
+		return api.List("10000-10002", "30000-30001:2000-2001")
 	case "spec.hostname":
 		return api.Str("mail.example.com")
 	case "spec.extraHosts.*":
@@ -164,6 +166,12 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 		if f.Has("spec.pool") {
 			f["spec.pool"] = api.Str("lan")
 		}
+		if f.Bool("spec.alias") {
+			f["spec.address"] = "true"
+		}
+		if f.Bool("spec.address") || f.Has("spec.pool") {
+			delete(f, "spec.unready")
+		}
 		spreadPorts(f, "spec.ports.*.port")
 	case "Site":
 		fitSite(t, f)
@@ -214,13 +222,22 @@ func fitTogether(t *rapid.T, f api.Fields, spec string) {
 	if f.String(spec+".onLoss") == "replace" {
 		delete(f, spec+".onLoss")
 	}
+	if f.Has(spec + ".whenStarted") {
+		f[spec+".dependsOn"], f[spec+".whenStarted"] = api.List("pod/db", "pod/cache"), api.List("pod/db")
+	}
 	connectAll(t, f, spec+".network")
+	if f.Has(spec+".network.ipv4") || f.Has(spec+".network.ipv4Names") {
+		delete(f, spec+".network.alias")
+	}
 	spreadPorts(f, spec+".containers.*.ports.*")
 	host := int64(1000)
 	for _, c := range f.Keys(spec + ".containers") {
 		at := api.Child(spec+".containers", c)
 		if c == f.Keys(spec + ".containers")[0] || f.String(at+".role") == "init" { // it may get probes
 			delete(f, at+".role")
+		}
+		if len(f.Keys(at+".ports")) > 0 {
+			delete(f, at+".security.noNetwork")
 		}
 		if processes := at + ".resources.processes"; f.Has(processes) {
 			f[processes] = api.Int(rapid.IntRange(1, 4<<20).Draw(t, processes))
