@@ -27,6 +27,8 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.List("192.0.2.53")
 	case "spec.network.portRanges":
 		return api.List("10000-10002", "30000-30001:2000-2001")
+	case "imagePort":
+		return api.Str("from-the-image")
 	case "spec.hostname":
 		return api.Str("mail.example.com")
 	case "spec.extraHosts.*":

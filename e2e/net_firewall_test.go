@@ -26,11 +26,13 @@ func TestHostFirewallIsNamed(t *testing.T) {
 		t.Fatal("the firewall drops nothing")
 	}
 	a := c.ask(t, 2, "", "doctor")
-	remedy := regexp.MustCompile(`policy drop of chain forward in table inet hostwall (?s:.*)run: (nft 'insert .*)\n`).FindStringSubmatch(a.out)
+	remedy := regexp.MustCompile(`policy drop of chain forward in table inet hostwall (?s:.*)run: (nft 'insert .*)\n`).
+		FindStringSubmatch(a.out)
 	if a.code != 1 || remedy == nil {
 		t.Fatalf("the doctor says %v", a)
 	}
-	says := `also: firewall on m2: policy drop of chain forward in table inet hostwall drops traffic that this machine forwards for its pods\nto do: On m2, run: nft 'insert `
+	says := `also: firewall on m2: policy drop of chain forward in table inet hostwall ` +
+		`drops traffic that this machine forwards for its pods\nto do: On m2, run: nft 'insert `
 	for n := 1; n <= machines; n++ {
 		for _, key := range []string{"pod/behind", "machine/m2"} {
 			c.awaitText(t, n, key, whyOnly(`^converged: (?s:.*)`+says))
