@@ -109,11 +109,18 @@ func (v volume) isReplaceable(name string, digests ...string) bool {
 	return slices.ContainsFunc(digests, func(d string) bool { return sameContent(have, d) })
 }
 
+// copied returns the ledger. Without it, every file counts as written by a container.
+func (v volume) copied() map[string]string {
+	digests := map[string]string{}
+	_ = json.Unmarshal(v.read(ledger).content, &digests)
+	return digests
+}
+
 // copyFiles copies the files and links that differ from their last copy. It removes those that are gone. It neither replaces
 // nor removes one that a container has written. A directory gets its mode and owner when it is created.
 func (v volume) copyFiles(from source) error {
-	before, now := map[string]string{}, map[string]string{}
-	_ = json.Unmarshal(v.read(ledger).content, &before) // without it, every file counts as written by a container
+	before, now := v.copied(), map[string]string{}
+	blocked := map[string]bool{} // the directories in whose place, or in whose parent's, a container has written
 
 	err := fs.WalkDir(from.FS, ".", func(name string, _ fs.DirEntry, walked error) error {
 		e, err := from.read(name)
@@ -121,18 +128,24 @@ func (v volume) copyFiles(from source) error {
 			return err
 		}
 
+		aside := blocked[path.Dir(name)]
 		if e.mode.IsDir() {
-			if _, err := v.Lstat(name); err == nil {
-				return nil
+			blocked[name] = aside || v.blocksDirectory(name, before[name])
+			if !blocked[name] {
+				return v.makeDirectory(name, e, before[name])
 			}
-			return cmp.Or(v.Mkdir(name, 0o700), v.Lchown(name, e.uid, e.gid), v.Chmod(name, e.mode))
+			if before[name] != "" {
+				now[name] = before[name] // so that it blocks the next time, too
+			}
+			_ = v.Remove(path.Join(incoming, name)) // a file that was set aside
+			return nil
 		}
 
 		now[name] = from.record(e)
 		if now[name] == before[name] || e.digest() == before[name] { // an older copy keeps the container's user as its owner
 			return nil
 		}
-		return v.update(name, e, before[name])
+		return v.update(name, e, before[name], aside)
 	})
 	if err != nil || maps.Equal(before, now) {
 		return err
@@ -147,11 +160,35 @@ func (v volume) copyFiles(from source) error {
 	return cmp.Or(err, v.write(ledger, bytes.NewReader(text), 0o600, from.uid, from.gid, true))
 }
 
-// update replaces a file or link whose last copy has a digest. If a container has written it, the new one is set aside.
-func (v volume) update(name string, e entry, copied string) error {
+// blocksDirectory reports whether a container has written a file where a directory belongs, or has changed the link that was
+// copied there. A link that a container has put in the place of a directory is followed.
+func (v volume) blocksDirectory(name, copied string) bool {
+	info, err := v.Lstat(name)
+	if err != nil || info.IsDir() || (info.Mode().Type() == fs.ModeSymlink && copied == "") {
+		return false
+	}
+	return !v.isReplaceable(name, copied)
+}
+
+// makeDirectory creates a directory that is missing. It replaces a file or link whose last copy has a digest.
+func (v volume) makeDirectory(name string, e entry, copied string) error {
+	if info, err := v.Lstat(name); err == nil {
+		if info.IsDir() || copied == "" {
+			return nil
+		}
+		if err := v.Remove(name); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(v.Mkdir(name, 0o700), v.Lchown(name, e.uid, e.gid), v.Chmod(name, e.mode))
+}
+
+// update replaces a file or link whose last copy has a digest. With aside, or if a container has written it, the new one is
+// set aside.
+func (v volume) update(name string, e entry, copied string, aside bool) error {
 	target := path.Join(incoming, name)
 	switch {
-	case v.isReplaceable(name, copied, e.digest()):
+	case !aside && v.isReplaceable(name, copied, e.digest()):
 		_ = v.Remove(target) // an earlier conflict is over
 		target = name
 	case sameContent(e.digest(), copied):

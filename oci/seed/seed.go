@@ -54,7 +54,7 @@ func Fill(m host.Mount, image string, uid, gid int) error {
 		return err
 	}
 	if m.Root.Mode.IsDir() {
-		if err := v.ownRoot(m.Root, m.Exact); err != nil {
+		if err := v.ownRoot(m); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"starling.dev/starling/host"
@@ -139,4 +140,42 @@ func TestRootKeepsWhatAContainerHasSet(t *testing.T) {
 	m.Source = put(t, t.TempDir(), map[string]string{"data": "from before"})
 	os.Chmod(m.Source, 0o777)
 	gets(0o755, 0o777)
+}
+
+func TestRootKeepsItsOwnerOnceAContainerHasWritten(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root, for trusted attributes")
+	}
+
+	for written, want := range map[string]uint32{"": 501, "db": 1000, "sub/db": 1000, "sub/conf": 1000} {
+		m := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"sub/conf": "1"}), Exact: true}
+		os.Mkdir(m.Files+"/empty", 0o755)
+		m.Root = host.Attributes{Mode: os.ModeDir | 0o755, UID: 1000}
+		fills(t, m, "", nil)
+		if written != "" {
+			put(t, m.Source, map[string]string{written: "own"})
+		}
+
+		m.Root.UID = 501
+		fills(t, m, "", nil)
+		if info, _ := os.Stat(m.Source); info.Sys().(*syscall.Stat_t).Uid != want {
+			t.Errorf("after a write to %q, the owner is not %d", written, want)
+		}
+	}
+}
+
+func TestLinkOrFileBecomesADirectory(t *testing.T) {
+	m := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"v1/a": "1", "file": "1", "written": "1"})}
+	os.Symlink("v1", m.Files+"/relative")
+	os.Symlink("/etc", m.Files+"/absolute")
+	fills(t, m, "", nil)
+	put(t, m.Source, map[string]string{"written": "own"})
+
+	for _, next := range []string{"2", "3"} {
+		files := map[string]string{"v1/a": "1", "relative/a": next, "absolute/a": next, "file/a": next, "written/sub/a": next}
+		m.Files = put(t, t.TempDir(), files)
+		delete(files, "written/sub/a")
+		files["written"], files[incoming+"/written/sub/a"] = "own", next
+		fills(t, m, "", files)
+	}
 }
