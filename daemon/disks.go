@@ -167,6 +167,7 @@ func (d *Daemon) fillers(ctx context.Context, r room) string {
 	for _, l := range layers {
 		key := api.Key{Kind: "Pod", Namespace: l.Namespace, Name: l.Name}
 		list = append(list, filler{fmt.Sprintf("files that container %s of %s wrote outside of volumes", l.Container, key), l.Files})
+		list = append(list, filler{fmt.Sprintf("files in the image's volumes of container %s of %s", l.Container, key), l.ImageVolumes})
 	}
 	slices.SortFunc(list, func(a, b filler) int { return cmp.Compare(r.part(b.Files), r.part(a.Files)) })
 	var most []string

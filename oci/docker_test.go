@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,6 +81,14 @@ func TestImageVolumeLastsAsLongAsItsPod(t *testing.T) {
 
 	pid, exits := f.ensure(spec)[0].PID, f.watch()
 	f.output("app", "/bin/probe", "write", "/data/file", "written")
+	const size = 4 << 20
+	if err := os.WriteFile(filepath.Join(f.imageVolumesDir(f.pod.ID, "app"), "large"), make([]byte, size), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if list, err := f.Layers(f.ctx); err != nil || len(list) != 1 || list[0].Bytes >= size || list[0].ImageVolumes.Bytes < size {
+		t.Errorf("it must not count as what a restart frees: %+v, %v", list, err)
+	}
+
 	syscall.Kill(int(pid), syscall.SIGKILL)
 	f.next(exits)
 	if !kept() {

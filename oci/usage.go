@@ -62,7 +62,10 @@ func (r *Runtime) Usage(ctx context.Context) ([]Usage, error) {
 // volumes.
 type Layer struct {
 	PodID, Namespace, Name, Container string
+	// Files are those that a restart removes.
 	Files
+	// ImageVolumes are the files in the volumes that its image declares. A restart keeps them.
+	ImageVolumes Files
 }
 
 // Files is the disk usage of some files.
@@ -97,8 +100,8 @@ func (r *Runtime) Layers(ctx context.Context) ([]Layer, error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("measure the image's volumes of pod %s: %w", rec.PodName, err)
 		}
-		all := Files{use.Size + etc.Bytes + kept.Bytes, use.Inodes + etc.Inodes + kept.Inodes}
-		list = append(list, Layer{rec.PodID, rec.PodNamespace, rec.PodName, rec.Container, all})
+		own := Files{use.Size + etc.Bytes, use.Inodes + etc.Inodes}
+		list = append(list, Layer{rec.PodID, rec.PodNamespace, rec.PodName, rec.Container, own, kept})
 	}
 	return list, nil
 }
