@@ -78,6 +78,28 @@ func TestRemediesLast(t *testing.T) {
 	}
 }
 
+// A reload drops what a person has opened without --permanent, which may be the port of SSH.
+func TestFirewalldKeepsRuntimeRules(t *testing.T) {
+	t.Parallel()
+	f := firewalls[1]
+	if _, err := exec.LookPath(f.program); err != nil {
+		t.Skipf("%s is not installed (scripts/packages test)", f.program)
+	}
+	m := newMachine(t)
+	m.boot(f.setUp + "\n" + f.boot + "\nfirewall-cmd --add-port=2222/tcp")
+	fix := func() string { return strings.ReplaceAll(m.check()[0].Fix, "\n", " && ") }
+
+	m.run("if { " + fix() + "; } 2>/run/said; then echo it has not stopped; false; fi; grep runtime-to-permanent /run/said")
+	m.run("firewall-cmd --query-port=2222/tcp; firewall-cmd --runtime-to-permanent")
+	m.run(fix() + " || false")
+
+	// Once the zone exists, further ports need no reload.
+	m.run("firewall-cmd --add-port=2223/tcp; firewall-cmd --remove-port=80/tcp")
+	m.run("firewall-cmd --zone=starling --remove-port=80/tcp")
+	m.run(fix() + " && firewall-cmd --query-port=2223/tcp || false")
+	m.isOpen("after the remedy")
+}
+
 // private is a port of the machine that the cluster doesn't need.
 const private = 5432
 

@@ -37,7 +37,7 @@ func appendNew(list []string, s string) []string {
 func (s ruleset) remedy(list []blocked) (r remedy) {
 	switch {
 	case s.table.Name == "firewalld":
-		r.firewalld(list)
+		r.firewalld(s, list)
 	case s.table.Name != "filter" || s.table.Family == nftables.TableFamilyINet || s.chains[strings.ToUpper(list[0].base)] == nil:
 		r.nftables(s.name(), list)
 	default:
@@ -145,8 +145,16 @@ func (r *remedy) nftables(table string, list []blocked) {
 // zone is firewalld's zone for our links, and the prefix of the policies that forward to and from it.
 const zone = "starling"
 
+// firewalldIsSaved fails if a reload would change firewalld's settings, which could close the port of a person's own login.
+// It ignores the order of entries, and the interfaces, which a reload keeps.
+const firewalldIsSaved = `settings() { for what in --list-all-zones --list-all-policies '--direct --get-all-rules'; ` +
+	`do firewall-cmd $1 $what; done | sed '/interfaces:/d; s/ (.*)$//' | tr -s ' ' '\n' | sort; } && ` +
+	`{ [ "$(settings)" = "$(settings --permanent)" ] || { echo "firewalld has to reload, but its runtime and permanent settings differ;" ` +
+	`"keep the former with 'firewall-cmd --runtime-to-permanent', or drop them with 'firewall-cmd --reload', and try again" >&2; false; }; }`
+
 // firewalld gives our links a zone of their own. The zone "trusted" would open all ports of the machine to pods.
-func (r *remedy) firewalld(list []blocked) {
+// Only a new zone needs a reload.
+func (r *remedy) firewalld(s ruleset, list []blocked) {
 	const change = "firewall-cmd --permanent"
 	create := func(kind, name string) {
 		r.run("{ %[1]s --info-%[2]s=%[3]s >/dev/null 2>&1 || %[1]s --new-%[2]s=%[3]s; }", change, kind, name)
@@ -169,7 +177,11 @@ func (r *remedy) firewalld(list []blocked) {
 		in = zoneSuffix.ReplaceAllString(in, "")
 		options[in] = appendNew(options[in], b.forFirewalld())
 	}
-	if options[zone] != nil {
+
+	forwards := slices.ContainsFunc(list, func(b blocked) bool { return b.forward })
+	needsZone := forwards || (options[zone] != nil && s.chains["filter_IN_"+zone] == nil)
+	if needsZone {
+		r.run("%s", firewalldIsSaved)
 		create("zone", zone)
 		for _, link := range []string{anyPod, netstack.TranslatorLink} {
 			r.run("%s --zone=%s --change-interface=%s", change, zone, link)
@@ -178,13 +190,18 @@ func (r *remedy) firewalld(list []blocked) {
 		policy(zone+"-in", "ANY", zone)
 	}
 	for _, in := range slices.Sorted(maps.Keys(options)) {
+		args := strings.Join(options[in], " ")
 		if in != "" {
-			r.run("%s --zone=%s %s", change, in, strings.Join(options[in], " "))
-		} else {
-			r.run("%s %s", change, strings.Join(options[in], " "))
+			args = "--zone=" + in + " " + args
+		}
+		r.run("%s %s", change, args)
+		if !needsZone {
+			r.run("firewall-cmd %s", args)
 		}
 	}
-	r.run("firewall-cmd --reload")
+	if needsZone {
+		r.run("firewall-cmd --reload")
+	}
 }
 
 // zoneSuffix ends the names of the chains into which firewalld divides a zone's rules.
