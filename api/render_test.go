@@ -181,6 +181,11 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 		f["spec.prefixes"] = api.List("192.0.2.16/28", "2001:db8::10/124")
 	case "Allow":
 		spreadPorts(f, "spec.ports.*.port")
+		for _, name := range f.Keys("spec.ports") {
+			if at := api.Child("spec.ports", name); f.Has(at + ".lastPort") {
+				f[at+".lastPort"] = api.Int(max(f.Int(at+".port"), f.Int(at+".lastPort")))
+			}
+		}
 		for _, path := range []string{"spec.from.namespace", "spec.to.namespace"} {
 			f[path] = api.Str(rapid.SampledFrom([]string{"shop", allow.AnyNamespace}).Draw(t, path))
 		}

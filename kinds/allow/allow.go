@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
@@ -39,6 +40,8 @@ var table = api.Table{
 			Doc: "The namespace of the destination pods, or * for all."},
 		{Path: "spec.ports.*.port", Type: api.TypePort, Required: true,
 			Doc: "The port that the destination pod listens on."},
+		{Path: "spec.ports.*.lastPort", Type: api.TypePort, Computed: "the same as port", Since: features.Docker,
+			Doc: "The last port of a range that begins at port."},
 		{Path: "spec.ports.*.protocol", Type: api.TypeString, Default: `"tcp"`, Enum: []string{netstack.ProtocolTCP, netstack.ProtocolUDP},
 			Doc: "The protocol of the port."},
 
@@ -54,7 +57,7 @@ var table = api.Table{
 		{Path: "spec.to.labels", Doc: "Labels that a pod must have. All of them must match."},
 		{Path: "spec.to.labels.*", Key: api.KeyLabel},
 		{Path: "spec.ports", Doc: "The open ports, by name. By default, all ports and protocols."},
-		{Path: "spec.ports.*", Key: api.KeyName, Doc: "One open port."},
+		{Path: "spec.ports.*", Key: api.KeyName, Doc: "One open port, or a range."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the Allow should reach."},
 	},
 }
@@ -68,14 +71,29 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 		}
 	}
 	service.UniquePorts(f, f.Keys("spec.ports"), add)
+
+	for _, name := range f.Keys("spec.ports") {
+		at := api.Child("spec.ports", name)
+		if first, last := f.Int(at+".port"), f.Int(at+".lastPort"); f.Has(at+".lastPort") && last < first {
+			add(at+".lastPort", "%d is below the first port, %d; swap them", last, first)
+		}
+	}
 }
 
 // Entry returns an Allow in the form that machines enforce.
 func Entry(o *lifecycle.Object) policy.Allow {
 	a := policy.Allow{Key: o.Key, From: allowSide(o, "spec.from"), To: allowSide(o, "spec.to")}
+	seen := map[policy.Port]bool{} // ranges may overlap
 	for _, name := range o.Fields.Keys("spec.ports") {
 		at := api.Child("spec.ports", name)
-		a.Ports = append(a.Ports, policy.Port{Protocol: o.Fields.String(at + ".protocol"), Port: uint16(o.Fields.Int(at + ".port"))})
+		protocol, first := o.Fields.String(at+".protocol"), o.Fields.Int(at+".port")
+		last := max(first, o.Fields.Int(at+".lastPort"))
+
+		for number := first; number <= last; number++ {
+			if port := (policy.Port{Protocol: protocol, Port: uint16(number)}); !seen[port] {
+				a.Ports, seen[port] = append(a.Ports, port), true
+			}
+		}
 	}
 	return a
 }

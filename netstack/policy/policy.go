@@ -153,7 +153,8 @@ func (p *Plan) isOpen(pod netip.Addr, port Port) bool {
 	}
 	n := slices.IndexFunc(p.Namespaces, func(n Namespace) bool { return n.Name == p.Pods[i].Namespace })
 	return slices.ContainsFunc(p.Namespaces[n].Rules, func(r Rule) bool {
-		return r.Anyone && slices.Contains(r.To, pod) && (len(r.Ports) == 0 || slices.Contains(r.Ports, port))
+		_, listed := slices.BinarySearchFunc(r.Ports, port, comparePorts) // a range has thousands
+		return r.Anyone && slices.Contains(r.To, pod) && (len(r.Ports) == 0 || listed)
 	})
 }
 
