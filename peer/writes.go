@@ -283,12 +283,12 @@ func (w *writes) check(kind registry.Compiled, key api.Key, current api.Fields, 
 
 // supported refuses a field that the peer of some machine would ignore.
 func (w *writes) supported(key api.Key, path string) *api.Error {
-	field, _ := kinds.Catalog().FieldOf(key.Kind, path)
-	if field.Since == 0 {
+	since := features.Since(kinds.Catalog(), key.Kind, path)
+	if since == 0 {
 		return nil
 	}
 
-	if old := features.Behind(w.c.Cluster(nil), field.Since); old != "" {
+	if old := features.Behind(w.c.Cluster(nil), since); old != "" {
 		return api.Errorf(api.Invalid, "%s: the peer of %s is too old for %s; nothing was changed. Run `peer upgrade`", key, old, path)
 	}
 	return nil

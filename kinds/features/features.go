@@ -7,6 +7,7 @@ package features
 import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched"
 )
 
 // The feature levels. Peers that report none have level 0.
@@ -19,6 +20,16 @@ const (
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
+
+// Since returns the level that a peer needs for a path in an object of a kind, or 0 if all peers know it.
+func Since(c *api.Catalog, kind, path string) int {
+	field, known := c.FieldOf(kind, path)
+	// Older peers know the field, but not that every machine has this label. To a Pool, it is a label like any other.
+	if known && kind != "Pool" && path == api.Child("spec.require", sched.LabelHostname) {
+		return Docker
+	}
+	return field.Since
+}
 
 // Lacks reports whether a machine with this status is below a level. One that has not reported its version yet runs
 // nothing, and doesn't count.
