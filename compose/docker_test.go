@@ -180,3 +180,33 @@ func TestOnlyAPathThatIsWrittenAsAbsoluteIsTheMachines(t *testing.T) {
 		}
 	}
 }
+
+func TestServiceThatJoinsAPodLeavesItsOwn(t *testing.T) {
+	for _, former := range []string{`a: {image: a, volumes: [/state]}`, `a: {image: a, restart: "no"}`} {
+		first, _ := cluster{}.plan(t, vpn+former+", b: {image: b}", Options{})
+		p, err := read(t, vpn+`a: {image: a, volumes: [/state], network_mode: "service:vpn"}`, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		gone, err := p.Track(t.Context(), cluster(first.Objects), false)
+		if err != nil || len(gone) != 1 || gone[0].Name != "a" || gone[0].Kind == "Service" {
+			t.Fatalf("%s: deletes %v, %v", former, gone, err)
+		}
+		notes := strings.Join(p.Notes, "\n")
+		if !strings.Contains(notes, gone[0].String()+" is deleted") || strings.Contains(notes, gone[0].String()+" is no longer") ||
+			strings.Contains(notes, "/state begins empty") != strings.Contains(former, "/state") {
+			t.Errorf("%s: the notes are\n%s", former, notes)
+		}
+	}
+}
+
+func TestRangeIsOpenInASeparatedProject(t *testing.T) {
+	converts(t, `a: {image: a, networks: [x], ports: ["80:80", "81:81", "10000-12000:20000-22000/udp"]}, b: {image: b, networks: [y]}}
+networks: {x: {}, y: {}`, map[string]string{
+		"Allow/clients-a spec.ports.udp-20000.lastPort": "22000",
+		"Allow/clients-a spec.ports.udp-20001.port":     "",
+		"Allow/clients-a spec.ports.tcp-80.lastPort":    "",
+		"Allow/clients-a spec.ports.tcp-81.port":        "81",
+	})
+}

@@ -15,10 +15,17 @@ import (
 
 // essential lists the patterns of new fields without which a service must not run, such as those that isolate it. They are
 // never left out, so a cluster with an older peer refuses the project.
-var essential = []string{"spec.containers.*.security.noNetwork", "spec.exclude.*", "spec.apart", pod.FieldPortRanges}
+var essential = []string{
+	"spec.containers.*.security.noNetwork", "spec.require.*", "spec.exclude.*", "spec.apart", pod.FieldPortRanges, "spec.ports.*.lastPort",
+}
+
+// restrict records a setting that restricts a service. Its field can't be essential, because it also holds Docker's defaults.
+func (p place) restrict(field string) {
+	p.of.restrictions = append(p.of.restrictions, p.path+"."+field)
+}
 
 // fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then means what it meant to that
-// release.
+// release. It fails if the service would lose a restriction that the files state.
 func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	machines, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
 	if err != nil {
@@ -28,6 +35,10 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	for _, m := range machines.GetObjects() {
 		if !features.Lacks(m.GetStatus(), features.Current) || m.GetDeleting() {
 			continue
+		}
+		if len(p.restrictions) > 0 && features.Lacks(m.GetStatus(), features.Docker) {
+			return fmt.Errorf("%s: the peer of %s is too old for this; run `peer upgrade`, or %s",
+				strings.Join(unique(p.restrictions), ", "), m.GetKey().GetName(), withoutIsolation)
 		}
 		if dropped := p.dropUnknown(m.GetStatus()); len(dropped) > 0 {
 			p.Omitted = append(p.Omitted, fmt.Sprintf("%s: the peer of %s is too old; upgrade it, and apply again",
@@ -44,7 +55,7 @@ func (p *Project) dropUnknown(machine api.Fields) (patterns []string) {
 	for key, fields := range p.Objects {
 		for path := range fields {
 			field, _ := kinds.Catalog().FieldOf(key.Kind, path)
-			if features.Lacks(machine, field.Since) && !slices.Contains(essential, field.Path) {
+			if features.Lacks(machine, features.Since(kinds.Catalog(), key.Kind, path)) && !slices.Contains(essential, field.Path) {
 				delete(fields, path)
 				patterns = append(patterns, field.Path)
 			}

@@ -36,3 +36,40 @@ func TestAnOlderPeerGetsNoNewField(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOlderPeerLosesNoStatedRestriction(t *testing.T) {
+	for settings, refused := range map[string]string{
+		`ipc: none`:               "services.a.ipc",
+		`tmpfs: ["/t:ro"]`:        "services.a.tmpfs",
+		`tmpfs: ["/t:noexec"]`:    "services.a.tmpfs",
+		`tmpfs: ["/t:mode=1777"]`: "",
+		`tmpfs: [/t, "/u:exec"]`:  "",
+		`volumes: [{type: tmpfs, target: /t, tmpfs: {mode: 0700}}]`: "services.a.volumes",
+		`secrets: [{source: s, mode: 0400}]`:                        "services.a.secrets.s",
+		`secrets: [{source: s, mode: 0444}]`:                        "",
+		`secrets: [s]`:                                              "",
+	} {
+		for _, level := range []int{0, features.Current} {
+			p, err := read(t, "a: {image: a, "+settings+"}}\nsecrets: {s: {file: ./tls.key}", Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			_, err = p.Track(t.Context(), oneMachine{"status.version": `"1"`, features.Field: api.Int(level)}, false)
+			if want := level == 0 && refused != ""; (err != nil) != want || (want && !strings.Contains(err.Error(), refused)) {
+				t.Errorf("%s at level %d: got %v", settings, level, err)
+			}
+		}
+	}
+}
+
+// The peer then refuses the project, instead of running the service on any machine.
+func TestAnOlderPeerLosesNoConstraint(t *testing.T) {
+	p, err := read(t, `a: {image: a, deploy: {placement: {constraints: ["node.hostname == m1"]}}}`, Options{})
+	if err == nil {
+		_, err = p.Track(t.Context(), oneMachine{"status.version": `"1"`}, false)
+	}
+	if err != nil || !p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].Has(`spec.require."node.hostname"`) {
+		t.Errorf("got %v, %v", p, err)
+	}
+}

@@ -96,6 +96,9 @@ func (p *conversion) joinGuests() {
 	for _, name := range slices.Sorted(maps.Keys(p.guests)) {
 		guest, owner := p.source.Services[name], p.hostOf(p.source.Services[name])
 		shared := p.Objects[p.workload(owner)]
+		for _, kind := range []string{"Deployment", "Job"} {
+			p.superseded[p.key(kind, name)] = p.workload(owner)
+		}
 
 		ready := append(awaitedReady(shared), awaitedReady(p.guests[name])...)
 		p.joinPod(guest, owner.Name, shared)
@@ -109,6 +112,18 @@ func (p *conversion) joinGuests() {
 			if at := "spec.select." + serviceLabel; f.String(at) == nameOf(name) {
 				f[at] = api.Str(nameOf(owner.Name))
 			}
+		}
+	}
+}
+
+// noteSuperseded says what happens to the workload in which a guest has run alone. old has its fields.
+func (p *Project) noteSuperseded(key api.Key, old api.Fields) {
+	p.note("%s is deleted, since its service now runs in the pod of %s", key, p.superseded[key])
+
+	for _, name := range old.Keys("spec.volumes") {
+		if target := old.String(api.Child(app+"mounts", name) + ".path"); target != "" {
+			p.note("the volume of %s at %s begins empty in the shared pod; its data stays in a volume that `peer get volumes -n %s` lists",
+				key.Name, target, p.Namespace)
 		}
 	}
 }

@@ -29,8 +29,8 @@ func IsInventory(key api.Key) bool { return key == config.Key(key.Namespace, inv
 func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 
 // Track adds the project's inventory to its objects. With prune, it returns the objects that have left the files, for
-// the caller to delete. Without, they stay in the inventory and get a note. Images that were not built stay as deployed,
-// and volumes keep their settings.
+// the caller to delete. Without, they stay in the inventory and get a note. It always returns the former workload of a
+// service that has joined the pod of another. Images that were not built stay as deployed, and volumes keep their settings.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
@@ -51,6 +51,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		case err != nil:
 			return nil, err
 		case o == nil:
+		case p.superseded[key] != api.Key{}: // it would run twice, on the same data
+			gone, lines = append(gone, key), append(lines, line)
+			p.noteSuperseded(key, o.GetFields())
 		case slices.Contains(p.dormant, key):
 			lines = append(lines, line)
 			p.note("%s is not selected, and stays as it is", key)

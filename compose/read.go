@@ -51,6 +51,10 @@ type Project struct {
 	dormant, spared []api.Key
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
+	// superseded maps the workloads that guests would have alone to the deployments that run them now.
+	superseded map[api.Key]api.Key
+	// restrictions lists the settings in the files that restrict a service, and that a peer of version 0.1.0 can't honour.
+	restrictions []string
 }
 
 var (
@@ -137,7 +141,7 @@ type conversion struct {
 }
 
 func newConversion() *conversion {
-	project := &Project{Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}}
+	project := &Project{Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}}
 	return &conversion{Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{}}
 }
 

@@ -87,10 +87,30 @@ func (s *service) admitClients(owner string) {
 
 	allow := s.object(s.key("Allow", "clients-"+s.in.Name), s.path)
 	allow["spec.from.namespace"], allow["spec.to.labels."+serviceLabel] = api.Str("*"), api.Str(nameOf(owner))
-	for _, port := range ports {
+
+	slices.Sort(ports)
+	ports = slices.Compact(ports)
+	for len(ports) > 0 {
+		n := rangeLength(ports)
 		for _, protocol := range []string{"tcp", "udp"} {
-			at := fmt.Sprint("spec.ports.", protocol, "-", port)
-			allow[at+".port"], allow[at+".protocol"] = api.Int(port), api.Str(protocol)
+			at := fmt.Sprint("spec.ports.", protocol, "-", ports[0])
+			allow[at+".port"], allow[at+".protocol"] = api.Int(ports[0]), api.Str(protocol)
+			if n > 1 {
+				allow[at+".lastPort"] = api.Int(ports[n-1])
+			}
 		}
+		ports = ports[n:]
 	}
+}
+
+// rangeLength returns the number of consecutive ports with which a sorted list begins, or 1 if they are too few for a range.
+func rangeLength(ports []int) int {
+	n := 1
+	for n < len(ports) && ports[n] == ports[0]+n {
+		n++
+	}
+	if n < minRange {
+		return 1
+	}
+	return n
 }
