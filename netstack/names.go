@@ -40,8 +40,16 @@ const Domain = "cluster"
 // service or a pod of the same namespace. The options repeat a query soon, and long enough for a peer
 // to restart.
 func Resolv(server netip.Addr, namespace string) string {
-	return fmt.Sprintf("nameserver %s\nsearch %s.svc.%s %s.pod.%s svc.%s %s\noptions timeout:3 attempts:5\n",
-		server, namespace, Domain, namespace, Domain, Domain, Domain)
+	return fmt.Sprintf("nameserver %s\nsearch %s.svc.%s %s.pod.%s svc.%s %s\n%s",
+		server, namespace, Domain, namespace, Domain, Domain, Domain, resolvOptions)
+}
+
+const resolvOptions = "options timeout:3 attempts:5\n"
+
+// ResolvWithoutSearch returns the resolv.conf of a pod with an alias. The name server completes its short names, as Docker's does.
+// Some tools, such as the nslookup of BusyBox, fail unless a name exists in every search domain.
+func ResolvWithoutSearch(server netip.Addr) string {
+	return fmt.Sprintf("nameserver %s\n%s", server, resolvOptions)
 }
 
 var partPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{1,96}$`)

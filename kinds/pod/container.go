@@ -173,6 +173,9 @@ func sandbox(h host.Host, in lifecycle.Inputs) host.PodSandbox {
 		// The pod uses its own machine as its name server.
 		Resolv: netstack.Resolv(machine, in.Key.Namespace),
 	}
+	if f.Has(alias.Field) {
+		s.Resolv = netstack.ResolvWithoutSearch(machine)
+	}
 	if shares(f, "network") {
 		s.NetNS, s.Resolv = "", ""
 	}

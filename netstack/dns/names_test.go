@@ -88,6 +88,8 @@ func TestNamesOfAProject(t *testing.T) {
 		{"one that the cluster lacks doesn't", db, "www.shop A", "SERVFAIL"},
 		{"an unknown namespace doesn't end a search", db, "four.svc.cluster A", "NXDOMAIN"},
 		{"the search goes on in the machine's domains", db, "four.cluster A", "198.51.100.1, four.example."},
+		{"also for a pod without a search list", db, "four A", "198.51.100.1, four.example."},
+		{"which finds all short names", db, "m1.machine A", "172.16.0.7"},
 		{"which may not have the name", db, "five.cluster A", "NXDOMAIN"},
 	} {
 		if got := values(s.respond(t.Context(), addr(c.client), question(c.query))); got != c.want {

@@ -1,7 +1,9 @@
 package dns
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -18,9 +20,9 @@ func (z zone) answerShort(q *dns.Msg, namespace string) *dns.Msg {
 		return nil
 	}
 
-	domains := []string{namespace + ".svc." + root, "svc." + root}
+	domains := []string{namespace + ".svc." + root, "svc." + root, root}
 	if dns.CountLabel(asked.Name) == 1 {
-		domains[1] = namespace + ".pod." + root
+		domains = []string{namespace + ".svc." + root, namespace + ".pod." + root}
 	}
 
 	for _, domain := range domains {
@@ -43,12 +45,33 @@ func unqualified(name string) (short string, ok bool) {
 	return short, !slices.Contains([]string{"svc", "pod", "machine", "alias"}, last)
 }
 
-// searchMachine continues a client's search in the machine's search domains, and returns nil if they don't have the name. The pods'
-// resolv.conf doesn't list them, since they can change while the pods run.
-func (s *Server) searchMachine(ctx context.Context, client netip.Addr, q *dns.Msg) *dns.Msg {
-	asked := q.Question[0]
-	short, ok := unqualified(asked.Name)
-	if !ok || s.cfg.Search == nil {
+// resolveOutside answers for a name that is not the cluster's. A client without a search list of its own gets that of the machine, in
+// the usual order: a name without a dot is searched for first, any other last.
+func (s *Server) resolveOutside(ctx context.Context, z zone, client netip.Addr, q *dns.Msg) (*dns.Msg, error) {
+	name := strings.TrimSuffix(q.Question[0].Name, ".")
+	searches, bare := z.client.Alias.IsValid() && name != "", !strings.Contains(name, ".")
+	if searches && bare {
+		if !z.directory.Synced() {
+			return nil, errUnsynced
+		}
+		if m := s.searchMachine(ctx, client, q, name); m != nil {
+			return m, nil
+		}
+	}
+
+	m, err := s.forward(ctx, client, q)
+	if searches && !bare && err == nil && m.Rcode == dns.RcodeNameError && !strings.HasSuffix(name, ".arpa") {
+		return cmp.Or(s.searchMachine(ctx, client, q, name), m), nil
+	}
+	return m, err
+}
+
+var errUnsynced = errors.New("the cluster may have the name, but this machine's copy is incomplete")
+
+// searchMachine looks for a short name in the machine's search domains, and returns nil if they don't have it. The pods' resolv.conf
+// doesn't list them, since they can change while the pods run.
+func (s *Server) searchMachine(ctx context.Context, client netip.Addr, q *dns.Msg, short string) *dns.Msg {
+	if s.cfg.Search == nil {
 		return nil
 	}
 
@@ -60,7 +83,7 @@ func (s *Server) searchMachine(ctx context.Context, client netip.Addr, q *dns.Ms
 			return nil
 		}
 		if m.Rcode == dns.RcodeSuccess {
-			link := &dns.CNAME{Hdr: header(asked.Name, dns.TypeCNAME), Target: long.Question[0].Name}
+			link := &dns.CNAME{Hdr: header(q.Question[0].Name, dns.TypeCNAME), Target: long.Question[0].Name}
 			m.Id, m.Question, m.Answer = q.Id, q.Question, append([]dns.RR{link}, m.Answer...)
 			return m
 		}

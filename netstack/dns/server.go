@@ -173,12 +173,12 @@ func (s *Server) respond(ctx context.Context, client netip.Addr, q *dns.Msg) *dn
 	}
 	if z.ours(strings.ToLower(dns.Fqdn(q.Question[0].Name))) && q.Question[0].Qclass == dns.ClassINET {
 		m := z.answer(q)
-		if m.Rcode == dns.RcodeNameError {
-			return cmp.Or(s.searchMachine(ctx, client, q), m)
+		if short, ok := unqualified(q.Question[0].Name); ok && m.Rcode == dns.RcodeNameError {
+			return cmp.Or(s.searchMachine(ctx, client, q, short), m)
 		}
 		return m
 	}
-	m, err := s.forward(ctx, client, q)
+	m, err := s.resolveOutside(ctx, z, client, q)
 	if err != nil {
 		s.cfg.Log.Debug("could not resolve a name", "name", q.Question[0].Name, "error", err)
 		return new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)
