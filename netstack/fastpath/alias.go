@@ -126,6 +126,16 @@ func (a *Aliases) Attach(link int) error {
 	return nil
 }
 
+// Adopt is like Attach, but only for a link that has the programs of an earlier process. Nothing else updates their maps.
+func (a *Aliases) Adopt(link int) error {
+	programs, err := a.findHook().ours(link, egress) // no other program of ours is on that side of a pod's link
+	closeAll(programs)
+	if err != nil || len(programs) == 0 {
+		return err
+	}
+	return a.Attach(link)
+}
+
 // Detach detaches the programs of any process from a link. It is idempotent.
 func (a *Aliases) Detach(link int) error {
 	h := a.findHook()

@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 
@@ -12,7 +13,30 @@ import (
 // SetAliases sets the second address of each IPv4 alias of the cluster, and the range of new aliases. The caller must not change
 // the map afterwards.
 func (n *Network) SetAliases(seconds map[netip.Addr]netip.Addr, within netip.Prefix) error {
-	return n.aliases.Set(seconds, within)
+	if err := n.aliases.Set(seconds, within); err != nil || n.adopted.Load() {
+		return err
+	}
+
+	err := n.adoptAliases()
+	n.adopted.Store(err == nil)
+	return err
+}
+
+// adoptAliases takes over the translation for the pods of an earlier run. A pod that is blocked is not attached again, but runs on.
+func (n *Network) adoptAliases() error {
+	links, err := n.host.links()
+	if err != nil {
+		return err
+	}
+
+	return Within(n.host.fd, func() (err error) {
+		for index, l := range links {
+			if _, ours := netstack.PodOfName(n.cfg.Scope, l.Alias); ours && netstack.IsHostLink(l.Name) {
+				err = errors.Join(err, n.aliases.Adopt(index))
+			}
+		}
+		return err
+	})
 }
 
 // translate makes the machine's end of a pod's link translate aliases if the pod has one, and not otherwise.

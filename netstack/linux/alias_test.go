@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/netip"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/linuxtest"
 )
 
@@ -202,6 +204,25 @@ func TestAPodChangesAndLosesItsAlias(t *testing.T) {
 	w.ShIn(client.Space, "ip -4 -o addr show eth0 | grep -c . | grep -x 1; ip route | grep -v mtu")
 	if a := w.Pods[0].IPv4; !netip.MustParsePrefix("10.63.0.0/16").Contains(a) {
 		t.Errorf("without an alias, the pod has %v", a)
+	}
+}
+
+func TestAPodThatIsNotAttachedAgainLearnsOfNewAliases(t *testing.T) {
+	w, client, server := aliased(t)
+	w.Serve(1, 80)
+	next, err := linux.New(linux.Config{Cluster: w.Cluster, Own: w.Own, Scope: "m", Machine: w.Machine, Log: slog.New(slog.DiscardHandler)})
+	linuxtest.Check(t, err)
+	defer next.Close()
+
+	seconds := map[netip.Addr]netip.Addr{netip.MustParseAddr("172.16.0.2"): netstack.MachineAddress(w.Own)}
+	for _, p := range []linuxtest.Pod{client, server} {
+		seconds[p.IPv4] = netstack.SecondAddress(w.Own.Addr(), p.IPv4)
+	}
+	linuxtest.Check(t, next.SetAliases(seconds, netstack.AliasRange(nil)))
+
+	_, seen, err := w.Ask(w.Machine, netip.AddrPortFrom(seconds[server.IPv4], 80))
+	if err != nil || seen.Unmap().String() != "172.16.0.2" {
+		t.Errorf("the machine is seen as %v, %v", seen, err)
 	}
 }
 

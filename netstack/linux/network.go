@@ -28,6 +28,7 @@ type Network struct {
 	writes atomic.Int64
 
 	aliases fastpath.Aliases
+	adopted atomic.Bool // the links of an earlier run have the programs of this one
 
 	// podLocks serialise Attach, Detach and repair of one pod. The hash of the pod's ID selects the
 	// lock. Lock order: podLocks before mu.
