@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"context"
 	"net/netip"
 	"slices"
 	"strings"
@@ -103,6 +104,20 @@ func TestOnlyItsOwnPodFindsAServiceThatIsNotReady(t *testing.T) {
 	for client, want := range map[string]string{"1:1": "NOERROR", "1:4": "172.16.9.4"} {
 		if got := values(s.respond(t.Context(), addr(client), question("db A"))); got != want {
 			t.Errorf("%s got %s, want %s", client, got, want)
+		}
+	}
+}
+
+func TestAnIncompleteCopyDeniesNoShortName(t *testing.T) {
+	s := project(t, true)
+	s.cfg.Directory.(*service.Directory).Update(service.Change{Synced: false})
+	s.cfg.Upstream = func(_ context.Context, q *dns.Msg) (*dns.Msg, error) {
+		return new(dns.Msg).SetRcode(q, dns.RcodeNameError), nil
+	}
+
+	for _, query := range []string{"new A", "new.shop A", "db-2.db A"} {
+		if got := values(s.respond(t.Context(), addr("1:1"), question(query))); got != "SERVFAIL" {
+			t.Errorf("%s: %s", query, got)
 		}
 	}
 }

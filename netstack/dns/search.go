@@ -60,10 +60,13 @@ func (s *Server) resolveOutside(ctx context.Context, z zone, client netip.Addr, 
 	}
 
 	m, err := s.forward(ctx, client, q)
-	if searches && !bare && err == nil && m.Rcode == dns.RcodeNameError && !strings.HasSuffix(name, ".arpa") {
-		return cmp.Or(s.searchMachine(ctx, client, q, name), m), nil
+	switch {
+	case !searches || bare || err != nil || m.Rcode != dns.RcodeNameError || strings.HasSuffix(name, ".arpa"):
+		return m, err
+	case !z.directory.Synced():
+		return nil, errUnsynced
 	}
-	return m, err
+	return cmp.Or(s.searchMachine(ctx, client, q, name), m), nil
 }
 
 var errUnsynced = errors.New("the cluster may have the name, but this machine's copy is incomplete")
