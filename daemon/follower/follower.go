@@ -197,19 +197,17 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	default:
 		close(f.loaded)
 	}
-	if err := errors.Join(f.translate(), f.serveSites()); err != nil {
-		return err
-	}
+
+	// The effect is known only now, so no failure may keep it from the services.
+	failed := errors.Join(f.translate(), f.serveSites())
 	f.noteLeft(effect)
 	f.settleHostPorts()
-	if err := f.look(ctx); err != nil {
-		return err
-	}
+	failed = errors.Join(failed, f.look(ctx))
 	if err := f.apply(ctx, effect); err != nil {
 		f.inStep = false
-		return err
+		return errors.Join(failed, err)
 	}
-	return f.forget(effect, departed)
+	return errors.Join(failed, f.forget(effect, departed))
 }
 
 // apply updates the kernel's tables.
