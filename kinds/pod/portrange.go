@@ -2,6 +2,7 @@ package pod
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,12 +45,17 @@ func parseRun(s string) (first, count int) {
 	return int(a), int(b-a) + 1
 }
 
-// rangePorts returns each port of a spec's ranges. They have no names.
+// clusterPorts are the default ports of the peers and their tunnels.
+var clusterPorts = []int{7946, 7947, 51820}
+
+// rangePorts returns each port of a spec's ranges, except clusterPorts. They have no names.
 func rangePorts(f api.Fields) (list []host.HostPort) {
 	for _, s := range f.Strings(FieldPortRanges) {
 		r, _ := parsePortRange(s) // the spec has been validated
 		for i := range r.count {
-			list = append(list, host.HostPort{Host: uint16(r.host + i), Pod: uint16(r.pod + i)})
+			if !slices.Contains(clusterPorts, r.host+i) {
+				list = append(list, host.HostPort{Host: uint16(r.host + i), Pod: uint16(r.pod + i)})
+			}
 		}
 	}
 	return list

@@ -12,7 +12,7 @@ import (
 func TestRangesAreHostPorts(t *testing.T) {
 	f := api.Fields{FieldPortRanges: api.List("30000-30001:10000-10001", "40000-65535")}
 	ports := HostPorts(f)
-	if len(ports) != 25538 || ports[1] != (host.HostPort{Host: 30001, Pod: 10001}) || Reservation(f).Ports[65535] != 1 {
+	if len(ports) != 25537 || ports[1] != (host.HostPort{Host: 30001, Pod: 10001}) || Reservation(f).Ports[65535] != 1 {
 		t.Errorf("%d ports, beginning with %v", len(ports), ports[:2])
 	}
 }

@@ -65,6 +65,7 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 	if known {
 		countKin(v, o, &need, machines)
 		keepApart(v, o, &need)
+		avoidOldPeers(v, o.Fields, machines)
 	}
 	p := sched.Place(need, machines)
 	if p.Machine != "" {

@@ -1,0 +1,40 @@
+package pod
+
+import (
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched"
+)
+
+// avoidOldPeers gives a fault to the machines whose peers would ignore a field of a pod. Such a machine can have joined, or have gone
+// back to its old program, after the field was written.
+func avoidOldPeers(v lifecycle.View, spec api.Fields, machines []sched.Machine) {
+	for _, o := range v.Objects("Machine") {
+		status := o.Select("status.version", features.Field)
+		if !features.Lacks(status, features.Current) {
+			continue
+		}
+
+		i := slices.IndexFunc(machines, func(m sched.Machine) bool { return m.Name == o.Key.Name })
+		if unknown := unknownField(spec, status); i >= 0 && unknown != "" {
+			machines[i].Fault = "has a peer that is too old for " + unknown
+		}
+	}
+}
+
+// unknownField returns a field of a spec that the machine with a status doesn't know, or "".
+func unknownField(spec, machine api.Fields) string {
+	paths := spec.Paths()
+	for _, field := range table.Fields {
+		if !features.Lacks(machine, field.Since) {
+			continue
+		}
+		if i := slices.IndexFunc(paths, func(path string) bool { return api.Match(field.Path, path) }); i >= 0 {
+			return paths[i]
+		}
+	}
+	return ""
+}

@@ -1,0 +1,41 @@
+package pod
+
+import (
+	"testing"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/lifecycle"
+)
+
+func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
+	c, in := kindtest.NewCluster(), kindtest.Inputs(nil)
+	for _, m := range c.All {
+		m.Results["inventory"].Outputs["status.version"] = `"0.1.0"`
+	}
+	spec := api.Fields{"spec.containers.app.image": `"a"`}
+	c.All = append(c.All, &lifecycle.Object{Key: in.Key, ID: in.ID, Fields: spec})
+	if _, err := schedule(c, in); err != nil {
+		t.Fatalf("without a new field: %v", err)
+	}
+
+	spec[FieldAlias] = "true"
+	_, err := schedule(c, in)
+	const tooOld = "has a peer that is too old for spec.network.alias"
+	if e := kindtest.Failure(t, err); e.Message != "no machine fits: a "+tooOld+"; b "+tooOld {
+		t.Errorf("got %s: %s", e.Code, e.Message)
+	}
+
+	c.All[1].Results["inventory"].Outputs[features.Field] = api.Int(features.Current)
+	if out, err := schedule(c, in); err != nil || out.String("status.machine") != "b" {
+		t.Errorf("after the upgrade of b: %v, %v", out, err)
+	}
+}
+
+func TestARangeSparesThePortsOfTheCluster(t *testing.T) {
+	ports := HostPorts(api.Fields{FieldPortRanges: api.List("51819-51821:1001-1003")})
+	if len(ports) != 2 || ports[0].Host != 51819 || ports[1].Host != 51821 || ports[1].Pod != 1003 {
+		t.Errorf("got %v", ports)
+	}
+}
