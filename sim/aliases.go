@@ -60,13 +60,20 @@ func (v *crowdedView) Random() uint64 {
 	return v.View.Random()
 }
 
-// aliases checks invariant 8 for aliases: the containers of converged pods run with that of their status, and no two have the same.
+// aliases checks invariant 8 for aliases: containers run with that of their pod, and no two pods have the same. A pod that fits no
+// machine runs no step, and so can't give up its alias.
 func (c *checker) aliases() string {
+	unplaced := map[string]bool{}
+	for _, o := range c.w.members()[0].core.List("Pod") {
+		schedule, _ := o.Eval.Step("schedule")
+		unplaced[o.Object.ID] = schedule.State == lifecycle.StateBlocked
+	}
+
 	users := map[netip.Addr]string{}
 	for _, m := range c.w.members() {
 		for _, id := range sortedIDs(m.host.pods) {
 			in, a := m.host.pods[id], m.host.nets[id].Alias
-			if !a.IsValid() {
+			if !a.IsValid() || unplaced[id] {
 				continue
 			}
 			if other, taken := users[a]; taken && other != id {
