@@ -14,7 +14,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION) -X main.releaseKey=$(shell tail -n 1
 PROGRAM := bin/peer
 PREFIX  := /usr/local
 
-.PHONY: help build install release demo test vm-test lint bench sim lives fuzz soak generate clean
+.PHONY: help build install release demo test apps vm-test lint bench sim lives fuzz soak generate clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -41,15 +41,21 @@ test: ## Run all tests (as root, or what needs it is skipped)
 	@scripts/packages test || [[ $$EUID -ne 0 ]]
 	@scripts/test
 
+APPS := .
+apps: ## Run real software from its Compose files, or the tests that match APPS (root; needs micromamba)
+	@scripts/packages apps
+	@$(MAKE) --no-print-directory build
+	go test -count=1 -timeout 0 -v -tags apps -run '$(APPS)' ./internal/apps
+
 vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; VM=DIRECTORY, see docs/testing.md)
 	@scripts/vm-test '$(VM)' $(STAGES)
 
 lint: ## Check format, vet, staticcheck and the project's own rules
 	@unformatted=$$(gofmt -l .); \
 	  if [[ -n $$unformatted ]]; then echo "Not formatted (run gofmt -w):"; echo "$$unformatted"; exit 1; fi
-	go vet ./...
+	go vet -tags apps ./...
 	go vet -tags planted ./sim
-	go tool staticcheck ./...
+	go tool staticcheck -tags apps ./...
 	go test -count=1 ./internal/lint
 
 PARTS :=

@@ -1,0 +1,10 @@
+// Package apps runs real software from ordinary Compose files in a lab, and checks what the programs do. It has only tests, which need
+// the build tag apps: run `make apps`.
+//
+// Each folder of testdata is a stack. testdata/images has a folder for each image:
+//
+//	recipe.json   its Debian packages, a pattern of those to drop, directories for PATH, and its configuration
+//	files/        files to add
+//	prepare.sh    runs on this computer in an empty directory, and adds to $ROOT; $RECIPE is the folder
+//	setup.sh      runs inside the image
+package apps
