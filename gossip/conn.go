@@ -81,8 +81,13 @@ func (c *conn) run(ctx context.Context) error {
 	go func() { wrote <- c.write(ended) }()
 	rerr := c.read()
 	close(ended)
-	c.close()
+	if errors.Is(rerr, errPeerClosed) {
+		c.retire() // a peer that retires the connection still reads the frames that the writer has taken
+	} else {
+		c.close()
+	}
 	werr := <-wrote
+	c.close()
 	c.queue.signal() // wakes the writer of the connection that took over
 	if werr != nil && !errors.Is(werr, net.ErrClosed) {
 		return werr
@@ -120,12 +125,14 @@ func (c *conn) read() error {
 	}
 }
 
+var errPeerClosed = errors.New("the peer closed the connection")
+
 func readError(err error, silence time.Duration) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return errors.New("nothing was heard for " + silence.String())
 	}
 	if errors.Is(err, io.EOF) {
-		return errors.New("the peer closed the connection")
+		return errPeerClosed
 	}
 	return err
 }
