@@ -35,7 +35,7 @@ func (c *cluster) applySample(t *testing.T) {
 func (c *cluster) scaleInAMixedCluster(t *testing.T) {
 	t.Helper()
 	aliased := podSpec{name: "aliased", more: "  network: {alias: true}\n"}.String()
-	refuses(t, c.ask(t, 2, aliased, "apply", "-f", "-"), "is too old for spec.network.alias")
+	refuses(t, shared.program(t, aliased, "--socket", c.lab.Socket(2), "apply", "-f", "-"), "is too old for spec.network.alias")
 
 	for _, name := range []string{"mixed-a", "mixed-b", "mixed-c", "mixed-d"} {
 		key := "deployment/" + name

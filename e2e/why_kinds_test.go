@@ -150,9 +150,15 @@ func siteCauses() []cause {
 	taken := having(`hosts: [a.example], to: "why-a:80"`)
 	return []cause{
 		{
-			name: "host taken", kind: "site", stage: func(t *testing.T, c *cluster) { c.remove(t, "site/why-first") },
-			spec: func(key string) string { return join(taken("site/why-first"), taken(key)) }, // a later apply would be refused
-			says: `: routes: requests for a.example go to site/why-first, which names this host, too`, todo: "Remove the host",
+			name: "host taken", kind: "site", spec: taken,
+			stage: func(t *testing.T, c *cluster) { // without a partition, the second apply would be refused
+				c.remove(t, "site/why-first")
+				c.whole(t)
+				c.laboratory(t, "partition", "1/2,3")
+				c.apply(t, 2, "bob", taken("site/why-first"))
+			},
+			after: func(t *testing.T, c *cluster, _ string) { c.laboratory(t, "heal") },
+			says:  `: routes: requests for a.example go to site/why-first, which names this host, too`, todo: "Remove the host",
 		}, {
 			name: "certificate missing", kind: "site", spec: having(`hosts: [b.example], to: "why-b:80", tls: {secret: why-nosuch}`),
 			says: `: routes: the site's certificate is the value pem of secret/why-nosuch, which does not exist`, todo: "peer secret set",
