@@ -21,7 +21,7 @@ const program = "../../bin/peer"
 const (
 	labName = "apps"
 	// patience limits each wait. The programs may share two cores.
-	patience = 150 * time.Second
+	patience = 2 * time.Minute
 )
 
 func check(t *testing.T, err error) {
