@@ -44,6 +44,7 @@ func (f *Follower) endpoints(k api.Key, port string) []netip.AddrPort {
 	if !ok {
 		return nil
 	}
+	s = s.ForSite(port)
 	i := slices.IndexFunc(s.Ports, func(p service.Port) bool { return p.Is(port) && p.Protocol == netstack.ProtocolTCP })
 	if i < 0 {
 		return nil

@@ -109,7 +109,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 	}
 	for _, e := range ends(o.Fields) {
-		key, ports := portsOf(v, o.Key.Namespace, e.name)
+		key, ports := portsOf(v, o.Key.Namespace, e.name, e.port)
 		if key == "" {
 			fields[e.field()] = api.List()
 		} else if !slices.ContainsFunc(ports, func(p service.Port) bool { return p.Is(e.port) }) {
@@ -124,14 +124,15 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 }
 
 // portsOf returns the TCP ports behind a name, and the key of the service or deployment that has it.
-func portsOf(v lifecycle.Cluster, namespace, name string) (key string, ports []service.Port) {
+func portsOf(v lifecycle.Cluster, namespace, name, asked string) (key string, ports []service.Port) {
 	for _, kind := range []struct {
 		name  string
 		entry func(*lifecycle.Object) service.Spec
 	}{{"Service", servicekind.Entry}, {"Deployment", deployment.Entry}} {
 		o, ok := v.Object(api.Key{Kind: kind.name, Namespace: namespace, Name: name})
 		if ok && !o.Deleted {
-			ports = slices.DeleteFunc(kind.entry(o).Ports, func(p service.Port) bool { return p.Protocol != netstack.ProtocolTCP })
+			all := service.Service{Spec: kind.entry(o)}.ForSite(asked).Ports
+			ports = slices.DeleteFunc(all, func(p service.Port) bool { return p.Protocol != netstack.ProtocolTCP })
 			return o.Key.String(), ports
 		}
 	}

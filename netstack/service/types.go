@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/netstack"
 )
 
 // Pod is the part of a pod that services and names need. It is immutable.
@@ -140,4 +141,19 @@ type Owner struct {
 	Pod     *Pod
 	Service *Service
 	Machine string
+}
+
+// ForSite returns a service as a site sees it that asks for a port. A Service that declares no ports, such as that of a Compose service
+// whose image exposes them, has any TCP port that the site names by its number.
+func (s Service) ForSite(port string) Service {
+	number, err := strconv.ParseUint(port, 10, 16)
+	if s.Parent != "" || len(s.Ports) > 0 || err != nil {
+		return s
+	}
+
+	s.Ports, s.Endpoints = []Port{{Protocol: netstack.ProtocolTCP, Port: uint16(number)}}, slices.Clone(s.Endpoints)
+	for i := range s.Endpoints {
+		s.Endpoints[i].Ports = []uint16{uint16(number)}
+	}
+	return s
 }
