@@ -141,10 +141,10 @@ func files() {
 
 func network(addresses []string) {
 	var own []string
-	if link, err := net.InterfaceByName("eth0"); err == nil {
-		all, _ := link.Addrs()
-		for _, a := range all {
-			own = append(own, a.(*net.IPNet).IP.String())
+	all, _ := net.InterfaceAddrs() // Docker gives each network a link, in any order
+	for _, a := range all {
+		if ip := a.(*net.IPNet).IP; !ip.IsLoopback() {
+			own = append(own, ip.String())
 		}
 	}
 	say("has a network", len(own) > 0)
@@ -152,7 +152,7 @@ func network(addresses []string) {
 	if len(own) > 0 {
 		host, _ := os.Hostname()
 		found, _ := net.LookupHost(host)
-		say("own name leads to eth0", len(found) > 0 && slices.Contains(own, found[0]))
+		say("own name leads to its link", len(found) > 0 && slices.Contains(own, found[0]))
 	}
 	connect(addresses)
 }
