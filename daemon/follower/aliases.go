@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// aliases is what the follower knows of the cluster's IPv4 aliases.
+// aliases holds the follower's state for the cluster's IPv4 aliases.
 type aliases struct {
 	within netip.Prefix // the range of new ones
 	stale  bool         // the directory has changed since the kernel got them
@@ -22,7 +22,7 @@ func (f *Follower) machineAliases(members []peer.MemberInfo) map[netip.Addr]neti
 	var objects []*lifecycle.Object
 	var addresses []netip.Addr
 	for _, m := range members {
-		if o, ok := f.machines[machineKey(m.Name)]; ok {
+		if o := f.machine(m.Name); o != nil {
 			objects = append(objects, o)
 			if a := machine.Entry(o, false).Address; a.IsValid() {
 				addresses = append(addresses, a)

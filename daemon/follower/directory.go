@@ -84,8 +84,8 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 	aliases := f.machineAliases(members)
 	for _, m := range members {
 		silent := f.begun.silent(m.ID, m.Alive)
-		o, ok := f.machines[machineKey(m.Name)]
-		if !ok {
+		o := f.machine(m.Name)
+		if o == nil {
 			continue
 		}
 		f.members[m.Name] = m.ID
@@ -103,8 +103,6 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 		}
 	}
 }
-
-func machineKey(name string) api.Key { return api.Key{Kind: "Machine", Name: name} }
 
 // entry converts a pod for the directory. It keeps a draining pod out of services.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
