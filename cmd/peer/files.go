@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/term"
-
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
@@ -26,7 +24,7 @@ const stdinName = "-"
 
 // readEdits returns the specs in the files, and the edits that apply them.
 func (c *cli) readEdits(ctx context.Context, s sources) ([]specFile, []*apiv1.Edit, error) {
-	if f, ok := c.in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	if c.hasTerminal() {
 		s.compose.Ask = func(name string) (string, error) {
 			fmt.Fprintf(c.errs, "Value of %s: ", name)
 			line, err := bufio.NewReader(c.input(ctx)).ReadString('\n')
