@@ -77,8 +77,8 @@ func hasStarted(v lifecycle.View, f api.Fields, key string) bool {
 
 // requirer returns the object whose requirements a pod has, and that others may wait for: its parent, or else the pod.
 func requirer(v lifecycle.View, pod api.Key) string {
-	if o, ok := v.Cluster().Object(pod); ok && o.Fields.Has("spec.parent.object") {
-		return o.Fields.String("spec.parent.object")
+	if o, ok := v.Cluster().Object(pod); ok && o.Fields.Has(fieldParent) {
+		return o.Fields.String(fieldParent)
 	}
 	return pod.String()
 }
