@@ -24,8 +24,8 @@ func (p place) restrict(field string) {
 	p.of.restrictions = append(p.of.restrictions, p.path+"."+field)
 }
 
-// fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then means what it meant to that
-// release. It fails if the service would lose a restriction that the files state.
+// fitPeers leaves out the fields that an older peer of the cluster doesn't know. The project then runs as it does in that
+// peer's release. It fails if the service would lose a restriction that the files state.
 func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	machines, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
 	if err != nil {

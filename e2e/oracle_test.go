@@ -39,7 +39,7 @@ var questions = []question{
 	{service: "guest", dial: []string{"localhost:8080", "tuned:8080"}},
 }
 
-// A container sees the same under Docker and under Starling, except for what the guide's table lists.
+// A container sees the same under Docker and under Starling, except for the differences in the guide's table.
 func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	c := need(t)
 	witness := filepath.Join(t.TempDir(), "witness")
@@ -76,7 +76,7 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 			t.Error(line)
 		}
 	}()
-	until(t, "the containers see what they see in Docker", func() bool { // programs start, and names spread
+	until(t, "the containers report the same as in Docker", func() bool { // programs start, and names spread
 		published := []string{witness, "connect", "127.0.0.1:18084"}
 		theirs := d.must(t, "nsenter", append([]string{"--net", "--target", fmt.Sprint(d.pid)}, published...)...)
 		ours := c.program(t, "", append([]string{"lab", "exec", "--name", labName, "1", "--"}, published...)...)

@@ -25,7 +25,7 @@ type Kind struct {
 	// their parents. Sharing tells people what to do instead. Both are optional.
 	Exclusive func(spec api.Fields) []string
 	Sharing   string
-	// Kin returns what a spec has in common with those whose pods should run on other machines, or "". See [Kinship]. Optional.
+	// Kin returns a key, or "". Specs with the same key should run on different machines. See [Kinship]. Optional.
 	Kin func(spec api.Fields) string
 	// Unique returns a value of an object's status that no other object of any kind may have, or "". See [Holders]. Optional.
 	Unique func(*Object) string

@@ -86,7 +86,7 @@ func TestImageVolumeLastsAsLongAsItsPod(t *testing.T) {
 		t.Fatal(err)
 	}
 	if list, err := f.Layers(f.ctx); err != nil || len(list) != 1 || list[0].Bytes >= size || list[0].ImageVolumes.Bytes < size {
-		t.Errorf("it must not count as what a restart frees: %+v, %v", list, err)
+		t.Errorf("it must not count as space that a restart frees: %+v, %v", list, err)
 	}
 
 	syscall.Kill(int(pid), syscall.SIGKILL)

@@ -1,4 +1,4 @@
-// Package apps runs real software from ordinary Compose files in a lab, and checks what the programs do. It has only tests, which need
+// Package apps runs real software from ordinary Compose files in a lab, and checks its behaviour. It has only tests, which need
 // the build tag apps: run `make apps`.
 //
 // Each folder of testdata is a stack. testdata/images has a folder for each image:

@@ -32,7 +32,7 @@ const cache = "/var/cache/starling-apps"
 var basePackages = strings.Fields(
 	"bash dash coreutils base-files base-passwd libc-bin netbase grep sed iproute2 curl hostname mawk findutils util-linux procps tar gzip")
 
-// baseSetup does what the packages' own scripts would. account adds a user with a name, a number and a home.
+// baseSetup replaces the packages' install scripts. account adds a user with a name, a number and a home.
 const baseSetup = `
 cp /usr/share/base-passwd/passwd.master /etc/passwd
 cp /usr/share/base-passwd/group.master /etc/group

@@ -62,6 +62,6 @@ func checkObject(t *testing.T, object string) {
 		return
 	}
 	if read(t, out) != read(t, filepath.Join(root, programs, object)) {
-		t.Errorf("%s/%s is not what its source says; run `make generate` and commit the result", programs, object)
+		t.Errorf("%s/%s does not match its source; run `make generate` and commit the result", programs, object)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // The feature levels. Peers that report none have level 0.
 const (
-	// Docker adds the fields that make a Compose file mean what it means in Docker.
+	// Docker adds the fields that make a Compose file behave as in Docker.
 	Docker = 1
 	// Current is the level of this program.
 	Current = Docker

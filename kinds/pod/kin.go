@@ -19,7 +19,7 @@ const (
 	fieldParent   = "spec.parent.object"
 )
 
-// Kin returns what the pods of a spec have in common with those that they should not fail together with: their group of
+// Kin returns a key for the pods of a spec. Pods with the same key should not fail together. The key is their group of
 // spec.apart, or else their images, in any version. It is "" for pods that run on every machine, or only once.
 func Kin(f api.Fields) string {
 	if f.Has(FieldMachine) || f.Has(FieldTicket) || f.Bool("spec.perMachine") {

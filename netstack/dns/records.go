@@ -41,7 +41,7 @@ func (z zone) targets(s service.Service) []service.Endpoint {
 	return z.withClient(s, nil)
 }
 
-// withClient adds the client to some pods of a service that selects it. It runs, whatever its status says so far.
+// withClient adds the client to some pods of a service that selects it. The client is running, even if its status is behind.
 func (z zone) withClient(s service.Service, pods []service.Endpoint) []service.Endpoint {
 	listed := slices.ContainsFunc(pods, func(e service.Endpoint) bool { return e.Pod == z.client.Name })
 	if listed || !z.client.Address.IsValid() || !s.Selects(z.client) {

@@ -25,7 +25,7 @@ const (
 	holdRenew = time.Second
 	// holdConflict is how long an address must be in use to be reported. Until then its user may be the previous holder.
 	holdConflict = 2 * holdLife
-	// holdRetry is the pause between probes until then, and so the longest time in which nobody answers.
+	// holdRetry is the pause between probes until then. A handover takes up to this pause and one probe.
 	holdRetry = 100 * time.Millisecond
 )
 

@@ -19,7 +19,7 @@ import (
 )
 
 // RouteMTU returns the MTU of the route to an address, or else that of the route's link, in the calling thread's
-// namespace. It ignores what the kernel has learned about the path, which expires.
+// namespace. It ignores the kernel's cached path MTU, which expires.
 func RouteMTU(to netip.Addr) (int, error) {
 	if !to.IsValid() {
 		return 0, errors.New("find a route: no address")

@@ -1,4 +1,4 @@
-// Witness runs in containers of Docker and of Starling, and reports what they see.
+// Witness runs in containers of Docker and of Starling, and describes each from the inside.
 //
 //	witness serve           is the container's program
 //	witness wrap COMMAND    is the image's entrypoint, and also serves

@@ -2,7 +2,7 @@
  * Translates between IPv4 aliases and their second addresses (RFC 7915, with the mappings of RFC 7757), without state.
  * Both programs run on the machine's end of the link of a pod that has an alias:
  *
- *   starling_to6   what the pod sends to an alias becomes IPv6, before the machine's rules see it;
+ *   starling_to6   the pod's packets to an alias become IPv6, before the machine's rules see them;
  *   starling_to4   what goes from one second address to another becomes IPv4, after them.
  *
  * Everything else passes unchanged. Both ends of a connection run these programs, which allows three simplifications:

@@ -23,7 +23,7 @@ import (
 	"starling.dev/starling/netstack/linux/nft"
 )
 
-// firewalls are real programs. setUp is what a person did before, and boot what their services do at each boot.
+// firewalls are real programs. setUp holds the administrator's commands, and boot the commands that run at each boot.
 var firewalls = []struct{ name, program, setUp, boot string }{{
 	name: "ufw", program: "ufw",
 	setUp: "ufw allow 22,8000:8100/tcp; ufw deny 7947/tcp; ufw --force enable",
@@ -49,7 +49,7 @@ var firewalls = []struct{ name, program, setUp, boot string }{{
 	boot: "nft -f /etc/nftables.conf",
 }}
 
-// TestRemediesLast shows for each firewall that Check finds what it drops, that the commands let this through and no
+// TestRemediesLast shows for each firewall that Check finds the dropped traffic, that the commands let it through and no
 // more, and that they last through a reboot.
 func TestRemediesLast(t *testing.T) {
 	for _, f := range firewalls {
@@ -78,7 +78,7 @@ func TestRemediesLast(t *testing.T) {
 	}
 }
 
-// A reload drops what a person has opened without --permanent, which may be the port of SSH.
+// A reload closes the ports that were opened without --permanent, which may include SSH's.
 func TestFirewalldKeepsRuntimeRules(t *testing.T) {
 	t.Parallel()
 	f := firewalls[1]

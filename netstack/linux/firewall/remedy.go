@@ -17,7 +17,7 @@ import (
 // remedy is what opens a firewall.
 type remedy struct {
 	commands []string // for a shell
-	// manual is what a person has to do so that the commands' effect lasts through a reboot; empty if it does.
+	// manual is the step by hand that makes the commands last through a reboot; empty if none is needed.
 	manual string
 }
 
