@@ -71,7 +71,7 @@ type Timing struct {
 	Probe          time.Duration // between two probes by this machine
 	ProbeTimeout   time.Duration // timeout of a direct answer
 	Reach          time.Duration // timeout of an attempt to reach a member that seems silent
-	SuspicionMult  int           // suspicion lasts this x log10(n) probes, if others confirm it
+	SuspicionMult  int           // suspicion lasts this x log10(n) probes
 	Gossip         time.Duration // between two rounds of gossip
 	PushPull       time.Duration // between two exchanges of the whole state
 	Stream         time.Duration // timeout of one exchange of the whole state
@@ -271,6 +271,9 @@ func (m *Membership) listConfig(w *wire) *memberlist.Config {
 	c.Keyring = m.keys.ring
 	c.ProbeInterval, c.ProbeTimeout = t.Probe, t.ProbeTimeout
 	c.SuspicionMult = t.SuspicionMult
+	// memberlist hesitates if nobody confirms a suspicion or answers a probe, in case this machine is the slow one. A
+	// machine that is cut off would notice that after half a minute. A wrong suspicion is harmless here: see verify.
+	c.SuspicionMaxTimeoutMult, c.AwarenessMaxMultiplier = 1, 2
 	c.GossipInterval, c.PushPullInterval, c.TCPTimeout = t.Gossip, t.PushPull, t.Stream
 	// Messages are small; compressing each costs more time and memory than it saves.
 	c.EnableCompression = false

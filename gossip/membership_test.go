@@ -279,3 +279,15 @@ func TestProbe(t *testing.T) {
 		t.Error("a peer that has ended answers")
 	}
 }
+
+// A machine that is cut off gets no confirmation of its suspicions, and no answer to its indirect probes. By default,
+// memberlist then suspects six times as long and probes eight times as slowly.
+func TestACutOffMachineDoesNotWaitForConfirmations(t *testing.T) {
+	c := startNode(t, 1, nil).listConfig(nil)
+	if c.SuspicionMaxTimeoutMult != 1 {
+		t.Errorf("an unconfirmed suspicion lasts %d times as long as a confirmed one", c.SuspicionMaxTimeoutMult)
+	}
+	if c.AwarenessMaxMultiplier > 2 {
+		t.Errorf("unanswered probes make the next ones up to %d times as slow", c.AwarenessMaxMultiplier)
+	}
+}
