@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -25,6 +26,9 @@ func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 	const tooOld = "has a peer that is too old for spec.network.alias"
 	if e := kindtest.Failure(t, err); e.Message != "no machine fits: a "+tooOld+"; b "+tooOld {
 		t.Errorf("got %s: %s", e.Code, e.Message)
+	}
+	if home, _ := (Pods{}).Fit(c, c.All[len(c.All)-1:], volume.Wish{}); home != "" {
+		t.Errorf("its volume goes to %s, where the pod can't run", home)
 	}
 
 	c.All[1].Results["inventory"].Outputs[features.Field] = api.Int(features.Current)

@@ -276,6 +276,7 @@ func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (mach
 	machines := candidates(v, append(keys, api.Key{}), runtime, need.Ports)
 	for _, o := range pods {
 		keepApart(v, o, &need)
+		avoidOldPeers(v, o.Fields, machines)
 	}
 	if len(pods) > 0 && w.Only == "" {
 		countKin(v, pods[0], &need, machines)
