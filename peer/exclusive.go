@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -51,6 +52,10 @@ func (w *writes) keptThings(edits []Edit) map[string]api.Key {
 			continue
 		}
 		for _, o := range w.c.Objects(kind.Name) {
+			for _, thing := range w.stillUsed(o, edits) {
+				owners[thing] = cmp.Or(owners[thing], o.Key)
+			}
+
 			things := w.exclusive(o.Key, o.Fields)
 			i := slices.IndexFunc(edits, func(e Edit) bool { return e.Key == o.Key })
 			if o.Deleted || (i >= 0 && edits[i].Kind == EditDelete) {
@@ -67,6 +72,24 @@ func (w *writes) keptThings(edits []Edit) map[string]api.Key {
 		}
 	}
 	return owners
+}
+
+// stillUsed returns the exclusive things of a ready child, which its parent may have given up in a rollout that is not
+// over. Edits of the parent may pass them on.
+func (w *writes) stillUsed(child *lifecycle.Object, edits []Edit) []string {
+	key, err := w.c.Catalog().ParseKey(child.Fields.String(engine.FieldParent))
+	if err != nil || child.Deleted || slices.ContainsFunc(edits, func(e Edit) bool { return e.Key == key }) {
+		return nil
+	}
+
+	things := w.c.engine.Builtin(child.Key.Kind).Exclusive(child.Fields)
+	if len(things) == 0 || !child.Status().Bool("status.ready") {
+		return nil
+	}
+	if parent, ok := w.c.Cluster(nil).Object(key); !ok || parent.Deleted {
+		return nil
+	}
+	return things
 }
 
 func setOf(list []string) map[string]bool {

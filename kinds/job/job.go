@@ -42,6 +42,7 @@ func Kind() lifecycle.Kind {
 			Children: "Pod",
 			Manage:   manage,
 		}}}},
+		Exclusive: pod.Published, Sharing: pod.Sharing,
 		Derive:  derive,
 		Works:   succeeded,
 		Needs:   pod.Volumes,
