@@ -145,6 +145,11 @@ func (v volume) copyFiles(from source) error {
 		if now[name] == before[name] || e.digest() == before[name] { // an older copy keeps the container's user as its owner
 			return nil
 		}
+		if !aside {
+			if err := v.removeCopiedDirectory(name, before); err != nil {
+				return err
+			}
+		}
 		return v.update(name, e, before[name], aside)
 	})
 	if err != nil || maps.Equal(before, now) {
@@ -181,6 +186,28 @@ func (v volume) makeDirectory(name string, e entry, copied string) error {
 		}
 	}
 	return cmp.Or(v.Mkdir(name, 0o700), v.Lchown(name, e.uid, e.gid), v.Chmod(name, e.mode))
+}
+
+// removeCopiedDirectory makes room for a file or link: it removes a directory in which no container has written a file. The
+// copies in it leave the ledger, since their names could otherwise lead through the new link.
+func (v volume) removeCopiedDirectory(name string, copied map[string]string) error {
+	if info, err := v.Lstat(name); err != nil || !info.IsDir() {
+		return nil
+	}
+
+	written := false
+	err := fs.WalkDir(v.FS(), name, func(inside string, d fs.DirEntry, err error) error {
+		if written = err == nil && !d.IsDir() && !v.isReplaceable(inside, copied[inside]); written {
+			return fs.SkipAll
+		}
+		return err
+	})
+	if err != nil || written {
+		return err
+	}
+
+	maps.DeleteFunc(copied, func(inside, _ string) bool { return strings.HasPrefix(inside, name+"/") })
+	return v.RemoveAll(name)
 }
 
 // update replaces a file or link whose last copy has a digest. With aside, or if a container has written it, the new one is

@@ -179,3 +179,15 @@ func TestLinkOrFileBecomesADirectory(t *testing.T) {
 		fills(t, m, "", files)
 	}
 }
+
+func TestDirectoryBecomesALinkOrFile(t *testing.T) {
+	m := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"link/a": "1", "file/sub/a": "1", "written/a": "1"})}
+	fills(t, m, "", nil)
+	put(t, m.Source, map[string]string{"written/own": "own"})
+
+	m.Files = put(t, t.TempDir(), map[string]string{"v2/a": "1", "file": "2", "written": "2"})
+	os.Symlink("v2", m.Files+"/link")
+	for range 2 {
+		fills(t, m, "", map[string]string{"link/a": "1", "file": "2", "written/own": "own", incoming + "/written": "2"})
+	}
+}
