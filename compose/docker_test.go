@@ -181,6 +181,22 @@ func TestOnlyAPathThatIsWrittenAsAbsoluteIsTheMachines(t *testing.T) {
 	}
 }
 
+func TestServiceIsEitherAJobOrADeployment(t *testing.T) {
+	files := map[string]string{"Deployment": `a: {image: a, restart: always}`, "Job": `a: {image: a, restart: "no"}`}
+	for former, now := range map[string]string{"Deployment": "Job", "Job": "Deployment"} {
+		first, _ := cluster{}.plan(t, files[former], Options{})
+		p, err := read(t, files[now], Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		gone, err := p.Track(t.Context(), cluster(first.Objects), false)
+		if err != nil || len(gone) != 1 || gone[0].Kind != former {
+			t.Errorf("from %s to %s: deletes %v, %v", former, now, gone, err)
+		}
+	}
+}
+
 func TestServiceThatJoinsAPodLeavesItsOwn(t *testing.T) {
 	for _, former := range []string{`a: {image: a, volumes: [/state]}`, `a: {image: a, restart: "no"}`} {
 		first, _ := cluster{}.plan(t, vpn+former+", b: {image: b}", Options{})

@@ -30,7 +30,8 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 
 // Track adds the project's inventory to its objects. With prune, it returns the objects that have left the files, for
 // the caller to delete. Without, they stay in the inventory and get a note. It always returns the former workload of a
-// service that has joined the pod of another. Images that were not built stay as deployed, and volumes keep their settings.
+// service that has joined the pod of another, or has changed between job and deployment. Images that were not built stay as
+// deployed, and volumes keep their settings.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
@@ -54,6 +55,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		case p.superseded[key] != api.Key{}: // it would run twice, on the same data
 			gone, lines = append(gone, key), append(lines, line)
 			p.noteSuperseded(key, o.GetFields())
+		case p.Objects[otherWorkload(key)] != nil:
+			gone, lines = append(gone, key), append(lines, line)
+			p.note("%s is deleted, since its service now runs as %s", key, otherWorkload(key))
 		case slices.Contains(p.dormant, key):
 			lines = append(lines, line)
 			p.note("%s is not selected, and stays as it is", key)
@@ -66,6 +70,12 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
 	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
+}
+
+// otherWorkload returns the job with a deployment's name, and the other way round. For other kinds it returns no valid key.
+func otherWorkload(key api.Key) api.Key {
+	key.Kind = map[string]string{"Deployment": "Job", "Job": "Deployment"}[key.Kind]
+	return key
 }
 
 // keepVolumes leaves existing volumes as they are. Compose files can't express sizes, copies or backups, so they must
