@@ -115,9 +115,63 @@ func TestAnIncompleteCopyDeniesNoShortName(t *testing.T) {
 		return new(dns.Msg).SetRcode(q, dns.RcodeNameError), nil
 	}
 
-	for _, query := range []string{"new A", "new.shop A", "db-2.db A"} {
-		if got := values(s.respond(t.Context(), addr("1:1"), question(query))); got != "SERVFAIL" {
+	for _, client := range []string{"1:1", "1:99"} { // the copy may lack the client, too
+		for _, query := range []string{"new A", "new.shop A", "db-2.db A"} {
+			if got := values(s.respond(t.Context(), addr(client), question(query))); got != "SERVFAIL" {
+				t.Errorf("%s from %s: %s", query, client, got)
+			}
+		}
+	}
+
+	s.cfg.Search = func() []string { return []string{"lan"} }
+	s.cfg.Upstream = func(_ context.Context, q *dns.Msg) (*dns.Msg, error) { return new(dns.Msg).SetReply(q), nil }
+	if m := s.respond(t.Context(), addr("1:1"), question("printer A")); m.Rcode != dns.RcodeSuccess {
+		t.Errorf("a name of the machine's network: %s", values(m))
+	}
+}
+
+func TestAWildcardInTheMachinesDomainAnswersNoAbsoluteName(t *testing.T) {
+	s := project(t, true)
+	s.cfg.Search = func() []string { return []string{"lan"} }
+	s.cfg.Upstream = func(_ context.Context, q *dns.Msg) (*dns.Msg, error) {
+		if strings.HasSuffix(q.Question[0].Name, ".lan.") {
+			return new(dns.Msg).SetReply(q), nil
+		}
+		return new(dns.Msg).SetRcode(q, dns.RcodeNameError), nil
+	}
+
+	for _, query := range []string{"2.0.0.127.list.test A", "_dmarc.mail.test TXT", "test SOA"} {
+		if got := values(s.respond(t.Context(), addr("1:1"), question(query))); got != "NXDOMAIN" {
 			t.Errorf("%s: %s", query, got)
+		}
+	}
+}
+
+func TestAShortNameExistsForEveryType(t *testing.T) {
+	s := project(t, true)
+	s.cfg.Upstream = func(_ context.Context, q *dns.Msg) (*dns.Msg, error) {
+		return new(dns.Msg).SetRcode(q, dns.RcodeNameError), nil
+	}
+
+	for _, query := range []string{"web MX", "web TXT", "web CNAME", "web ANY"} {
+		if m := s.respond(t.Context(), addr("1:1"), question(query)); m.Rcode != dns.RcodeSuccess {
+			t.Errorf("%s: %s", query, values(m))
+		}
+	}
+}
+
+func TestANameDoesNotLeadToAnAliasThatItHasLost(t *testing.T) {
+	contested := netip.MustParseAddr("172.16.9.50")
+	winner := service.Pod{Key: api.Key{Kind: "Pod", Namespace: "shop", Name: "winner"}, ID: "1", Address: addr("1:8"), Alias: contested}
+	loser := service.Pod{Key: api.Key{Kind: "Pod", Namespace: "shop", Name: "loser"}, ID: "2", Address: addr("1:9"), Alias: contested}
+
+	for _, pods := range [][]service.Pod{{winner, loser}, {loser, winner}} {
+		s := project(t, true)
+		s.cfg.Directory.(*service.Directory).Update(service.Change{Synced: true, Pods: pods})
+		for name, want := range map[string]bool{"winner": true, "loser": false} {
+			if got := values(s.respond(t.Context(), addr("1:1"), question(name+" A"))); (got == contested.String()) != want {
+				t.Errorf("with %s first, %s is %q", pods[0].Name, name, got)
+			}
 		}
 	}
 }

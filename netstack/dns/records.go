@@ -16,7 +16,7 @@ import (
 func (z zone) addresses(q dns.Question, address, alias netip.Addr) []dns.RR {
 	var record dns.RR
 	switch {
-	case alias.IsValid() && z.client.Alias.IsValid():
+	case alias.IsValid() && z.client.Alias.IsValid() && !z.isLost(alias, address):
 		record = &dns.A{Hdr: header(q.Name, dns.TypeA), A: alias.AsSlice()}
 	case address.IsValid():
 		record = &dns.AAAA{Hdr: header(q.Name, dns.TypeAAAA), AAAA: address.AsSlice()}
@@ -28,6 +28,12 @@ func (z zone) addresses(q dns.Question, address, alias netip.Addr) []dns.RR {
 		return nil
 	}
 	return []dns.RR{record}
+}
+
+// isLost reports whether the object with an address has lost its alias in a conflict, and has no new one yet.
+func (z zone) isLost(alias, address netip.Addr) bool {
+	o, _ := z.directory.Owner(alias)
+	return (o.Pod != nil && o.Pod.Address != address) || (o.Service != nil && o.Service.Address != address)
 }
 
 // targets returns the pods that the name of a service without an address leads to.

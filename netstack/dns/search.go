@@ -1,7 +1,6 @@
 package dns
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -16,7 +15,8 @@ import (
 // and nginx, never use it.
 func (z zone) answerShort(q *dns.Msg, namespace string) *dns.Msg {
 	asked := q.Question[0]
-	if !slices.Contains([]uint16{dns.TypeA, dns.TypeAAAA, dns.TypeSRV}, asked.Qtype) || asked.Name == "." {
+	forAddress := slices.Contains([]uint16{dns.TypeA, dns.TypeAAAA, dns.TypeSRV}, asked.Qtype)
+	if asked.Name == "." || (!forAddress && z.hasSearchList()) {
 		return nil
 	}
 
@@ -35,6 +35,12 @@ func (z zone) answerShort(q *dns.Msg, namespace string) *dns.Msg {
 	return nil
 }
 
+// hasSearchList reports whether the client is known to have the cluster's domains in its resolv.conf. A pod with an alias doesn't.
+func (z zone) hasSearchList() bool {
+	unknown := !z.client.Address.IsValid() && !z.directory.Synced()
+	return !unknown && !z.client.Alias.IsValid()
+}
+
 // unqualified returns the name that a client has looked for, if it now tries the last domain of its search list.
 func unqualified(name string) (short string, ok bool) {
 	short, ok = strings.CutSuffix(strings.ToLower(name), "."+root)
@@ -45,28 +51,27 @@ func unqualified(name string) (short string, ok bool) {
 	return short, !slices.Contains([]string{"svc", "pod", "machine", "alias"}, last)
 }
 
-// resolveOutside answers for a name that is not the cluster's. A client without a search list of its own gets that of the machine, in
-// the usual order: a name without a dot is searched for first, any other last.
+// resolveOutside answers for a name that is not the cluster's. For a client without a search list of its own, it first looks for
+// the address of a name without a dot in the machine's search domains. Any other name may be absolute, and must be able to fail:
+// a wildcard in those domains would otherwise answer each query to a block list.
 func (s *Server) resolveOutside(ctx context.Context, z zone, client netip.Addr, q *dns.Msg) (*dns.Msg, error) {
-	name := strings.TrimSuffix(q.Question[0].Name, ".")
-	searches, bare := z.client.Alias.IsValid() && name != "", !strings.Contains(name, ".")
-	if searches && bare {
-		if !z.directory.Synced() {
-			return nil, errUnsynced
-		}
+	asked := q.Question[0]
+	name := strings.TrimSuffix(asked.Name, ".")
+	mayBeShort, bare := !z.hasSearchList() && name != "" && !strings.HasSuffix(name, ".arpa"), !strings.Contains(name, ".")
+	if mayBeShort && bare && (asked.Qtype == dns.TypeA || asked.Qtype == dns.TypeAAAA) {
 		if m := s.searchMachine(ctx, client, q, name); m != nil {
 			return m, nil
+		}
+		if !z.directory.Synced() {
+			return nil, errUnsynced
 		}
 	}
 
 	m, err := s.forward(ctx, client, q)
-	switch {
-	case !searches || bare || err != nil || m.Rcode != dns.RcodeNameError || strings.HasSuffix(name, ".arpa"):
-		return m, err
-	case !z.directory.Synced():
+	if mayBeShort && err == nil && m.Rcode == dns.RcodeNameError && !z.directory.Synced() {
 		return nil, errUnsynced
 	}
-	return cmp.Or(s.searchMachine(ctx, client, q, name), m), nil
+	return m, err
 }
 
 var errUnsynced = errors.New("the cluster may have the name, but this machine's copy is incomplete")

@@ -132,18 +132,30 @@ func (d *Directory) settle(dirty map[api.Key]bool, gone []api.Key, before map[ap
 
 // own updates the owner of a service's addresses.
 func (d *Directory) own(before, after Service) {
-	d.passOwner(before.Address, after.Address, Owner{Service: &after})
-	d.passOwner(before.Alias, after.Alias, Owner{Service: &after})
+	was, now := Owner{Service: &before}, Owner{Service: &after}
+	d.passOwner(before.Address, after.Address, was, now)
+	d.passOwner(before.Alias, after.Alias, was, now)
 }
 
-// passOwner moves an owner from one address to another. Either may be zero.
-func (d *Directory) passOwner(before, after netip.Addr, o Owner) {
-	if before != after {
+// passOwner moves an owner from one address to another. Either may be zero. An alias that two objects claim belongs to the
+// one with the lower ID.
+func (d *Directory) passOwner(before, after netip.Addr, was, now Owner) {
+	if d.owners[before].id() == was.id() {
 		delete(d.owners, before)
 	}
-	if after.IsValid() {
-		d.owners[after] = o
+	if other, taken := d.owners[after]; after.IsValid() && (!taken || !after.Is4() || now.id() <= other.id()) {
+		d.owners[after] = now
 	}
+}
+
+func (o Owner) id() string {
+	switch {
+	case o.Pod != nil:
+		return o.Pod.ID
+	case o.Service != nil:
+		return o.Service.ID
+	}
+	return o.Machine
 }
 
 // endpoints returns the wanted pods of a service. Pods on silent machines are included only if there are
@@ -174,7 +186,7 @@ func (d *Directory) addPod(p Pod, dirty map[api.Key]bool) {
 	add(d.podsIn, p.Namespace, p.Key)
 	add(d.on, p.Machine, p.Key)
 	for _, a := range []netip.Addr{p.Address, p.Alias} {
-		d.passOwner(a, a, Owner{Pod: &p})
+		d.passOwner(netip.Addr{}, a, Owner{}, Owner{Pod: &p})
 	}
 	d.markServicesOf(p, dirty)
 }
@@ -206,8 +218,9 @@ func (d *Directory) markServicesOf(p Pod, dirty map[api.Key]bool) {
 
 func (d *Directory) setMachine(m Machine, dirty map[api.Key]bool) {
 	old := d.machines[m.Name]
-	d.passOwner(old.Address, m.Address, Owner{Machine: m.Name})
-	d.passOwner(old.Alias, m.Alias, Owner{Machine: m.Name})
+	owner := Owner{Machine: m.Name}
+	d.passOwner(old.Address, m.Address, owner, owner)
+	d.passOwner(old.Alias, m.Alias, owner, owner)
 	d.machines[m.Name] = m
 	if old.Doubtful == m.Doubtful && old.Address == m.Address {
 		return
