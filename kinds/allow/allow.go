@@ -2,6 +2,7 @@ package allow
 
 import (
 	"cmp"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
@@ -83,18 +84,18 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 // Entry returns an Allow in the form that machines enforce.
 func Entry(o *lifecycle.Object) policy.Allow {
 	a := policy.Allow{Key: o.Key, From: allowSide(o, "spec.from"), To: allowSide(o, "spec.to")}
-	seen := map[policy.Port]bool{} // ranges may overlap
 	for _, name := range o.Fields.Keys("spec.ports") {
 		at := api.Child("spec.ports", name)
 		protocol, first := o.Fields.String(at+".protocol"), o.Fields.Int(at+".port")
 		last := max(first, o.Fields.Int(at+".lastPort"))
 
 		for number := first; number <= last; number++ {
-			if port := (policy.Port{Protocol: protocol, Port: uint16(number)}); !seen[port] {
-				a.Ports, seen[port] = append(a.Ports, port), true
-			}
+			a.Ports = append(a.Ports, policy.Port{Protocol: protocol, Port: uint16(number)})
 		}
 	}
+
+	slices.SortFunc(a.Ports, policy.Port.Compare) // once here, so that the sort of each plan has nothing to do
+	a.Ports = slices.Compact(a.Ports)             // ranges may overlap
 	return a
 }
 

@@ -14,7 +14,7 @@ func TestRangeOpensEachPortOnce(t *testing.T) {
 		"spec.ports.b.protocol": `"udp"`, "spec.ports.b.port": "65534",
 		"spec.ports.c.protocol": `"tcp"`, "spec.ports.c.port": "80",
 	}
-	if got := fmt.Sprint(Entry(&lifecycle.Object{Fields: f}).Ports); got != "[{udp 65533} {udp 65534} {udp 65535} {tcp 80}]" {
+	if got := fmt.Sprint(Entry(&lifecycle.Object{Fields: f}).Ports); got != "[{tcp 80} {udp 65533} {udp 65534} {udp 65535}]" {
 		t.Errorf("open are %s", got)
 	}
 

@@ -110,7 +110,7 @@ func rules(allows []Allow, pods []service.Pod) (list []Rule) {
 		if !r.Anyone {
 			r.From = addresses(a.From, pods)
 		}
-		slices.SortFunc(r.Ports, comparePorts)
+		slices.SortFunc(r.Ports, Port.Compare)
 		if (r.Anyone || len(r.From) > 0) && len(r.To) > 0 {
 			list = append(list, r)
 		}
@@ -140,7 +140,7 @@ func (p *Plan) Close(ports []netstack.HostPort) {
 		}
 	}
 	slices.SortFunc(p.Closed, func(a, b Entrance) int {
-		return cmp.Or(a.Address.Compare(b.Address), comparePorts(a.Port, b.Port))
+		return cmp.Or(a.Address.Compare(b.Address), a.Port.Compare(b.Port))
 	})
 	p.Closed = slices.Compact(p.Closed)
 }
@@ -153,13 +153,14 @@ func (p *Plan) isOpen(pod netip.Addr, port Port) bool {
 	}
 	n := slices.IndexFunc(p.Namespaces, func(n Namespace) bool { return n.Name == p.Pods[i].Namespace })
 	return slices.ContainsFunc(p.Namespaces[n].Rules, func(r Rule) bool {
-		_, listed := slices.BinarySearchFunc(r.Ports, port, comparePorts) // a range has thousands
+		_, listed := slices.BinarySearchFunc(r.Ports, port, Port.Compare) // a range has thousands
 		return r.Anyone && slices.Contains(r.To, pod) && (len(r.Ports) == 0 || listed)
 	})
 }
 
-func comparePorts(a, b Port) int {
-	return cmp.Or(cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.Port, b.Port))
+// Compare orders ports by protocol and number.
+func (p Port) Compare(q Port) int {
+	return cmp.Or(strings.Compare(p.Protocol, q.Protocol), cmp.Compare(p.Port, q.Port))
 }
 
 // Empty reports whether the plan has nothing to enforce.
@@ -196,8 +197,17 @@ func (p Plan) String() string {
 
 func (r Rule) ports() string {
 	var list []string
-	for _, p := range r.Ports {
-		list = append(list, fmt.Sprintf("%s %d", p.Protocol, p.Port))
+	for rest := r.Ports; len(rest) > 0; {
+		first, n := rest[0], 1
+		for n < len(rest) && rest[n] == (Port{first.Protocol, first.Port + uint16(n)}) {
+			n++
+		}
+
+		text := fmt.Sprintf("%s %d", first.Protocol, first.Port)
+		if n > 1 {
+			text += fmt.Sprintf("-%d", rest[n-1].Port)
+		}
+		list, rest = append(list, text), rest[n:]
 	}
 	if len(list) == 0 {
 		return ""

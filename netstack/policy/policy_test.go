@@ -23,7 +23,8 @@ func TestPlan(t *testing.T) {
 		pod("shop", "new", "m1", ""), pod("lab", "probe", "m2", "fd00::9"), pod("open", "x", "m1", "fd00::8"),
 	}
 	allows := []Allow{
-		{api.Key{Kind: "Allow", Namespace: "shop", Name: "b"}, Side{Namespace: "*"}, Side{"shop", map[string]string{"app": "web"}}, []Port{{"udp", 53}, {"tcp", 443}, {"tcp", 80}}},
+		{api.Key{Kind: "Allow", Namespace: "shop", Name: "b"}, Side{Namespace: "*"}, Side{"shop", map[string]string{"app": "web"}},
+			[]Port{{"udp", 53}, {"tcp", 81}, {"tcp", 443}, {"tcp", 80}}},
 		{api.Key{Kind: "Allow", Namespace: "shop", Name: "a"}, Side{"shop", nil}, Side{"shop", map[string]string{"app": "db"}}, nil},
 		{api.Key{Kind: "Allow", Namespace: "shop", Name: "nobody"}, Side{"shop", map[string]string{"app": "none"}}, Side{"shop", nil}, nil},
 		{api.Key{Kind: "Allow", Namespace: "lab", Name: "a"}, Side{"lab", nil}, Side{"lab", nil}, nil},
@@ -32,7 +33,7 @@ func TestPlan(t *testing.T) {
 pod fd00::2 namespace shop
 namespace shop
   a: from fd00::1, fd00::2, fd00::3 to fd00::2
-  b: from anyone to fd00::1 at tcp 80, tcp 443, udp 53
+  b: from anyone to fd00::1 at tcp 80-81, tcp 443, udp 53
   refuse the rest
 `
 	if got := Make("m1", pods, allows).String(); got != want {
