@@ -49,13 +49,15 @@ type Follower struct {
 	served        map[api.Key]site.Site
 	inStep        bool // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time
-	draining      map[string]time.Time // until when a pod is kept out of services, by pod ID
-	enforced      bool                 // the policies in force match the state
-	host          hostPorts
-	balancer      balancer
-	begun         beginning
-	aliases       aliases
-	lost          []lostPods // since follow last took them
+	// leaving and departed list the pods that have left a service, and those that are gone, until their flows are forgotten.
+	leaving, departed []netip.Addr
+	draining          map[string]time.Time // until when a pod is kept out of services, by pod ID
+	enforced          bool                 // the policies in force match the state
+	host              hostPorts
+	balancer          balancer
+	begun             beginning
+	aliases           aliases
+	lost              []lostPods // since follow last took them
 
 	ended atomic.Bool // Run has returned
 }
@@ -188,7 +190,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 		return err
 	}
 	f.updateMachines(members)
-	departed := f.addressesOf(f.change.GonePods)
+	f.departed = append(f.departed, f.addressesOf(f.change.GonePods)...)
 	f.aliases.note(f.change)
 	effect := f.directory.Update(f.change)
 	f.change = service.Change{}
@@ -198,7 +200,10 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 		close(f.loaded)
 	}
 
-	// The effect is known only now, so no failure may keep it from the services.
+	// The directory reports each effect once, so the step goes on after a failure.
+	for _, d := range effect.Services {
+		f.leaving = append(f.leaving, leavers(d)...)
+	}
 	failed := errors.Join(f.translate(), f.serveSites())
 	f.noteLeft(effect)
 	f.settleHostPorts()
@@ -207,7 +212,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 		f.inStep = false
 		return errors.Join(failed, err)
 	}
-	return errors.Join(failed, f.forget(effect, departed))
+	return errors.Join(failed, f.forget())
 }
 
 // apply updates the kernel's tables.
@@ -260,17 +265,18 @@ func (f *Follower) Repair(ctx context.Context) error {
 
 // forget removes the kernel's connection state for pods that have left: UDP flows at once, because they have no
 // end of their own, and all connections when the pod or its machine is gone.
-func (f *Follower) forget(e service.Effect, departed []netip.Addr) error {
-	var left []netip.Addr
-	for _, d := range e.Services {
-		left = append(left, leavers(d)...)
-	}
-	f.noteLost(left)
-	if _, err := f.table.Forget(left, true); err != nil {
+func (f *Follower) forget() error {
+	f.noteLost(f.leaving)
+	if _, err := f.table.Forget(f.leaving, true); err != nil {
 		return err
 	}
-	_, err := f.table.Forget(departed, false)
-	return err
+	f.leaving = nil
+
+	if _, err := f.table.Forget(f.departed, false); err != nil {
+		return err
+	}
+	f.departed = nil
+	return nil
 }
 
 // addressesOf returns the pods' addresses in the directory.
