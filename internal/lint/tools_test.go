@@ -34,14 +34,18 @@ func TestVagrantfileIsValid(t *testing.T) {
 		cmd := exec.Command(vagrant, "validate")
 		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "VAGRANT_HOME="+filepath.Join(dir, "home"), "VAGRANT_DEFAULT_PROVIDER=libvirt", "STARLING_MACHINES="+machines)
+		cmd.Env = append(cmd.Env, "VAGRANT_CHECKPOINT_DISABLE=1")
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
 	if out, err := validate("5"); err != nil {
 		t.Errorf("vagrant validate: %v\n%s", err, out)
 	}
-	if out, err := validate("0"); err == nil || !strings.Contains(out, "give a number from 1 to 50") {
-		t.Errorf("with STARLING_MACHINES=0 it says, with error %v:\n%s", err, out)
+	for _, bad := range []string{"0", "two"} {
+		out, err := validate(bad)
+		if err == nil || !strings.Contains(out, "give a number from 1 to 50") {
+			t.Errorf("with STARLING_MACHINES=%s it says, with error %v:\n%s", bad, err, out)
+		}
 	}
 }
 
