@@ -64,13 +64,11 @@ func PodPlan(p Pod) PodState {
 	for _, link := range p.ProxyOn {
 		state.Outside.Proxies = append(state.Outside.Proxies, Proxy{link, p.Address})
 	}
-	if p.IPv4.IsValid() {
-		way := Route{Prefix: anyIPv4, Via: Gateway, Link: PodLink}
-		if p.Second.IsValid() {
-			way.MTU = p.MTU - AliasOverhead
-		}
+	if p.Second.IsValid() {
+		addAlias(&state.Inside, p, hostMAC)
+	} else if p.IPv4.IsValid() {
 		state.Inside.Addresses = append(state.Inside.Addresses, Address{Link: PodLink, Prefix: single(p.IPv4)})
-		state.Inside.Routes = append(state.Inside.Routes, way)
+		state.Inside.Routes = append(state.Inside.Routes, Route{Prefix: anyIPv4, Via: Gateway, Link: PodLink})
 	}
 	for _, a := range []netip.Addr{p.IPv4, p.Second} {
 		if a.IsValid() {
@@ -82,6 +80,19 @@ func PodPlan(p Pod) PodState {
 		state.Interfaces = append(state.Interfaces, interfacePlan(p, i))
 	}
 	return state
+}
+
+// addAlias gives a pod its alias with a subnet and an IPv4 gateway, which programs made for Docker look up. The subnet is
+// routed through the gateway too, by a route of its own that stays if a VPN client takes the default route.
+func addAlias(inside *Plan, p Pod, hostMAC MAC) {
+	own, mtu := netip.PrefixFrom(p.IPv4, aliasBits), p.MTU-AliasOverhead
+	inside.Addresses = append(inside.Addresses, Address{Link: PodLink, Prefix: own})
+	inside.Neighbours = append(inside.Neighbours, Neighbour{PodLink, MachineIPv4, hostMAC})
+	inside.Routes = append(inside.Routes,
+		Route{Prefix: single(MachineIPv4), Link: PodLink, MTU: mtu},
+		Route{Prefix: own.Masked(), Via: MachineIPv4, Link: PodLink, MTU: mtu},
+		Route{Prefix: anyIPv4, Via: MachineIPv4, Link: PodLink, MTU: mtu},
+	)
 }
 
 var (

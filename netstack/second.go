@@ -17,13 +17,16 @@ const (
 	LastAlias  = 1<<16 - 2
 )
 
+// aliasBits is the length of a range of aliases.
+const aliasBits = 16
+
 // AliasOverhead is how much longer a translated packet can be: by the larger header, and a fragment header.
 const AliasOverhead = 20 + 8
 
 // AliasRanges returns the ranges that aliases can come from, the best first. Most are in Docker's 172.16.0.0/12.
 func AliasRanges() (list []netip.Prefix) {
 	for second := range byte(16) {
-		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{172, 16 + second}), 16))
+		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{172, 16 + second}), aliasBits))
 	}
 	return append(list, netip.MustParsePrefix("10.61.0.0/16"), netip.MustParsePrefix("198.18.0.0/16"))
 }

@@ -191,6 +191,15 @@ func TestAPodCannotSendFromAnotherAlias(t *testing.T) {
 	}
 }
 
+func TestAnAliasHasASubnetAndTheMachineAsItsGateway(t *testing.T) {
+	w, client, _ := aliased(t)
+	got := shell(t, client.Space, `ip -br -4 address show eth0 | awk '{print $3}'; ip route | awk '/default/ {print $3}'`)
+	if want := "172.16.7.1/16\n192.0.0.7\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	w.ShIn(client.Space, "ip route add 198.51.100.1 via 192.0.0.7") // as a VPN client pins the route to its server
+}
+
 func TestAPodChangesAndLosesItsAlias(t *testing.T) {
 	w, client, _ := aliased(t)
 	w.Serve(1, 80)

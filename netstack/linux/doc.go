@@ -3,7 +3,8 @@
 // [Network] implements host.Network for one machine. Every operation compares first and writes only
 // what differs, so it can be repeated at any time. That adopts what an earlier run left: nothing is
 // stored on disk, and the kernel holds the state. It also repairs what others have deleted;
-// [Network.Run] does so when the kernel reports a change.
+// [Network.Run] does so when the kernel reports a change. The routes of a pod's eth0 are the
+// exception: once set, they belong to its containers.
 //
 // The package changes and removes only its own objects: links whose name begins with "slp", routes
 // of protocol 83, the nftables table "inet starling", namespaces named "starling.SCOPE.POD",

@@ -98,7 +98,7 @@ func TestFurtherInterfacesAreAdoptedAndRepaired(t *testing.T) {
 		"port down":        "ip link set " + port + " down",
 		"inside, links":    "+ip link delete side; ip link delete storage",
 		"inside, addreses": "+ip address flush dev side; ip address flush dev storage",
-		"inside, routes":   "+ip route flush proto 83",
+		"inside, routes":   "+ip route flush proto 83 dev side; ip route flush proto 83 dev storage",
 		"inside, kind":     "+ip link delete storage; ip link add storage type veth peer name x",
 		"inside, MAC":      "+ip link set side down; ip link set side address 02:00:00:00:00:77; ip link set side up",
 	} {

@@ -199,14 +199,14 @@ func (n *Network) applyPod(ctx context.Context, path string, want host.PodNetwor
 	if err != nil {
 		return err
 	}
-	inside := ends{pod, plan.Inside, theirs, fresh}
-	if err := inside.apply(); err != nil {
+	inside, outside := ends{pod, plan.Inside, theirs, fresh}, ends{n.host, plan.Outside, ours, fresh}
+	if err := applyInside(inside, outside); err != nil {
 		return fmt.Errorf("inside the pod: %w", err)
 	}
 	if err := n.translate(ours, want.Alias, fresh); err != nil {
 		return err
 	}
-	if err := (ends{n.host, plan.Outside, ours, fresh}).apply(); err != nil {
+	if err := outside.apply(); err != nil {
 		return err
 	}
 	if err := pod.settle(ctx, netstack.PodLink, plan.Inside.Addresses[0].Prefix.Addr()); err != nil {

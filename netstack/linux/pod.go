@@ -18,19 +18,10 @@ type ends struct {
 }
 
 func (e ends) apply() error {
-	want := e.plan.Links[len(e.plan.Links)-1]
-	if err := e.space.setLink(e.link, want); err != nil {
+	if err := e.applyLinks(); err != nil {
 		return err
 	}
-	if err := e.space.setSysctls(e.plan.Sysctls); err != nil {
-		return err
-	}
-	if err := e.setUp(); err != nil {
-		return err
-	}
-	index := e.link.Attrs().Index
-	names := map[int]*netlink.LinkAttrs{index: e.link.Attrs()}
-	byName := map[string]int{want.Name: index}
+	index, names, byName := e.indexes()
 	if err := e.syncAddresses(names, byName); err != nil {
 		return err
 	}
@@ -45,6 +36,22 @@ func (e ends) apply() error {
 		return err
 	}
 	return e.syncNeighbours()
+}
+
+func (e ends) applyLinks() error {
+	if err := e.space.setLink(e.link, e.plan.Links[len(e.plan.Links)-1]); err != nil {
+		return err
+	}
+	if err := e.space.setSysctls(e.plan.Sysctls); err != nil {
+		return err
+	}
+	return e.setUp()
+}
+
+// indexes returns the link's index, and the maps between that and its name.
+func (e ends) indexes() (int, map[int]*netlink.LinkAttrs, map[string]int) {
+	a := e.link.Attrs()
+	return a.Index, map[int]*netlink.LinkAttrs{a.Index: a}, map[string]int{a.Name: a.Index}
 }
 
 func (e ends) setUp() error {

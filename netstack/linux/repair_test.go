@@ -67,12 +67,10 @@ func TestApplyRepairsInsideThePod(t *testing.T) {
 	p := m.attach(1)
 	whole := observe(t, m, p)
 	for name, script := range map[string]string{
-		"routes":      "ip -6 route flush proto 83; ip -4 route flush proto 83",
-		"addresses":   "ip address flush dev eth0 scope global",
-		"a stray one": "ip address add 2001:db8::1/64 dev eth0 nodad",
-		"link down":   "ip link set eth0 down",
-		"lo down":     "ip link set lo down",
-		"MAC":         "ip link set eth0 address 02:00:00:00:00:01",
+		"addresses": "ip address flush dev eth0 scope global",
+		"link down": "ip link set eth0 down",
+		"lo down":   "ip link set lo down",
+		"MAC":       "ip link set eth0 address 02:00:00:00:00:01",
 	} {
 		t.Run(name, func(t *testing.T) {
 			shell(t, p.path, script)
@@ -84,6 +82,27 @@ func TestApplyRepairsInsideThePod(t *testing.T) {
 				t.Errorf("repaired:\n%s\nbefore:\n%s", now, whole)
 			}
 		})
+	}
+}
+
+// A VPN client or keepalived changes its pod's network on purpose.
+func TestAPodKeepsItsOwnRoutesAndAddresses(t *testing.T) {
+	w, client, _ := aliased(t)
+	w.Serve(1, 80)
+	w.ShIn(client.Space, `ip tuntap add tun0 mode tun; ip link set tun0 up; ip route replace default dev tun0; ip -6 route delete default
+		ip address add 198.51.100.9/32 dev eth0`)
+	const look = "ip route show default; ip -6 route show default; ip -br -4 address show eth0"
+	before := shell(t, client.Space, look)
+
+	for _, onMachine := range []string{"true", "ip -6 route flush proto 83; ip -4 route flush proto 83"} {
+		w.Sh(onMachine)
+		w.SetAliases("172.16.7.1", "172.16.200.2")
+		if now := shell(t, client.Space, look); now != before {
+			t.Errorf("after %q and a repair:\n%s\nbefore:\n%s", onMachine, now, before)
+		}
+	}
+	if _, _, err := w.Ask(client.Space, netip.MustParseAddrPort("172.16.200.2:80")); err != nil {
+		t.Errorf("another pod is unreachable: %v", err)
 	}
 }
 
