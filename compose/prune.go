@@ -69,7 +69,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		}
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
-	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
+	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c), p.noteRestarts(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
 }
 
 // otherWorkload returns the job with a deployment's name, and the other way round. For other kinds it returns no valid key.

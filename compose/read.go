@@ -130,9 +130,9 @@ type conversion struct {
 	dir       string         // of the first file
 	source    *types.Project // never modified by the conversion of a service
 	vars      variables
-	origins   map[api.Key]string    // the place in the files that each object comes from
-	published map[int]string        // services by port
-	awaiting  map[awaiting]bool     // nil until awaited needs it
+	origins   map[api.Key]string // the place in the files that each object comes from
+	published map[int]string     // services by port
+	awaiting  map[awaiting]bool
 	guests    map[string]api.Fields // by service; see hostOf
 	separated bool                  // see isSeparated
 	errs      []error
@@ -166,6 +166,7 @@ func (p *conversion) convert(without []string) error {
 			return fmt.Errorf("there is no service %q%s", name, api.DidYouMean(name, p.source.ServiceNames()))
 		}
 	}
+	p.awaiting = awaitingIn(p.source.Services) // first, so that leaving a service out changes none that it waits for
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
 	p.separated = isSeparated(p.source)

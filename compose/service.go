@@ -80,15 +80,17 @@ func (p *conversion) isServer(s types.ServiceConfig) bool {
 // awaiting is a condition of a service that another one waits for.
 type awaiting struct{ service, condition string }
 
-func (p *conversion) awaited(s types.ServiceConfig, condition string) bool {
-	if p.awaiting == nil {
-		p.awaiting = map[awaiting]bool{}
-		for _, other := range p.source.Services {
-			for name, on := range other.DependsOn {
-				p.awaiting[awaiting{name, on.Condition}] = true
-			}
+func awaitingIn(services types.Services) map[awaiting]bool {
+	all := map[awaiting]bool{}
+	for _, s := range services {
+		for name, on := range s.DependsOn {
+			all[awaiting{name, on.Condition}] = true
 		}
 	}
+	return all
+}
+
+func (p *conversion) awaited(s types.ServiceConfig, condition string) bool {
 	return p.awaiting[awaiting{s.Name, condition}]
 }
 

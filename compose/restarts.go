@@ -1,0 +1,47 @@
+package compose
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/pod"
+)
+
+// noteRestarts warns of a changed file that several services mount. They all restart at once, which stops software that needs
+// a majority of its members.
+func (p *Project) noteRestarts(ctx context.Context, c Cluster) error {
+	for _, key := range p.Keys() {
+		if key != config.Key(p.Namespace, key.Name) {
+			continue
+		}
+		users := p.usersOf(key)
+		if len(users) < 2 {
+			continue
+		}
+
+		old, err := get(ctx, c, key)
+		if err != nil {
+			return err
+		}
+		if old != nil && !maps.Equal(api.Fields(old.GetFields()).Sub("spec.files"), p.Objects[key].Sub("spec.files")) {
+			p.note("%s has changed, so %s restart at the same time, unlike in Docker; to restart one after the other, "+
+				"give the file a new name, and apply with --without", key, strings.Join(users, ", "))
+		}
+	}
+	return nil
+}
+
+// usersOf returns the names of the workloads that use a config.
+func (p *Project) usersOf(source api.Key) (names []string) {
+	for key, f := range p.Objects {
+		if len(pod.Effects(f, source, func(string) bool { return true })) > 0 {
+			names = append(names, key.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
