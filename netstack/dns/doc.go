@@ -10,6 +10,8 @@
 //	MACHINE.machine.cluster            the machine's address in the cluster
 //	the reverse of each of these addresses        its name (PTR)
 //
+// A service can have further names of any form, which only the pods of its namespace know (search.go).
+//
 // Between two objects with an IPv4 alias, a name has only that (records.go). Otherwise it has IPv6
 // addresses, and for pods with ipv4Names an address of their relay (alias.go). While the copy is
 // incomplete, the server answers for names that it knows and returns SERVFAIL for others. It

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
+
+	"starling.dev/starling/netstack/service"
 )
 
 // answerShort answers a query for a name without the cluster's domain, such as web, db.shop or web-0.web, if the cluster has it.
@@ -20,19 +22,51 @@ func (z zone) answerShort(q *dns.Msg, namespace string) *dns.Msg {
 		return nil
 	}
 
-	domains := []string{namespace + ".svc." + root, "svc." + root, root}
-	if dns.CountLabel(asked.Name) == 1 {
-		domains = []string{namespace + ".svc." + root, namespace + ".pod." + root}
+	f, exists := z.findShort(strings.ToLower(dns.Fqdn(asked.Name)), namespace, asked)
+	if !exists {
+		return nil
 	}
 
-	for _, domain := range domains {
-		if f, exists := z.find(strings.ToLower(dns.Fqdn(asked.Name))+domain, asked); exists {
-			m := new(dns.Msg).SetReply(q)
-			m.Authoritative, m.RecursionAvailable, m.Answer, m.Extra = true, true, f.records, f.extra
-			return m
-		}
+	m := new(dns.Msg).SetReply(q)
+	m.Authoritative, m.RecursionAvailable, m.Answer, m.Extra = true, true, f.records, f.extra
+	return m
+}
+
+// findShort looks up a short name, first among the services of the client's namespace.
+func (z zone) findShort(name, namespace string, q dns.Question) (found, bool) {
+	if f, exists := z.find(name+namespace+".svc."+root, q); exists {
+		return f, true
 	}
-	return nil
+	if f, exists := z.findLocal(strings.TrimSuffix(name, "."), namespace, q); exists {
+		return f, true
+	}
+
+	if dns.CountLabel(name) == 1 {
+		return z.find(name+namespace+".pod."+root, q)
+	}
+	if f, exists := z.find(name+"svc."+root, q); exists {
+		return f, true
+	}
+	return z.find(name+root, q)
+}
+
+// findLocal answers for the [service.LocalNames] of a namespace. A name with a dot may also exist outside, as that of a mail server
+// does. As in Docker, it then hides only the addresses and mail exchangers there.
+func (z zone) findLocal(name, namespace string, q dns.Question) (f found, exists bool) {
+	directory, ok := z.directory.(interface {
+		Local(namespace, name string) []service.Service
+	})
+	hidden := slices.Contains([]uint16{dns.TypeA, dns.TypeAAAA, dns.TypeMX}, q.Qtype)
+	if !ok || (strings.Contains(name, ".") && !hidden) {
+		return found{}, false
+	}
+
+	services := directory.Local(namespace, name)
+	for _, s := range services {
+		f.records = append(f.records, z.serviceAddresses(s, q)...)
+	}
+	f.records = shuffled(dns.Dedup(f.records, nil))
+	return f, len(services) > 0
 }
 
 // hasSearchList reports whether the client is known to have the cluster's domains in its resolv.conf. A pod with an alias doesn't.

@@ -140,7 +140,7 @@ func (z zone) findService(labels []string, q dns.Question) (found, bool) {
 	if n < 2 {
 		return found{}, z.hasNamespace(labels)
 	}
-	s, ok := z.directory.Named(labels[n-1], hyphened(labels[n-2]))
+	s, ok := z.directory.Named(labels[n-1], service.Hyphened(labels[n-2]))
 	if !ok {
 		return found{}, false
 	}
@@ -155,14 +155,11 @@ func (z zone) findService(labels []string, q dns.Question) (found, bool) {
 			return found{records: z.serviceAddresses(s, q)}, true
 		}
 	}
-	if slot, ok := strings.CutPrefix(hyphened(front[0]), s.Name+"-"); ok && s.PodNames != "" && n == 3 {
+	if slot, ok := strings.CutPrefix(service.Hyphened(front[0]), s.Name+"-"); ok && s.PodNames != "" && n == 3 {
 		return z.findPod([]string{s.PodNames + slot, s.Namespace}, q)
 	}
 	return z.findPort(s, front, q)
 }
-
-// hyphened returns the name of an object for a name as Compose files write it.
-func hyphened(label string) string { return strings.ReplaceAll(label, "_", "-") }
 
 // findPort answers for the labels _PROTOCOL or _PORT._PROTOCOL of a service.
 func (z zone) findPort(s service.Service, labels []string, q dns.Question) (found, bool) {

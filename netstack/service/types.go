@@ -31,6 +31,8 @@ type Pod struct {
 	// Alias is its IPv4 alias, or zero. Home is the machine that has connected it; see [Directory.Second].
 	Alias netip.Addr
 	Home  string
+	// Slot is its number among the children of Parent, from 0.
+	Slot int
 }
 
 // Port is one port of a service.
@@ -77,6 +79,8 @@ type Spec struct {
 	Alias netip.Addr // the IPv4 alias of Address, or zero
 	// Unready makes the name lead to running pods while none is ready.
 	Unready bool
+	// Local holds the further names that only the pods of its namespace know.
+	Local LocalNames
 }
 
 // Selects reports whether the service selects a pod, ready or not.
