@@ -69,6 +69,9 @@ type PodSandbox struct {
 	Resolv    string // content of /etc/resolv.conf
 	Hosts     string // content of /etc/hosts
 	Stop      StopSpec
+	// MachineNames gives the pod the machine's own resolv.conf, and its hosts file followed by Hosts. An empty Hostname then
+	// means the machine's, whose change restarts no container.
+	MachineNames bool
 	// Alias is the pod's IPv4 alias, or "". A change restarts the containers, which may have told it to others.
 	Alias string
 	// Rerun changes when a person asks for a restart. A change restarts the containers.

@@ -64,7 +64,7 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 	}
 	spec.Mounts = append(volumes, spec.Mounts...)
 	pod.NetNS = networkOf(pod, spec)
-	container, err := c.define(ctx, pod, spec, rec, image)
+	container, err := c.define(ctx, withMachineNames(pod), spec, rec, image)
 	if err != nil {
 		return nil, err
 	}

@@ -104,3 +104,35 @@ func TestImageVolumeLastsAsLongAsItsPod(t *testing.T) {
 		t.Errorf("it has outlived its pod: %v", err)
 	}
 }
+
+func TestDockerEnvExistsWithDockersDefaults(t *testing.T) {
+	f := newFixture(t)
+	for _, docker := range []bool{false, true} {
+		spec := app()
+		spec.Isolation.DockerDefaults, spec.Isolation.ReadOnly = docker, true
+
+		_, err := os.Stat(fmt.Sprintf("/proc/%d/root/.dockerenv", f.ensure(spec)[0].PID))
+		if (err == nil) != docker {
+			t.Errorf("with Docker's defaults %v: %v", docker, err)
+		}
+	}
+}
+
+func TestPodGetsTheMachinesNames(t *testing.T) {
+	f := newFixture(t)
+	machine, _ := os.Hostname()
+	hosts, _ := os.ReadFile("/etc/hosts")
+
+	for own, want := range map[string]string{"": machine, "own": "own"} {
+		f.pod.MachineNames, f.pod.Hostname, f.pod.Hosts = true, own, "192.0.2.1 extra\n"
+		f.ensure(app())
+
+		if got, _ := f.output("app", "/bin/probe", "id"); !strings.Contains(got, " host "+want+" ") {
+			t.Errorf("want the host name %s in %q", want, got)
+		}
+		got, _ := f.output("app", "/bin/probe", "cat", "/etc/hosts")
+		if !strings.HasPrefix(got, string(hosts)) || !strings.HasSuffix(got, "\n192.0.2.1 extra\n") {
+			t.Errorf("/etc/hosts is %q", got)
+		}
+	}
+}

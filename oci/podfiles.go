@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	specs "github.com/opencontainers/runtime-spec/specs-go"
 
@@ -34,6 +35,22 @@ func etcFiles(pod host.PodSandbox) map[string]string {
 	}
 }
 
+// withMachineNames returns a pod with the names of this machine filled in, if it asks for them.
+func withMachineNames(pod host.PodSandbox) host.PodSandbox {
+	if !pod.MachineNames {
+		return pod
+	}
+
+	// The pod gets the defaults for whatever the machine lacks.
+	name, _ := os.Hostname()
+	hosts, _ := os.ReadFile("/etc/hosts")
+	resolv, _ := os.ReadFile("/etc/resolv.conf")
+
+	pod.Hostname, pod.Resolv = cmp.Or(pod.Hostname, name), string(resolv)
+	pod.Hosts = strings.TrimSuffix(cmp.Or(string(hosts), localHosts), "\n") + "\n" + pod.Hosts
+	return pod
+}
+
 const localHosts = "127.0.0.1 localhost\n::1 localhost\n"
 
 // machineResolv returns the machine's own resolv.conf, or "" if it has none. If
@@ -55,7 +72,7 @@ func (r *Runtime) writePodFiles(pod host.PodSandbox) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("make the pod's directory: %w", err)
 	}
-	for name, content := range etcFiles(pod) {
+	for name, content := range etcFiles(withMachineNames(pod)) {
 		path := filepath.Join(dir, name)
 		if holds(path, content) {
 			continue

@@ -44,6 +44,9 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if i := spec.Isolation; i.Reaper || i.Stdin != "" {
 		options = append(options, withReaper(r.cfg.LoggerPath, i.Stdin))
 	}
+	if spec.Isolation.DockerDefaults {
+		options = append(options, withDockerEnv)
+	}
 	if spec.EnvFile != "" {
 		options = append(options, withEnvFile(spec.EnvFile))
 	}
