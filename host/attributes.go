@@ -5,7 +5,7 @@ import "io/fs"
 // Attributes describe a file, directory or symbolic link apart from its content. Their JSON is part of the hash by which
 // a peer adopts running containers.
 type Attributes struct {
-	Mode     fs.FileMode // the type, the permissions and the sticky bit
+	Mode     fs.FileMode // the type, the permissions, the sticky bit, and the setgid bit of a directory
 	UID, GID int
 	Link     string `json:",omitempty"` // the target of a symbolic link
 }

@@ -20,9 +20,9 @@ const AttributesFile = ".starling-attributes"
 // LinkArrow separates the name of a link from its target. No name with attributes contains it.
 const LinkArrow = " -> "
 
-const stickyBit = 0o1000
+const stickyBit, setgidBit = 0o1000, 0o2000
 
-var attributesLine = regexp.MustCompile(`(?s)^([01]?[0-7]{3}) (\d{1,9}|[123]\d{9}):(\d{1,9}|[123]\d{9}) (.+)$`)
+var attributesLine = regexp.MustCompile(`(?s)^([0-3]?[0-7]{3}) (\d{1,9}|[123]\d{9}):(\d{1,9}|[123]\d{9}) (.+)$`)
 
 // FormatAttributes returns a line for each name, in their order: "0600 1000:1000 key" for a file, "0755 0:0 spool/" for a
 // directory, and "0777 0:0 current -> v2" for a link. The name of the top directory is ".".
@@ -32,6 +32,9 @@ func FormatAttributes(all map[string]host.Attributes) (lines []string) {
 		mode := uint32(a.Mode.Perm())
 		if a.Mode&fs.ModeSticky != 0 {
 			mode |= stickyBit
+		}
+		if a.Mode&fs.ModeSetgid != 0 {
+			mode |= setgidBit
 		}
 
 		switch a.Mode.Type() {
@@ -74,6 +77,9 @@ func parseAttributes(line string) (name string, a host.Attributes, ok bool) {
 	if mode&stickyBit != 0 {
 		a.Mode |= fs.ModeSticky
 	}
+	if mode&setgidBit != 0 {
+		a.Mode |= fs.ModeSetgid
+	}
 	a.UID, _ = strconv.Atoi(m[2])
 	a.GID, _ = strconv.Atoi(m[3])
 
@@ -85,7 +91,8 @@ func parseAttributes(line string) (name string, a host.Attributes, ok bool) {
 	}
 
 	valid := fs.ValidPath(name) && strings.Count(name, "/") <= maxDepth && (name != "." || a.Mode.IsDir())
-	return name, a, valid && isLink == (target != "")
+	grantsGroup := a.Mode&fs.ModeSetgid != 0 && !a.Mode.IsDir()
+	return name, a, valid && !grantsGroup && isLink == (target != "")
 }
 
 // TakeAttributes removes [AttributesFile] from the files of an archive, and returns its lines.

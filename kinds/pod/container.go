@@ -33,7 +33,7 @@ func container() lifecycle.Loop {
 				"spec.containers.*.security", "spec.containers.*.groups", "spec.containers.*.devices", "spec.containers.*.ulimits",
 				"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin", "spec.host", "spec.sysctls", "spec.hostname", "spec.extraHosts",
 				"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
-				fieldDefaults, fieldImagePort, "spec.containers.*.skipEntrypoint", alias.Field,
+				fieldDefaults, fieldImagePort, "spec.containers.*.skipEntrypoint", alias.Field, FieldMachineNames,
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
 			},
@@ -178,6 +178,9 @@ func sandbox(h host.Host, in lifecycle.Inputs) host.PodSandbox {
 	}
 	if shares(f, "network") {
 		s.NetNS, s.Resolv = "", ""
+	}
+	if f.Bool(FieldMachineNames) {
+		s.MachineNames, s.Hostname = true, f.String("spec.hostname")
 	}
 	return s
 }

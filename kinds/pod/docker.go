@@ -24,7 +24,8 @@ var dockerFields = []api.Field{
 	{Path: fieldDefaults, Type: api.TypeString, Enum: []string{DefaultsDocker}, Since: features.Docker,
 		Doc: "With docker, the container gets Docker's defaults. Its soft limit of open files is the hard one, up to 1048576. " +
 			"A new volume has the mode and owner of the image's directory, or else 0755 and root. " +
-			"Each VOLUME of the image that has no mount lasts as long as the pod stays on its machine."},
+			"Each VOLUME of the image that has no mount lasts as long as the pod stays on its machine. " +
+			"The file /.dockerenv exists, and /etc/hosts also has the first label of the host name."},
 	{Path: fieldImagePort, Type: api.TypeString, Since: features.Docker,
 		Doc: "A name for the lowest TCP port of the image's EXPOSE. A Service's port of this name leads there."},
 	{Path: "spec.containers.*.skipEntrypoint", Type: api.TypeBool, Computed: "false", Since: features.Docker,
@@ -38,12 +39,17 @@ func hasDockerDefaults(f api.Fields, container string) bool {
 	return f.String(api.Child("spec.containers", container)+".defaults") == DefaultsDocker
 }
 
+// usesDockerDefaults reports whether any container of a spec has Docker's defaults.
+func usesDockerDefaults(spec api.Fields) bool {
+	has := func(container string) bool { return hasDockerDefaults(spec, container) }
+	return mentions(spec, ".defaults") && slices.ContainsFunc(spec.Keys("spec.containers"), has)
+}
+
 // derivedKept is the derived field of a pod that keeps the VOLUMEs of an image.
 const derivedKept = "keepsImageVolumes"
 
 func deriveKept(spec, derived api.Fields) {
-	keeps := func(container string) bool { return hasDockerDefaults(spec, container) }
-	if mentions(spec, ".defaults") && slices.ContainsFunc(spec.Keys("spec.containers"), keeps) {
+	if usesDockerDefaults(spec) {
 		derived[derivedKept] = "true"
 	}
 }

@@ -20,6 +20,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p.Address, _ = netip.ParseAddr(status.String("status.address"))
 	p.Alias, p.Running = alias.Of(o), running(o, g)
 	p.Home, _, _ = Home(o)
+	p.Slot = int(o.Fields.Int("spec.parent.slot"))
 	return p
 }
 

@@ -19,3 +19,15 @@ func TestAPodWithAnAliasFindsItsMachineOverIPv4(t *testing.T) {
 		t.Errorf("with an alias:\n%s", got)
 	}
 }
+
+func TestTheFirstLabelOfAHostNameResolvesWithDockersDefaults(t *testing.T) {
+	f := api.Fields{"spec.hostname": api.Str("mx.corp.test"), alias.Field: api.Str("172.16.0.9")}
+	if got := hostsFile(f, "mail", netip.Addr{}); !strings.HasSuffix(got, "172.16.0.9 mx.corp.test\n") {
+		t.Errorf("in a native spec:\n%s", got)
+	}
+
+	f["spec.containers.app.defaults"] = api.Str(DefaultsDocker)
+	if got := hostsFile(f, "mail", netip.Addr{}); !strings.HasSuffix(got, "172.16.0.9 mx.corp.test mx\n") {
+		t.Errorf("with Docker's defaults:\n%s", got)
+	}
+}

@@ -17,6 +17,9 @@ import (
 	"starling.dev/starling/netstack"
 )
 
+// FieldMachineNames gives a pod in its machine's network the machine's host name, hosts file and resolv.conf.
+const FieldMachineNames = "spec.machineNames"
+
 var isolationFields = []api.Field{
 	{Path: "spec.containers.*.security.add", Type: api.TypeStrings,
 		Doc: "Further capabilities, as in [NET_ADMIN], or [ALL]. By default, root has CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, NET_BIND_SERVICE, SETFCAP, SETGID, SETPCAP, SETUID and SYS_CHROOT."},
@@ -48,6 +51,9 @@ var isolationFields = []api.Field{
 		Doc: "The value of one setting. A setting of the network that you remove keeps its value until the pod moves."},
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
 		Doc: "The host name in the containers. Other pods don't know it."},
+	{Path: FieldMachineNames, Type: api.TypeBool, Computed: "false", Since: features.Docker,
+		Doc: "Whether a pod in its machine's network gets copies of the machine's /etc/hosts and /etc/resolv.conf, " +
+			"and without spec.hostname the machine's host name."},
 	{Path: "spec.extraHosts.*", Type: api.TypeStrings,
 		Doc: "The addresses of one name. The word machine stands for the pod's machine: its IPv6 address, " +
 			"or 192.0.0.7 in a pod with an alias."},
@@ -112,6 +118,9 @@ func hostRules(f api.Fields, add api.Report) {
 		}
 	}
 	if !shares(f, "network") {
+		if f.Bool(FieldMachineNames) {
+			add(FieldMachineNames, "only a pod in its machine's network has the machine's names; add host: [network], or leave it out")
+		}
 		return
 	}
 	for _, at := range f.Paths() {
@@ -199,9 +208,9 @@ func put[V any](m *map[string]V, key string, value V) {
 	(*m)[key] = value
 }
 
-// hostsFile returns the content of /etc/hosts, or "" for the default.
+// hostsFile returns the content of /etc/hosts, or "" for the default. With the machine's names, it returns the lines to add.
 func hostsFile(f api.Fields, pod string, machine netip.Addr) (text string) {
-	switch name := f.String("spec.hostname"); {
+	switch name := ownNames(f); {
 	case f.Has(alias.Field):
 		text = fmt.Sprintln(f.String(alias.Field), cmp.Or(name, pod))
 		machine = netstack.MachineIPv4 // where host ports and programs without IPv6 answer
@@ -215,10 +224,19 @@ func hostsFile(f api.Fields, pod string, machine netip.Addr) (text string) {
 			text += fmt.Sprintln(strings.Replace(address, "machine", machine.String(), 1), name)
 		}
 	}
-	if text == "" {
-		return ""
+	if text == "" || f.Bool(FieldMachineNames) {
+		return text
 	}
 	return "127.0.0.1 localhost\n::1 localhost\n" + text
+}
+
+// ownNames returns the host name of a spec for /etc/hosts. With Docker's defaults, its first label follows.
+func ownNames(f api.Fields) string {
+	name := f.String("spec.hostname")
+	if first, _, dotted := strings.Cut(name, "."); dotted && usesDockerDefaults(f) {
+		return name + " " + first
+	}
+	return name
 }
 
 // Weakened returns the settings of a spec that weaken the isolation of its containers.

@@ -46,6 +46,12 @@ var table = api.Table{
 			Doc: "Whether the service's address has an IPv4 alias. It leads to the ready pods that have an alias themselves."},
 		{Path: "spec.unready", Type: api.TypeBool, Computed: "false", Since: features.Docker,
 			Doc: "Whether the name of a service without an address leads to its running pods while none is ready."},
+		{Path: FieldNames, Type: api.TypeStrings, Since: features.Docker,
+			Doc: "Further names of the service, as in mx.example.com. Services can share one."},
+		{Path: FieldPodPrefixes, Type: api.TypeStrings, Since: features.Docker,
+			Doc: "Beginnings of names for single pods of a deployment or job. With shop-web-, the name shop-web-1 leads to the first pod."},
+		{Path: FieldDomains, Type: api.TypeStrings, Since: features.Docker,
+			Doc: "Domains that may follow the service's name and its local names. With backend, the service db is also db.backend."},
 		{Path: "spec.pool", Type: api.TypeString,
 			Doc: "The Pool from which the service gets its addresses for clients outside the cluster: one IPv4 and one IPv6 address, if the pool has both."},
 		{Path: "spec.affinity", Type: api.TypeString, Default: `"none"`, Enum: []string{AffinityNone, AffinityClient},
@@ -65,6 +71,7 @@ var table = api.Table{
 		{Path: "spec.select.*", Key: api.KeyLabel},
 		{Path: "spec.ports", Doc: "The service's ports, by name. Each has an SRV record: _NAME._PROTOCOL.SERVICE.NAMESPACE.svc.cluster."},
 		{Path: "spec.ports.*", Key: api.KeyName, Doc: "One port of the service."},
+		{Path: "spec.local", Doc: "Further names, which only the pods of the service's namespace know."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the service should reach."},
 		{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
 	},
@@ -87,6 +94,7 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 	if f.Bool("spec.unready") && hasAddress(f) {
 		add("spec.unready", "an address leads to ready pods only; leave one of the two out, or use the name tasks.NAME")
 	}
+	localRules(f, add)
 	UniquePorts(f, ports, add)
 }
 
@@ -124,7 +132,7 @@ func Entry(o *lifecycle.Object) service.Spec {
 		s.Address, _ = netip.ParseAddr(o.Status().String("status.address"))
 	}
 	s.ID, s.Alias, s.Unready = o.ID, alias.Of(o), f.Bool("spec.unready")
-	s.Pool = f.String("spec.pool")
+	s.Pool, s.Local = f.String("spec.pool"), localNames(f)
 	for _, a := range o.Select("status.external").Strings("status.external") {
 		if address, err := netip.ParseAddr(a); err == nil && f.Has("spec.pool") {
 			s.External = append(s.External, address)

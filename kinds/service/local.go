@@ -1,0 +1,36 @@
+package service
+
+import (
+	"regexp"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/netstack/service"
+)
+
+// The fields with a service's local names.
+const (
+	FieldNames       = "spec.local.names"
+	FieldPodPrefixes = "spec.local.podPrefixes"
+	FieldDomains     = "spec.local.domains"
+)
+
+const maxLocalName = 253
+
+var localName = regexp.MustCompile(`^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$`)
+
+// IsLocalName reports whether a text is valid in the fields with local names.
+func IsLocalName(text string) bool { return len(text) <= maxLocalName && localName.MatchString(text) }
+
+func localRules(f api.Fields, add api.Report) {
+	for _, field := range []string{FieldNames, FieldPodPrefixes, FieldDomains} {
+		for _, name := range f.Strings(field) {
+			if !IsLocalName(name) {
+				add(field, "%q is not a name in DNS; write up to 63 lower-case letters, digits, hyphens and underscores between dots", name)
+			}
+		}
+	}
+}
+
+func localNames(f api.Fields) service.LocalNames {
+	return service.LocalNames{Names: f.Strings(FieldNames), PodPrefixes: f.Strings(FieldPodPrefixes), Domains: f.Strings(FieldDomains)}
+}
