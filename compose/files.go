@@ -25,7 +25,8 @@ type files struct {
 	content    map[string]string          // by relative path
 	attributes map[string]host.Attributes // of files, links and directories; the top directory is "."
 	executable []string
-	single     string // its name, if it is a file
+	setID      []string // the files that lose a setuid or setgid bit
+	single     string   // its name, if it is a file
 	missing    bool
 	private    bool // it holds a private key or a .env file
 }
@@ -83,10 +84,16 @@ func (s *service) read(source string) (files, error) {
 		return files{}, err
 	}
 	project, _ := filepath.EvalSymlinks(s.source.WorkingDir)
-	if written, _ := filepath.Rel(s.source.WorkingDir, source); filepath.Join(project, written) != real {
+	written, _ := filepath.Rel(s.source.WorkingDir, source)
+	if filepath.Join(project, written) != real {
 		s.note("%s leads to %s, which is stored in the cluster", written, real)
 	}
-	return readFiles(real)
+
+	f, err := readFiles(real)
+	if len(f.setID) > 0 {
+		s.note("%s is mounted without the setuid and setgid bits of files such as %s; put these into the image", written, f.setID[0])
+	}
+	return f, err
 }
 
 // readFiles follows no link that leaves a directory. As in Docker, such a link leads to a file of the container.
@@ -137,6 +144,9 @@ func (f *files) add(dir fs.FS, name string, mode fs.FileMode) error {
 	if mode&0o100 != 0 {
 		f.executable = append(f.executable, name)
 	}
+	if mode&(fs.ModeSetuid|fs.ModeSetgid) != 0 {
+		f.setID = append(f.setID, name)
+	}
 
 	isEnv := path.Ext(name) == ".env" || strings.HasPrefix(path.Base(name), ".env.")
 	f.private = f.private || isEnv || bytes.Contains(content, []byte("PRIVATE KEY-----"))
@@ -150,6 +160,10 @@ func attributesOf(dir fs.FS, name string) (a host.Attributes, err error) {
 	}
 
 	a.Mode = info.Mode() & (fs.ModeType | fs.ModePerm | fs.ModeSticky)
+	if info.IsDir() {
+		a.Mode |= info.Mode() & fs.ModeSetgid
+	}
+
 	switch {
 	case strings.Contains(name+" ", config.LinkArrow):
 		return a, fmt.Errorf("the name %q contains an arrow", name)

@@ -38,12 +38,21 @@ func (s *service) network() {
 	s.nameservers()
 	s.labels()
 	s.separation()
-	// A Service without an address leads to all ports of the pods, as a name in Compose does.
-	for _, name := range s.names() {
-		f := s.object(s.key("Service", name), s.path)
-		f["spec.select."+serviceLabel], f["spec.unready"] = api.Str(nameOf(s.in.Name)), "true"
-		for port, number := range s.out.Sub(app + "ports") {
-			f["spec.ports."+port+".port"] = number
+	s.fixedAddresses()
+	s.names()
+}
+
+// fixedAddresses omits the addresses that the service has in Docker's networks.
+func (s *service) fixedAddresses() {
+	for name, n := range s.in.Networks {
+		if n == nil {
+			continue
+		}
+		for field, address := range map[string]string{"ipv4_address": take(&n.Ipv4Address), "ipv6_address": take(&n.Ipv6Address)} {
+			if address != "" {
+				s.omit("networks."+name+"."+field, "the cluster chooses the addresses; instead of %s, use the name %s, "+
+					"or the pod's fixed alias, which `peer get pods -n %s -o yaml` shows", address, s.in.Name, s.Namespace)
+			}
 		}
 	}
 }
@@ -98,45 +107,4 @@ func (s *service) publish(p types.ServicePortConfig) {
 	}
 	s.published[port], s.out[at] = owner, api.Int(port)
 	s.set("spec.network.publish", api.Bool(p.Mode != "host"))
-}
-
-// names returns the names by which other services reach this one.
-func (s *service) names() []string {
-	in := &s.in
-	aliases := map[string][]string{"container_name": {take(&in.ContainerName)}}
-	hostname := take(&in.Hostname)
-	s.set("spec.hostname", api.Str(hostname))
-	if !strings.Contains(hostname, ".") {
-		aliases["hostname"] = []string{hostname}
-	}
-	for name, n := range in.Networks {
-		if n != nil {
-			aliases["networks."+name+".aliases"] = take(&n.Aliases)
-		}
-	}
-	take(&in.Links) // the linked service gets the alias
-	for _, other := range s.source.Services {
-		for _, link := range other.Links {
-			if alias, ok := strings.CutPrefix(link, in.Name+":"); ok {
-				aliases["links"] = append(aliases["links"], alias)
-			}
-		}
-	}
-	aliases["name"] = []string{in.Name}
-	names := []string{in.Name}
-	for field, list := range aliases {
-		for _, alias := range list {
-			_, isService := s.source.Services[alias]
-			switch origin := s.origins[s.key("Service", alias)]; {
-			case strings.Contains(alias, "."):
-				s.omit(field, "names have no dots, so others don't find %s; use %s", alias, nameOf(in.Name))
-			case alias == "" || alias == in.Name:
-			case isService || origin != "":
-				s.omit(field, "the name %s leads to another service", alias)
-			default:
-				names = append(names, alias)
-			}
-		}
-	}
-	return names
 }

@@ -169,6 +169,7 @@ func (s *service) isolation() {
 	if accept(&in.NetworkMode, "host") {
 		shared = append(shared, "network")
 		in.Ports, in.Expose = nil, nil // Compose ignores them, too
+		s.out[pod.FieldMachineNames] = "true"
 	}
 	if accept(&in.Pid, "host") {
 		shared = append(shared, "pid")
@@ -334,7 +335,7 @@ func (s *service) replicas() {
 		return
 	case n != 1:
 		s.out["spec.replicas"] = api.Int(n)
-	default: // programs expect to reach themselves by the service's name, ready or not
+	case !s.out.Has(pod.FieldMachineNames): // programs expect to reach themselves by the service's name, ready or not
 		s.set("spec.hostname", api.Str(s.in.Name))
 	}
 	update, atOnce := cmp.Or(d.UpdateConfig, &types.UpdateConfig{}), 1
