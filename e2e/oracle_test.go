@@ -32,11 +32,23 @@ type question struct {
 
 var questions = []question{
 	{service: "plain", dial: []string{"plain:8080", "tuned:8080", "nickname:8080", "tuned:9", "!files:8080"}},
+	{service: "plain", dial: []string{
+		"first.corp.test:8080", "second.corp.test:8080", "oracle_mail_1:8080", "oracle_mail_2:8080", "oracle_mail_3:8080",
+		"tuned.oracle_front:8080", "nickname.oracle_front:8080", "oracle_tuned_1.oracle_front:8080",
+	}},
+	{service: "short", dial: []string{"first:8080", "first.corp.test:8080"}},
+	{service: "agent", flags: []string{"-e", "MACHINE=" + thisMachine()}},
 	{service: "plain", flags: []string{"-u", "nobody", "-w", "/seen", "-e", "FROM_IMAGE=exec", "-e", "MORE=1"}},
 	{service: "tuned", dial: []string{"plain:8080", "files:8080", "files:8081"}},
 	{service: "files", dial: []string{"localhost:8081", "!plain:8080"}},
 	{service: "sealed", dial: []string{"localhost:8080"}},
 	{service: "guest", dial: []string{"localhost:8080", "tuned:8080"}},
+}
+
+// thisMachine returns the host name that Docker and the lab's machines share.
+func thisMachine() string {
+	name, _ := os.Hostname()
+	return name
 }
 
 // A container sees the same under Docker and under Starling, except for the differences in the guide's table.
@@ -208,7 +220,7 @@ func oracleProject(t *testing.T) string {
 	}
 	entries := []entry{
 		{"key", 0o600, 1000, "key"}, {"store", 0o660, 999, "{}"}, {"token", 0o400, 1000, "token"},
-		{"empty", fs.ModeDir | 0o770, 472, ""}, {"many", fs.ModeDir | 0o755, 1000, ""}, {"many/spool", fs.ModeDir | 0o700, 0, ""},
+		{"empty", fs.ModeDir | fs.ModeSetgid | 0o770, 472, ""}, {"many", fs.ModeDir | 0o755, 1000, ""}, {"many/spool", fs.ModeDir | 0o700, 0, ""},
 		{"many/link", fs.ModeSymlink, 1000, "7"},
 	}
 	for n := range 110 { // so many become an archive
@@ -217,6 +229,7 @@ func oracleProject(t *testing.T) string {
 	for _, top := range []string{"tree", "written"} {
 		entries = append(entries, []entry{
 			{top, fs.ModeDir | 0o750, 1000, ""}, {top + "/spool", fs.ModeDir | fs.ModeSticky | 0o777, 0, ""},
+			{top + "/team", fs.ModeDir | fs.ModeSetgid | 0o775, 999, ""},
 			{top + "/sub", fs.ModeDir | 0o700, 999, ""}, {top + "/sub/private", 0o600, 999, "private"},
 			{top + "/plain", 0o644, 0, "plain"}, {top + "/run", 0o750, 1000, "#!"}, {top + "/sub/.gitkeep", 0o644, 0, ""},
 			{top + "/to-file", fs.ModeSymlink, 1000, "plain"}, {top + "/to-directory", fs.ModeSymlink, 0, "sub"},

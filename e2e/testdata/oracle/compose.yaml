@@ -54,6 +54,21 @@ services:
     restart: always
     environment: {PORT: "8081"}
     network_mode: service:files
+  mail:
+    image: *witness
+    restart: always
+    networks: {front: {}}
+    deploy: {replicas: 2}
+  short:
+    image: *witness
+    restart: always
+    networks: {front: {aliases: [second.corp.test]}}
+    hostname: first.corp.test
+  agent:
+    image: *witness
+    restart: always
+    environment: {PORT: "18085"}
+    network_mode: host
 networks: {front: {}, back: {}}
 volumes: {of-root: {}, of-user: {}, new: {}}
 secrets: {token: {file: ./token}}

@@ -70,6 +70,10 @@ func process() {
 	say("directory", dir)
 	host, _ := os.Hostname()
 	say("hostname", host)
+	if machine := os.Getenv("MACHINE"); machine != "" {
+		say("has the machine's host name", host == machine)
+		say("hosts file", words(read("/etc/hosts")))
+	}
 	say("oom_score_adj", read("/proc/1/oom_score_adj"))
 
 	for line := range strings.Lines(read("/proc/self/status")) {
@@ -121,7 +125,7 @@ func mounts() {
 }
 
 func files() {
-	for _, top := range []string{"/seen", "/run/secrets"} {
+	for _, top := range []string{"/seen", "/run/secrets", "/.dockerenv"} {
 		filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return nil
