@@ -31,6 +31,10 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.Str("from-the-image")
 	case "spec.hostname":
 		return api.Str("mail.example.com")
+	case "spec.local.names", "spec.local.podPrefixes", "spec.local.domains":
+		return api.List("mx.example.com", "shop_web_")
+	case "spec.machineNames": // it needs the network of the machine
+		return api.Bool(false)
 	case "spec.extraHosts.*":
 		return api.List("machine", "::1")
 	}

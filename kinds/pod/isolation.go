@@ -52,8 +52,8 @@ var isolationFields = []api.Field{
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
 		Doc: "The host name in the containers. Other pods don't know it."},
 	{Path: FieldMachineNames, Type: api.TypeBool, Computed: "false", Since: features.Docker,
-		Doc: "Whether a pod in its machine's network gets copies of the machine's /etc/hosts and /etc/resolv.conf, " +
-			"and without spec.hostname the machine's host name."},
+		Doc: "Whether a pod in its machine's network has the machine's names. " +
+			"It gets copies of /etc/hosts and /etc/resolv.conf, and without spec.hostname the machine's host name."},
 	{Path: "spec.extraHosts.*", Type: api.TypeStrings,
 		Doc: "The addresses of one name. The word machine stands for the pod's machine: its IPv6 address, " +
 			"or 192.0.0.7 in a pod with an alias."},
