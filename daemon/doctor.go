@@ -102,15 +102,15 @@ func (d *Daemon) ports() (list []firewall.Port) {
 		}
 	}
 
+	pods := d.facts.cluster
+	if lan := d.facts.lanKnown.Load(); lan != nil {
+		pods = *lan
+	}
 	sites, forwards := d.follower.OpenPorts()
 	for _, number := range sites {
-		list = append(list, firewall.Port{Protocol: "tcp", Number: number, Address: at, Site: true})
+		list = append(list, firewall.Port{Protocol: "tcp", Number: number, Address: at, Site: true, Pods: pods})
 	}
 	if forwards {
-		pods := d.facts.cluster
-		if lan := d.facts.lanKnown.Load(); lan != nil {
-			pods = *lan
-		}
 		list = append(list, firewall.Port{Protocol: "tcp", Pods: pods})
 	}
 	return list

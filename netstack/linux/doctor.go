@@ -77,7 +77,11 @@ func (n *Network) checkFirewall(state machineState, uplinks []string, peer []fir
 	if err != nil {
 		return nil, err
 	}
-	list, err := firewall.Check(conn, links, peer)
+	var list []firewall.Finding
+	err = Within(n.host.fd, func() (err error) {
+		list, err = firewall.Check(conn, links, peer)
+		return err
+	})
 	for _, f := range list {
 		found = append(found, Finding{Check: "firewall", Problem: f.Problem, Remedy: f.Remedy, Fix: f.Fix})
 	}

@@ -29,6 +29,14 @@ type ruleset struct {
 	rules  map[string][]*nftables.Rule
 	// set returns the elements of a set, or nothing if it can't be read.
 	set func(name string) []nftables.SetElement
+	// isLegacy is true for a table of iptables-legacy, converted to nftables' terms.
+	isLegacy bool
+	// ufwIPv4 is set for the IPv6 table of a ufw with IPV6=no, which drops everything. It is ufw's table for IPv4.
+	ufwIPv4 *ruleset
+}
+
+func newRuleset(table *nftables.Table, set func(name string) []nftables.SetElement) ruleset {
+	return ruleset{table: table, chains: map[string]*nftables.Chain{}, rules: map[string][]*nftables.Rule{}, set: set}
 }
 
 // Finding is a rule or policy of another program that drops packets which the machine needs.
@@ -39,14 +47,22 @@ type Finding struct {
 }
 
 // Check reports chains of other programs that drop packets which the machine forwards for its pods
-// or must receive itself. It names the rule or policy. An accept rule in our table could not help,
+// or must receive or send itself. It names the rule or policy. An accept rule in our table could not help,
 // because a packet must pass every table. links lead to the rest of the world. Other machines reach
 // this one by the first of them, at the ports in peer.
+//
+// The calling thread must be in conn's network namespace, since netlink doesn't show the tables of iptables-legacy.
 func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 	sets, err := foreignTables(conn)
 	if err != nil {
 		return nil, err
 	}
+	legacy, err := legacyTables()
+	if err != nil {
+		return nil, err
+	}
+	sets = markUFWWithoutIPv6(append(sets, legacy...))
+
 	if len(links) == 0 {
 		links = []Link{{Name: "eth0"}}
 	}
@@ -64,6 +80,30 @@ func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 		}
 	}
 	return found, nil
+}
+
+// markUFWWithoutIPv6 sets ufwIPv4, and moves that table to the front: ufw stores a rule for both families only after
+// the table's remedy has turned IPv6 on.
+func markUFWWithoutIPv6(sets []ruleset) []ruleset {
+	for _, four := range sets {
+		if four.chains["ufw-user-input"] == nil {
+			continue
+		}
+		for i, six := range sets {
+			isTwin := six.table.Family == nftables.TableFamilyIPv6 && six.table.Name == four.table.Name && six.isLegacy == four.isLegacy
+			if isTwin && six.chains["ufw6-user-input"] == nil && six.dropsByPolicy("OUTPUT") {
+				six.ufwIPv4 = &four
+				return slices.Concat([]ruleset{six}, sets[:i], sets[i+1:])
+			}
+		}
+	}
+	return sets
+}
+
+// dropsByPolicy reports whether the table has the chain, with the policy drop.
+func (s ruleset) dropsByPolicy(chain string) bool {
+	c := s.chains[chain]
+	return c != nil && c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop
 }
 
 // families returns the protocols that a table sees, or nil for a table that sees no routed packets.
@@ -93,7 +133,7 @@ func foreignTables(conn *nftables.Conn) ([]ruleset, error) {
 			return s.table.Name == c.Table.Name && s.table.Family == c.Table.Family
 		})
 		if i < 0 {
-			sets = append(sets, ruleset{c.Table, map[string]*nftables.Chain{}, map[string][]*nftables.Rule{}, setsOf(conn, c.Table)})
+			sets = append(sets, newRuleset(c.Table, setsOf(conn, c.Table)))
 			i = len(sets) - 1
 		}
 		rules, err := conn.GetRules(c.Table, c)
@@ -144,7 +184,7 @@ func (s ruleset) judge(p packet) (drop, bool) {
 			continue
 		}
 		result, d := s.follow(name, p, 0)
-		if result == unsettled && c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop {
+		if result == unsettled && s.dropsByPolicy(name) {
 			result, d = dropped, drop{chain: name, by: "policy drop of chain " + name}
 		}
 		if result == dropped {
@@ -159,8 +199,8 @@ func (s ruleset) judge(p packet) (drop, bool) {
 const maxJumps = 16
 
 // follow returns what the rules of a chain do with a packet. Some rules may or may not match,
-// because they test something that is not known here. For forwarded packets, follow skips such
-// rules, because most packets of pods don't match them. For incoming packets, it assumes that such
+// because they test something that is not known here. For the traffic of pods, follow skips such
+// rules, because most of its packets don't match them. For other packets, it assumes that such
 // a rule accepts the packet, because rules often list the machines that may connect.
 func (s ruleset) follow(chain string, p packet, depth int) (fate, drop) {
 	if depth > maxJumps {
@@ -169,7 +209,7 @@ func (s ruleset) follow(chain string, p packet, depth int) (fate, drop) {
 	for i, rule := range s.rules[chain] {
 		verdict, matches := p.match(rule.Exprs, s.set)
 		sure := matches == yes
-		if verdict == nil || matches == no || !sure && p.out.Name != "" {
+		if verdict == nil || matches == no || (!sure && p.isPodTraffic) {
 			continue
 		}
 		switch verdict.Kind {
@@ -177,7 +217,7 @@ func (s ruleset) follow(chain string, p packet, depth int) (fate, drop) {
 			return accepted, drop{}
 		case expr.VerdictDrop:
 			if sure {
-				return dropped, drop{chain: chain, by: fmt.Sprintf("rule %d (handle %d) of chain %s", i+1, rule.Handle, chain)}
+				return dropped, drop{chain: chain, by: s.describeRule(chain, i)}
 			}
 		case expr.VerdictReturn:
 			return unsettled, drop{}
@@ -191,8 +231,19 @@ func (s ruleset) follow(chain string, p packet, depth int) (fate, drop) {
 	return unsettled, drop{}
 }
 
-// name returns the table's family and name, as nft(8) writes them.
+// describeRule names the rule at an index of a chain.
+func (s ruleset) describeRule(chain string, i int) string {
+	if s.isLegacy {
+		return fmt.Sprintf("rule %d of chain %s", i+1, chain)
+	}
+	return fmt.Sprintf("rule %d (handle %d) of chain %s", i+1, s.rules[chain][i].Handle, chain)
+}
+
+// name returns the table's family and name, as nft(8) writes them, or a legacy table's name and program.
 func (s ruleset) name() string {
+	if s.isLegacy {
+		return s.table.Name + " of " + s.iptables() + "-legacy"
+	}
 	family := map[nftables.TableFamily]string{
 		nftables.TableFamilyIPv4: "ip", nftables.TableFamilyIPv6: "ip6", nftables.TableFamilyINet: "inet",
 	}[s.table.Family]
@@ -208,6 +259,10 @@ func (s ruleset) finding(list []blocked) Finding {
 	}
 	for _, by := range rules {
 		problems = append(problems, fmt.Sprintf("%s in table %s drops %s", by, s.name(), strings.Join(what[by], ", ")))
+	}
+
+	if s.ufwIPv4 != nil {
+		problems = []string{"ufw drops all of IPv6, which pods need, because " + ufwDefaults + " has IPV6=no"}
 	}
 
 	r := s.remedy(list)

@@ -23,7 +23,7 @@ type Link struct {
 
 // packet describes the first packet of a connection, to test it against other programs' rules.
 type packet struct {
-	hook     *nftables.ChainHook // forward or input
+	hook     *nftables.ChainHook // forward, input or output
 	in, out  Link
 	family   byte   // NFPROTO_IPV4 | NFPROTO_IPV6
 	protocol byte   // 0: any
@@ -33,6 +33,7 @@ type packet struct {
 	source, destination netip.Prefix // the known bytes of the addresses
 	redirected          bool         // by destination NAT
 	isReply             bool         // the packet answers the first one
+	isPodTraffic        bool         // the packet stands for connections of pods, or to them, at any port
 }
 
 // field is a value that a rule loads from a packet. Bytes with mask 0 are unknown.
@@ -251,7 +252,8 @@ func (p packet) matchXT(m *expr.Match) answer {
 	case *xt.Comment:
 		return yes
 	case *xt.ConntrackMtinfo3:
-		if info.MatchFlags != uint16(xt.ConntrackState) || info.InvertFlags != 0 {
+		const alias = 1 << 13 // XT_CONNTRACK_STATE_ALIAS: the rule was written with "-m state"
+		if info.MatchFlags&^alias != uint16(xt.ConntrackState) || info.InvertFlags != 0 {
 			return maybe
 		}
 		return answerOf(info.StateMask&p.xtState() != 0)

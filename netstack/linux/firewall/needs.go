@@ -20,11 +20,12 @@ type Port struct {
 	From netip.Addr
 	// Site is true for a port of sites, which visitors and pods use.
 	Site bool
-	// Pods is set for a published port. It is the prefix of the pods on other machines to which the port is forwarded.
+	// Pods is set for a published port, and may be for a port of sites. It is the prefix of the pods on other machines to
+	// which the port leads.
 	Pods netip.Prefix
 }
 
-// need is a kind of packet that the machine must receive or forward.
+// need is a kind of packet that the machine must receive, send or forward.
 type need struct {
 	packet
 	what string // names the packets in a finding
@@ -33,7 +34,7 @@ type need struct {
 
 // opening is a rule that accepts a need's packets, in no firewall's language. Zero fields match everything.
 type opening struct {
-	forward         bool
+	forward, output bool   // the hook; neither is set for input
 	inName, outName string // of links; a trailing '+' matches any suffix
 	protocolName    string // tcp | udp | ipv6-icmp
 	number          uint16 // destination port
@@ -46,7 +47,7 @@ const anyPod = netstack.PodLinkPrefix + "+"
 
 var somePod = Link{Name: netstack.PodLinkPrefix + "000000000000"}
 
-// needs returns the packets that the machine must forward and receive. Other machines reach it by the first link.
+// needs returns the packets that the machine must forward, receive and send. Other machines reach it by the first link.
 func needs(links []Link, ports []Port) []need {
 	list := forwarded(links)
 	for _, p := range ports {
@@ -55,13 +56,17 @@ func needs(links []Link, ports []Port) []need {
 
 	neighbours := incoming(links[0], unix.NFPROTO_IPV6, "ipv6-icmp", 0, "neighbour discovery of IPv6")
 	neighbours.icmp = 135 // neighbour solicitation
-	list = append(list, neighbours)
+	list = append(list, neighbours, neighbours.sent())
+
+	for _, family := range []byte{unix.NFPROTO_IPV6, unix.NFPROTO_IPV4} {
+		list = append(list, toPods(somePod, family, opening{outName: anyPod}))
+	}
 
 	for _, protocol := range []string{"udp", "tcp"} {
 		what := fmt.Sprintf("DNS queries of pods (%s port 53)", strings.ToUpper(protocol))
 		queries := incoming(somePod, unix.NFPROTO_IPV6, protocol, 53, what)
 		queries.inName = anyPod
-		list = append(list, queries)
+		list = append(list, queries, queries.answer())
 	}
 	return list
 }
@@ -70,7 +75,7 @@ func needs(links []Link, ports []Port) []need {
 func forwarded(links []Link) (list []need) {
 	add := func(in, out Link, family byte, redirected bool, o opening) {
 		o.forward = true
-		p := packet{hook: nftables.ChainHookForward, in: in, out: out, family: family, redirected: redirected}
+		p := packet{hook: nftables.ChainHookForward, in: in, out: out, family: family, redirected: redirected, isPodTraffic: true}
 		list = append(list, need{p, "traffic that this machine forwards for its pods", o})
 	}
 	translator := Link{Name: netstack.TranslatorLink}
@@ -94,24 +99,32 @@ func (p Port) needs(links []Link) (list []need) {
 	if p.Address.Is4() {
 		family = unix.NFPROTO_IPV4
 	}
+	if p.Pods.IsValid() {
+		for _, link := range links {
+			list = append(list, toPods(link, unix.NFPROTO_IPV6, opening{to: p.Pods}))
+		}
+	}
+
 	switch {
+	case p.Site:
+		visitors := incoming(links[0], family, p.Protocol, p.Number, "requests to sites at "+name)
+		pods := incoming(somePod, family, p.Protocol, p.Number, "pods' requests to sites at "+name)
+		list = append(list, visitors, pods, visitors.answer())
 	case p.Pods.IsValid():
 		const what = "traffic between published ports and pods of other machines"
 		for _, link := range links {
 			on := packet{hook: nftables.ChainHookForward, in: links[0], out: link, family: unix.NFPROTO_IPV6, redirected: true}
-			on.protocol, on.destination = protocols[p.Protocol], p.Pods
+			on.protocol, on.destination, on.isPodTraffic = protocols[p.Protocol], p.Pods, true
 			back := on
 			back.in, back.out, back.source, back.destination, back.isReply = on.out, on.in, p.Pods, netip.Prefix{}, true
 			list = append(list, need{on, what, opening{forward: true, to: p.Pods}}, need{back, what, opening{forward: true, established: true}})
 		}
-	case p.Site:
-		list = append(list,
-			incoming(links[0], family, p.Protocol, p.Number, "requests to sites at "+name),
-			incoming(somePod, family, p.Protocol, p.Number, "pods' requests to sites at "+name))
 	default:
 		n := incoming(links[0], family, p.Protocol, p.Number, "packets from other machines to "+name)
 		n.source, n.destination = single(p.From), single(p.Address)
-		list = append(list, n)
+		out := n.sent() // the other machines are assumed to use the same port
+		out.what = "packets to " + name + " of other machines"
+		list = append(list, n, n.answer(), out)
 	}
 	return list
 }
@@ -121,6 +134,29 @@ var protocols = map[string]byte{"tcp": unix.IPPROTO_TCP, "udp": unix.IPPROTO_UDP
 func incoming(link Link, family byte, protocol string, port uint16, what string) need {
 	p := packet{hook: nftables.ChainHookInput, in: link, family: family, protocol: protocols[protocol], port: port}
 	return need{p, what, opening{protocolName: protocol, number: port}}
+}
+
+// sent returns the need to send the same packets that n receives.
+func (n need) sent() need {
+	n.hook, n.output = nftables.ChainHookOutput, true
+	n.in, n.out = Link{}, n.in
+	n.inName, n.outName = "", n.inName
+	n.source, n.destination = n.destination, n.source
+	return n
+}
+
+// answer returns the need to answer the packets that n receives.
+func (n need) answer() need {
+	p := n.sent().packet
+	p.port, p.isReply = 0, true
+	return need{p, "this machine's answers", opening{output: true, established: true}}
+}
+
+// toPods returns the connections that the machine opens to pods: for probes, for sites, and for host ports at localhost.
+func toPods(link Link, family byte, o opening) need {
+	o.output = true
+	p := packet{hook: nftables.ChainHookOutput, out: link, family: family, protocol: unix.IPPROTO_TCP, destination: o.to, isPodTraffic: true}
+	return need{p, "this machine's connections to pods", o}
 }
 
 // single returns the prefix of one address, or the zero prefix if the address is unknown.

@@ -31,8 +31,7 @@ var firewalls = []struct{ name, program, setUp, boot string }{{
 }, {
 	name: "firewalld", program: "firewalld",
 	setUp: "firewall-offline-cmd --set-default-zone=work",
-	boot: `rm -rf /run/dbus; mkdir /run/dbus; dbus-daemon --system --fork; firewalld --nofork --nopid >/dev/null 2>&1 &
-		await firewall-cmd --state`,
+	boot:  startFirewalld,
 }, {
 	name: "Docker", program: "dockerd",
 	boot: `echo 0 >/proc/sys/net/ipv4/ip_forward # Docker drops forwarded traffic if it is the one to turn this on
@@ -47,7 +46,35 @@ var firewalls = []struct{ name, program, setUp, boot string }{{
 		chain forward { type filter hook forward priority 0; policy drop; }
 		}' >/etc/nftables.conf`,
 	boot: "nft -f /etc/nftables.conf",
+}, {
+	name: "ufw without IPv6", program: "ufw",
+	setUp: "sed -i s/^IPV6=yes/IPV6=no/ /etc/default/ufw; ufw --force enable",
+	boot:  "/lib/ufw/ufw-init start",
+}, {
+	name: "ufw that denies outgoing", program: "ufw",
+	setUp: "ufw default deny outgoing; ufw allow out 443/tcp; ufw deny out 7947/tcp; ufw --force enable",
+	boot:  "/lib/ufw/ufw-init start",
+}, {
+	name: "ufw on iptables-legacy that denies all it can", program: "ufw",
+	setUp: `for tool in iptables ip6tables; do update-alternatives --set $tool /usr/sbin/$tool-legacy; done
+		sed -i s/^IPV6=yes/IPV6=no/ /etc/default/ufw; ufw default reject outgoing
+		ufw allow 22,8000:8100/tcp; ufw deny 7947/tcp; ufw --force enable`,
+	boot: "/lib/ufw/ufw-init start",
+}, {
+	name: "firewalld that denies outgoing", program: "firewalld",
+	setUp: `firewall-offline-cmd --new-policy=closed
+		for option in add-ingress-zone=HOST add-egress-zone=ANY set-target=DROP; do firewall-offline-cmd --policy=closed --$option; done`,
+	boot: startFirewalld,
+}, {
+	name: "nftables that denies outgoing", program: "nft",
+	setUp: `echo 'table inet filter {
+		chain output { type filter hook output priority 0; policy drop; }
+		}' >/etc/nftables.conf`,
+	boot: "nft -f /etc/nftables.conf",
 }}
+
+const startFirewalld = `rm -rf /run/dbus; mkdir /run/dbus; dbus-daemon --system --fork; firewalld --nofork --nopid >/dev/null 2>&1 &
+	await firewall-cmd --state`
 
 // TestRemediesLast shows for each firewall that Check finds the dropped traffic, that the commands let it through and no
 // more, and that they last through a reboot.
@@ -71,11 +98,38 @@ func TestRemediesLast(t *testing.T) {
 			m.isOpen("after the remedy")
 			m.boot(f.boot)
 			m.isOpen("after a reboot")
-			if f.name != "Docker" && m.reaches(m.Pods[0].Space, netip.AddrPortFrom(linuxtest.LAN4, private)) {
+			closesInput := f.name != "Docker" && f.name != "nftables that denies outgoing"
+			if closesInput && m.reaches(m.Pods[0].Space, netip.AddrPortFrom(linuxtest.LAN4, private)) {
 				t.Error("the remedy has opened all ports of the machine to pods")
 			}
 		})
 	}
+}
+
+// The tables of iptables-legacy are not among those of nftables.
+func TestLegacyRulesAreJudged(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("iptables-legacy"); err != nil {
+		t.Skip("iptables is not installed (scripts/packages test)")
+	}
+	m := newMachine(t)
+	m.boot(`both() { iptables-legacy "$@"; ip6tables-legacy "$@"; }
+		both -N peers; both -A INPUT -m state --state ESTABLISHED -j ACCEPT; both -A INPUT -i lan+; both -A INPUT -g peers
+		iptables-legacy -A peers -f -j DROP; iptables-legacy -A peers -d 198.51.100.0/24 -p tcp --dport 7947 -j DROP
+		both -A peers ! -i lan0 -p tcp --dport 7947 -j REJECT`)
+	m.isOpen("with harmless rules")
+
+	m.run("iptables-legacy -A peers -d 192.0.2.0/24 -p tcp --dport 7947 -j REJECT; for c in INPUT FORWARD OUTPUT; do both -P $c DROP; done")
+	found := m.check()
+	for _, want := range []string{"rule 4 of chain peers in table filter of iptables-legacy", "FORWARD in table filter of ip6tables-legacy"} {
+		if !strings.Contains(fmt.Sprint(found), want) {
+			t.Errorf("%q is not in %v", want, found)
+		}
+	}
+	for _, finding := range found {
+		m.run(finding.Fix)
+	}
+	m.isOpen("after the remedy")
 }
 
 // A reload closes the ports that were opened without --permanent, which may include SSH's.
@@ -128,6 +182,7 @@ func newMachine(t *testing.T) *machine {
 		m.ServeAs(m.Machine, "machine", port)
 	}
 	m.ServeAs(m.stranger, "stranger", 8080)
+	m.ServeAs(m.stranger, "stranger", 7947)
 	m.Serve(0, 8080)
 
 	var err error
@@ -148,6 +203,11 @@ for dir in etc var/lib var/log; do
 done
 mount -t tmpfs tmpfs /run
 nft list tables | grep -v starling | while read table; do nft delete $table; done
+for tool in ip ip6; do
+	if grep -qs filter /proc/net/${tool}_tables_names; then
+		printf '*filter\n:INPUT ACCEPT\n:FORWARD ACCEPT\n:OUTPUT ACCEPT\nCOMMIT\n' | ${tool}tables-legacy-restore
+	fi
+done
 await() { timeout 60 sh -c 'until "$@" >/dev/null 2>&1; do sleep 0.1; done' - "$@"; }
 while read -r file; do . $file </dev/null; echo "$0"; done`
 
@@ -189,12 +249,16 @@ func (m *machine) check() []firewall.Finding {
 	defer unix.Close(fd)
 	conn, err := nft.Open(fd)
 	linuxtest.Check(m.T, err)
-	found, err := firewall.Check(conn, []firewall.Link{{Name: "lan0"}}, []firewall.Port{
+	ports := []firewall.Port{
 		{Protocol: "tcp", Number: 7947, Address: linuxtest.LAN4},
 		{Protocol: "tcp", Number: 80, Address: linuxtest.LAN4, Site: true},
 		{Protocol: "tcp", Pods: netip.PrefixFrom(remote, 48).Masked()},
-	})
-	linuxtest.Check(m.T, err)
+	}
+	var found []firewall.Finding
+	linuxtest.Check(m.T, linux.Within(fd, func() (err error) {
+		found, err = firewall.Check(conn, []firewall.Link{{Name: "lan0"}}, ports)
+		return err
+	}))
 	return found
 }
 
@@ -208,6 +272,9 @@ func (m *machine) closed() (list []string) {
 		to   netip.AddrPort
 	}{
 		"the peer's port":         {m.stranger, at(linuxtest.LAN4, 7947)},
+		"another peer's port":     {m.Machine, netip.MustParseAddrPort("192.0.2.2:7947")},
+		"machine to pod":          {m.Machine, at(m.Pods[0].Address, 8080)},
+		"machine to a remote pod": {m.Machine, at(remote, 8080)},
 		"a site":                  {m.stranger, at(linuxtest.LAN4, 80)},
 		"a host port":             {m.stranger, at(linuxtest.LAN4, 81)},
 		"a published port":        {m.stranger, at(linuxtest.LAN6, 82)},
@@ -242,6 +309,9 @@ func (m *machine) reaches(from string, to netip.AddrPort) bool {
 
 func (m *machine) isOpen(when string) {
 	m.T.Helper()
+	for _, space := range []string{m.Machine, m.stranger, m.Pods[0].Space, m.Pods[1].Space} {
+		m.ShIn(space, "ip neighbour flush nud incomplete") // a search that the firewall has blocked would fail new connections
+	}
 	if found, closed := m.check(), m.closed(); len(found) > 0 || len(closed) > 0 {
 		m.T.Fatalf("%s: found %v, and closed are %q", when, found, closed)
 	}

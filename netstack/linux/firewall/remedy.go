@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -36,6 +37,8 @@ func appendNew(list []string, s string) []string {
 // remedy returns the commands that accept the dropped packets, for the program that manages the table.
 func (s ruleset) remedy(list []blocked) (r remedy) {
 	switch {
+	case s.ufwIPv4 != nil:
+		r.ufwIPv6(*s.ufwIPv4, list)
 	case s.table.Name == "firewalld":
 		r.firewalld(s, list)
 	case s.table.Name != "filter" || s.table.Family == nftables.TableFamilyINet || s.chains[strings.ToUpper(list[0].base)] == nil:
@@ -48,16 +51,15 @@ func (s ruleset) remedy(list []blocked) (r remedy) {
 
 // xtables handles a table of iptables, which ufw, Docker and a person may share.
 func (r *remedy) xtables(s ruleset, list []blocked) {
-	tool, ufw := "iptables", "ufw"
+	ufw := "ufw"
 	if s.table.Family == nftables.TableFamilyIPv6 {
-		tool, ufw = "ip6tables", "ufw6"
+		ufw = "ufw6"
 	}
 	var docker, plain []blocked
 	for _, b := range list {
-		isLast := b.chain == b.base                               // ufw's rules came before
-		isPlain := b.protocolName == "ipv6-icmp" || b.established // ufw has no command for these
+		isLast := b.chain == b.base // ufw's rules came before
 		switch {
-		case s.chains[ufw+"-user-input"] != nil && !isPlain && (isLast || strings.HasPrefix(b.chain, ufw)):
+		case s.chains[ufw+"-user-input"] != nil && b.hasUFWCommand() && (isLast || strings.HasPrefix(b.chain, ufw)):
 			r.ufw(b)
 		case s.chains["DOCKER-USER"] != nil && b.forward:
 			docker = append(docker, b)
@@ -65,14 +67,59 @@ func (r *remedy) xtables(s ruleset, list []blocked) {
 			plain = append(plain, b)
 		}
 	}
-	r.docker(tool, docker)
-	r.iptables(tool, plain)
+	r.docker(s.tool(), docker)
+	r.iptables(s, plain)
+}
+
+// iptables returns the usual name of the program for the table's family.
+func (s ruleset) iptables() string {
+	if s.table.Family == nftables.TableFamilyIPv6 {
+		return "ip6tables"
+	}
+	return "iptables"
+}
+
+// tool returns the program that changes a table of iptables. The usual name leads to one of two variants, each with its own tables.
+func (s ruleset) tool() string {
+	path, _ := exec.LookPath(s.iptables())
+	path, _ = filepath.EvalSymlinks(path) // a missing program counts as the variant for nftables
+	switch isLegacy := strings.Contains(filepath.Base(path), "legacy"); {
+	case s.isLegacy == isLegacy:
+		return s.iptables()
+	case s.isLegacy:
+		return s.iptables() + "-legacy"
+	}
+	return s.iptables() + "-nft"
+}
+
+// hasUFWCommand is false for the packets that ufw's built-in rules accept.
+func (o opening) hasUFWCommand() bool { return o.protocolName != "ipv6-icmp" && !o.established }
+
+// ufwDefaults holds ufw's settings.
+const ufwDefaults = "/etc/default/ufw"
+
+// ufwIPv6 makes ufw manage IPv6, and opens what its defaults will then drop. Rules of ip6tables would last only until
+// ufw reloads.
+func (r *remedy) ufwIPv6(four ruleset, list []blocked) {
+	r.run("sed -i 's/^IPV6=.*/IPV6=yes/' %s", ufwDefaults)
+	r.run("ufw reload")
+	for _, b := range list {
+		if b.hasUFWCommand() && four.dropsByPolicy(b.base) {
+			r.ufw(b)
+		}
+	}
 }
 
 // ufw stores its rules itself, for both families.
 func (r *remedy) ufw(b blocked) {
 	route, match := "", fmt.Sprintf("%d/%s", b.number, b.protocolName)
 	switch {
+	case b.output && b.to.IsValid():
+		match = "out to " + b.to.String()
+	case b.output && b.outName != "":
+		match = "out on " + b.outName
+	case b.output:
+		match = "out " + match
 	case b.to.IsValid():
 		route, match = "route ", "to "+b.to.String()
 	case b.forward && b.inName != "":
@@ -108,14 +155,15 @@ func (r *remedy) docker(tool string, list []blocked) {
 	r.run(`printf '[Service]\n%s\n' %s >>%s/starling.conf`, line, strings.Join(matches, " "), dockerUnit)
 }
 
-func (r *remedy) iptables(tool string, list []blocked) {
+func (r *remedy) iptables(s ruleset, list []blocked) {
 	if len(list) == 0 {
 		return
 	}
+	tool := s.tool()
 	for _, b := range list {
 		r.run("%s -I %s %s -j ACCEPT", tool, b.base, b.forIPTables())
 	}
-	if _, err := exec.LookPath("netfilter-persistent"); err == nil {
+	if _, err := exec.LookPath("netfilter-persistent"); err == nil && tool == s.iptables() { // it saves no other variant
 		r.run("netfilter-persistent save")
 		return
 	}
@@ -153,21 +201,28 @@ const firewalldIsSaved = `settings() { for what in --list-all-zones --list-all-p
 	`"keep the former with 'firewall-cmd --runtime-to-permanent', or drop them with 'firewall-cmd --reload', and try again" >&2; false; }; }`
 
 // firewalld gives our links a zone of their own. The zone "trusted" would open all ports of the machine to pods.
-// Only a new zone needs a reload.
+// The commands reload firewalld if they set up the zone or policies. Ports alone need no reload.
 func (r *remedy) firewalld(s ruleset, list []blocked) {
-	const change = "firewall-cmd --permanent"
+	const change, accept = "firewall-cmd --permanent", "--set-target=ACCEPT"
 	create := func(kind, name string) {
 		r.run("{ %[1]s --info-%[2]s=%[3]s >/dev/null 2>&1 || %[1]s --new-%[2]s=%[3]s; }", change, kind, name)
 	}
-	policy := func(name, from, to string) {
+	policy := func(name, from, to string, settings ...string) {
 		create("policy", name)
-		r.run("%s --policy=%s --set-target=ACCEPT", change, name)
+		for _, setting := range settings {
+			r.run("%s --policy=%s %s", change, name, setting)
+		}
 		r.run("%s --policy=%s --add-ingress-zone=%s", change, name, from)
 		r.run("%s --policy=%s --add-egress-zone=%s", change, name, to)
 	}
 
 	options := map[string][]string{} // by zone; "" is the default one
+	var sent []string                // options of the policy for the machine's own packets
 	for _, b := range list {
+		if b.output {
+			sent = appendNew(sent, b.forFirewalld())
+			continue
+		}
 		in, named := strings.CutPrefix(b.chain, "filter_IN_")
 		if b.forward || b.in == somePod {
 			in = zone
@@ -179,15 +234,20 @@ func (r *remedy) firewalld(s ruleset, list []blocked) {
 	}
 
 	forwards := slices.ContainsFunc(list, func(b blocked) bool { return b.forward })
-	needsZone := forwards || (options[zone] != nil && s.chains["filter_IN_"+zone] == nil)
+	needsZone := forwards || len(sent) > 0 || (options[zone] != nil && s.chains["filter_IN_"+zone] == nil)
 	if needsZone {
 		r.run("%s", firewalldIsSaved)
 		create("zone", zone)
 		for _, link := range []string{anyPod, netstack.TranslatorLink} {
 			r.run("%s --zone=%s --change-interface=%s", change, zone, link)
 		}
-		policy(zone+"-out", zone, "ANY")
-		policy(zone+"-in", "ANY", zone)
+		policy(zone+"-out", zone, "ANY", accept)
+		policy(zone+"-in", "ANY", zone, accept)
+	}
+	if len(sent) > 0 {
+		const first = "--set-priority=-32768" // before the policy that drops them
+		policy(zone+"-pods", "HOST", zone, first, accept)
+		policy(zone+"-host", "HOST", "ANY", append(slices.DeleteFunc(sent, func(s string) bool { return s == "" }), first)...)
 	}
 	for _, in := range slices.Sorted(maps.Keys(options)) {
 		args := strings.Join(options[in], " ")
@@ -207,8 +267,13 @@ func (r *remedy) firewalld(s ruleset, list []blocked) {
 // zoneSuffix ends the names of the chains into which firewalld divides a zone's rules.
 var zoneSuffix = regexp.MustCompile(`_(pre|deny|post)$`)
 
+// forFirewalld returns the options for a zone or a policy, or "" if the policies for our links accept the packets.
 func (o opening) forFirewalld() string {
 	switch {
+	case o.output && o.to.IsValid():
+		return fmt.Sprintf("--add-rich-rule='rule family=ipv6 destination address=%s accept'", o.to)
+	case o.output && o.protocolName == "":
+		return ""
 	case o.forward || o.number == 53: // policies accept forwarded traffic, but pods that move to a new zone need DNS there
 		return "--add-port=53/udp --add-port=53/tcp"
 	case o.number == 0:
