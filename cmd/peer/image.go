@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bufio"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -75,7 +77,8 @@ func imageLoadCommand(c *cli) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use: "load -f FILE", Short: "Load images from an archive, without a registry",
-		Long:    "Load the images of an archive to this machine. The archive comes from `docker save`, or is an OCI layout in a tar file.",
+		Long: "Load the images of an archive to this machine. The archive comes from `docker save`, or is an OCI layout in a tar file.\n" +
+			"It may be compressed with gzip.",
 		Example: "  peer image load -f hello.tar\n  docker save hello:1 | peer image load -f -",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -84,7 +87,11 @@ func imageLoadCommand(c *cli) *cobra.Command {
 				return err
 			}
 			defer archive.Close()
-			got, err := client.Upload(cmd.Context(), c.peer().LoadImage, archive)
+			plain, err := decompress(archive)
+			if err != nil {
+				return fmt.Errorf("read the archive: %w", err)
+			}
+			got, err := client.Upload(cmd.Context(), c.peer().LoadImage, plain)
 			if err != nil {
 				return err
 			}
@@ -93,6 +100,20 @@ func imageLoadCommand(c *cli) *cobra.Command {
 	}
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "the archive, or - for the standard input")
 	return cmd
+}
+
+// decompress unpacks a stream that gzip has compressed, and passes any other through.
+func decompress(r io.Reader) (io.Reader, error) {
+	const magic = "\x1f\x8b"
+	buffered := bufio.NewReader(r)
+	start, err := buffered.Peek(len(magic))
+	switch {
+	case string(start) == magic:
+		return gzip.NewReader(buffered)
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	}
+	return buffered, nil
 }
 
 func (c *cli) open(ctx context.Context, file string) (io.ReadCloser, error) {

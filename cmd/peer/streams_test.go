@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"errors"
 	"io"
@@ -107,6 +108,20 @@ func TestImageLoadSendsTheArchive(t *testing.T) {
 	if !bytes.Equal(got.Bytes(), archive) {
 		t.Errorf("%d bytes arrived, want the %d that were sent", got.Len(), len(archive))
 	}
+
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	w.Write(archive)
+	w.Close()
+	got.Reset()
+	o = execute(t, f.serve(t), typed{args: []string{"image", "load", "-f", "-"}, in: bytes.NewReader(packed.Bytes())})
+	o.wantOut(t, "localhost/hello:1")
+	if !bytes.Equal(got.Bytes(), archive) {
+		t.Errorf("%d bytes of a gzipped archive arrived, want the %d that it holds", got.Len(), len(archive))
+	}
+	o = execute(t, f.serve(t), typed{args: []string{"image", "load", "-f", "-"}, in: bytes.NewReader(packed.Bytes()[:packed.Len()/2])})
+	o.wantErr(t, exitError, "unexpected EOF")
+
 	f.load = func(*connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 		return nil, connect.NewError(connect.CodeInvalidArgument, errors.New("this is no archive"))
 	}
