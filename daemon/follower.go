@@ -38,6 +38,10 @@ func (d *Daemon) followerConfig() follower.Config {
 		},
 		Turned: func() <-chan struct{} { return d.core.Turned() },
 		Probe:  d.probe, PodIPv4: d.podIPv4, LeadIPv4: d.leadIPv4, Listening: d.setListening, SitesSocket: site.Socket(d.cfg.Socket),
+		TunnelPort: func() uint16 {
+			facts, _ := d.tunnels.Facts() // zero without a device
+			return facts.Port
+		},
 	}
 }
 

@@ -47,7 +47,7 @@ func TestSite(t *testing.T) {
 	load.end(t)
 
 	c.apply(t, 1, "alice", hostPod("front", 80, ""))
-	c.awaitWhy(t, 3, "front", `schedule: no machine fits: m1 port 80 is in use on the host by peer \(pid \d+\)`)
+	c.awaitWhy(t, 3, "front", `schedule: no machine fits: m1 port 80 is in use on the host by the cluster's sites`)
 	c.must(t, 1, "delete", "site/shop")
 	c.awaitReady(t, 1, "front")
 }

@@ -234,8 +234,19 @@ func (e *LinkMissing) Error() string {
 // PortInUse is the error for a host port of a pod on which a program listens.
 type PortInUse struct {
 	Port uint16
-	By   string // "nginx (pid 812)"
+	By   string // "nginx (pid 812)", or a part of the cluster, such as [ByTunnel]
 }
+
+// The parts of the cluster that listen on a machine. They stand in place of a program's name, in [PortInUse] and in
+// [MachineFacts.Listening]. Machines store these values, so they never change.
+const (
+	ByPeer   = "the cluster's peer"
+	ByTunnel = "the cluster's tunnel"
+	BySites  = "the cluster's sites"
+)
+
+// IsCluster reports whether the holder of a port is a part of the cluster, which nobody should stop for a pod's sake.
+func IsCluster(by string) bool { return by == ByPeer || by == ByTunnel || by == BySites }
 
 // Error names the port and the program.
 func (e *PortInUse) Error() string { return fmt.Sprintf("port %d %s %s", e.Port, InUse, e.By) }

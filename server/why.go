@@ -99,7 +99,7 @@ func cause(c *peer.Core, s engine.Seen, st lifecycle.StepState) (sentence, fix s
 		}
 		return sentence, strings.Replace(remedy(st.Code), "peer logs", "peer logs "+key.String(), 1)
 	case st.State == lifecycle.StateBlocked && st.Code == api.NoMachineFits:
-		return fmt.Sprintf("%s: %s: %s", key, st.Step, st.Message), makeRoom(s.Object.Status())
+		return fmt.Sprintf("%s: %s: %s", key, st.Step, st.Message), makeRoom(s.Object.Status(), listenersFor(c, s.Object))
 	case st.State == lifecycle.StateBlocked && st.Code == api.ContainerExited:
 		return fmt.Sprintf("%s: %s", key, st.Message), whatFailed(s)
 	case st.State == lifecycle.StateBlocked:

@@ -2,18 +2,37 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
 )
 
+// listenersFor returns who listens on a pod's host ports, by machine.
+func listenersFor(c *peer.Core, o *lifecycle.Object) map[string][]string {
+	by := map[string][]string{}
+	for _, name := range o.Status().Keys("status.refused") {
+		if machine, ok := c.See(api.Key{Kind: "Machine", Name: name}); ok {
+			by[name] = pod.Listeners(o.Fields, machine.Object)
+		}
+	}
+	return by
+}
+
 // makeRoom says what to do for a pod that no machine accepts. It derives the remedies from the machines'
-// reasons, and lists the simplest first.
-func makeRoom(status api.Fields) string {
+// reasons, and lists the simplest first. listeners says who listens on the pod's host ports, by machine.
+func makeRoom(status api.Fields, listeners map[string][]string) string {
 	var drained, faulty []string
+	cluster := false // has a host port of the pod, as it would on a new machine
 	program, port, short, label := false, false, false, false
 	for _, machine := range status.Keys("status.refused") {
 		switch reason := status.String(api.Join("status", "refused", machine)); {
+		case slices.ContainsFunc(listeners[machine], host.IsCluster):
+			cluster, port = true, true
 		case strings.Contains(reason, "drained"):
 			drained = append(drained, machine)
 		case strings.Contains(reason, "silent"), strings.Contains(reason, "not ready"):
@@ -47,7 +66,9 @@ func makeRoom(status api.Fields) string {
 	if label {
 		ways = append(ways, "label another machine with `peer machine label`")
 	}
-	ways = append(ways, "add a machine")
+	if !cluster {
+		ways = append(ways, "add a machine")
+	}
 	all := strings.Join(ways[:len(ways)-1], ", ")
 	if len(ways) > 2 {
 		all += ","

@@ -4,7 +4,18 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 )
+
+// Stopping the peer is no remedy, and a new machine would have the same ports.
+func TestOnlyAnotherPortHelpsIfTheClusterHasIt(t *testing.T) {
+	for _, part := range []string{host.ByPeer, host.ByTunnel, host.BySites} {
+		status := api.Fields{"status.refused.m1": api.Str((&host.PortInUse{Port: 7946, By: part}).Error())}
+		if got := makeRoom(status, map[string][]string{"m1": {"nginx (pid 7)", part}}); got != "Choose another host port." {
+			t.Errorf("%s: %s", part, got)
+		}
+	}
+}
 
 // The advice follows from the machines' reasons.
 func TestMakeRoom(t *testing.T) {
@@ -24,7 +35,7 @@ func TestMakeRoom(t *testing.T) {
 		for machine, reason := range tt.refused {
 			status[api.Join("status", "refused", machine)] = api.Str(reason)
 		}
-		if got := makeRoom(status); got != tt.want {
+		if got := makeRoom(status, nil); got != tt.want {
 			t.Errorf("%v:\n got %s\nwant %s", tt.refused, got, tt.want)
 		}
 	}

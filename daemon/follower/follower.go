@@ -330,6 +330,8 @@ type Config struct {
 	LeadIPv4 func([]netip.Addr) (map[netip.Addr]netip.Addr, error)
 	// SetAliases receives the second address of each IPv4 alias, and the range of new aliases. Optional.
 	SetAliases func(seconds map[netip.Addr]netip.Addr, within netip.Prefix) error
+	// TunnelPort returns the port of the machine's WireGuard device, or 0 if it has none. Optional.
+	TunnelPort func() uint16
 	// Listening receives the programs that listen on ports which pods want.
 	Listening func(context.Context, map[uint16]string)
 }

@@ -121,9 +121,31 @@ func (f *Follower) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	nameCluster(found, f.clusterPorts())
 	f.host.used = found
 	f.cfg.Listening(ctx, found)
 	return nil
+}
+
+// clusterPorts returns the ports at which parts of the cluster listen on this machine. The caller holds f.mu.
+func (f *Follower) clusterPorts() map[uint16]string {
+	by := map[uint16]string{f.cfg.GossipPort: host.ByPeer, f.cfg.StreamPort: host.ByPeer}
+	if f.cfg.TunnelPort != nil {
+		by[f.cfg.TunnelPort()] = host.ByTunnel
+	}
+	if len(f.served) > 0 && f.sites.Report().Failed == "" {
+		by[httpPort], by[httpsPort] = host.BySites, host.BySites
+	}
+	return by
+}
+
+// nameCluster replaces the programs that hold the cluster's ports with the parts of the cluster.
+func nameCluster(programs, cluster map[uint16]string) {
+	for port, part := range cluster {
+		if programs[port] != "" {
+			programs[port] = part
+		}
+	}
 }
 
 // leadsTo returns the pod to which a port leads, or the zero Addr. The list is sorted by port.
@@ -206,7 +228,7 @@ func (f *Follower) AdmitPorts(pod host.PodNetwork) error {
 		return nil
 	}
 	f.mu.Lock()
-	leads := f.host.led
+	leads, cluster := f.host.led, f.clusterPorts()
 	f.mu.Unlock()
 	var fresh []uint16
 	for _, p := range pod.HostPorts {
@@ -218,6 +240,7 @@ func (f *Follower) AdmitPorts(pod host.PodNetwork) error {
 	if err != nil {
 		return err
 	}
+	nameCluster(used, cluster)
 	for _, port := range fresh {
 		if by, ok := used[port]; ok {
 			return &host.PortInUse{Port: port, By: by}

@@ -49,7 +49,11 @@ func attach(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Ou
 		Alias:      alias.In(in.Fields),
 	})
 	if other := (*host.PortInUse)(nil); errors.As(err, &other) {
-		return nil, &lifecycle.Error{Code: api.PortInUse, Message: other.Error() + " on " + in.Machine, Wait: true}
+		code := api.PortInUse
+		if host.IsCluster(other.By) {
+			code = api.ClusterPort
+		}
+		return nil, &lifecycle.Error{Code: code, Message: other.Error() + " on " + in.Machine, Wait: true}
 	}
 	if missing := (*host.LinkMissing)(nil); errors.As(err, &missing) {
 		return nil, &lifecycle.Error{Code: api.LinkMissing, Message: missing.Error() + " on " + in.Machine, Wait: true}

@@ -3,6 +3,7 @@ package pod
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -136,6 +137,15 @@ func deriveListening(o, machine *lifecycle.Object, fields api.Fields) {
 	for port, by := range listening(machine, hostNumbers(o.Fields)) {
 		fields[api.Child("machine.listening", port)] = by
 	}
+}
+
+// Listeners returns who listens on the host ports of a pod's spec on a machine: programs, or parts of the cluster.
+func Listeners(f api.Fields, machine *lifecycle.Object) (list []string) {
+	by := listening(machine, hostNumbers(f))
+	for _, port := range slices.Sorted(maps.Keys(by)) {
+		list = append(list, by.String(port))
+	}
+	return list
 }
 
 // listening returns the programs that listen on these ports of a machine, by port.

@@ -2,7 +2,6 @@ package pod
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -45,15 +44,23 @@ func parseRun(s string) (first, count int) {
 	return int(a), int(b-a) + 1
 }
 
-// clusterPorts are the default ports of the peers and their tunnels.
-var clusterPorts = []int{7946, 7947, 51820}
+// ClusterUser returns the part of the cluster that has a port by default, or "". A machine may use other ports, or no tunnel.
+func ClusterUser(port int) string {
+	switch port {
+	case 7946, 7947:
+		return host.ByPeer
+	case 51820:
+		return host.ByTunnel
+	}
+	return ""
+}
 
-// rangePorts returns each port of a spec's ranges, except clusterPorts. They have no names.
+// rangePorts returns each port of a spec's ranges, except the cluster's default ports. They have no names.
 func rangePorts(f api.Fields) (list []host.HostPort) {
 	for _, s := range f.Strings(FieldPortRanges) {
 		r, _ := parsePortRange(s) // the spec has been validated
 		for i := range r.count {
-			if !slices.Contains(clusterPorts, r.host+i) {
+			if ClusterUser(r.host+i) == "" {
 				list = append(list, host.HostPort{Host: uint16(r.host + i), Pod: uint16(r.pod + i)})
 			}
 		}
