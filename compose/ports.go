@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -40,19 +41,59 @@ func (s *service) ports() {
 		}
 	}
 	s.refuseCrowding()
+	s.noteClusterPorts(all, inRange)
 }
 
-// publishRanges publishes the long runs of consecutive ports, and returns their mappings.
-func (s *service) publishRanges(all []types.ServicePortConfig) map[mapping]bool {
-	var list []mapping
+// noteClusterPorts reports the published ports that the cluster has by default. They are not refused, since a machine may
+// use other ports, or no tunnel.
+func (s *service) noteClusterPorts(all []types.ServicePortConfig, inRange map[mapping]bool) {
+	for _, m := range mappingsOf(all) {
+		if user := pod.ClusterUser(m.host); user != "" && inRange[m] {
+			s.note("the range of %s leaves out port %d, which is for %s", s.in.Name, m.host, user)
+		}
+	}
+	for _, p := range pod.HostPorts(s.out) { // ranges have none of the cluster's
+		if user := pod.ClusterUser(int(p.Host)); user != "" {
+			s.note("%s can't run on a machine where %s has port %d, as it does by default; publish another port, as in \"%d:%d\"",
+				s.in.Name, user, p.Host, p.Host+nearby, p.Pod)
+		}
+	}
+}
+
+// nearby leads from each of the cluster's ports to one that is not the cluster's.
+const nearby = 10
+
+// noteOtherProtocol reports a range that is published for one protocol only, since it takes the ports of both.
+func (s *service) noteOtherProtocol(all []types.ServicePortConfig, run []mapping) {
+	first, last := run[0].host, run[len(run)-1].host
+	count := map[string]int{} // of ports, by protocol
+	for _, p := range all {
+		if m, ok := mappingOf(p); ok && first <= m.host && m.host <= last {
+			count[cmp.Or(strings.ToLower(p.Protocol), "tcp")]++
+		}
+	}
+	for _, protocol := range []string{"tcp", "udp"} {
+		if count[protocol] < len(run) {
+			s.note("%s takes the ports %d-%d for %s, too: other computers won't reach a program that later listens on one of them",
+				s.in.Name, first, last, strings.ToUpper(protocol))
+		}
+	}
+}
+
+// mappingsOf returns the mappings of the ports in order, each once.
+func mappingsOf(all []types.ServicePortConfig) (list []mapping) {
 	for _, p := range all {
 		if m, ok := mappingOf(p); ok {
 			list = append(list, m)
 		}
 	}
 	slices.SortFunc(list, func(a, b mapping) int { return cmp.Or(a.host-b.host, a.target-b.target) })
-	list = slices.Compact(list) // TCP and UDP
+	return slices.Compact(list) // TCP and UDP
+}
 
+// publishRanges publishes the long runs of consecutive ports, and returns their mappings.
+func (s *service) publishRanges(all []types.ServicePortConfig) map[mapping]bool {
+	list := mappingsOf(all)
 	inRange, ranges := map[mapping]bool{}, []string{}
 	for len(list) > 0 {
 		first, n := list[0], 1
@@ -61,6 +102,7 @@ func (s *service) publishRanges(all []types.ServicePortConfig) map[mapping]bool 
 		}
 		if n >= minRange {
 			ranges = append(ranges, s.claimRange(list[:n], inRange))
+			s.noteOtherProtocol(all, list[:n])
 		}
 		list = list[n:]
 	}
