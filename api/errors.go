@@ -13,6 +13,7 @@ const (
 	AmbiguousRev        = "AmbiguousRev"
 	CertificateFailed   = "CertificateFailed"
 	ClockSkew           = "ClockSkew"
+	ClusterPort         = "ClusterPort"
 	Conflict            = "Conflict"
 	ContainerExited     = "ContainerExited"
 	DataDirCopied       = "DataDirCopied"
@@ -52,7 +53,6 @@ const (
 	Refused             = "Refused"
 	PoolExhausted       = "PoolExhausted"
 	PortInUse           = "PortInUse"
-	ClusterPort         = "ClusterPort"
 	RegistryUnreachable = "RegistryUnreachable"
 	RegistryUntrusted   = "RegistryUntrusted"
 	RequirementCycle    = "RequirementCycle"
@@ -111,6 +111,8 @@ var codes = []Code{
 	{BackupFailed, "A backup has failed or is late.", "Check the target and the secret, and then run `peer volume backup`."},
 	{CertificateFailed, "A site's certificate could not be ordered or renewed. An earlier one stays in use.", "Check that the machines reach the authority, and that every host of the site leads to them on port 80."},
 	{ClockSkew, "The machine's clock differs too much from the cluster's.", "Set the clock, or run a time service such as systemd-timesyncd."},
+	{ClusterPort, "The cluster's peer, tunnel or sites have a host port of the pod.",
+		"Choose another port in spec.containers.*.hostPorts, or in `ports` of a Compose file."},
 	{Conflict, "Two people changed the same field at the same time.", "Compare the values with `peer status`, and set the field again."},
 	{ContainerExited, "A container exited.", "Read its last lines with `peer logs --previous`."},
 	{DataDirCopied, "The data directory was copied from another machine, so that two peers would use the same key.", "Start with an empty data directory and join again."},
@@ -149,8 +151,6 @@ var codes = []Code{
 	{OverDiskLimit, "A container was killed because its files outside of mounts took more space than its limit.", "Raise resources.disk, or mount a volume where the program writes."},
 	{PoolExhausted, "A pool has no free address for a service.", "Add a prefix to the pool, or delete a service that uses one of its addresses."},
 	{PortInUse, "Another program on the machine already listens on a host port of the pod.", "Stop that program, or choose another port in spec.containers.*.hostPorts. The pod then starts automatically."},
-	{ClusterPort, "The cluster's peer, tunnel or sites have a host port of the pod.",
-		"Choose another port in spec.containers.*.hostPorts, or in `ports` of a Compose file."},
 	{RateLimited, "A registry or a certificate authority refuses requests for a while, because it got too many.",
 		"Wait: the step is retried when the server allows it. For images, a login or a mirror takes effect at once."},
 	{ReadinessFailed, "A container is running, but its readiness probe fails.", "Read the container's output with `peer logs`, and try the probe's port with `peer forward`."},

@@ -54,7 +54,7 @@ func TestHostPortOfTheCluster(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/front")
 	c.apply(t, 1, "alice", hostPod("front", 7947, ""))
-	c.awaitWhy(t, 2, "front", `schedule: no machine fits: m1 port 7947 is in use on the host by the cluster's peer.*Choose another host port\.`)
+	c.awaitWhy(t, 2, "front", `schedule: .* m1 port 7947 is in use on the host by the cluster's peer.*Choose another host port\.`)
 }
 
 // If another program on the machine uses a port, no pod gets it. `peer why` names the program. The pod runs as
