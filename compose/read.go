@@ -154,7 +154,7 @@ func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 		trial.separated = p.separated
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
 		s.convert()
-		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind depends on the selection
+		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
 	}
 	return keys
 }
@@ -166,7 +166,7 @@ func (p *conversion) convert(without []string) error {
 			return fmt.Errorf("there is no service %q%s", name, api.DidYouMean(name, p.source.ServiceNames()))
 		}
 	}
-	p.awaiting = awaitingIn(p.source.Services) // first, so that leaving a service out changes none that it waits for
+	p.awaiting = awaitingIn(p.source.AllServices()) // first, so that a service that is not selected changes none that it waits for
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
 	p.separated = isSeparated(p.source)

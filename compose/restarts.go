@@ -29,7 +29,7 @@ func (p *Project) noteRestarts(ctx context.Context, c Cluster) error {
 		}
 		if old != nil && !maps.Equal(api.Fields(old.GetFields()).Sub("spec.files"), p.Objects[key].Sub("spec.files")) {
 			p.note("%s has changed, so %s restart at the same time, unlike in Docker; to restart one after the other, "+
-				"give the file a new name, and apply with --without", key, strings.Join(users, ", "))
+				"rename the mounted file or directory, and apply with --without", key, strings.Join(users, ", "))
 		}
 	}
 	return nil

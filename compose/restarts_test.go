@@ -30,13 +30,15 @@ func TestPlanWarnsOfServicesThatRestartTogether(t *testing.T) {
 
 func TestLeavingAServiceOutChangesNoneThatItWaitsFor(t *testing.T) {
 	const services = `db: {image: db}, setup: {image: db},
-  web: {image: web, depends_on: {db: {condition: service_started}, setup: {condition: service_completed_successfully}}}`
-	whole, _ := cluster{}.plan(t, services, Options{})
-	part, _ := cluster{}.plan(t, services, Options{Without: []string{"web"}})
+  web: {image: web, profiles: [x], depends_on: {db: {condition: service_started}, setup: {condition: service_completed_successfully}}}`
+	whole, _ := cluster{}.plan(t, services, Options{Profiles: []string{"x"}})
 
-	for key, fields := range part.Objects {
-		if !IsInventory(key) && !maps.Equal(fields, whole.Objects[key]) {
-			t.Errorf("%s is %v, but with web %v", key, fields, whole.Objects[key])
+	for _, o := range []Options{{Profiles: []string{"x"}, Without: []string{"web"}}, {}} {
+		part, _ := cluster{}.plan(t, services, o)
+		for key, fields := range part.Objects {
+			if !IsInventory(key) && !maps.Equal(fields, whole.Objects[key]) {
+				t.Errorf("%+v: %s is %v, but with web %v", o, key, fields, whole.Objects[key])
+			}
 		}
 	}
 }
