@@ -28,6 +28,9 @@ func (w *writes) rejectTakeover(edits []Edit) *api.Error {
 			}
 			if owner, taken := owners[thing]; taken && owner != e.Key {
 				remedy := cmp.Or(w.c.engine.Builtin(e.Key.Kind).Sharing, "change or delete that first")
+				if o, ok := w.c.Cluster(nil).Object(owner); ok && o.Fields.Has(engine.FieldParent) {
+					remedy = "wait until the rollout of " + o.Fields.String(engine.FieldParent) + " is over"
+				}
 				return api.Errorf(api.AlreadyExists, "%s: %s belongs to %s; %s", e.Key, thing, owner, remedy)
 			}
 			owners[thing] = e.Key

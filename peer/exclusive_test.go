@@ -42,7 +42,7 @@ func TestAPortIsFreeOnceItsOldPodIsGone(t *testing.T) {
 
 	c.mustApply(1, strings.Replace(published("Deployment", "a", 8081), "network:", "require: {nowhere: x}, network:", 1))
 	c.run(5 * time.Second)
-	if a := c.apply(2, published("Deployment", "b", 8080)); a.Err == nil || !strings.Contains(a.Err.Message, "8080 belongs to pod/a/web-") {
+	if a := c.apply(2, published("Deployment", "b", 8080)); a.Err == nil || !strings.Contains(a.Err.Message, "rollout of deployment/a") {
 		t.Errorf("during the rollout: %v", a.Err)
 	}
 
