@@ -35,7 +35,7 @@ type PodState struct {
 
 // PodPlan returns a pod's plan. The pod sees a /128 and one next hop, fe80::1, for both families.
 // It shares no subnet, bridge or broadcast domain with other pods. The machine has one host route
-// per pod.
+// per pod. For the IPv4 side of a pod with an alias, see addAlias.
 //
 // Both ends have a permanent neighbour entry for each other. Neighbour discovery would work too,
 // but not at once: the kernel joins the solicited multicast group in a deferred job, and repeats a

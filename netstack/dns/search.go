@@ -69,7 +69,8 @@ func (z zone) findLocal(name, namespace string, q dns.Question) (f found, exists
 	return f, len(services) > 0
 }
 
-// hasSearchList reports whether the client is known to have the cluster's domains in its resolv.conf. A pod with an alias doesn't.
+// hasSearchList reports whether the client completes short names itself. A pod with an alias doesn't, and an incomplete copy may
+// lack such a pod.
 func (z zone) hasSearchList() bool {
 	unknown := !z.client.Address.IsValid() && !z.directory.Synced()
 	return !unknown && !z.client.Alias.IsValid()

@@ -25,7 +25,7 @@ func applyInside(inside, outside ends) error {
 }
 
 // wasApplied reports whether the pod's end has been set up for the addresses in its plan, and still has them. The machine's end is
-// set up last, so its routes tell. So do its neighbours, if somebody has removed the routes.
+// set up last, so its routes tell. If somebody has removed them, its neighbour entries tell.
 func wasApplied(inside, outside ends) (bool, error) {
 	if inside.fresh {
 		return false, nil
