@@ -51,27 +51,28 @@ func (n *Network) conntrack() (c conntrack, ok bool, err error) {
 }
 
 // sumConntrack adds up the columns "drop" and "early_drop" of the kernel's table. The table has a
-// line of names, then a line of hexadecimal numbers for each CPU.
+// line of names, then a line of hexadecimal numbers for each CPU. If two packets race for one entry,
+// the kernel counts the loser both as "insert_failed" and as "drop", although the table has room.
 func sumConntrack(table string) (dropped, evicted uint64, err error) {
 	lines := strings.Split(strings.TrimSpace(table), "\n")
 	names := strings.Fields(lines[0])
+	sums := map[string]uint64{"drop": 0, "early_drop": 0, "insert_failed": 0}
 	for _, line := range lines[1:] {
 		for i, field := range strings.Fields(line) {
-			if i >= len(names) || names[i] != "drop" && names[i] != "early_drop" {
+			if i >= len(names) {
+				break
+			}
+			if _, wanted := sums[names[i]]; !wanted {
 				continue
 			}
 			v, err := strconv.ParseUint(field, 16, 64)
 			if err != nil {
 				return 0, 0, fmt.Errorf("read column %s of %q: %w", names[i], line, err)
 			}
-			if names[i] == "drop" {
-				dropped += v
-			} else {
-				evicted += v
-			}
+			sums[names[i]] += v
 		}
 	}
-	return dropped, evicted, nil
+	return sums["drop"] - min(sums["drop"], sums["insert_failed"]), sums["early_drop"], nil
 }
 
 // String prints "conntrack 12 of 262144 connections, 0 packets dropped, 0 connections

@@ -31,6 +31,9 @@ func TestConntrackTable(t *testing.T) {
 	if err != nil || dropped != 11 || evicted != 18 {
 		t.Errorf("got %d dropped, %d evicted (%v), want 11 and 18", dropped, evicted, err)
 	}
+	if dropped, _, err := sumConntrack("insert_failed drop\n00000001 00000001\n"); err != nil || dropped != 0 {
+		t.Errorf("a race for one entry counts as %d packets dropped by a full table (%v)", dropped, err)
+	}
 	if _, _, err := sumConntrack("drop\nzz\n"); err == nil {
 		t.Error("nonsense was read")
 	}
