@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 
+	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -92,6 +93,9 @@ func imageLoadCommand(c *cli) *cobra.Command {
 				return fmt.Errorf("read the archive: %w", err)
 			}
 			got, err := client.Upload(cmd.Context(), c.peer().LoadImage, plain)
+			if errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, new(*connect.Error)) { // not a lost connection
+				return fmt.Errorf("the archive is incomplete; save or copy it again: %w", err)
+			}
 			if err != nil {
 				return err
 			}

@@ -120,7 +120,7 @@ func TestImageLoadSendsTheArchive(t *testing.T) {
 		t.Errorf("%d bytes of a gzipped archive arrived, want the %d that it holds", got.Len(), len(archive))
 	}
 	o = execute(t, f.serve(t), typed{args: []string{"image", "load", "-f", "-"}, in: bytes.NewReader(packed.Bytes()[:packed.Len()/2])})
-	o.wantErr(t, exitError, "unexpected EOF")
+	o.wantErr(t, exitError, "the archive is incomplete")
 
 	f.load = func(*connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 		return nil, connect.NewError(connect.CodeInvalidArgument, errors.New("this is no archive"))
