@@ -60,7 +60,7 @@ func (s *service) noteClusterPorts(all []types.ServicePortConfig, inRange map[ma
 	}
 }
 
-// nearby leads from each of the cluster's ports to one that is not the cluster's.
+// nearby is added to a port of the cluster to suggest another one.
 const nearby = 10
 
 // noteOtherProtocol reports a range that is published for one protocol only, since it takes the ports of both.

@@ -271,8 +271,8 @@ func (m *Membership) listConfig(w *wire) *memberlist.Config {
 	c.Keyring = m.keys.ring
 	c.ProbeInterval, c.ProbeTimeout = t.Probe, t.ProbeTimeout
 	c.SuspicionMult = t.SuspicionMult
-	// memberlist hesitates if nobody confirms a suspicion or answers a probe, in case this machine is the slow one. A
-	// machine that is cut off would notice that after half a minute. A wrong suspicion is harmless here: see verify.
+	// By default, memberlist waits longer if a suspicion is unconfirmed or its probes fail, in case this machine is slow. A
+	// machine that is cut off would then need half a minute to notice. A wrong suspicion is harmless here: see verify.
 	c.SuspicionMaxTimeoutMult, c.AwarenessMaxMultiplier = 1, 2
 	c.GossipInterval, c.PushPullInterval, c.TCPTimeout = t.Gossip, t.PushPull, t.Stream
 	// Messages are small; compressing each costs more time and memory than it saves.

@@ -245,7 +245,7 @@ const (
 	BySites  = "the cluster's sites"
 )
 
-// IsCluster reports whether the holder of a port is a part of the cluster, which nobody should stop for a pod's sake.
+// IsCluster reports whether the holder of a port is a part of the cluster. Remedies must not advise stopping it.
 func IsCluster(by string) bool { return by == ByPeer || by == ByTunnel || by == BySites }
 
 // Error names the port and the program.

@@ -46,7 +46,8 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.ulimits.*", Type: api.TypeString,
 		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit. The default of nofile is 1024:524288."},
 	{Path: "spec.host", Type: api.TypeStrings,
-		Doc: "What the containers share with their machine: network, pid, or both. With network, they use the machine's addresses and name servers, and the cluster's names and Allows don't apply."},
+		Doc: "The namespaces shared with the machine: network, pid, or both. " +
+			"With network, the containers use the machine's addresses and name servers, and the cluster's names and Allows don't apply."},
 	{Path: "spec.sysctls.*", Type: api.TypeString,
 		Doc: "The value of one setting. A setting of the network that you remove keeps its value until the pod moves."},
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
