@@ -15,6 +15,7 @@ import (
 type aliases struct {
 	within netip.Prefix // the range of new ones
 	stale  bool         // the directory has changed since the kernel got them
+	failed bool         // the kernel refused the last update
 }
 
 // machineAliases updates the range of aliases, and returns the members' aliases by their addresses.
@@ -46,7 +47,7 @@ func (f *Follower) translate() error {
 	}
 
 	err := f.cfg.SetAliases(f.directory.Aliases(), f.aliases.within)
-	f.aliases.stale = err != nil
+	f.aliases.stale, f.aliases.failed = err != nil, err != nil
 	return err
 }
 

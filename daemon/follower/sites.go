@@ -127,7 +127,7 @@ func (f *Follower) sitesState() string {
 func (f *Follower) Health() (services string, sites site.Report) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.inStep {
+	if !f.inStep || f.aliases.failed {
 		services = "the kernel's tables are not up to date"
 	}
 	return services, f.sites.Report()
