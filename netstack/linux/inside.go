@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/vishvananda/netlink"
+
 	"starling.dev/starling/netstack"
 )
 
@@ -21,27 +23,48 @@ func applyInside(inside, outside ends) error {
 	if err := inside.applyLinks(); err != nil {
 		return err
 	}
-	return errors.Join(inside.syncNeighbours(), inside.updateMTUs())
+	return errors.Join(inside.restoreAddresses(), inside.syncNeighbours(), inside.updateMTUs())
 }
 
-// wasApplied reports whether the pod's end has been set up for the addresses in its plan, and still has them. The machine's end is
+// wasApplied reports whether the pod's end has been set up for the addresses in its plan. The machine's end is
 // set up last, so its routes tell. If somebody has removed them, its neighbour entries tell.
 func wasApplied(inside, outside ends) (bool, error) {
 	if inside.fresh {
 		return false, nil
 	}
 
-	_, names, _ := inside.indexes()
-	addresses, err1 := inside.space.addresses(inside.link, names)
 	index, names, _ := outside.indexes()
-	routes, err2 := outside.space.ourRoutes(index, names)
-	neighbours, err3 := outside.space.neighbours(index, outside.link.Attrs().Name)
+	routes, err1 := outside.space.ourRoutes(index, names)
+	neighbours, err2 := outside.space.neighbours(index, outside.link.Attrs().Name)
+	return sameElements(routes, outside.plan.Routes) || sameElements(neighbours, outside.plan.Neighbours), errors.Join(err1, err2)
+}
 
-	lacks := func(want netstack.Address) bool {
-		return !slices.ContainsFunc(addresses, func(a netstack.Address) bool { return a.Prefix.Addr() == want.Prefix.Addr() })
+// restoreAddresses adds the plan's missing addresses. Routes go with an address, so it then adds those of the plan to destinations
+// that have none left. It replaces no route.
+func (e ends) restoreAddresses() error {
+	_, names, byName := e.indexes()
+	addresses, err := e.space.addresses(e.link, names)
+	if err != nil {
+		return err
 	}
-	same := sameElements(routes, outside.plan.Routes) || sameElements(neighbours, outside.plan.Neighbours)
-	return same && !slices.ContainsFunc(inside.plan.Addresses, lacks), errors.Join(err1, err2, err3)
+	missing := slices.DeleteFunc(slices.Clone(e.plan.Addresses), func(want netstack.Address) bool {
+		return slices.ContainsFunc(addresses, func(a netstack.Address) bool { return a.Prefix.Addr() == want.Prefix.Addr() })
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	if err := e.space.syncAddresses(nil, missing, nil, byName); err != nil {
+		return err
+	}
+
+	routes, err := e.space.listRoutes(&netlink.Route{}, 0, names)
+	if err != nil {
+		return err
+	}
+	unrouted := slices.DeleteFunc(slices.Clone(e.plan.Routes), func(want netstack.Route) bool {
+		return slices.ContainsFunc(routes, func(r netstack.Route) bool { return r.Prefix == want.Prefix })
+	})
+	return e.space.syncRoutes(nil, unrouted, byName)
 }
 
 func sameElements[T comparable](a, b []T) bool {

@@ -106,6 +106,20 @@ func TestAPodKeepsItsOwnRoutesAndAddresses(t *testing.T) {
 	}
 }
 
+// Some VPN clients remove the IPv6 address. Its repair must not take the IPv4 traffic out of the tunnel.
+func TestRepairOfAnAddressReplacesNoRoute(t *testing.T) {
+	w, client, _ := aliased(t)
+	w.ShIn(client.Space, "ip tuntap add tun0 mode tun; ip link set tun0 up; ip route replace default dev tun0")
+	const look = "ip route; ip -6 route show proto 83; ip -br address show eth0 scope global"
+	before := shell(t, client.Space, look)
+
+	w.ShIn(client.Space, "ip -6 address flush dev eth0 scope global; ip -6 route flush proto 83")
+	w.SetAliases("172.16.7.1", "172.16.200.2")
+	if now := shell(t, client.Space, look); now != before {
+		t.Errorf("repaired:\n%s\nbefore:\n%s", now, before)
+	}
+}
+
 // observe prints the state of the machine's and the pod's network, without indexes and lifetimes.
 func observe(t *testing.T, m *machine, p pod) string {
 	const look = `ip -o link | awk '{ sub(/@.*/, "", $2); match($0, /link.ether [^ ]*/); print $2, $5, ($3 ~ /[<,]UP[,>]/), substr($0, RSTART, RLENGTH) }'

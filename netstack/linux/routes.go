@@ -20,6 +20,11 @@ func (s *space) ourRoutes(index int, names map[int]*netlink.LinkAttrs) ([]netsta
 	if index != 0 {
 		mask |= netlink.RT_FILTER_OIF
 	}
+	return s.listRoutes(filter, mask, names)
+}
+
+// listRoutes returns the routes of the main table that equal filter in the fields of mask.
+func (s *space) listRoutes(filter *netlink.Route, mask uint64, names map[int]*netlink.LinkAttrs) ([]netstack.Route, error) {
 	var have []netstack.Route
 	for _, family := range []int{netlink.FAMILY_V6, netlink.FAMILY_V4} {
 		list, err := s.nl.RouteListFiltered(family, filter, mask)
