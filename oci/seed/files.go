@@ -166,11 +166,15 @@ func (v volume) copyFiles(from source) error {
 }
 
 // blocksDirectory reports whether a container has written a file where a directory belongs, or has changed the link that was
-// copied there. A link that a container has put in the place of a directory is followed.
+// copied there. A link that a container has put in the place of a directory is followed only to a directory of the volume.
 func (v volume) blocksDirectory(name, copied string) bool {
 	info, err := v.Lstat(name)
-	if err != nil || info.IsDir() || (info.Mode().Type() == fs.ModeSymlink && copied == "") {
+	if err != nil || info.IsDir() {
 		return false
+	}
+	if info.Mode().Type() == fs.ModeSymlink && copied == "" {
+		target, err := v.Stat(name)
+		return err != nil || !target.IsDir()
 	}
 	return !v.isReplaceable(name, copied)
 }
@@ -221,7 +225,7 @@ func (v volume) update(name string, e entry, copied string, aside bool) error {
 	case sameContent(e.digest(), copied):
 		return nil
 	default:
-		if err := v.MkdirAll(path.Dir(target), 0o755); err != nil {
+		if err := cmp.Or(v.forceDirectory(path.Dir(target)), v.RemoveAll(target)); err != nil {
 			return err
 		}
 	}
@@ -235,4 +239,19 @@ func (v volume) update(name string, e entry, copied string, aside bool) error {
 		return err
 	}
 	return v.Rename(temporary, target)
+}
+
+// forceDirectory creates a directory of ours with its parents. It removes the files and links in their places.
+func (v volume) forceDirectory(name string) error {
+	if name == "." {
+		return nil
+	}
+	if err := v.forceDirectory(path.Dir(name)); err != nil {
+		return err
+	}
+
+	if info, err := v.Lstat(name); err == nil && info.IsDir() {
+		return nil
+	}
+	return cmp.Or(v.RemoveAll(name), v.Mkdir(name, 0o755))
 }

@@ -58,12 +58,20 @@ func TestOnlyChangedFilesAreCopiedAgain(t *testing.T) {
 	fills(t, m, "", map[string]string{"same": "own", "sub/edited": "2", "gone": "", "adopted": "own"})
 }
 
+// A container's links neither lead Fill out of the volume nor make it fail, which would keep the container from starting.
 func TestLinksDoNotLeadOutside(t *testing.T) {
-	m, outside := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"sub/a": "1"})}, t.TempDir()
-	os.Symlink(outside, m.Source+"/sub")
-	err := Fill(m, "", os.Getuid(), os.Getgid())
-	if written, _ := os.ReadDir(outside); err == nil || len(written) > 0 {
-		t.Errorf("Fill wrote %v: %v", written, err)
+	outside := t.TempDir()
+	for _, target := range []string{outside, "../..", "missing", "sub"} {
+		m := host.Mount{Source: t.TempDir(), Files: put(t, t.TempDir(), map[string]string{"sub/a": "1"})}
+		os.Symlink(target, m.Source+"/sub")
+		os.Symlink(target, filepath.Join(m.Source, incoming))
+		fills(t, m, "", map[string]string{incoming + "/sub/a": "1"})
+		if now, _ := os.Readlink(m.Source + "/sub"); now != target {
+			t.Errorf("the link to %s now leads to %q", target, now)
+		}
+	}
+	if written, _ := os.ReadDir(outside); len(written) > 0 {
+		t.Errorf("Fill wrote %v", written)
 	}
 }
 
