@@ -8,8 +8,10 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
+	"unicode/utf8"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -32,10 +34,10 @@ func execCommand(c *cli) *cobra.Command {
 			if start.Key, err = c.onePod(cmd.Context(), args[:1], &start.Container); err != nil {
 				return err
 			}
+			start.Args = args[1:]
 			if err := c.completeExec(cmd.Context(), start); err != nil {
 				return err
 			}
-			start.Args = args[1:]
 			return c.exec(cmd.Context(), start, stdin || start.GetTty())
 		},
 	}
@@ -67,6 +69,11 @@ func (c *cli) completeExec(ctx context.Context, start *apiv1.ExecStart) error {
 		}
 	}
 	start.Env = env
+
+	texts := slices.Concat(start.GetArgs(), env, []string{start.GetUser(), start.GetWorkdir()})
+	if slices.ContainsFunc(texts, func(text string) bool { return !utf8.ValidString(text) }) {
+		return errors.New("the command, its variables, its user and its directory must be UTF-8; pass other bytes on the standard input, with -i")
+	}
 
 	if start.GetUser() == "" && start.GetWorkdir() == "" && len(env) == 0 {
 		return nil
