@@ -18,7 +18,7 @@ func (d *Daemon) buildNames(context.Context) (err error) {
 	forwarder := dns.NewForwarder(own, append([]string{filepath.Join(d.cfg.Data, resolvers)}, dns.MachineFiles()...)...)
 	d.names, err = dns.New(dns.Config{
 		Address: own, Cluster: d.facts.cluster, NAT64: clat.DefaultPrefix, Directory: d.follower.Directory(),
-		Upstream: forwarder.Ask, Search: forwarder.Search,
+		Upstream: forwarder.Ask, Search: forwarder.Search, PodNamespace: d.network.NamespacePath,
 		Translated: func(mode string) bool { return mode == host.IPv4CLAT },
 		Log:        d.cfg.Logger.With("part", "names"),
 	})

@@ -118,7 +118,8 @@ var podFields = []api.Field{
 		Doc: "Whether the pod has an IPv4 alias: an address of its own that means the same in all pods with an alias. " +
 			"It finds them, and their services, under such addresses."},
 	{Path: "spec.network.nameservers", Type: api.TypeStrings, Computed: "those of the machine",
-		Doc: "The addresses of the name servers that the machine asks for this pod about names outside of the cluster. Their answers are not cached."},
+		Doc: "The addresses of the name servers that the machine asks for this pod about names outside of the cluster. " +
+			"Their answers are not cached. If they are pods, or this pod has an alias, the queries leave from its own network."},
 	{Path: "spec.network.publish", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether all other machines forward the pod's host ports to it while it is ready, unless they use these ports themselves."},
 	{Path: FieldPortRanges, Type: api.TypeStrings, Since: features.Docker,

@@ -199,7 +199,7 @@ func (s *Server) forward(ctx context.Context, client netip.Addr, q *dns.Msg) (*d
 	upstream := s.cfg.Upstream
 	o, _ := s.cfg.Directory.Owner(client)
 	if o.Pod != nil && len(o.Pod.Nameservers) > 0 {
-		upstream = s.own.at(o.Pod.Nameservers, s.cfg.Port)
+		upstream = s.own.at(o.Pod.Nameservers, s.cfg.Port, s.dialerOf(*o.Pod))
 	}
 	if o.Pod != nil && s.cfg.Translated(o.Pod.IPv4) {
 		return s.dns64.Resolve(ctx, q, dns64.Upstream(upstream))

@@ -22,16 +22,16 @@ type resolvers struct {
 }
 
 // ask returns the first answer that is no failure.
-func (r *resolvers) ask(ctx context.Context, q *dns.Msg, servers []string) (*dns.Msg, error) {
+func (r *resolvers) ask(ctx context.Context, q *dns.Msg, servers []string, dial dialer) (*dns.Msg, error) {
 	order, due := r.plan(servers)
 	for _, server := range due {
-		go r.probe(context.WithoutCancel(ctx), q.Copy(), server)
+		go r.probe(context.WithoutCancel(ctx), q.Copy(), server, dial)
 	}
 
 	var errs []error
 	var missed []string
 	for _, server := range order {
-		m, err := exchange(ctx, q, server)
+		m, err := exchange(ctx, q, server, dial)
 		switch {
 		case err != nil:
 			errs, missed = append(errs, err), append(missed, server)
@@ -67,8 +67,8 @@ func (r *resolvers) plan(servers []string) (order, due []string) {
 }
 
 // probe ends within [oneServer].
-func (r *resolvers) probe(ctx context.Context, q *dns.Msg, server string) {
-	if _, err := exchange(ctx, q, server); err == nil {
+func (r *resolvers) probe(ctx context.Context, q *dns.Msg, server string, dial dialer) {
+	if _, err := exchange(ctx, q, server, dial); err == nil {
 		r.note(server, nil)
 	}
 }

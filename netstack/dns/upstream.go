@@ -59,7 +59,7 @@ func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := f.asked.ask(ctx, q, servers)
+	m, err := f.asked.ask(ctx, q, servers, fromMachine)
 	if err == nil {
 		f.cache.put(q, m)
 	}
@@ -67,23 +67,28 @@ func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 }
 
 // at returns an Upstream without a cache for the resolvers at some addresses.
-func (r *resolvers) at(addresses []string, port uint16) Upstream {
+func (r *resolvers) at(addresses []string, port uint16, dial dialer) Upstream {
 	var servers []string
 	for _, a := range addresses {
 		servers = append(servers, net.JoinHostPort(a, fmt.Sprint(port)))
 	}
-	return func(ctx context.Context, q *dns.Msg) (*dns.Msg, error) { return r.ask(ctx, q, servers) }
+	return func(ctx context.Context, q *dns.Msg) (*dns.Msg, error) { return r.ask(ctx, q, servers, dial) }
 }
 
 // exchange asks one resolver, and repeats the query over TCP if the answer is truncated.
-func exchange(ctx context.Context, q *dns.Msg, server string) (*dns.Msg, error) {
+func exchange(ctx context.Context, q *dns.Msg, server string, dial dialer) (*dns.Msg, error) {
 	ctx, cancel := context.WithTimeout(ctx, oneServer)
 	defer cancel()
 	out := q.Copy()
 	out.Id = dns.Id()
 	for _, network := range []string{"udp", "tcp"} {
+		conn, err := dial(ctx, network, server)
+		if err != nil {
+			return nil, fmt.Errorf("ask %s: %w", server, err)
+		}
 		c := &dns.Client{Net: network, UDPSize: datagram, Timeout: oneServer}
-		m, _, err := c.ExchangeContext(ctx, out, server)
+		m, _, err := c.ExchangeWithConnContext(ctx, out, &dns.Conn{Conn: conn})
+		conn.Close()
 		if err != nil {
 			return nil, fmt.Errorf("ask %s: %w", server, err)
 		}

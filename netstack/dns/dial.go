@@ -1,0 +1,43 @@
+package dns
+
+import (
+	"context"
+	"net"
+	"net/netip"
+
+	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/service"
+)
+
+// dialer opens a connection to a resolver.
+type dialer func(ctx context.Context, network, address string) (net.Conn, error)
+
+func fromMachine(ctx context.Context, network, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+// dialerOf returns the dialer for the name servers that a pod names.
+func (s *Server) dialerOf(p service.Pod) dialer {
+	return func(ctx context.Context, network, address string) (conn net.Conn, err error) {
+		server, _ := netip.ParseAddrPort(address)
+		if s.cfg.PodNamespace == nil || !s.asksItself(p, server.Addr().Unmap()) {
+			return fromMachine(ctx, network, address)
+		}
+
+		err = linux.In(s.cfg.PodNamespace(p.ID), func() error {
+			conn, err = new(net.Dialer).DialContext(ctx, network, address)
+			return err
+		})
+		return conn, err
+	}
+}
+
+// asksItself reports whether a pod's queries to a server leave from its own network, so that Allows and its routes apply.
+// That is so for servers in the cluster, and for a pod with an alias, as in Docker. Other pods may have no IPv4.
+func (s *Server) asksItself(p service.Pod, server netip.Addr) bool {
+	if server.IsLoopback() || server.IsLinkLocalUnicast() {
+		return false
+	}
+	owner, known := s.cfg.Directory.Owner(server)
+	return p.Alias.IsValid() || s.cfg.Cluster.Contains(server) || known && owner.Machine == ""
+}
