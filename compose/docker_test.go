@@ -30,6 +30,13 @@ func converts(t *testing.T, services string, want map[string]string) *Project {
 	return p
 }
 
+// onNetwork returns a service with a published port, on a network with some settings.
+func onNetwork(settings string) string {
+	return "a: {image: a, networks: [n], ports: ['9090:80', '0.0.0.0:9091:81']}}\nnetworks: {n: {" + settings + "}"
+}
+
+func onBridge(option string) string { return onNetwork("driver_opts: {" + bridgeOption + option + "}") }
+
 func TestSettingsThatIsolateAreRefusedWithoutACounterpart(t *testing.T) {
 	for services, want := range map[string]string{
 		`a: {image: a, network_mode: "container:vpn"}`:                             "a.network_mode: container:vpn has no counterpart",
@@ -39,6 +46,14 @@ func TestSettingsThatIsolateAreRefusedWithoutACounterpart(t *testing.T) {
 		`a: {image: a, userns_mode: auto}`:                                         "a.userns_mode: auto has no",
 		`a: {image: a, sysctls: {net.ipv6.conf.all.disable_ipv6: 1}}`:              "without this protection",
 		"a: {image: a, networks: [n]}}\nnetworks: {n: {internal: true}":            "n is internal",
+		onNetwork(`driver: "null"`):                                                "write `network_mode: none`",
+		onNetwork(`external: true, name: none`):                                    "write `network_mode: none`",
+		onNetwork(`driver_opts: {encrypted: ""}`):                                  "n is encrypted",
+		onBridge(`enable_icc: "0"`):                                                "keeps its own members apart",
+		onBridge(`enable_ip_masquerade: "false"`):                                  "without this protection",
+		onBridge(`inhibit_ipv4: "true"`):                                           "without this protection",
+		onBridge(`gateway_mode_ipv4: isolated`):                                    "without this protection",
+		`a: {image: a, extra_hosts: {b: "fe80::1%x\n192.0.2.1 c"}}`:                "is neither an IP address",
 		`a: {image: a, deploy: {placement: {constraints: ["node.role==worker"]}}}`: "node.role==worker has no",
 	} {
 		if _, err := read(t, services, Options{}); err == nil || !strings.Contains(err.Error(), want) {

@@ -85,10 +85,6 @@ func (s *service) publish(p types.ServicePortConfig) {
 	first, _, _ := strings.Cut(p.Published, "-") // any port of a range will do
 	port, _ := strconv.Atoi(first)
 	owner := fmt.Sprintf("port %d of %s", p.Target, s.in.Name)
-	if !onAllAddresses(p) {
-		s.omit("ports", "port %d can't be open on %s alone, so it is not published; use `peer forward`", p.Target, p.HostIP)
-		return
-	}
 	if s.out.Has(at) {
 		if port != 0 && s.out[at] != api.Int(port) {
 			s.omit("ports", "port %d is published as %s only, not as %d", p.Target, s.out[at], port)

@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,16 +23,16 @@ type mapping struct{ host, target int }
 // mappingOf returns a port's mapping. ok is false unless the port has one number, on all addresses.
 func mappingOf(p types.ServicePortConfig) (m mapping, ok bool) {
 	host, err := strconv.Atoi(p.Published)
-	return mapping{host, int(p.Target)}, err == nil && host > 0 && onAllAddresses(p)
+	return mapping{host, int(p.Target)}, err == nil && host > 0 && isAllAddresses(p.HostIP)
 }
 
-func onAllAddresses(p types.ServicePortConfig) bool {
-	return slices.Contains([]string{"", "0.0.0.0", "::"}, p.HostIP)
+func isAllAddresses(address string) bool {
+	return slices.Contains([]string{"", "0.0.0.0", "::"}, address)
 }
 
 // ports converts `ports`. The loader has split ranges into single ports, of which a spec can't hold thousands.
 func (s *service) ports() {
-	all := take(&s.in.Ports)
+	all := s.publishable(take(&s.in.Ports))
 	inRange := s.publishRanges(all)
 	for _, p := range all {
 		if m, ok := mappingOf(p); ok && inRange[m] {
@@ -42,6 +43,68 @@ func (s *service) ports() {
 	}
 	s.refuseCrowding()
 	s.noteClusterPorts(all, inRange)
+}
+
+// maxChosen is the number of ports for which numbers are chosen. A spec can't hold that many.
+const maxChosen = 1000
+
+// publishable returns the ports that can be published, and omits or refuses the others.
+func (s *service) publishable(all []types.ServicePortConfig) (list []types.ServicePortConfig) {
+	bound, chosen := s.boundTo(), 0
+	private, sctp := map[string][]int{}, []int(nil) // private holds ports by the address that they are bound to
+	for _, p := range all {
+		switch address := cmp.Or(p.HostIP, bound); {
+		case !isPublished(p.Published):
+			s.refuse("ports", "published: %q is neither a port nor a range such as 8000-8010", p.Published)
+		case strings.EqualFold(p.Protocol, "sctp"):
+			sctp = append(sctp, int(p.Target))
+		case !isAllAddresses(address):
+			private[address] = append(private[address], int(p.Target))
+		default:
+			list = append(list, p)
+			if p.Published == "" || p.Published == "0" {
+				chosen++
+			}
+		}
+	}
+
+	for _, address := range slices.Sorted(maps.Keys(private)) {
+		s.omitPrivate(address, private[address])
+	}
+	if len(sctp) > 0 {
+		s.omit("ports", "only TCP and UDP can be published, not SCTP, as for port %d", slices.Min(sctp))
+	}
+	if chosen > maxChosen {
+		s.refuse("ports", "%d ports have no number on the machines; name both sides of a long range, as in \"10000-12000:10000-12000\"", chosen)
+		return nil
+	}
+	return list
+}
+
+// isPublished reports whether a text is empty, a port or a range of ports.
+func isPublished(text string) bool {
+	first, last, isRange := strings.Cut(cmp.Or(text, "0"), "-")
+	if !isRange {
+		last = first
+	}
+	from, err1 := strconv.ParseUint(first, 10, 16)
+	to, err2 := strconv.ParseUint(last, 10, 16)
+	return err1 == nil && err2 == nil && from <= to
+}
+
+// omitPrivate omits the ports that are bound to one address. They keep their names, except in long runs.
+func (s *service) omitPrivate(address string, ports []int) {
+	slices.Sort(ports)
+	for ports = slices.Compact(ports); len(ports) > 0; {
+		n := rangeLength(ports)
+		s.listen(ports[0])
+		if n == 1 {
+			s.omit("ports", "port %d can't be open on %s alone, so it is not published; use `peer forward`", ports[0], address)
+		} else {
+			s.omit("ports", "ports %d-%d can't be open on %s alone, so they are not published", ports[0], ports[n-1], address)
+		}
+		ports = ports[n:]
+	}
 }
 
 // noteClusterPorts reports the published ports that the cluster has by default. They are not refused, since a machine may

@@ -3,6 +3,8 @@ package compose
 import (
 	"strings"
 	"testing"
+
+	"starling.dev/starling/api"
 )
 
 func TestLongRunsOfPortsBecomeRanges(t *testing.T) {
@@ -44,4 +46,33 @@ func TestPortsThatCannotWorkAreRefused(t *testing.T) {
 		}
 	}
 	converts(t, `a: {image: a, ports: ["8080:80"], volumes: [/cache], deploy: {replicas: 2}}`, nil)
+}
+
+func TestMalformedPortsAreRefused(t *testing.T) {
+	for port, want := range map[string]string{
+		`"10000-12000"`:                     "name both sides of a long range",
+		`{target: 80, published: abc}`:      "neither a port nor a range",
+		`{target: 80, published: 9000-100}`: "neither a port nor a range",
+	} {
+		if _, err := read(t, "a: {image: a, ports: ["+port+"]}", Options{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", port, err, want)
+		}
+	}
+}
+
+func TestPortsThatAreNotForEverybodyStayClosed(t *testing.T) {
+	for _, tt := range []struct{ services, p81, omitted string }{
+		{onBridge("host_binding_ipv4: 127.0.0.1"), "9091", "port 80 can't be open on 127.0.0.1 alone"},
+		{`a: {image: a, ports: ["127.0.0.1:80-3000:80-3000"]}`, "", "ports 80-3000 can't be open on 127.0.0.1 alone"},
+		{`a: {image: a, ports: ["80:80/sctp"]}`, "", "not SCTP"},
+	} {
+		p, err := read(t, tt.services, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}]
+		if f.Has(app+"hostPorts.p80") || f[app+"hostPorts.p81"] != tt.p81 || len(p.Omitted) != 1 || !strings.Contains(p.Omitted[0], tt.omitted) {
+			t.Errorf("%s: publishes %v, and leaves out %q", tt.services, f.Sub(app+"hostPorts"), p.Omitted)
+		}
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -49,11 +51,11 @@ func (s *service) separation() {
 
 	for _, name := range own {
 		n := s.source.Networks[name]
+		s.refuseIsolatedNetwork(name, n)
+		n.DriverOpts = maps.Clone(n.DriverOpts)
+		delete(n.DriverOpts, defaultBinding)
 		if take(&n.External) {
 			s.note("networks.%s is external; services of other projects have names of the form SERVICE.PROJECT", name)
-		}
-		if n.DriverOpts["com.docker.network.bridge.enable_icc"] == "false" {
-			s.refuse("networks", "%s keeps its own members apart, which has no counterpart; give each a network of its own", name)
 		}
 		n.Name, n.Attachable, n.EnableIPv6, n.Internal = "", false, nil, false
 		accept(&n.Driver, "bridge", "overlay")
@@ -73,6 +75,43 @@ func (s *service) separation() {
 		s.admitClients(s.hostOf(written).Name)
 		s.note("the networks keep services apart, so they become Allows; a connection to or from another project needs one, too")
 	}
+}
+
+// Options of Docker's bridges.
+const (
+	bridgeOption   = "com.docker.network.bridge."
+	defaultBinding = bridgeOption + "host_binding_ipv4" // the address of published ports that name none
+)
+
+// refuseIsolatedNetwork refuses the drivers and options by which a network protects its members.
+func (s *service) refuseIsolatedNetwork(name string, n types.NetworkConfig) {
+	if n.Driver == "null" || bool(n.External) && n.Name == "none" {
+		s.refuse("networks", "%s is no network at all; write `network_mode: none`", name)
+	}
+
+	for _, option := range slices.Sorted(maps.Keys(n.DriverOpts)) {
+		text := n.DriverOpts[option]
+		on, _ := strconv.ParseBool(text)
+		switch short := strings.TrimPrefix(option, bridgeOption); {
+		case short == "enable_icc" && !on:
+			s.refuse("networks", "%s keeps its own members apart, which has no counterpart; give each a network of its own", name)
+		case short == "encrypted":
+			s.refuse("networks", "%s is encrypted, which only the cluster's WireGuard tunnels are; if they are on, remove the option", name)
+		case short == "enable_ip_masquerade" && !on, short == "inhibit_ipv4" && on,
+			strings.HasPrefix(short, "gateway_mode_") && !strings.HasPrefix(text, "nat"):
+			s.refuse("networks", "%s has %s: %s, which has no counterpart here; %s", name, short, text, withoutIsolation)
+		}
+	}
+}
+
+// boundTo returns the address to which a network of the service binds published ports, or "" for all addresses.
+func (s *service) boundTo() string {
+	for _, name := range networksOf(s.source.AllServices()[s.in.Name]) {
+		if address := s.source.Networks[name].DriverOpts[defaultBinding]; !isAllAddresses(address) {
+			return address
+		}
+	}
+	return ""
 }
 
 // admitClients opens the ports that are published, or that a site leads to, to everyone. owner is the service with the pod.

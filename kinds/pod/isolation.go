@@ -95,6 +95,12 @@ func shares(f api.Fields, namespace string) bool {
 	return slices.Contains(f.Strings("spec.host"), namespace)
 }
 
+// isAddress reports whether a text is an IP address that can stand in a line of /etc/hosts. The parser takes any text as a zone.
+func isAddress(text string) bool {
+	_, err := netip.ParseAddr(text)
+	return err == nil && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r == '#' })
+}
+
 // hostRules checks the pod's names, and what it shares with its machine.
 func hostRules(f api.Fields, add api.Report) {
 	for _, name := range f.Strings("spec.host") {
@@ -108,13 +114,13 @@ func hostRules(f api.Fields, add api.Report) {
 	for _, name := range f.Keys("spec.extraHosts") {
 		at := api.Child("spec.extraHosts", name)
 		for _, address := range f.Strings(at) {
-			if _, err := netip.ParseAddr(address); err != nil && address != "machine" {
+			if !isAddress(address) && address != "machine" {
 				add(at, "%q is neither an IP address nor the word machine", address)
 			}
 		}
 	}
 	for _, address := range f.Strings("spec.network.nameservers") {
-		if _, err := netip.ParseAddr(address); err != nil {
+		if !isAddress(address) {
 			add("spec.network.nameservers", "%q is not an IP address", address)
 		}
 	}
