@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
+	"syscall"
 	"testing"
 	"time"
 
@@ -67,9 +68,44 @@ func TestOnlyListenersOnAllOfIPv4AreRelayed(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", at, got, want)
 		}
 	}
+	t.Run("a client uses its port again", func(t *testing.T) {
+		linuxtest.Check(t, linux.Within(fd, func() error { return reusePort(t) }))
+	})
 	t.Run("a stuck program costs little", func(t *testing.T) {
 		linuxtest.Check(t, linux.Within(fd, func() error { return overload(t) }))
 	})
+}
+
+// reusePort connects several times from one port to a program that closes first, so the relay's socket stays in TIME-WAIT.
+func reusePort(t *testing.T) error {
+	l, err := net.Listen("tcp4", "0.0.0.0:85")
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			fmt.Fprint(c, "bye")
+			c.Close()
+		}
+	}()
+
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{Port: 20001}, Timeout: 5 * time.Second}
+	dialer.Control = func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) })
+	}
+	for i := range 3 {
+		c, err := dialer.Dial("tcp", "[fd00::1]:85")
+		if err != nil {
+			return fmt.Errorf("connection %d: %w", i+1, err)
+		}
+		c.SetDeadline(time.Now().Add(5 * time.Second))
+		if got, err := io.ReadAll(c); string(got) != "bye" {
+			t.Errorf("connection %d got %q, %v", i+1, got, err)
+		}
+		c.Close()
+	}
+	return nil
 }
 
 // overload sends data and connections to a program that accepts none.

@@ -91,8 +91,8 @@ const next, drop = -1, 2
 func word(b ...byte) int64 { return int64(int32(binary.NativeEndian.Uint32(b))) }
 
 // begin copies the headers, and ends the program unless the packet is UDP or opens a TCP connection. The IP header has
-// the size, and its protocol at the offset. R6 gets the packet and R8 the protocol.
-func begin(size int32, offset int16) asm.Instructions {
+// the size, its protocol at the offset, and its addresses from source on. R6 gets the packet and R8 the protocol.
+func begin(size int32, offset int16, source int32) asm.Instructions {
 	const ethernet, syn, ack = 14, 0x02, 0x10
 	read := func(n int32) asm.Instructions {
 		return asm.Instructions{
@@ -104,9 +104,22 @@ func begin(size int32, offset int16) asm.Instructions {
 		asm.LoadMem(asm.R8, asm.RFP, headers+offset, asm.Byte), asm.JEq.Imm(asm.R8, unix.IPPROTO_UDP, "begun"), asm.JNE.Imm(asm.R8, unix.IPPROTO_TCP, "end"),
 	}, read(size+16), asm.Instructions{
 		asm.LoadMem(asm.R0, asm.RFP, headers+int16(size)+13, asm.Byte), asm.And.Imm(asm.R0, syn|ack), asm.JNE.Imm(asm.R0, syn, "end"),
+	}, endIfKnown(headers+source, size-source+4), asm.Instructions{
 		// Without the client's port, a tuple matches only listeners.
 		asm.StoreImm(asm.RFP, headers+int16(size), 0, asm.Half),
 		asm.Mov.Imm(asm.R0, 0).WithSymbol("begun"),
+	})
+}
+
+// endIfKnown ends the program if a TCP connection with the tuple exists, usually in TIME-WAIT. The kernel would drop the SYN at
+// the relay's listener for as long as it does. The old socket answers instead; the client resets it, and repeats its SYN.
+func endIfKnown(tuple, size int32) asm.Instructions {
+	const state = 72 // in struct bpf_sock
+	return slices.Concat(lookUpArguments(tuple, size), asm.Instructions{
+		asm.FnSkcLookupTcp.Call(), asm.JEq.Imm(asm.R0, 0, "unknown"),
+		asm.LoadMem(asm.R7, asm.R0, state, asm.Word), asm.Mov.Reg(asm.R1, asm.R0), asm.FnSkRelease.Call(),
+		asm.JNE.Imm(asm.R7, unix.BPF_TCP_LISTEN, "end"),
+		asm.Mov.Imm(asm.R0, 0).WithSymbol("unknown"),
 	})
 }
 
@@ -114,7 +127,7 @@ func begin(size int32, offset int16) asm.Instructions {
 // itself would answer.
 func outgoing() asm.Instructions {
 	spare := int32(8 - netstack.Aliases.Bits())
-	return slices.Concat(begin(20, 9), asm.Instructions{
+	return slices.Concat(begin(20, 9, 12), asm.Instructions{
 		asm.LoadMem(asm.R0, asm.RFP, headers+16, asm.Word), asm.JEq.Imm32(asm.R0, int32(word(dockerNames.Addr().AsSlice()...)), "relay"),
 		asm.LoadMem(asm.R0, asm.RFP, headers+16, asm.Byte), asm.RSh.Imm(asm.R0, spare), asm.JNE.Imm(asm.R0, int32(netstack.Aliases.Addr().As4()[0])>>spare, "end"),
 		asm.StoreImm(asm.RFP, tuple4, 0, asm.Word).WithSymbol("relay"), asm.StoreImm(asm.RFP, tuple4+4, word(at4.Addr().AsSlice()...), asm.Word),
@@ -124,7 +137,7 @@ func outgoing() asm.Instructions {
 
 // incoming returns the program for IPv6 packets to the pod.
 func incoming() asm.Instructions {
-	return slices.Concat(begin(40, 6), asm.Instructions{
+	return slices.Concat(begin(40, 6, 8), asm.Instructions{
 		// A client of ::1 tries 127.0.0.1 by itself.
 		asm.LoadMem(asm.R0, asm.RFP, destination, asm.Word), asm.JEq.Imm(asm.R0, 0, "end"),
 	}, lookUp(tuple6, 36), asm.Instructions{
@@ -152,13 +165,18 @@ func assign(result int32) asm.Instructions {
 
 // lookUp loads the socket for a tuple and the protocol in R8 into R7.
 func lookUp(tuple, size int32) asm.Instructions {
-	const currentNamespace = -1
-	return asm.Instructions{
-		asm.Mov.Reg(asm.R1, asm.R6), asm.Mov.Reg(asm.R2, asm.RFP), asm.Add.Imm(asm.R2, tuple), asm.Mov.Imm(asm.R3, size),
-		asm.Mov.Imm(asm.R4, currentNamespace), asm.Mov.Imm(asm.R5, 0),
+	return slices.Concat(lookUpArguments(tuple, size), asm.Instructions{
 		{OpCode: asm.JEq.Op(asm.ImmSource), Dst: asm.R8, Constant: unix.IPPROTO_UDP, Offset: 2},
 		asm.FnSkLookupTcp.Call(), {OpCode: asm.Ja.Op(asm.ImmSource), Offset: 1},
 		asm.FnSkLookupUdp.Call(),
 		asm.Mov.Reg(asm.R7, asm.R0),
+	})
+}
+
+func lookUpArguments(tuple, size int32) asm.Instructions {
+	const currentNamespace = -1
+	return asm.Instructions{
+		asm.Mov.Reg(asm.R1, asm.R6), asm.Mov.Reg(asm.R2, asm.RFP), asm.Add.Imm(asm.R2, tuple), asm.Mov.Imm(asm.R3, size),
+		asm.Mov.Imm(asm.R4, currentNamespace), asm.Mov.Imm(asm.R5, 0),
 	}
 }
