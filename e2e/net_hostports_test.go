@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"testing"
 )
 
@@ -85,15 +86,28 @@ func TestHostPortInUse(t *testing.T) {
 func TestPublishedPort(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/public")
-	c.apply(t, 1, "alice", `{kind: Pod, name: public, spec: {network: {publish: true}, containers: {app: {
-  image: "`+helloImage+`", args: [--listen, "0.0.0.0:8080"], ports: {http: 8080}, hostPorts: {http: 18082}}}}}`)
-	c.awaitReady(t, 1, "public")
-	for from := 1; from <= machines; from++ {
-		for n := 1; n <= machines; n++ {
-			for _, a := range []netip.Addr{c.lab.AddressIPv6(n), c.lab.Address(n), netip.IPv6Loopback()} {
-				url := "http://" + netip.AddrPortFrom(a, 18082).String()
-				until(t, fmt.Sprintf("m%d gets an answer from %s", from, url), func() bool { return fetchFrom(c, from, url) == "hello from public\n" })
+	const spec = `{kind: Pod, name: public, spec: {network: {publish: true}, containers: {app: {
+  image: "%s", args: [--listen, "0.0.0.0:8080"], ports: {http: 8080}, hostPorts: {http: 18082}}}}}`
+	allAnswer := func(t *testing.T) {
+		for from := 1; from <= machines; from++ {
+			for n := 1; n <= machines; n++ {
+				for _, a := range []netip.Addr{c.lab.AddressIPv6(n), c.lab.Address(n), netip.IPv6Loopback()} {
+					url := "http://" + netip.AddrPortFrom(a, 18082).String()
+					until(t, fmt.Sprintf("m%d gets an answer from %s", from, url), func() bool { return fetchFrom(c, from, url) == "hello from public\n" })
+				}
 			}
 		}
 	}
+
+	c.apply(t, 1, "alice", fmt.Sprintf(spec, helloImage))
+	c.awaitReady(t, 1, "public")
+	allAnswer(t)
+
+	t.Run("a misspelt image leaves the old container in service", func(t *testing.T) {
+		c.apply(t, 1, "alice", fmt.Sprintf(spec, "localhost/helo:1"))
+		for n := 1; n <= machines; n++ {
+			c.awaitText(t, n, "pod/public", regexp.MustCompile("ImageNotFound"))
+		}
+		allAnswer(t)
+	})
 }

@@ -107,10 +107,10 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 // entry converts a pod for the directory. It keeps a draining pod out of services.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
 	p := pod.Entry(o, f.graph)
-	if _, ok := f.draining[o.ID]; ok && !p.Serving {
+	if _, ok := f.draining[o.ID]; ok && !p.Serving && !p.Outdated {
 		delete(f.draining, o.ID) // the state excludes it now
 	} else if ok {
-		p.Serving, p.Running = false, false
+		p.Serving, p.Outdated, p.Running = false, false, false
 	}
 	return p
 }

@@ -3,7 +3,6 @@ package follower
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/service"
 )
 
 // hostPortsOf returns the ports of this machine that lead to a pod connected here. Their IPv4 addresses are not set.
@@ -163,19 +163,28 @@ func (f *Follower) published() (list []netstack.HostPort) {
 	for _, p := range f.host.led {
 		taken[p.Host] = true
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(f.host.pods), api.Key.Compare) {
-		fields := f.host.pods[k].Fields
-		to, _ := f.directory.Pod(k)
-		if m, _ := f.directory.Machine(to.Machine); !fields.Bool("spec.network.publish") || !to.Serving || m.Silent || to.Machine == f.cfg.Self {
-			continue
-		}
-		for _, p := range pod.HostPorts(fields) {
+	for _, to := range f.publishers() {
+		for _, p := range pod.HostPorts(f.host.pods[to.Key].Fields) {
 			if !taken[p.Host] && f.host.used[p.Host] == "" {
 				taken[p.Host] = true
 				list = append(list, netstack.HostPort{Host: p.Host, Pod: to.Address, Port: p.Pod, Remote: true, InRange: p.Name == ""})
 			}
 		}
 	}
+	return list
+}
+
+// publishers returns the pods of other machines that publish ports and can serve them, the best first.
+func (f *Follower) publishers() (list []service.Pod) {
+	for k, o := range f.host.pods {
+		p, _ := f.directory.Pod(k)
+		if o.Fields.Bool("spec.network.publish") && p.Home != f.cfg.Self && f.directory.Rank(p) != service.Unfit {
+			list = append(list, p)
+		}
+	}
+	slices.SortFunc(list, func(a, b service.Pod) int {
+		return cmp.Or(cmp.Compare(f.directory.Rank(a), f.directory.Rank(b)), a.Compare(b.Key))
+	})
 	return list
 }
 

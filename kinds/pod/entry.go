@@ -20,6 +20,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p.Address, _ = netip.ParseAddr(status.String("status.address"))
 	p.Alias, p.Running = alias.Of(o), running(o, g)
 	p.Home, _, _ = Home(o)
+	p.Outdated = !p.Serving && readyOn(o, p.Home)
 	p.Slot = int(o.Fields.Int("spec.parent.slot"))
 	return p
 }
@@ -40,15 +41,20 @@ func Ports(f api.Fields) map[string]uint16 {
 }
 
 // Serving reports whether a pod accepts new connections: it is ready, and its containers run its
-// current spec. Every machine therefore removes a pod from its services as soon as it learns of an
-// edit, restart, move or deletion that will stop the containers. A pod on a silent machine stays,
-// since it may still be serving.
+// current spec. Every machine therefore prefers other pods as soon as it learns of an edit, restart,
+// move or deletion that will stop the containers. A pod on a silent machine counts, since it may
+// still be serving.
 func Serving(o *lifecycle.Object, g *lifecycle.Graph) bool {
-	status := o.Select("status.machine", "status.ready")
-	machine := status.String("status.machine")
-	ready := o.Results["ready"]
-	return o.Fields.String("lifecycle.target") == api.TargetReady &&
-		ready.Phase == lifecycle.PhaseDone && ready.Executor == machine && status.Bool("status.ready") && current(o, g)
+	return readyOn(o, o.Select("status.machine").String("status.machine")) && current(o, g)
+}
+
+// readyOn reports whether a pod should be ready, and a machine has ready containers of it, of whichever spec.
+func readyOn(o *lifecycle.Object, machine string) bool {
+	doneThere := func(step string) bool {
+		return o.Results[step].Phase == lifecycle.PhaseDone && o.Results[step].Executor == machine
+	}
+	return !o.Deleted && o.Fields.String("lifecycle.target") == api.TargetReady &&
+		doneThere("container") && doneThere("ready") && o.Select("status.ready").Bool("status.ready")
 }
 
 // running reports whether a pod's containers run and are not about to stop. It need not be ready.

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"slices"
 	"testing"
 
 	"starling.dev/starling/api"
@@ -20,6 +21,7 @@ func servingPod(t *testing.T, g *lifecycle.Graph) *lifecycle.Object {
 		Results: map[string]lifecycle.Result{
 			"schedule": {Phase: lifecycle.PhaseDone, Executor: "m2", Outputs: api.Fields{"status.machine": api.Str("m1")}},
 			"address":  {Phase: lifecycle.PhaseDone, Executor: "m1", Outputs: api.Fields{"status.address": api.Str("fd00::1")}},
+			"network":  {Phase: lifecycle.PhaseDone, Executor: "m1"},
 			"ready":    {Phase: lifecycle.PhaseDone, Executor: "m1", Outputs: api.Fields{"status.ready": "true"}},
 		},
 	}
@@ -44,6 +46,7 @@ func TestAPodLeavesItsServicesBeforeItStops(t *testing.T) {
 			o.Results[step] = r
 		}
 	}
+	stillServes := []string{"it is restarted", "its arguments are edited", "it moves"}
 	for _, tt := range []struct {
 		name   string
 		change func(*lifecycle.Object)
@@ -67,6 +70,9 @@ func TestAPodLeavesItsServicesBeforeItStops(t *testing.T) {
 			p := Entry(o, g)
 			if p.Serving != tt.want {
 				t.Errorf("it takes connections: %v, want %v", p.Serving, tt.want)
+			}
+			if want := slices.Contains(stillServes, tt.name); p.Outdated != want {
+				t.Errorf("it is outdated: %v, want %v", p.Outdated, want)
 			}
 			if p.Address.String() != "fd00::1" || p.Ports["http"] != 8080 {
 				t.Errorf("its place is lost: %v", p)

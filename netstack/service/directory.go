@@ -158,27 +158,24 @@ func (o Owner) id() string {
 	return o.Machine
 }
 
-// endpoints returns the wanted pods of a service. Pods on silent machines are included only if there are
-// no others. They may still be reachable, and the service's name must keep an address.
+// endpoints returns those pods of a service that have the best [Rank]. wanted says whether a pod is up to date and fit.
 func (d *Directory) endpoints(s Spec, wanted func(Pod) bool) []Endpoint {
-	var good, doubtful []Endpoint
+	var ranked [Unfit][]Endpoint
 	for _, k := range slices.SortedFunc(maps.Keys(d.podsIn[s.Namespace]), api.Key.Compare) {
 		p := d.pods[k]
-		if !wanted(p) || !p.Address.IsValid() || !s.Selects(p) {
-			continue
-		}
-		e := s.Endpoint(p)
-		e.Second = d.second(p)
-		if d.machines[p.Machine].Doubtful {
-			doubtful = append(doubtful, e)
-		} else {
-			good = append(good, e)
+		if rank := d.rank(p, wanted(p)); rank != Unfit && s.Selects(p) {
+			e := s.Endpoint(p)
+			e.Second = d.second(p)
+			ranked[rank] = append(ranked[rank], e)
 		}
 	}
-	if len(good) > 0 {
-		return good
+
+	for _, list := range ranked {
+		if len(list) > 0 {
+			return list
+		}
 	}
-	return doubtful
+	return nil
 }
 
 func (d *Directory) addPod(p Pod, dirty map[api.Key]bool) {
@@ -225,8 +222,10 @@ func (d *Directory) setMachine(m Machine, dirty map[api.Key]bool) {
 	if old.Doubtful == m.Doubtful && old.Address == m.Address {
 		return
 	}
-	for k := range d.on[m.Name] {
-		d.markServicesOf(d.pods[k], dirty)
+	for _, p := range d.pods {
+		if p.Machine == m.Name || p.Home == m.Name {
+			d.markServicesOf(p, dirty)
+		}
 	}
 }
 

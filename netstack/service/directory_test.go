@@ -80,6 +80,32 @@ func TestPodsOfDoubtfulMachinesStayUnlessThereAreOthers(t *testing.T) {
 	}
 }
 
+func TestAnOutdatedPodServesWhileNoOtherDoes(t *testing.T) {
+	moving := samplePod("shop/a", "m2", 1, false)
+	moving.Home, moving.Outdated = "m1", true
+	d := NewDirectory()
+	d.Update(Change{Services: []Spec{sampleSpec("shop/web")}, Machines: []Machine{{Name: "m1"}, {Name: "m2"}}})
+
+	for _, step := range []struct {
+		name   string
+		change Change
+		want   string
+	}{
+		{"it is alone", Change{Pods: []Pod{moving}}, "a"},
+		{"another pod is ready", Change{Pods: []Pod{samplePod("shop/b", "m2", 2, true)}}, "b"},
+		{"that pod's machine is silent", Change{Machines: []Machine{{Name: "m2", Doubtful: true}}}, "a"},
+		{"its own is silent, too", Change{Machines: []Machine{{Name: "m1", Doubtful: true}}}, "b"},
+		{"the other pod is gone", Change{GonePods: []api.Key{key("Pod", "shop/b")}}, ""},
+		{"its machine is back", Change{Machines: []Machine{{Name: "m1", Address: netip.MustParseAddr("fd00:1::1")}}}, "a"},
+		{"its machine is removed", Change{GoneMachines: []string{"m1"}}, ""},
+	} {
+		d.Update(step.change)
+		if s, _ := d.Service(key("Service", "shop/web")); names(s) != step.want {
+			t.Errorf("%s: the service leads to %q, want %q", step.name, names(s), step.want)
+		}
+	}
+}
+
 func names(s Service) string {
 	var list []string
 	for _, e := range s.Endpoints {

@@ -26,6 +26,9 @@ type Pod struct {
 	Nameservers []string
 	// Serving reports whether the pod is ready and is not about to stop.
 	Serving bool
+	// Outdated reports whether it is ready on Home, but an edit or a move will replace its containers. That may take long,
+	// or never happen if the new image is missing.
+	Outdated bool
 	// Running reports whether its containers run and are not about to stop.
 	Running bool
 	// Alias is its IPv4 alias, or zero. Home is the machine that has connected it; see [Directory.Second].
