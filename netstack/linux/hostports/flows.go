@@ -7,14 +7,15 @@ import (
 	"slices"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
 )
 
-// forgetFlows makes the kernel forget the UDP flows to the machine's ports that no longer end where the table leads.
-// The kernel consults the table only for the first packet of a flow, and a sender that keeps its port has only one.
+// forgetFlows makes the kernel forget the UDP flows and unanswered TCP connections to the machine's ports that no longer end where
+// the table leads. The kernel consults the table only for the first packet of a flow, and a sender that keeps its port has only one.
 func (t *Table) forgetFlows(before, now netstack.Entrances) error {
 	if len(before.Ports)+len(before.Fronts)+len(now.Ports)+len(now.Fronts) == 0 {
 		return nil
@@ -37,13 +38,13 @@ func (t *Table) forgetFlows(before, now netstack.Entrances) error {
 	}
 	for _, family := range []netlink.InetFamily{unix.AF_INET, unix.AF_INET6} {
 		if _, err := h.ConntrackDeleteFilters(netlink.ConntrackTable, family, stale); err != nil {
-			return fmt.Errorf("forget UDP flows to host ports: %w", err)
+			return fmt.Errorf("forget flows to host ports: %w", err)
 		}
 	}
 	return nil
 }
 
-// targets maps where UDP packets arrive to where they are sent. The unspecified address of a family stands for all
+// targets maps where packets arrive to where they are sent. The unspecified address of a family stands for all
 // addresses of the machine.
 type targets map[netip.AddrPort]netip.AddrPort
 
@@ -83,7 +84,9 @@ type staleFlows struct {
 // MatchConntrackFlow implements netlink.CustomConntrackFilter.
 func (s staleFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
 	at := netip.AddrPortFrom(address(flow.Forward.DstIP), flow.Forward.DstPort)
-	if flow.Forward.Protocol != unix.IPPROTO_UDP || !slices.Contains(s.local, at.Addr()) {
+	tcp, isTCP := flow.ProtoInfo.(*netlink.ProtoInfoTCP)
+	canMove := flow.Forward.Protocol == unix.IPPROTO_UDP || isTCP && tcp.State == nl.TCP_CONNTRACK_SYN_SENT
+	if !canMove || !slices.Contains(s.local, at.Addr()) {
 		return false
 	}
 	ends := netip.AddrPortFrom(address(flow.Reverse.SrcIP), flow.Reverse.SrcPort)

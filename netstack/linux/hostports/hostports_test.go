@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/linuxtest"
@@ -192,6 +193,32 @@ func TestSteadyUDPSender(t *testing.T) {
 			linuxtest.Check(t, table.Set(e))
 			if got, err := linuxtest.Say(sender); got != want {
 				t.Errorf("at %s: %q answers, %v; want %s", a, got, err, want)
+			}
+		}
+	}
+}
+
+// A client that got no answer while the port led to a lost pod may use the same source port again.
+func TestUnansweredConnectionsAreForgotten(t *testing.T) {
+	for _, a := range []netip.Addr{linuxtest.LAN4, linuxtest.LAN6} {
+		w, table := world(t, 2)
+		w.Serve(1, 8080)
+		w.ShIn(w.Pods[0].Space, "nft 'table inet lost { chain input { type filter hook input priority 0; policy drop; }; }'")
+		stranger := w.Stranger()
+
+		for i, timeout := range []time.Duration{100 * time.Millisecond, linuxtest.Patience} {
+			p := w.Pods[i]
+			linuxtest.Check(t, table.Set(netstack.Entrances{Ports: []netstack.HostPort{{Host: 80, Pod: p.Address, IPv4: p.IPv4, Port: 8080}}}))
+			err := w.In(stranger, func() error {
+				dialer := net.Dialer{LocalAddr: &net.TCPAddr{Port: 20001}, Timeout: timeout}
+				conn, err := dialer.Dial("tcp", netip.AddrPortFrom(a, 80).String())
+				if err == nil {
+					conn.Close()
+				}
+				return err
+			})
+			if isLost := i == 0; (err != nil) != isLost {
+				t.Errorf("at %s, to %s: %v", a, p.Name, err)
 			}
 		}
 	}
