@@ -119,7 +119,8 @@ var podFields = []api.Field{
 			"It finds them, and their services, under such addresses."},
 	{Path: "spec.network.nameservers", Type: api.TypeStrings, Computed: "those of the machine",
 		Doc: "The addresses of the name servers that the machine asks for this pod about names outside of the cluster. " +
-			"Their answers are not cached. If they are pods, or this pod has an alias, the queries leave from its own network."},
+			"Their answers are not cached. If they are pods, or this pod has an alias, the queries leave from its own network, " +
+			"except those to loopback and link-local addresses."},
 	{Path: "spec.network.publish", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether all other machines forward the pod's host ports to it while it is ready, unless they use these ports themselves."},
 	{Path: FieldPortRanges, Type: api.TypeStrings, Since: features.Docker,

@@ -35,9 +35,10 @@ func (s *Server) dialerOf(p service.Pod) dialer {
 // asksItself reports whether a pod's queries to a server leave from its own network, so that Allows and its routes apply.
 // That is so for servers in the cluster, and for a pod with an alias, as in Docker. Other pods may have no IPv4.
 func (s *Server) asksItself(p service.Pod, server netip.Addr) bool {
-	if server.IsLoopback() || server.IsLinkLocalUnicast() {
+	owner, known := s.cfg.Directory.Owner(server)
+	isPeer := server == s.cfg.Address || owner.Machine != "" && server.Is6() // it would forward the pod's query again
+	if isPeer || server.IsLoopback() || server.IsLinkLocalUnicast() {
 		return false
 	}
-	owner, known := s.cfg.Directory.Owner(server)
 	return p.Alias.IsValid() || s.cfg.Cluster.Contains(server) || known && owner.Machine == ""
 }
