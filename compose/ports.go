@@ -45,7 +45,7 @@ func (s *service) ports() {
 	s.noteClusterPorts(all, inRange)
 }
 
-// maxChosen is the number of ports for which numbers are chosen. A spec can't hold that many.
+// maxChosen limits the ports that are published without a number. A spec has no room for more.
 const maxChosen = 1000
 
 // publishable returns the ports that can be published, and omits or refuses the others.

@@ -98,7 +98,7 @@ func (s *service) refuseIsolatedNetwork(name string, n types.NetworkConfig) {
 		case short == "encrypted":
 			s.refuse("networks", "%s is encrypted, which only the cluster's WireGuard tunnels are; if they are on, remove the option", name)
 		case short == "enable_ip_masquerade" && !on, short == "inhibit_ipv4" && on,
-			strings.HasPrefix(short, "gateway_mode_") && !strings.HasPrefix(text, "nat"):
+			strings.HasPrefix(short, "gateway_mode_") && text == "isolated":
 			s.refuse("networks", "%s has %s: %s, which has no counterpart here; %s", name, short, text, withoutIsolation)
 		}
 	}

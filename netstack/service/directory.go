@@ -158,7 +158,7 @@ func (o Owner) id() string {
 	return o.Machine
 }
 
-// endpoints returns those pods of a service that have the best [Rank]. wanted says whether a pod is up to date and fit.
+// endpoints returns those pods of a service that have the best [Rank]. wanted selects among the pods that are up to date.
 func (d *Directory) endpoints(s Spec, wanted func(Pod) bool) []Endpoint {
 	var ranked [Unfit][]Endpoint
 	for _, k := range slices.SortedFunc(maps.Keys(d.podsIn[s.Namespace]), api.Key.Compare) {
