@@ -61,7 +61,7 @@ func (g *Graph) RepeatsOnExecutor() bool {
 // noteHeld records that this machine made something for an object that now belongs to another
 // machine.
 func (v *evaluator) noteHeld(n *node, s *StepState) {
-	if made(n, &s.Result) && s.Result.Executor == v.env.Self && !v.holds(n, &s.Result) && v.env.Machine != "" {
+	if made(n, &s.Result) && s.Result.Executor == v.env.Self && v.env.Machine != "" && !v.holds(n, &s.Result) {
 		v.held.add(n.at)
 	}
 }
