@@ -20,10 +20,10 @@ const minRange = 101
 // mapping is a port of the machines that leads to a port of a service.
 type mapping struct{ host, target int }
 
-// mappingOf returns a port's mapping. ok is false unless the port has one number, on all addresses.
+// mappingOf returns a port's mapping. ok is false unless the port has one number.
 func mappingOf(p types.ServicePortConfig) (m mapping, ok bool) {
 	host, err := strconv.Atoi(p.Published)
-	return mapping{host, int(p.Target)}, err == nil && host > 0 && isAllAddresses(p.HostIP)
+	return mapping{host, int(p.Target)}, err == nil && host > 0
 }
 
 func isAllAddresses(address string) bool {
@@ -54,7 +54,7 @@ func (s *service) publishable(all []types.ServicePortConfig) (list []types.Servi
 	private, sctp := map[string][]int{}, []int(nil) // private holds ports by the address that they are bound to
 	for _, p := range all {
 		switch address := cmp.Or(p.HostIP, bound); {
-		case !isPublished(p.Published):
+		case !isPortOrRange(p.Published):
 			s.refuse("ports", "published: %q is neither a port nor a range such as 8000-8010", p.Published)
 		case strings.EqualFold(p.Protocol, "sctp"):
 			sctp = append(sctp, int(p.Target))
@@ -72,7 +72,7 @@ func (s *service) publishable(all []types.ServicePortConfig) (list []types.Servi
 		s.omitPrivate(address, private[address])
 	}
 	if len(sctp) > 0 {
-		s.omit("ports", "only TCP and UDP can be published, not SCTP, as for port %d", slices.Min(sctp))
+		s.omit("ports", "SCTP ports, such as %d, are not published; only TCP and UDP are", slices.Min(sctp))
 	}
 	if chosen > maxChosen {
 		s.refuse("ports", "%d ports have no number on the machines; name both sides of a long range, as in \"10000-12000:10000-12000\"", chosen)
@@ -81,8 +81,8 @@ func (s *service) publishable(all []types.ServicePortConfig) (list []types.Servi
 	return list
 }
 
-// isPublished reports whether a text is empty, a port or a range of ports.
-func isPublished(text string) bool {
+// isPortOrRange reports whether a text is empty, a port or a range of ports.
+func isPortOrRange(text string) bool {
 	first, last, isRange := strings.Cut(cmp.Or(text, "0"), "-")
 	if !isRange {
 		last = first

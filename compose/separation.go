@@ -96,7 +96,7 @@ func (s *service) refuseIsolatedNetwork(name string, n types.NetworkConfig) {
 		case short == "enable_icc" && !on:
 			s.refuse("networks", "%s keeps its own members apart, which has no counterpart; give each a network of its own", name)
 		case short == "encrypted":
-			s.refuse("networks", "%s is encrypted, which only the cluster's WireGuard tunnels are; if they are on, remove the option", name)
+			s.refuse("networks", "%s is encrypted, but here only WireGuard encrypts traffic; if it is on, remove the option", name)
 		case short == "enable_ip_masquerade" && !on, short == "inhibit_ipv4" && on,
 			strings.HasPrefix(short, "gateway_mode_") && text == "isolated":
 			s.refuse("networks", "%s has %s: %s, which has no counterpart here; %s", name, short, text, withoutIsolation)
