@@ -225,7 +225,10 @@ func (v volume) update(name string, e entry, copied string, aside bool) error {
 	case sameContent(e.digest(), copied):
 		return nil
 	default:
-		if err := cmp.Or(v.forceDirectory(path.Dir(target)), v.RemoveAll(target)); err != nil {
+		if err := v.forceDirectory(path.Dir(target)); err != nil {
+			return err
+		}
+		if err := v.RemoveAll(target); err != nil { // its path has no links any more
 			return err
 		}
 	}
