@@ -19,7 +19,7 @@ import (
 
 // Finding is a problem on the machine that breaks the network of pods.
 type Finding struct {
-	Check   string // firewall | forwarding | ipv6 | rp_filter | range | networkd | uplink | conntrack | mtu | pool
+	Check   string // firewall | forwarding | ipv6 | rp_filter | range | rule | networkd | uplink | conntrack | mtu | pool
 	Problem string // one sentence that says what is wrong and where
 	Remedy  string // a command or an action
 	Fix     string // shell commands that carry out the remedy, one per line; empty if it needs a person
@@ -52,6 +52,13 @@ func (n *Network) Doctor(ctx context.Context, peer []firewall.Port) ([]Finding, 
 	found = append(found, n.checkSysctls(uplinks)...)
 	found = append(found, n.checkRange(state)...)
 	found = append(found, n.checkNetworkd()...)
+	err = Within(n.host.fd, func() error {
+		found = append(found, checkRules(n.host, n.cfg.Cluster, state)...)
+		return nil
+	})
+	if err != nil {
+		return found, fmt.Errorf("examine the routing rules: %w", err)
+	}
 	connections, err := n.checkConntrack()
 	if err != nil {
 		return found, fmt.Errorf("examine connection tracking: %w", err)
