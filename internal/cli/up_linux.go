@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/daemon"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
+	"starling.dev/starling/remote"
 	"starling.dev/starling/systemd"
 )
 
@@ -91,6 +92,7 @@ func joinCommand(build Build) *cobra.Command {
 					return err
 				}
 			}
+			req.Resume = os.Getenv(remote.ResumeJoin) != ""
 			warning, err := daemon.Join(c.Context(), cfg, req)
 			if err != nil {
 				return err
