@@ -34,7 +34,7 @@ func historyCommand(c *cli) *cobra.Command {
 				Key: key, By: authors.By, NotBy: authors.NotBy, SinceMs: from, Diff: diff,
 			})
 			if err != nil {
-				return err
+				return c.keys.withSuggestion(cmd.Context(), key, err)
 			}
 			return c.term.show(got, output, c.term.style().History(got.GetEntries(), diff))
 		},
