@@ -1,12 +1,14 @@
 package site
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
 	"net/http"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // Cause says why a request to a pod failed.
@@ -19,6 +21,7 @@ const (
 	CauseClosed      Cause = "closed"      // the pod closed or reset the connection without an answer
 	CauseProtocol    Cause = "protocol"    // the pod has never answered in the route's protocol
 	CauseTimeout     Cause = "timeout"     // the answer did not begin within the route's timeout
+	CauseAbandoned   Cause = "abandoned"   // the visitor gave up after it had waited for the answer for a second or more
 	CauseServerError Cause = "5xx"         // the pod answered with a status of 500 or more
 )
 
@@ -76,10 +79,18 @@ var errVisitor = errors.New("the visitor's body is invalid or late")
 
 // blame returns errVisitor if the body has caused a request's error, and otherwise nil. u is nil for a request without a body.
 func (u *upload) blame(err error) error {
-	if u != nil && (u.broken.Load() || (u.waiting.Load() && errors.Is(err, errTooLate))) {
+	if u != nil && (u.broken.Load() || (u.waiting.Load() && (errors.Is(err, errTooLate) || errors.Is(err, context.Canceled)))) {
 		return errVisitor
 	}
 	return nil
+}
+
+// shortestWait is how long a visitor must have waited before its leaving counts against the pod.
+const shortestWait = time.Second
+
+// abandoned reports whether a visitor has left while the pod had the whole request, and had not answered for some time.
+func abandoned(r *http.Request, err error, waited time.Duration) bool {
+	return r.Context().Err() != nil && waited >= shortestWait && !errors.Is(err, errVisitor)
 }
 
 // byVisitor reports whether a request's error says nothing about the pod.

@@ -195,11 +195,11 @@ func (h *history) recent(now time.Time) (requests int, failures []Cause) {
 }
 
 // tooMany reports whether a pod left half of its requests unanswered, or failed nearly all. An error status needs the higher share,
-// because a program may send it for a single page.
+// because a program may send it for a single page. So does a visitor who gives up, as one does with a long poll.
 func tooMany(failures []Cause, requests int) bool {
 	unanswered := 0
 	for _, cause := range failures {
-		if cause != CauseServerError {
+		if cause != CauseServerError && cause != CauseAbandoned {
 			unanswered++
 		}
 	}

@@ -43,6 +43,7 @@ func TestCausesOfFailedRequests(t *testing.T) {
 		pod     http.HandlerFunc // nil if its port is closed
 		http2   bool
 		timeout time.Duration
+		waited  time.Duration // by the proxy's clock
 		visit   func(*http.Request) *http.Request
 		status  int
 		want    Cause
@@ -55,6 +56,10 @@ func TestCausesOfFailedRequests(t *testing.T) {
 		"lacks HTTP2":      {pod: answers(200), http2: true, status: 502, want: CauseProtocol},
 		"hangs":            {pod: hangs, timeout: time.Millisecond, status: 504, want: CauseTimeout},
 		"visitor leaves":   {pod: hangs, status: 502, visit: func(r *http.Request) *http.Request { return r.WithContext(gone) }},
+		"visitor gives up": {
+			pod: hangs, status: 502, waited: shortestWait, want: CauseAbandoned,
+			visit: func(r *http.Request) *http.Request { return r.WithContext(gone) },
+		},
 		"body is invalid": {pod: answers(200), status: 502, visit: func(*http.Request) *http.Request {
 			return httptest.NewRequest(http.MethodPost, "http://a/", iotest.ErrReader(io.ErrUnexpectedEOF))
 		}},
@@ -74,6 +79,11 @@ func TestCausesOfFailedRequests(t *testing.T) {
 			sites := []Site{{Routes: []Route{route}}}
 			h := newHandler(func(api.Key, string) []netip.AddrPort { return []netip.AddrPort{at} }, slog.New(slog.DiscardHandler))
 			h.table.Store(newTable(sites))
+			now := time.Now()
+			h.proxy.Transport.(*pods).now = func() time.Time {
+				now = now.Add(c.waited)
+				return now
+			}
 			for range minFailures {
 				r, w := httptest.NewRequest(http.MethodGet, "http://a/", nil), httptest.NewRecorder()
 				if c.visit != nil {
@@ -97,7 +107,7 @@ func TestCausesOfFailedRequests(t *testing.T) {
 }
 
 func TestWhenARouteFails(t *testing.T) {
-	causes := map[rune]Cause{'.': "", 't': CauseTimeout, '5': CauseServerError, 'u': CauseUnreachable}
+	causes := map[rune]Cause{'.': "", 't': CauseTimeout, '5': CauseServerError, 'u': CauseUnreachable, 'a': CauseAbandoned}
 	for name, c := range map[string]struct {
 		pods  string // the outcomes of each pod, the oldest first
 		left  int    // the number of pods that have left the route
@@ -109,6 +119,8 @@ func TestWhenARouteFails(t *testing.T) {
 		"half time out":           {pods: "t.t.t.t.t.", want: "timeout at 1 pods, 5 of 10"},
 		"nearly all are errors":   {pods: "5555.55555", want: "5xx at 1 pods, 9 of 10"},
 		"one page is broken":      {pods: "5.5.5.5.5.5"},
+		"all visitors give up":    {pods: "aaaaaa", want: "abandoned at 1 pods, 6 of 6"},
+		"long polls are given up": {pods: "aa.aa.aa.aa."},
 		"too few to tell":         {pods: "tttt"},
 		"a few among many":        {pods: "t...t...t...t...t t ...."},
 		"requests succeed again":  {pods: "tttttttttttttttttttt....."},

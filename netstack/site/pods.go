@@ -25,6 +25,7 @@ var (
 type pods struct {
 	http1, http2 http.RoundTripper
 	outcomes     *outcomes
+	now          func() time.Time
 }
 
 func newPods(outcomes *outcomes) *pods {
@@ -38,7 +39,7 @@ func newPods(outcomes *outcomes) *pods {
 	one, two := new(http.Protocols), new(http.Protocols)
 	one.SetHTTP1(true)
 	two.SetUnencryptedHTTP2(true)
-	return &pods{transport(one), transport(two), outcomes}
+	return &pods{transport(one), transport(two), outcomes, time.Now}
 }
 
 // choice holds what a request needs to choose its pod.
@@ -98,12 +99,10 @@ func (p *pods) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, cmp.Or(last, err) // after a failure, there is a ready pod
 		}
 		tried[at] = true
+		began := p.now()
 		answer, err := ask(transport, r, at, c.route.Timeout)
-		if err == nil || !byVisitor(r, err, c.route.HTTP2) {
-			p.outcomes.record(targetOf(c.site, c.route, at), causeOf(answer, err, c.route.HTTP2), time.Now())
-		}
+		p.record(targetOf(c.site, c.route, at), r, answer, err, began)
 		if err == nil {
-			p.outcomes.recordAnswer(targetOf(c.site, c.route, at), r, answer, time.Now())
 			return answer, nil
 		}
 		last = fmt.Errorf("pod at %s: %w", at, err)
@@ -112,6 +111,20 @@ func (p *pods) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	return nil, last
+}
+
+// record notes how a request to a pod has ended, unless that says nothing about the pod.
+func (p *pods) record(t target, r *http.Request, answer *http.Response, err error, began time.Time) {
+	now := p.now()
+	switch {
+	case err == nil:
+		p.outcomes.record(t, causeOf(answer, nil, t.http2), now)
+		p.outcomes.recordAnswer(t, r, answer, now)
+	case abandoned(r, err, now.Sub(began)):
+		p.outcomes.record(t, CauseAbandoned, now)
+	case !byVisitor(r, err, t.http2):
+		p.outcomes.record(t, causeOf(nil, err, t.http2), now)
+	}
 }
 
 // ask sends the request to one pod. The timeout applies until the pod begins its answer, not to the

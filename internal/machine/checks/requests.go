@@ -46,7 +46,7 @@ const manyRequests = 20
 
 // isOutage reports whether a route serves nobody. Pods that this machine can't reach may serve through other machines.
 func isOutage(f site.FailingRoute) bool {
-	perPage := f.Cause == site.CauseTimeout || f.Cause == site.CauseServerError
+	perPage := f.Cause == site.CauseTimeout || f.Cause == site.CauseAbandoned || f.Cause == site.CauseServerError
 	return f.Down() && f.Cause != site.CauseUnreachable && (!perPage || f.Requests >= manyRequests)
 }
 
@@ -73,6 +73,9 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 		f.Figures["timeout"] = r.Timeout.String()
 		f.Remedy = finding.Run("See with %s whether the program hangs, and restart it if so. "+
 			"If it is slow, raise spec.timeout of the site, or the timeout of its route.", logs)
+	case site.CauseAbandoned:
+		f.Code, reason = sitekind.RequestsTimeOut, "the program hangs or is slow, and nearly every visitor gives up before an answer begins"
+		f.Remedy = finding.Run("See with %s what it waits for, or restart it. A liveness probe with http restarts a program that hangs.", logs)
 	case site.CauseProtocol:
 		f.Code = sitekind.ProtocolWrong
 		reason, f.Remedy = wrongProtocol(r, port, "peer edit "+failing.Site.String())
