@@ -38,6 +38,8 @@ func (n serverNetwork) checks() []observe.Check {
 		}},
 		{Name: "the meaning of tags", Every: time.Hour, Run: tags.lookUp},
 		{Name: "the images of pods", Every: 10 * time.Second, Run: tags.compare},
+		// This comes last, so that a long report loses its evidence first.
+		{Name: "the servers of pods", Every: 30 * time.Second, Run: containerChecks(n).contacts},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/internal/machine/mask"
 	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
@@ -82,4 +83,22 @@ func (k containerChecks) valuesOf(id host.DataID) func() map[string]string {
 		}
 		return values
 	}
+}
+
+// contacts reports the servers that the pods have looked up.
+func (k containerChecks) contacts(ctx context.Context) ([]*apiv1.Finding, error) {
+	started := map[api.Key]time.Time{}
+	err := k.eachStarted(ctx, func(o *lifecycle.Object) {
+		status, oldest := o.Results["container"].Outputs, time.Time{}
+		for _, name := range status.Keys("status.containers") {
+			if at := status.Time(api.Child("status.containers", name) + ".started"); oldest.IsZero() || at.Before(oldest) {
+				oldest = at
+			}
+		}
+		started[o.Key] = oldest
+	})
+	if err != nil {
+		return nil, err
+	}
+	return checks.Contacts(k.d.names.Contacts(), started, time.Now()), nil
 }

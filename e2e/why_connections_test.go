@@ -79,3 +79,15 @@ func TestWhyNamesTheAddressOfAPodThatIsGone(t *testing.T) {
 	check(t, c.delete(t.Context(), keyOf(t, "pod/former")))
 	c.awaitSaid(t, 2, "in its variable DB, and no pod or service has that address", "why", "behind")
 }
+
+func TestWhyFollowsAClientToTheServerThatItLooksUp(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/caller", "deployment/callee")
+	const callee = `{kind: Deployment, name: callee, spec: {replicas: 0, containers: {app: {image: "` + helloImage + `"}}}}`
+	c.apply(t, 1, "alice", join(podSpec{name: "caller", args: serve}.String(), callee+"\n"))
+	c.awaitReady(t, 1, "caller")
+
+	c.awaitFetch(t, "caller", "http://callee:8080/", "callee")
+	why := c.awaitSaid(t, 2, "pod/caller uses deployment/callee, which serves nobody", "why", "caller")
+	says(t, why.out, "warning: ", "peer scale deployment/callee 1")
+}

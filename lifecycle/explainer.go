@@ -74,6 +74,16 @@ type Scene struct {
 	Votes func(machine string) (silent, of int)
 }
 
+// Silence returns the finding that says why a machine is silent, if there is one.
+func (s *Scene) Silence(machine string) (finding.Finding, bool) {
+	for _, f := range s.Observed(api.Key{Kind: "Machine", Name: machine}) {
+		if f.Code == finding.PeerDead || f.Code == finding.PeerStopped || f.Code == finding.PathBroken {
+			return f, true
+		}
+	}
+	return finding.Finding{}, false
+}
+
 // Ago returns the time since t, for a sentence.
 func (s *Scene) Ago(t time.Time) string {
 	d := s.Now.Sub(t)

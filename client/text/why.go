@@ -35,7 +35,7 @@ func (s Style) Why(w *apiv1.WhyResponse) string {
 		b.WriteString(s.paint(sgrDim, mark+s.link(l.GetStep(), orderOnly)) + "\n")
 	}
 
-	isCause := func(f *apiv1.Finding) bool { return strings.HasSuffix(w.GetSentence(), f.GetRule()) }
+	isCause := func(f *apiv1.Finding) bool { return strings.Contains(w.GetSentence(), f.GetRule()) }
 	findings = slices.DeleteFunc(slices.Clone(findings), isCause)
 	return b.String() + s.findings(findings, true) + s.AnyView(w.GetView())
 }

@@ -41,7 +41,7 @@ func (e steps) general(s engine.Seen, st lifecycle.StepState) (string, finding.R
 	key := s.Object.Key
 	switch {
 	case s.Eval.Silent != "":
-		return e.silent(s), finding.ForCode(api.MachineSilent)
+		return e.silent(s)
 	case st.State == lifecycle.StateRetrying:
 		then := "; "
 		if strings.Contains(st.Message, "\n") { // it ends with a program's output
@@ -82,12 +82,18 @@ func (e steps) hasQuorum() bool {
 	return able >= need
 }
 
-func (e steps) silent(s engine.Seen) string {
+// silent describes an object whose machine is silent, with the reason if that is known.
+func (e steps) silent(s engine.Seen) (string, finding.Remedy) {
 	since := fmt.Sprintf("has been silent for %s, as seen from %s", e.scene.Ago(s.Eval.SilentSince), e.scene.Self)
+	sentence := fmt.Sprintf("%s is on machine %s, which %s", s.Object.Key, s.Eval.Silent, since)
 	if s.Kind.Table.IsMachine {
-		return fmt.Sprintf("%s %s", s.Object.Key, since)
+		sentence = fmt.Sprintf("%s %s", s.Object.Key, since)
 	}
-	return fmt.Sprintf("%s is on machine %s, which %s", s.Object.Key, s.Eval.Silent, since)
+
+	if reason, known := e.scene.Silence(s.Eval.Silent); known {
+		return sentence + "; " + reason.Sentence, reason.Remedy
+	}
+	return sentence, finding.ForCode(api.MachineSilent)
 }
 
 // running says how long a step has been running and how long it usually takes. That distinguishes a step that

@@ -34,7 +34,7 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 	for _, f := range e.own(s) {
 		f.Object = cmp.Or(f.Object, key)
 		whole, rest := e.continued(f, maxDepth)
-		if whole.Sentence != "" {
+		if whole.Sentence != "" && (rest != "" || !f.Suspects) {
 			list = append(list, whole)
 			told[rest] = told[rest] || f.Sentence != ""
 		}
@@ -59,7 +59,7 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 	for _, f := range slices.Concat(e.observed[key], e.observed[api.Key{Kind: key.Kind}]) {
 		// A report can be older than a stop or a move, and only an object's own machine knows about it.
 		placed, stopped := s.Kind.Table.OnMachine && !s.Kind.Table.IsMachine, s.Kind.Table.HasContainers && !hasStarted(s)
-		if !stopped && (!placed || f.Machine == s.Kind.MachineOf(s.Object)) {
+		if !stopped && (!placed || f.Machine == s.Kind.MachineOf(s.Object)) && f.Figures[finding.FigureEvidence] == "" {
 			f.Object = key
 			list = append(list, f)
 		}

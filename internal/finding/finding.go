@@ -55,6 +55,8 @@ type Finding struct {
 	// Because is another object that is at fault, or zero. If that is held up or was deleted, its explanation continues the
 	// sentence, and its remedy replaces this one.
 	Because api.Key
+	// Suspects says that Because is only a suspect. The finding is dropped if nothing is known against that object.
+	Suspects bool
 	// Blocks says that `why` calls the object blocked, although its steps are done.
 	Blocks bool
 }
@@ -100,6 +102,9 @@ const (
 	// FigureExplains lists the kinds of errors that a finding leads to, separated by commas.
 	FigureExplains = "explains"
 )
+
+// FigureEvidence marks an observation that is no problem. Kinds derive findings from it, and no answer shows it.
+const FigureEvidence = "evidence"
 
 // The values of [FigureExplains].
 const (

@@ -22,6 +22,7 @@ const (
 	replicasUnused = "ReplicasUnused"
 	rolloutPartial = "RolloutPartial"
 	rolloutPaused  = "RolloutPaused"
+	surgeUnplaced  = "SurgeUnplaced"
 )
 
 func explainer() lifecycle.Explainer {
@@ -33,6 +34,7 @@ func explainer() lifecycle.Explainer {
 			{Code: replicasUnused, Means: "The loop of spec.scaling has set fewer pods than spec.replicas, or has set no number at all."},
 			{Code: rolloutPartial, Means: "A person has rolled the newest revision out to only a part of the pods."},
 			{Code: rolloutPaused, Means: "A person has paused the rollout, so edits don't reach the pods."},
+			{Code: surgeUnplaced, Means: "A rollout starts a new pod before it stops an old one, and no machine has room for both."},
 		},
 		Findings: findings,
 		Cause:    cause,
@@ -56,7 +58,7 @@ func supports(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
 }
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-	list := slices.Concat(volume.OfUser(s, of), halfRolled(of.Object), shadowed(s, of.Object))
+	list := slices.Concat(volume.OfUser(s, of), halfRolled(of.Object), shadowed(s, of.Object), withoutSurgeRoom(s, of.Object))
 	if !of.Works() {
 		return list
 	}
@@ -112,6 +114,29 @@ func halfRolled(o *lifecycle.Object) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{f}
+}
+
+// withoutSurgeRoom reports a rollout whose additional pod fits on no machine, while all the others serve.
+func withoutSurgeRoom(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	b := boundsOf(o.Fields, pod.HasVolumes(o.Fields))
+	pods := backend.Of(s, Entry(o))
+	if b.surge == 0 || b.unavailable > 0 || len(pods) <= b.replicas || len(pods.Serving(s)) < b.replicas {
+		return nil
+	}
+
+	unplaced := slices.ContainsFunc(pods, func(p *lifecycle.Object) bool {
+		seen, ok := s.See(p.Key)
+		return ok && seen.Eval.Trouble().Code == api.NoMachineFits
+	})
+	if !unplaced {
+		return nil
+	}
+	return []finding.Finding{{
+		Code: surgeUnplaced, Severity: finding.Notice,
+		Sentence: fmt.Sprintf("the rollout of %s starts a new pod before it stops an old one, so it needs room for both", o.Key),
+		Remedy: finding.Run("If the new pod would fit in an old one's place, set surge: 0 and unavailable: 1 with %s.",
+			"peer edit "+o.Key.String()),
+	}}
 }
 
 // overruled reports a scaling loop that keeps a deployment below the spec.replicas of an edit, or that has never reported. The

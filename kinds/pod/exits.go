@@ -27,7 +27,7 @@ var exitDocs = []finding.Doc{
 var exitMeanings = map[int64]string{
 	0:   "without an error; a server must stay in the foreground, and a task that ends belongs in a Job",
 	126: "its command is not executable",
-	127: "a command or a library was not found",
+	127: "usually a command or a library was not found",
 	132: "SIGILL: it was built for a processor with other instructions",
 	134: "SIGABRT: it aborted itself",
 	135: "SIGBUS, as when /dev/shm is full",

@@ -44,7 +44,11 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	o := of.Object
 	switch {
 	case of.Eval.Silent != "":
-		return whileSilent(s, of, f)
+		f = whileSilent(s, of, f)
+		if reason, known := s.Silence(of.Eval.Silent); known {
+			f.Remedy = reason.Remedy
+		}
+		return f
 	case step.State == lifecycle.StateUndoing:
 		if step.Step == "container" && step.Message == "" && step.Code != api.MachineSilent {
 			f.Remedy = finding.Advise("Wait. A program that ignores its stop signal is killed after spec.stop.grace.")

@@ -183,11 +183,13 @@ func hiddenNames(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 }
 
 // silentServers offers a reason for a pod's failed connections: a pod of another workload in its namespace is on a silent machine.
+// That guess is for a pod that has looked up no name of the cluster.
 func silentServers(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	failing := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool {
 		return f.Code == ConnectionsUnanswered || slices.Contains([]string{"timeout", "unreachable", "refused"}, f.Figures[finding.FigureCause])
 	})
-	if !failing {
+	knowsServers := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Figures[finding.FigureEvidence] != "" })
+	if !failing || knowsServers {
 		return nil
 	}
 

@@ -29,15 +29,14 @@ const (
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: []finding.Doc{
+		Codes: append([]finding.Doc{
 			{Code: noPodSelected, Means: "No pod of the namespace has the labels that the service selects."},
 			{Code: noReadyPod, Means: "The service selects pods, but none of them is ready."},
 			{Code: podsNotReady, Means: "Some of the service's pods have failed or are blocked."},
 			{Code: TargetClosed, Means: "A ready pod does not listen on a port that the service leads to. It is critical if none listens on any."},
 			{Code: NoSuchPort, Means: "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding."},
-		},
-		Observed: true,
-		Findings: findings,
+		}, clientDocs...),
+		Observed: true, Findings: findings, Affects: affects,
 		Supports: func(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
 			return []lifecycle.Support{{Keys: backend.Of(s, Entry(of.Object)).Serving(s).Keys(), Vital: true}}
 		},

@@ -80,7 +80,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 
 		serving := backend.Of(s, spec).Serving(s)
 		if len(serving) > 0 {
-			list = append(list, hidden(s, key, spec, e.port, serving)...)
+			list = slices.Concat(list, hidden(s, key, spec, e.port, serving), hiddenPages(s, key, serving))
 			continue
 		}
 		down++
@@ -117,6 +117,25 @@ func hidden(s *lifecycle.Scene, site api.Key, spec service.Spec, port string, po
 		Sentence: fmt.Sprintf("%s reaches the pods of %s only on their own machines: no Allow admits its requests (the namespace has %s)",
 			site, spec.Key, by),
 	}}
+}
+
+// hiddenPages links two notices that are harmless alone: a site's pods find no pages, and a mount hides files of their image.
+func hiddenPages(s *lifecycle.Scene, site api.Key, pods backend.Pods) []finding.Finding {
+	i := slices.IndexFunc(s.Observed(site), func(f finding.Finding) bool {
+		return f.Code == RequestsRejected && (f.Figures["status"] == "403" || f.Figures["status"] == "404")
+	})
+	if i < 0 {
+		return nil
+	}
+
+	for _, mount := range s.Observed(pods[0].Key) {
+		if mount.Code == pod.MountHidesFiles {
+			f := s.Observed(site)[i]
+			f.Severity, f.Sentence, f.Remedy = finding.Warning, f.Sentence+"; "+mount.Sentence, mount.Remedy
+			return []finding.Finding{f}
+		}
+	}
+	return nil
 }
 
 // takenHosts reports the hosts that a site's wildcard covers, but that another site lists by name.

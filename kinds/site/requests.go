@@ -16,7 +16,7 @@ const (
 var requestDocs = []finding.Doc{
 	{Code: ConnectionsFail, Means: "Ready pods of a route refuse the site's connections, close them without an answer, or are unreachable."},
 	{Code: ProtocolWrong, Means: "Ready pods of a route accept connections, but do not answer in the route's protocol."},
-	{Code: RequestsTimeOut, Means: "Ready pods of a route do not begin half of their answers, or more, within the route's timeout."},
+	{Code: RequestsTimeOut, Means: "Ready pods of a route miss the timeout for half of their answers, or nearly all visitors give up."},
 	{Code: ServerErrors, Means: "Ready pods of a route answer nearly every request with a status of 500 or more."},
 	{Code: RequestsRejected, Means: "The pods of a route have answered only with a status of 400 to 499 for 5 minutes, or since their start."},
 	{Code: RedirectLoop, Means: "The pods of a route redirect requests to the same URL, and have served none for 5 minutes."},

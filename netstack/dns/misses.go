@@ -140,6 +140,7 @@ func stem(name, namespace string) string {
 func (s *Server) noteAnswer(client netip.Addr, q, answer *dns.Msg, now time.Time) {
 	if o, ok := s.cfg.Directory.Owner(client); ok && o.Pod != nil && len(q.Question) == 1 {
 		s.misses.note(o.Pod.Key, q.Question[0], answer.Rcode, now)
+		s.contacts.note(o.Pod.Key, q.Question[0], answer, now)
 		s.noteFamily(o.Pod.Key, q.Question[0], answer, now)
 
 		// A name without a dot is most likely meant for the cluster, so the resolvers are not why it fails.

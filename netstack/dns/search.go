@@ -63,7 +63,7 @@ func (z zone) findLocal(name, namespace string, q dns.Question) (f found, exists
 
 	services := directory.Local(namespace, name)
 	for _, s := range services {
-		f.records = append(f.records, z.serviceAddresses(s, q)...)
+		f.records, f.service = append(f.records, z.serviceAddresses(s, q)...), s.Key
 	}
 	f.records = shuffled(dns.Dedup(f.records, nil))
 	return f, len(services) > 0

@@ -42,6 +42,7 @@ type Server struct {
 	misses misses
 	own    resolvers // those that pods name
 
+	contacts   contacts
 	unanswered unanswered
 	// withoutIPv4 holds the names that exist, but had no address for the A queries of pods that sent no AAAA query.
 	withoutIPv4 misses

@@ -27,6 +27,7 @@ type zone struct {
 type found struct {
 	records []dns.RR
 	extra   []dns.RR
+	service api.Key // the service or deployment with the name, or zero
 }
 
 const root = netstack.Domain + "."
@@ -147,12 +148,12 @@ func (z zone) findService(labels []string, q dns.Question) (found, bool) {
 
 	front := labels[:n-2]
 	if len(front) == 0 {
-		return found{records: z.serviceRecords(s, q)}, true
+		return found{records: z.serviceRecords(s, q), service: s.Key}, true
 	}
 	if front[len(front)-1] == "tasks" {
 		s, front = z.tasks(s), front[:len(front)-1]
 		if len(front) == 0 {
-			return found{records: z.serviceAddresses(s, q)}, true
+			return found{records: z.serviceAddresses(s, q), service: s.Key}, true
 		}
 	}
 	if slot, ok := strings.CutPrefix(service.Hyphened(front[0]), s.Name+"-"); ok && s.PodNames != "" && n == 3 {

@@ -1,0 +1,165 @@
+package service
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/internal/backend"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack/service"
+)
+
+// This file links clients and servers by the names that the clients have looked up. Most specs don't say who calls whom.
+
+// NamesUsed is the code of the evidence with which a machine lists the servers that a pod has looked up.
+const NamesUsed = "NamesUsed"
+
+// The figures of [NamesUsed]. Each has names of the form NAME.NAMESPACE, separated by spaces.
+const (
+	FigureNames  = "names"
+	FigureRecent = "recent" // those that the pod has looked up in the last minutes
+)
+
+const (
+	clientErrors  = "ClientErrors"
+	serverAtFault = "ServerAtFault"
+)
+
+var clientDocs = []finding.Doc{
+	{Code: clientErrors, Means: "A pod that has looked up the service or deployment keeps writing an error, which may concern it."},
+	{Code: serverAtFault, Means: "The pod has looked up a service or deployment that is down, was deleted, or has a warning."},
+}
+
+// affects implements [lifecycle.Explainer.Affects].
+func affects(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
+	key := of.Object.Key
+	if key.Kind == "Pod" && of.Eval.Goal != api.TargetStopped {
+		return faultyServers(s, of)
+	}
+	if (key.Kind != "Service" && key.Kind != "Deployment") || !of.Works() {
+		return nil
+	}
+
+	for _, f := range s.Once(clientErrors, func() []finding.Finding { return errorsOfClients(s) }) {
+		if f.Object == key {
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// server is a service or a deployment that a pod has looked up.
+type server struct {
+	key    api.Key
+	exists bool
+	pods   backend.Pods
+	recent bool
+}
+
+// serversOf returns the servers that a pod has looked up, except those that lead to itself.
+func serversOf(s *lifecycle.Scene, client *lifecycle.Object) (list []server) {
+	for _, f := range s.Observed(client.Key) {
+		if f.Code != NamesUsed {
+			continue
+		}
+
+		for full := range strings.FieldsSeq(f.Figures[FigureNames]) {
+			for _, sv := range named(s, full) {
+				sv.recent = slices.Contains(strings.Fields(f.Figures[FigureRecent]), full)
+				if !slices.Contains(sv.pods.Keys(), client.Key) {
+					list = append(list, sv)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// named returns the server with a name of the form NAME.NAMESPACE. If there is none, it returns both that may have been deleted.
+func named(s *lifecycle.Scene, full string) []server {
+	name, namespace, _ := strings.Cut(full, ".")
+	asService := api.Key{Kind: "Service", Namespace: namespace, Name: name}
+	asDeployment := api.Key{Kind: "Deployment", Namespace: namespace, Name: name}
+
+	if o, ok := s.Cluster.Object(asService); ok && !o.Deleted {
+		return []server{{key: asService, exists: true, pods: backend.Of(s, Entry(o))}}
+	}
+	if o, ok := s.Cluster.Object(asDeployment); ok && !o.Deleted {
+		return []server{{key: asDeployment, exists: true, pods: backend.Of(s, service.Spec{Key: o.Key, Parent: o.Key.String()})}}
+	}
+	return []server{{key: asService}, {key: asDeployment}}
+}
+
+// faultyServers suspects the servers of a pod. The pod's own findings cover those in its dependsOn.
+func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
+	o := of.Object
+	for _, sv := range serversOf(s, o) {
+		down := len(sv.pods.Serving(s)) == 0
+		seen, _ := s.See(sv.key)
+		rolling := !down && seen.Eval.Verdict == lifecycle.Progressing
+		if rolling || (of.Works() && slices.Contains(pod.Dependencies(s, o.Fields), sv.key)) {
+			continue
+		}
+
+		f := finding.Finding{
+			Code: serverAtFault, Severity: finding.Notice, Because: sv.key, Suspects: true,
+			Figures: map[string]string{
+				"server": sv.key.String(), finding.FigureExplains: finding.ExplainsConnections + "," + finding.ExplainsLookups,
+			},
+			Sentence: fmt.Sprintf("%s uses %s", ownerOf(o), sv.key),
+		}
+		if down && sv.exists {
+			f.Sentence += ", which serves nobody"
+		}
+		if (down && sv.recent) || len(errorsOf(s, o)) > 0 {
+			f.Severity = finding.Warning
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// errorsOfClients returns the errors in the output of all pods, each as a finding of the servers that it may concern: those that the
+// line names, or else the pod's only one.
+func errorsOfClients(s *lifecycle.Scene) (list []finding.Finding) {
+	for _, o := range s.Cluster.Objects("Pod") {
+		errs := errorsOf(s, o)
+		if o.Deleted || len(errs) == 0 || errs[0].Figures["line"] == "" {
+			continue
+		}
+
+		line := errs[0].Figures["line"]
+		servers := slices.DeleteFunc(serversOf(s, o), func(sv server) bool { return !sv.exists })
+		for _, sv := range servers {
+			said := func(f finding.Finding) bool { return f.Object == sv.key && f.Figures["client"] == ownerOf(o) }
+			if (len(servers) > 1 && !strings.Contains(strings.ToLower(line), sv.key.Name)) || slices.ContainsFunc(list, said) {
+				continue
+			}
+			list = append(list, finding.Finding{
+				Object: sv.key, Code: clientErrors, Severity: finding.Notice, Since: errs[0].Since, Observed: errs[0].Observed,
+				Figures:  map[string]string{"client": ownerOf(o), "line": line},
+				Sentence: fmt.Sprintf("%s uses %s, and reports an error that may concern it: %q", ownerOf(o), sv.key, line),
+				Remedy:   finding.Run("Ask about the client with %s.", "peer why "+ownerOf(o)),
+			})
+		}
+	}
+	return list
+}
+
+func errorsOf(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
+	for _, f := range s.Observed(o.Key) {
+		if f.Code == pod.ErrorsInOutput {
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+func ownerOf(o *lifecycle.Object) string {
+	return cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String())
+}

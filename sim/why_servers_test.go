@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/service"
+	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/peer"
+)
+
+const caller = "{kind: Pod, name: app, spec: {require: {node.hostname: m1}, " + plain + "}}\n---\n"
+
+func lookedUp(t *testing.T, names, recent string) finding.Finding {
+	return finding.Finding{
+		Object: keyOf(t, "pod/app"), Machine: "m1", Code: service.NamesUsed, Severity: finding.Notice, Sentence: "it has looked up names",
+		Figures: map[string]string{finding.FigureEvidence: "true", service.FigureNames: names, service.FigureRecent: recent},
+	}
+}
+
+func complaint(t *testing.T, line string) finding.Finding {
+	return finding.Finding{
+		Object: keyOf(t, "pod/app"), Machine: "m1", Code: pod.ErrorsInOutput, Severity: finding.Notice, Sentence: "it reports " + line,
+		Figures: map[string]string{"line": line},
+	}
+}
+
+func TestWhyFollowsAClientToTheServersThatItLookedUp(t *testing.T) {
+	s := newScenario(t, 3, web+webService+caller)
+	at := s.machines[1]
+	needs, once := lookedUp(t, "never.default web.default", "never.default web.default"), lookedUp(t, "front.default", "")
+	s.runFor(time.Minute)
+	says(t, s.why(at, "pod/app", needs), "!ServerAtFault", "!looked up")
+
+	s.apply(at, strings.Replace(web, "labels:", "replicas: 0, labels:", 1))
+	s.runFor(time.Minute)
+	says(t, s.why(at, "pod/app", needs), "warning ServerAtFault: pod/app uses deployment/web, which serves nobody", "scaled to 0", "!never")
+	says(t, s.why(at, "pod/app", once), "notice ServerAtFault: pod/app uses service/front", "scaled to 0")
+	says(t, s.why(at, "pod/app", once, complaint(t, "error: no answer")), "warning ServerAtFault")
+
+	s.write(at, peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "deployment/web")})
+	s.runFor(time.Minute)
+	says(t, s.why(at, "pod/app", needs), "warning ServerAtFault", "deleted deployment/web", "peer rollback deployment/web")
+}
+
+func TestWhyOfAServerQuotesItsClients(t *testing.T) {
+	s := newScenario(t, 3, web+webService+caller)
+	s.runFor(time.Minute)
+	at, one, two := s.machines[1], lookedUp(t, "web.default", ""), lookedUp(t, "front.default web.default", "")
+
+	says(t, s.why(at, "deployment/web", one), "!ClientErrors")
+	says(t, s.why(at, "deployment/web", one, complaint(t, "OOM command not allowed")), "notice ClientErrors", "OOM command not allowed")
+	says(t, s.why(at, "deployment/web", two, complaint(t, "front: error")), "!ClientErrors")
+	says(t, s.why(at, "service/front", two, complaint(t, "front: error")), "notice ClientErrors")
+}
+
+func TestWhyLinksMissingPagesToAMountThatHidesFiles(t *testing.T) {
+	s := newScenario(t, 3, web+webSite)
+	s.runFor(time.Minute)
+	at := s.machines[1]
+	p := at.core.List("Pod")[0]
+	hides := finding.Finding{
+		Object: p.Object.Key, Machine: p.Kind.MachineOf(p.Object), Code: pod.MountHidesFiles, Severity: finding.Notice, Sentence: "it hides",
+	}
+	forbidden := finding.Finding{
+		Object: keyOf(t, "site/shop"), Code: site.RequestsRejected, Severity: finding.Notice, Sentence: "its pods answer 403",
+		Figures: map[string]string{"status": "403"},
+	}
+
+	says(t, s.why(at, "site/shop", hides), "!warning")
+	says(t, s.why(at, "site/shop", forbidden), "!warning")
+	says(t, s.why(at, "site/shop", hides, forbidden), "warning RequestsRejected: its pods answer 403; it hides")
+}
+
+func TestWhyLeadsWithTheReasonForASilence(t *testing.T) {
+	s := newScenario(t, 3, strings.Replace(caller, "require:", "onLoss: wait, require:", 1))
+	s.runFor(time.Minute)
+	s.machines[0].cutPower()
+	s.runFor(time.Minute)
+
+	dead := finding.Finding{
+		Object: keyOf(t, "machine/m1"), Code: finding.PeerDead, Severity: finding.Critical, Sentence: "its peer has died",
+		Remedy: finding.Advise("Start the peer."),
+	}
+	for _, object := range []string{"pod/app", "machine/m1"} {
+		cause, _, _ := strings.Cut(s.why(s.machines[1], object, dead), "\n")
+		says(t, cause, "has been silent", "its peer has died", "Start the peer.")
+	}
+}
+
+func TestWhyOfARolloutWithoutRoomForItsSurge(t *testing.T) {
+	tight := strings.Replace(web, "ports: {http: 8080}", "ports: {http: 8080}, resources: {memory: 2Gi}", 1)
+	tight = strings.Replace(tight, "labels:", "require: {node.hostname: m1}, labels:", 1)
+	s := newScenario(t, 3, tight)
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/web"), "converged", "!SurgeUnplaced")
+
+	s.apply(s.machines[1], strings.Replace(tight, "8080", "8081", 1))
+	s.runFor(20 * time.Second)
+	says(t, s.why(s.machines[1], "deployment/web"), "notice SurgeUnplaced", "surge: 0 and unavailable: 1")
+}
