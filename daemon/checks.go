@@ -38,7 +38,12 @@ func (n serverNetwork) checks() []observe.Check {
 		}},
 		{Name: "the meaning of tags", Every: time.Hour, Run: tags.lookUp},
 		{Name: "the images of pods", Every: 10 * time.Second, Run: tags.compare},
-		// This comes last, so that a long report loses its evidence first.
+		{Name: "the databases of containers", Every: time.Hour, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
+			containers, err := containerChecks(n).running(ctx)
+			return checks.Databases(containers), err
+		}},
+		// These come last, so that a long report loses its evidence first.
+		{Name: "the requests of pods", Every: time.Hour, Run: n.checkWaiting},
 		{Name: "the servers of pods", Every: 30 * time.Second, Run: containerChecks(n).contacts},
 	}
 }

@@ -2,11 +2,15 @@ package daemon
 
 import (
 	"context"
+	"net/netip"
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/machine/checks"
+	"starling.dev/starling/netstack/linux"
 )
 
 // checkTraffic reports the failures that the site proxy and the DNS server have seen. It sends nothing itself.
@@ -58,4 +62,19 @@ func (n serverNetwork) checkLoss(context.Context) ([]*apiv1.Finding, error) {
 		}
 	}
 	return checks.Loss(percent), nil
+}
+
+// checkWaiting reports the servers from which pods await an answer.
+func (n serverNetwork) checkWaiting(context.Context) ([]*apiv1.Finding, error) {
+	const longWait = 5 * time.Second
+	return checks.Waiting(n.d.follower.Directory(), n.d.home.selfKey().Name, func(id string) []netip.AddrPort {
+		fd, err := linux.OpenNamespace(n.d.network.NamespacePath(id))
+		if err != nil {
+			return nil // the pod is being removed
+		}
+		defer unix.Close(fd)
+
+		servers, _ := linux.Waiting(fd, longWait) // a kernel may lack the module tcp_diag
+		return servers
+	}), nil
 }

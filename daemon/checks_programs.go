@@ -29,6 +29,7 @@ func (k containerChecks) programs() observe.Check {
 		}
 
 		cluster := k.d.home.log.Cluster()
+		unanswered.Directory = k.d.follower.Directory()
 		stale := checks.StaleAddresses(containers, k.d.follower.Directory(), netstack.ClusterPrefix(cluster[:]))
 		return slices.Concat(stale, output.Check(containers), unanswered.Check(containers), mistakes.Check(containers)), nil
 	}}

@@ -88,7 +88,8 @@ func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 	}
 	if found.Disk != "" {
 		out = append(out, &apiv1.Finding{
-			What: "disk", Code: api.DiskFull, Severity: critical, Rule: found.Disk, Remedy: "free some space there",
+			What: "disk", Code: api.DiskFull, Severity: critical, Rule: found.Disk, Remedy: "free some space",
+			Figures: map[string]string{finding.FigureExplains: finding.ExplainsSpace},
 		})
 	}
 	return out, err

@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/service"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/peer"
 )
@@ -16,8 +15,8 @@ const caller = "{kind: Pod, name: app, spec: {require: {node.hostname: m1}, " + 
 
 func lookedUp(t *testing.T, names, recent string) finding.Finding {
 	return finding.Finding{
-		Object: keyOf(t, "pod/app"), Machine: "m1", Code: service.NamesUsed, Severity: finding.Notice, Sentence: "it has looked up names",
-		Figures: map[string]string{finding.FigureEvidence: "true", service.FigureNames: names, service.FigureRecent: recent},
+		Object: keyOf(t, "pod/app"), Machine: "m1", Code: pod.NamesUsed, Severity: finding.Notice, Sentence: "it has looked up names",
+		Figures: map[string]string{finding.FigureEvidence: "true", pod.FigureNames: names, pod.FigureRecent: recent},
 	}
 }
 
@@ -101,4 +100,28 @@ func TestWhyOfARolloutWithoutRoomForItsSurge(t *testing.T) {
 	s.apply(s.machines[1], strings.Replace(tight, "8080", "8081", 1))
 	s.runFor(20 * time.Second)
 	says(t, s.why(s.machines[1], "deployment/web"), "notice SurgeUnplaced", "surge: 0 and unavailable: 1")
+}
+
+func TestWhyNamesAServerThatAHangingPodWaitsFor(t *testing.T) {
+	s := newScenario(t, 3, web+webSite)
+	s.runFor(time.Minute)
+	at := s.machines[1]
+	p := at.core.List("Pod")[0]
+	awaits := finding.Finding{
+		Object: p.Object.Key, Machine: p.Kind.MachineOf(p.Object), Code: pod.AwaitsAnswer, Severity: finding.Notice, Sentence: "it waits for db",
+		Observed: at.clock(), Figures: map[string]string{finding.FigureEvidence: "true"},
+	}
+	late := finding.Finding{Object: keyOf(t, "site/shop"), Code: site.RequestsTimeOut, Severity: finding.Warning, Sentence: "it is late"}
+
+	says(t, s.why(at, "site/shop", awaits), "!AwaitsAnswer")
+	says(t, s.why(at, "site/shop", awaits, late), "warning AwaitsAnswer: it waits for db")
+	s.runFor(2 * time.Minute)
+	says(t, s.why(at, "site/shop", awaits, late), "!AwaitsAnswer")
+}
+
+func TestWhyOfASelectorThatIsTooWide(t *testing.T) {
+	staging := strings.Replace(web, "name: web", "name: staging", 1)
+	checkAnswers(t, map[string]whyCase{
+		"two deployments": {web + staging + webService, "service/front", []string{"over deployment/staging and deployment/web"}},
+	})
 }

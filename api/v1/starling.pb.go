@@ -2150,10 +2150,11 @@ type WhyResponse struct {
 	Fix           string                 `protobuf:"bytes,3,opt,name=fix,proto3" json:"fix,omitempty"`           // the nearest thing to do
 	Chain         []*WhyLink             `protobuf:"bytes,4,rep,name=chain,proto3" json:"chain,omitempty"`
 	View          *View                  `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
-	Beside        []*Fault               `protobuf:"bytes,6,rep,name=beside,proto3" json:"beside,omitempty"`     // faults that block no step: the findings, as sentences
-	Findings      []*Finding             `protobuf:"bytes,7,rep,name=findings,proto3" json:"findings,omitempty"` // what is wrong beside the steps, the worst first
-	Severity      string                 `protobuf:"bytes,8,opt,name=severity,proto3" json:"severity,omitempty"` // of the worst finding: notice | warning | critical; empty without any
-	Cause         *Finding               `protobuf:"bytes,9,opt,name=cause,proto3" json:"cause,omitempty"`       // sentence and fix, as data
+	Beside        []*Fault               `protobuf:"bytes,6,rep,name=beside,proto3" json:"beside,omitempty"`                      // faults that block no step: the findings, as sentences
+	Findings      []*Finding             `protobuf:"bytes,7,rep,name=findings,proto3" json:"findings,omitempty"`                  // what is wrong beside the steps, the worst first
+	Severity      string                 `protobuf:"bytes,8,opt,name=severity,proto3" json:"severity,omitempty"`                  // of the worst finding: notice | warning | critical; empty without any
+	Cause         *Finding               `protobuf:"bytes,9,opt,name=cause,proto3" json:"cause,omitempty"`                        // sentence and fix, as data
+	LastEdit      string                 `protobuf:"bytes,10,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"` // a person's latest edit, in the last day, of the object or of one that does its work
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2249,6 +2250,13 @@ func (x *WhyResponse) GetCause() *Finding {
 		return x.Cause
 	}
 	return nil
+}
+
+func (x *WhyResponse) GetLastEdit() string {
+	if x != nil {
+		return x.LastEdit
+	}
+	return ""
 }
 
 type Fault struct {
@@ -7442,7 +7450,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\"R\n" +
 	"\aWhyLink\x12+\n" +
 	"\x04step\x18\x01 \x01(\v2\x17.starling.v1.StepStatusR\x04step\x12\x1a\n" +
-	"\brelation\x18\x02 \x01(\tR\brelation\"\xce\x02\n" +
+	"\brelation\x18\x02 \x01(\tR\brelation\"\xeb\x02\n" +
 	"\vWhyResponse\x12\x18\n" +
 	"\averdict\x18\x01 \x01(\tR\averdict\x12\x1a\n" +
 	"\bsentence\x18\x02 \x01(\tR\bsentence\x12\x10\n" +
@@ -7452,7 +7460,9 @@ const file_starling_proto_rawDesc = "" +
 	"\x06beside\x18\x06 \x03(\v2\x12.starling.v1.FaultR\x06beside\x120\n" +
 	"\bfindings\x18\a \x03(\v2\x14.starling.v1.FindingR\bfindings\x12\x1a\n" +
 	"\bseverity\x18\b \x01(\tR\bseverity\x12*\n" +
-	"\x05cause\x18\t \x01(\v2\x14.starling.v1.FindingR\x05cause\"I\n" +
+	"\x05cause\x18\t \x01(\v2\x14.starling.v1.FindingR\x05cause\x12\x1b\n" +
+	"\tlast_edit\x18\n" +
+	" \x01(\tR\blastEdit\"I\n" +
 	"\x05Fault\x12\x1a\n" +
 	"\bsentence\x18\x01 \x01(\tR\bsentence\x12\x10\n" +
 	"\x03fix\x18\x02 \x01(\tR\x03fix\x12\x12\n" +

@@ -170,6 +170,8 @@ type Answer struct {
 	Chain []Link
 	// Findings lists the other problems, the worst first.
 	Findings []finding.Finding
+	// LastEdit describes a person's latest edit of the object, or of one that does its work, in the last day. It may be "".
+	LastEdit string
 }
 
 // Why explains an object. It returns false if that does not exist.
@@ -179,7 +181,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 		return Answer{}, false
 	}
 
-	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), Findings: e.Findings(key)}
+	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), Findings: e.Findings(key), LastEdit: e.lastEdit(key)}
 	blocks := slices.IndexFunc(a.Findings, func(f finding.Finding) bool { return f.Blocks && f.Object == key })
 	switch {
 	case e.unsaved != nil && (len(a.Chain) > 0 || key == machineKey(e.scene.Self)):

@@ -68,7 +68,7 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 	if key == machineKey(e.scene.Self) {
 		list = append(list, e.NoQuorum()...)
 	}
-	return append(list, conflictFindings(s)...)
+	return slices.Concat(list, conflictFindings(s), e.strayTwin(s))
 }
 
 // hasStarted reports whether an object's containers were started, and are not to stop. They need not be ready.
@@ -166,14 +166,8 @@ func (e *Explainer) ofMachine(s engine.Seen) (list []finding.Finding) {
 
 // Machines returns the machines whose observations concern an object, sorted. all is true if every machine's do.
 func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
-	machines, visited := map[string]bool{}, map[api.Key]bool{}
-	for todo := []api.Key{key}; len(todo) > 0; todo = todo[1:] {
-		s, ok := e.see(todo[0])
-		if !ok || visited[todo[0]] {
-			continue
-		}
-		visited[todo[0]] = true
-
+	machines := map[string]bool{}
+	for _, s := range e.related(key) {
 		all = all || s.Kind.Explainer.Everywhere
 		if s.Eval.Silent != "" {
 			machines[e.scene.Self], machines[s.Eval.Silent] = true, true
@@ -182,9 +176,6 @@ func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
 			for _, f := range e.observed[machineKey(machine)] {
 				machines[cmp.Or(f.Machine, machine)] = true // the other end of a path
 			}
-		}
-		for _, group := range e.supports(s) {
-			todo = append(todo, group.Keys...)
 		}
 	}
 	return slices.Sorted(maps.Keys(machines)), all

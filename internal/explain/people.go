@@ -87,8 +87,7 @@ func (e *Explainer) deleted(key api.Key) (finding.Finding, bool) {
 	}
 
 	f := finding.Finding{Object: key, Since: a.at, Sentence: fmt.Sprintf("%s deleted %s %s ago", a.author, key, e.scene.Ago(a.at))}
-	byPerson := api.Authors{By: []string{"user:*"}}.Has(a.author)
-	if byPerson && !e.core.Catalog().Table(key.Kind).Sealed {
+	if isPerson(a.author) && !e.core.Catalog().Table(key.Kind).Sealed {
 		f.Remedy = finding.Run("If that was a mistake, %s brings it back.", "peer rollback "+key.String())
 	}
 	return f, true

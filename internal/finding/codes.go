@@ -10,6 +10,7 @@ const (
 	PeerDead          = "PeerDead"
 	PeerStopped       = "PeerStopped"
 	TunnelFailed      = "TunnelFailed"
+	TwinInDefault     = "TwinInDefault"
 )
 
 // FigureAffected is a figure of a machine's finding: the number of pods that have a finding of their own about it. The other
@@ -29,5 +30,6 @@ func General() []Doc {
 		{PeerDead, "A silent machine refuses connections to its peer's port, so its peer has probably died. Only `why` looks for that."},
 		{PeerStopped, "A machine is silent because it was shut down, or its peer was stopped. Only those that were connected then know it."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},
+		{TwinInDefault, "A namesake was created in the namespace default in the last hour, as by a file that lacks its namespace."},
 	}
 }

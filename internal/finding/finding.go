@@ -81,6 +81,18 @@ func ForCode(code string) Remedy {
 	return Remedy{Text: doc.Do}
 }
 
+// List joins one or more names for a sentence. Of a long list, it names only the first.
+func List(names []string) string {
+	const most = 5
+	switch last := len(names) - 1; {
+	case last >= most:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	case last > 0:
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
+}
+
 // Doc documents a code.
 type Doc struct {
 	Code  string
@@ -109,18 +121,21 @@ const FigureEvidence = "evidence"
 // The values of [FigureExplains].
 const (
 	ExplainsLookups     = "name"
+	ExplainsSpace       = "space"
 	ExplainsTimeouts    = "timeout"
 	ExplainsConnections = "refused,unreachable,timeout,permission" // the kernel reports a prohibited packet as "permission denied"
 )
 
-// explains reports whether a finding gives the reason for another one of the same object.
+// explains reports whether a finding gives the reason for another one of the same object, or of one on the finding's machine.
 func (f Finding) explains(effect Finding) bool {
 	cause := effect.Figures[FigureCause]
-	return cause != "" && f.Object == effect.Object && slices.Contains(strings.Split(f.Figures[FigureExplains], ","), cause)
+	near := f.Object == effect.Object || f.Object == api.Key{Kind: "Machine", Name: effect.Machine}
+	return cause != "" && near && slices.Contains(strings.Split(f.Figures[FigureExplains], ","), cause)
 }
 
-// Rank sorts the worst findings first. Of equally bad ones, a reason moves before the error that it explains; the others keep
-// their order. Of those with the same sentence, as when several machines observe the same, only the first stays.
+// Rank sorts the worst findings first. Of equally bad ones, a reason moves before the error that it explains, which
+// loses its general remedy; the others keep their order. Of those with the same sentence, as when several machines observe the same,
+// only the first stays.
 func Rank(list []Finding) []Finding {
 	slices.SortStableFunc(list, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
 
@@ -128,6 +143,12 @@ func Rank(list []Finding) []Finding {
 		if f.Figures[FigureExplains] == "" {
 			continue
 		}
+		for j, effect := range list {
+			if f.Severity >= effect.Severity && f.Remedy.Text != "" && f.explains(effect) {
+				list[j].Remedy = Remedy{}
+			}
+		}
+
 		first := slices.IndexFunc(list[:i], func(effect Finding) bool { return effect.Severity == f.Severity && f.explains(effect) })
 		if first >= 0 {
 			copy(list[first+1:], list[first:i])

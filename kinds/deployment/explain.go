@@ -108,7 +108,7 @@ func halfRolled(o *lifecycle.Object) []finding.Finding {
 	case o.Fields.Has(FieldPercent) && o.Fields.Int(FieldPercent) < 100 && updated < all:
 		f.Code, f.Severity = rolloutPartial, finding.Notice
 		f.Sentence = fmt.Sprintf("%s is rolled out to %d%%: %s", o.Key, o.Fields.Int(FieldPercent), share)
-		f.Remedy = finding.Run("If the new pods fail, go back with `peer rollback "+o.Key.String()+"`. If they work, finish with %s.",
+		f.Remedy = finding.Run("If the new pods fail, go back with `peer roll "+o.Key.String()+" abort`. If they work, finish with %s.",
 			fmt.Sprintf("peer roll %s 100%%", o.Key))
 	default:
 		return nil

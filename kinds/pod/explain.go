@@ -98,7 +98,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	case api.VolumeMissing:
 		f.Because = firstMissing(s, volumeKeys(o))
 	case api.ImageNotFound:
-		f = withSilentHolders(s, f)
+		f = withSilentHolders(s, o, f)
 	}
 	return f
 }
@@ -141,13 +141,21 @@ func besideVolumes(s *lifecycle.Scene, o *lifecycle.Object, general finding.Reme
 		"peer volume ls")
 }
 
-// withSilentHolders adds that a missing image may be on machines that could not be asked for it.
-func withSilentHolders(s *lifecycle.Scene, f finding.Finding) finding.Finding {
+// withSilentHolders adds that a missing image may be on machines that could not be asked for it, or that all were asked.
+func withSilentHolders(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
 	var silent []string
-	for _, o := range s.Cluster.Objects("Machine") {
-		if m := s.Cluster.Member(o.Key.Name); !m.Alive && !m.Removed {
-			silent = append(silent, o.Key.Name)
+	machines := s.Cluster.Objects("Machine")
+	for _, machine := range machines {
+		if m := s.Cluster.Member(machine.Key.Name); !m.Alive && !m.Removed {
+			silent = append(silent, machine.Key.Name)
 		}
+	}
+
+	fromRegistry := slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
+		return !strings.HasPrefix(o.Fields.String(api.Child("spec.containers", name)+".image"), "localhost/")
+	})
+	if len(silent) == 0 && len(machines) > 1 && !fromRegistry {
+		f.Remedy.Text = "No other machine has it either. " + f.Remedy.Text
 	}
 	if len(silent) > 0 {
 		names := strings.Join(silent, " and ")

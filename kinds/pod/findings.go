@@ -73,6 +73,9 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		})
 	}
 	list = slices.Concat(list, hiddenNames(s, o), literalReferences(s, o))
+	if seemsToHang(s, of) {
+		list = append(list, Awaited(s, o.Key)...)
+	}
 	if of.Works() {
 		list = append(list, lingering(s, o)...)
 	}
@@ -188,7 +191,7 @@ func silentServers(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	failing := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool {
 		return f.Code == ConnectionsUnanswered || slices.Contains([]string{"timeout", "unreachable", "refused"}, f.Figures[finding.FigureCause])
 	})
-	knowsServers := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Figures[finding.FigureEvidence] != "" })
+	knowsServers := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Code == NamesUsed })
 	if !failing || knowsServers {
 		return nil
 	}
@@ -221,6 +224,9 @@ func Dependencies(s *lifecycle.Scene, spec api.Fields) (keys []api.Key) {
 
 // requirements implements [lifecycle.Explainer.Supports].
 func requirements(s *lifecycle.Scene, of lifecycle.Subject) (list []lifecycle.Support) {
+	if mayUse(of.Object.Fields) {
+		list = append(list, lifecycle.Support{Keys: sources(of.Object), Vital: true})
+	}
 	if of.Works() {
 		list = append(list, lifecycle.Support{Keys: Dependencies(s, of.Object.Fields)})
 	}

@@ -8,6 +8,15 @@ const (
 	NameNotFound  = "NameNotFound"
 )
 
+// NamesUsed is the code of the evidence with which a machine lists the servers that a pod has looked up.
+const NamesUsed = "NamesUsed"
+
+// The figures of [NamesUsed]. Each has names of the form NAME.NAMESPACE, separated by spaces.
+const (
+	FigureNames  = "names"
+	FigureRecent = "recent" // those that the pod has looked up in the last minutes
+)
+
 var lookupDocs = []finding.Doc{
 	{Code: NameLacksIPv4, Means: "The pod keeps asking only for the IPv4 address of a name of the cluster that has only IPv6."},
 	{Code: NameNotFound, Means: "The pod keeps looking up a name that the cluster does not have, while a similar one leads to pods."},

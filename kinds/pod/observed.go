@@ -2,18 +2,23 @@ package pod
 
 import (
 	"cmp"
+	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/lifecycle"
 )
 
 // The codes of the findings that a pod's machine observes in its containers.
 const (
 	AcceptQueueFull       = "AcceptQueueFull"
 	AddressStale          = "AddressStale"
+	AwaitsAnswer          = "AwaitsAnswer"
 	ConnectionsUnanswered = "ConnectionsUnanswered"
 	ContainerSuspended    = "ContainerSuspended"
 	CPUThrottled          = "CPUThrottled"
+	DatabaseWithoutVolume = "DatabaseWithoutVolume"
 	ErrorsInOutput        = "ErrorsInOutput"
 	ForksFail             = "ForksFail"
 	InitSlow              = "InitSlow"
@@ -33,9 +38,11 @@ const (
 var containerDocs = []finding.Doc{
 	{Code: AcceptQueueFull, Means: "A program did not accept connections fast enough, so some were dropped. It ends 5 minutes later."},
 	{Code: AddressStale, Means: "A variable or an argument has an address of the cluster's range that no pod or service has."},
+	{Code: AwaitsAnswer, Means: "A pod that seems to hang has waited for a server's answer on a TCP connection for 5 seconds or more."},
 	{Code: ConnectionsUnanswered, Means: "A pod keeps repeating the first packets of TCP connections. It ends a minute after the last one."},
 	{Code: ContainerSuspended, Means: "A container is frozen, or a signal has stopped its main process."},
 	{Code: CPUThrottled, Means: "A container was throttled at its CPU limit: a notice from 25 % of a minute, a warning from 75 %."},
+	{Code: DatabaseWithoutVolume, Means: "A container that keeps running has written a database's file outside of its mounts."},
 	{Code: ErrorsInOutput, Means: "A container wrote an error 3 times, or a fatal one. A known `cause` is a warning. It lasts 5 minutes."},
 	{Code: ForksFail, Means: "A container could not start a process or thread at its limit. It ends 5 minutes after the last failure."},
 	{Code: InitSlow, Means: "An init container has run for a minute. The finding quotes its last line."},
@@ -50,6 +57,25 @@ var containerDocs = []finding.Doc{
 	{Code: ValueSuspect, Means: "A variable has a stray line break or space, is empty by reference, or names another that is not expanded."},
 	{Code: VolumeNotWritable, Means: "Owners and modes keep a container's user from writing to a volume, or to the files at its top."},
 	{Code: VolumeUnused, Means: "A volume is empty, and its container has written data elsewhere. The mount's path may be wrong."},
+}
+
+// Awaited returns the finding that names the servers from which a pod awaits an answer. Only `why` has a current one.
+func Awaited(s *lifecycle.Scene, key api.Key) []finding.Finding {
+	for _, f := range s.Observed(key) {
+		if f.Code == AwaitsAnswer && s.Now.Sub(f.Observed) < time.Minute {
+			f.Figures = nil
+			return []finding.Finding{f}
+		}
+	}
+	return nil
+}
+
+// seemsToHang reports whether a pod has not become ready, or has fallen silent in the middle of its work.
+func seemsToHang(s *lifecycle.Scene, of lifecycle.Subject) bool {
+	stalled := slices.ContainsFunc(s.Observed(of.Object.Key), func(f finding.Finding) bool {
+		return f.Code == OutputStopped || f.Code == InitSlow || f.Code == AcceptQueueFull
+	})
+	return stalled || of.Eval.Verdict != lifecycle.Converged
 }
 
 // VolumeMount is a container's mount of a volume.

@@ -16,15 +16,6 @@ import (
 
 // This file links clients and servers by the names that the clients have looked up. Most specs don't say who calls whom.
 
-// NamesUsed is the code of the evidence with which a machine lists the servers that a pod has looked up.
-const NamesUsed = "NamesUsed"
-
-// The figures of [NamesUsed]. Each has names of the form NAME.NAMESPACE, separated by spaces.
-const (
-	FigureNames  = "names"
-	FigureRecent = "recent" // those that the pod has looked up in the last minutes
-)
-
 const (
 	clientErrors  = "ClientErrors"
 	serverAtFault = "ServerAtFault"
@@ -64,13 +55,13 @@ type server struct {
 // serversOf returns the servers that a pod has looked up, except those that lead to itself.
 func serversOf(s *lifecycle.Scene, client *lifecycle.Object) (list []server) {
 	for _, f := range s.Observed(client.Key) {
-		if f.Code != NamesUsed {
+		if f.Code != pod.NamesUsed {
 			continue
 		}
 
-		for full := range strings.FieldsSeq(f.Figures[FigureNames]) {
+		for full := range strings.FieldsSeq(f.Figures[pod.FigureNames]) {
 			for _, sv := range named(s, full) {
-				sv.recent = slices.Contains(strings.Fields(f.Figures[FigureRecent]), full)
+				sv.recent = slices.Contains(strings.Fields(f.Figures[pod.FigureRecent]), full)
 				if !slices.Contains(sv.pods.Keys(), client.Key) {
 					list = append(list, sv)
 				}

@@ -25,6 +25,7 @@ const (
 	noPodSelected = "NoPodSelected"
 	noReadyPod    = "NoReadyPod"
 	podsNotReady  = "PodsNotReady"
+	severalOwners = "SeveralWorkloads"
 )
 
 func explainer() lifecycle.Explainer {
@@ -33,6 +34,7 @@ func explainer() lifecycle.Explainer {
 			{Code: noPodSelected, Means: "No pod of the namespace has the labels that the service selects."},
 			{Code: noReadyPod, Means: "The service selects pods, but none of them is ready."},
 			{Code: podsNotReady, Means: "Some of the service's pods have failed or are blocked."},
+			{Code: severalOwners, Means: "The service's labels select the pods of more than one deployment, which share its requests."},
 			{Code: TargetClosed, Means: "A ready pod does not listen on a port that the service leads to. It is critical if none listens on any."},
 			{Code: NoSuchPort, Means: "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding."},
 		}, clientDocs...),
@@ -44,7 +46,26 @@ func explainer() lifecycle.Explainer {
 }
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-	return append(podFindings(s, of), pool.Unanswered(s, of.Object.Key, of.Object.Fields.String("spec.pool"))...)
+	return slices.Concat(podFindings(s, of), pool.Unanswered(s, of.Object.Key, of.Object.Fields.String("spec.pool")), mixed(s, of.Object))
+}
+
+// mixed reports a service whose pods belong to several deployments. A selector that is too wide has that effect.
+func mixed(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	var owners []string
+	for _, p := range backend.Of(s, Entry(o)) {
+		if parent := p.Fields.String("spec.parent.object"); parent != "" && !p.Fields.Has(pod.FieldTicket) && !slices.Contains(owners, parent) {
+			owners = append(owners, parent)
+		}
+	}
+	if len(owners) < 2 {
+		return nil
+	}
+
+	return []finding.Finding{{
+		Code: severalOwners, Severity: finding.Notice,
+		Sentence: fmt.Sprintf("%s spreads its requests over %s, since all their pods have its labels", o.Key, finding.List(owners)),
+		Remedy:   finding.Run("Unless that is intended, add a label to its spec.select with %s.", "peer edit "+o.Key.String()),
+	}}
 }
 
 func podFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {

@@ -80,7 +80,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 
 		serving := backend.Of(s, spec).Serving(s)
 		if len(serving) > 0 {
-			list = slices.Concat(list, hidden(s, key, spec, e.port, serving), hiddenPages(s, key, serving))
+			list = slices.Concat(list, hidden(s, key, spec, e.port, serving), hiddenPages(s, key, serving), awaited(s, key, serving))
 			continue
 		}
 		down++
@@ -133,6 +133,20 @@ func hiddenPages(s *lifecycle.Scene, site api.Key, pods backend.Pods) []finding.
 			f := s.Observed(site)[i]
 			f.Severity, f.Sentence, f.Remedy = finding.Warning, f.Sentence+"; "+mount.Sentence, mount.Remedy
 			return []finding.Finding{f}
+		}
+	}
+	return nil
+}
+
+// awaited names a server that the pods wait for, if a site's requests get no answer in time.
+func awaited(s *lifecycle.Scene, site api.Key, pods backend.Pods) []finding.Finding {
+	if !slices.ContainsFunc(s.Observed(site), func(f finding.Finding) bool { return f.Code == RequestsTimeOut }) {
+		return nil
+	}
+	for _, o := range pods {
+		if list := pod.Awaited(s, o.Key); len(list) > 0 {
+			list[0].Severity = finding.Warning
+			return list
 		}
 	}
 	return nil

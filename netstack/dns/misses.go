@@ -31,6 +31,8 @@ type MissingName struct {
 	Pod           api.Key
 	Name, Nearest string // both with the cluster's domain
 	Lookups       int
+	// Namespaces lists those that have the name, if they are several. Nearest is then a mere example.
+	Namespaces []string
 }
 
 // misses remembers the names that pods did not find. The zero value is ready for use.
@@ -179,11 +181,28 @@ func (s *Server) MissingNames(now time.Time) (list []MissingName) {
 			m.Name = strings.TrimSuffix(serviceName(wanted), ".")
 		}
 		m.Nearest = strings.TrimSuffix(serviceName(similar), ".")
+		if similar.Namespace != wanted.Namespace && namespace == "" {
+			m.Namespaces = severalWith(name, services)
+		}
 		if m.Name != m.Nearest {
 			list = append(list, m)
 		}
 	}
 	return list
+}
+
+// severalWith returns the namespaces that have a service with a name, sorted, or nil if there is at most one.
+func severalWith(name string, services []service.Service) (namespaces []string) {
+	for _, s := range services {
+		if s.Name == name && !slices.Contains(namespaces, s.Namespace) {
+			namespaces = append(namespaces, s.Namespace)
+		}
+	}
+	if len(namespaces) < 2 {
+		return nil
+	}
+	slices.Sort(namespaces)
+	return namespaces
 }
 
 // withoutOwn returns the services that don't lead to a pod. It is more likely to mean another workload than its own.

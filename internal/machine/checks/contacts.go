@@ -10,7 +10,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/observe"
-	servicekind "starling.dev/starling/kinds/service"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/netstack/dns"
 )
 
@@ -31,20 +31,20 @@ func Contacts(contacts []dns.Contact, started map[api.Key]time.Time, now time.Ti
 		servers[c.Pod][c.Server] = servers[c.Pod][c.Server] || now.Sub(c.Last) < recentLookup
 	}
 
-	for _, pod := range slices.SortedFunc(maps.Keys(servers), api.Key.Compare) {
+	for _, client := range slices.SortedFunc(maps.Keys(servers), api.Key.Compare) {
 		var all, recent []string
-		for _, server := range slices.SortedFunc(maps.Keys(servers[pod]), api.Key.Compare) {
+		for _, server := range slices.SortedFunc(maps.Keys(servers[client]), api.Key.Compare) {
 			name := server.Name + "." + server.Namespace
 			all = append(all, name)
-			if servers[pod][server] {
+			if servers[client][server] {
 				recent = append(recent, name)
 			}
 		}
 
 		found = append(found, observe.ForDoctor(finding.Finding{
-			Object: pod, Code: servicekind.NamesUsed, Severity: finding.Notice, Sentence: "it has looked up " + strings.Join(all, ", "),
+			Object: client, Code: pod.NamesUsed, Severity: finding.Notice, Sentence: "it has looked up " + strings.Join(all, ", "),
 			Figures: map[string]string{
-				finding.FigureEvidence: "true", servicekind.FigureNames: strings.Join(all, " "), servicekind.FigureRecent: strings.Join(recent, " "),
+				finding.FigureEvidence: "true", pod.FigureNames: strings.Join(all, " "), pod.FigureRecent: strings.Join(recent, " "),
 			},
 		}))
 	}

@@ -26,12 +26,17 @@ func Lookups(missing []dns.MissingName) (found []*apiv1.Finding) {
 		if count[m.Pod] > namesPerPod {
 			continue
 		}
+
+		hint := fmt.Sprintf("did you mean %s?", m.Nearest)
+		if len(m.Namespaces) > 0 {
+			hint = fmt.Sprintf("the namespaces %s have that name, and NAME.NAMESPACE leads there", finding.List(m.Namespaces))
+		}
 		found = append(found, observe.ForDoctor(finding.Finding{
 			Object: m.Pod, Code: pod.NameNotFound, Severity: finding.Warning,
 			Figures: map[string]string{
 				"name": m.Name, "nearest": m.Nearest, "lookups": strconv.Itoa(m.Lookups), finding.FigureExplains: finding.ExplainsLookups,
 			},
-			Sentence: fmt.Sprintf("it keeps looking up %s, which does not exist; did you mean %s?", m.Name, m.Nearest),
+			Sentence: fmt.Sprintf("it keeps looking up %s, which does not exist; %s", m.Name, hint),
 			Remedy:   finding.Advise("Correct the name in the pod's environment, command or configuration, or create a service with that name."),
 		}))
 	}

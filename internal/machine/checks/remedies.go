@@ -113,7 +113,7 @@ func resolveName(c Container, line string) finding.Remedy {
 }
 
 func reachServer(c Container, line string) finding.Remedy {
-	text := "Check that the server is ready, that an Allow permits the connection, and the address and port %s."
+	text := "Check that the server is ready, and that an Allow permits the connection. Then check its address and port %s."
 	if loopback.MatchString(line) && !c.Setup.HostNetwork {
 		text = "In a pod, localhost is the pod itself. If the server is another pod, put its name %s."
 	}

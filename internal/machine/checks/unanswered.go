@@ -8,6 +8,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/netstack/service"
 )
 
 const (
@@ -29,7 +30,8 @@ type Dialing interface {
 
 // Unanswered reports the pods whose connections get no answer, whether or not their programs say so. It is not for concurrent use.
 type Unanswered struct {
-	Now func() time.Time
+	Now       func() time.Time
+	Directory *service.Directory
 
 	pods map[string]*dialHistory // by the ID of the container that stands for the pod
 }
@@ -60,7 +62,7 @@ func (u *Unanswered) Check(containers []Container) (found []*apiv1.Finding) {
 		pods[c.ID] = h
 		h.note(c.Dialing, u.Now())
 		if h.to.IsValid() && h.count-h.calm >= minRepeats {
-			found = append(found, c.report(h.finding(c)))
+			found = append(found, c.report(h.finding(c, serverAt(u.Directory, h.to))))
 		}
 	}
 	u.pods = pods
@@ -85,11 +87,11 @@ func (h *dialHistory) note(d Dialing, now time.Time) {
 	}
 }
 
-func (h *dialHistory) finding(c Container) finding.Finding {
+func (h *dialHistory) finding(c Container, server string) finding.Finding {
 	return finding.Finding{
 		Code: pod.ConnectionsUnanswered, Severity: finding.Warning, Since: h.began,
 		Figures:  map[string]string{"to": h.to.String(), finding.FigureExplains: finding.ExplainsTimeouts},
-		Sentence: fmt.Sprintf("is in a pod whose connections to %s get no answer", h.to),
+		Sentence: fmt.Sprintf("is in a pod whose connections to %s get no answer", server),
 		Remedy:   correcting("Check that the server is up, that no firewall drops the packets, and the address %s.")(c, h.to.String()),
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/netstack/service"
 )
 
 type fakeDialing struct {
@@ -19,7 +20,7 @@ func (d *fakeDialing) Unanswered() []netip.AddrPort { return d.waiting }
 func TestConnectionsWithoutAnAnswer(t *testing.T) {
 	b, dialing := newBox(time.Hour), &fakeDialing{}
 	b.Dialing = dialing
-	check := Unanswered{Now: func() time.Time { return b.now }}
+	check := Unanswered{Now: func() time.Time { return b.now }, Directory: service.NewDirectory()}
 	after := func(repeated uint64, silent int) []*apiv1.Finding {
 		b.pass(30 * time.Second)
 		dialing.repeated, dialing.waiting = dialing.repeated+repeated, nil

@@ -1,0 +1,75 @@
+package checks
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/pod"
+)
+
+var (
+	// databaseNames and databaseEndings mark the files of PostgreSQL, MySQL, MongoDB, Redis, SQLite and others.
+	databaseNames   = []string{"PG_VERSION", "ibdata1", "WiredTiger"}
+	databaseEndings = []string{".aof", ".aof.manifest", ".rdb", ".sqlite", ".sqlite3", ".db"}
+	// cacheDirs may have databases that nobody expects to last.
+	cacheDirs = []string{"run", "cache", ".cache", ".npm", ".pki", "node_modules", "etc", "usr"}
+)
+
+// Databases reports the containers that keep a database outside of their mounts, where a restart loses it.
+func Databases(containers []Container) (found []*apiv1.Finding) {
+	for _, c := range containers {
+		file := ""
+		if !c.Batch {
+			file = databaseIn(c.LayerDir())
+		}
+		if file == "" {
+			continue
+		}
+
+		f := finding.Finding{
+			Code: pod.DatabaseWithoutVolume, Severity: finding.Notice, Figures: map[string]string{"path": strings.ToValidUTF8(file, "?")},
+			Sentence: fmt.Sprintf("writes the database %q outside of any volume, so it is lost when the container is replaced", file),
+			Remedy:   c.edit("If the data should last, save it with `peer cp`, and mount a volume there with %s."),
+		}
+		if len(c.Mounts) > 0 {
+			f.Sentence += fmt.Sprintf("; %s is at %q", c.Mounts[0].Volume, c.Mounts[0].Path)
+			f.Remedy = c.edit("If the data should last, save it with `peer cp`. Then point the program at the volume, or correct " +
+				c.Mounts[0].Field + ".path, with %s.")
+		}
+		found = append(found, c.report(f))
+	}
+	return found
+}
+
+// databaseIn returns the path of a database's file in a container's layer, as the container names it, or "".
+func databaseIn(layer string) string {
+	root, err := os.OpenRoot(layer)
+	if err != nil {
+		return "" // the container has ended
+	}
+	defer root.Close()
+
+	search := layerSearch{root, layerEntries}
+	for todo := []string{"."}; len(todo) > 0; todo = todo[1:] {
+		for _, info := range search.read(todo[0]) {
+			name := path.Join(todo[0], info.Name())
+			switch {
+			case info.Mode().IsRegular() && info.Size() > 0 && isDatabase(info.Name()):
+				return "/" + name
+			case info.IsDir() && !slices.Contains(cacheDirs, info.Name()) && strings.Count(name, "/") < layerDepth:
+				todo = append(todo, name)
+			}
+		}
+	}
+	return ""
+}
+
+func isDatabase(name string) bool {
+	hasEnding := slices.ContainsFunc(databaseEndings, func(ending string) bool { return strings.HasSuffix(name, ending) })
+	return hasEnding || slices.Contains(databaseNames, name)
+}
