@@ -80,7 +80,8 @@ func (s *Server) explainer(c *peer.Core, more ...finding.Finding) *explain.Expla
 func answerTo(a explain.Answer) *apiv1.WhyResponse {
 	out := &apiv1.WhyResponse{
 		Verdict: string(a.Verdict), Sentence: a.Cause.Sentence, Fix: a.Cause.Remedy.Text, Cause: observe.Encode(a.Cause),
-		Findings: findingsTo(a.Findings), Severity: finding.Worst(a.Findings).String(), LastEdit: a.LastEdit,
+		Findings: findingsTo(a.Findings), Severity: finding.Worst(a.Findings).String(),
+		Description: a.Description, LastEdit: a.LastEdit,
 	}
 	for _, l := range a.Chain {
 		out.Chain = append(out.Chain, &apiv1.WhyLink{Step: stepTo(l.Of.Kind.Graph, l.StepState), Relation: l.Why})

@@ -39,3 +39,26 @@ func TestWhyFindsAChangeThatWentToTheDefaultNamespace(t *testing.T) {
 	s.runFor(time.Minute)
 	says(t, s.why(s.machines[1], "deployment/shop/web"), "!TwinInDefault")
 }
+
+func TestWhyDescribesWhatAnObjectDoes(t *testing.T) {
+	const more = `{kind: Deployment, name: db, spec: {replicas: 2, ` + mounting + "}}\n---\n" +
+		`{kind: Job, name: nightly, spec: {schedule: "0 2 * * *", ` + plain + "}}\n---\n" +
+		"{kind: Config, name: unused, spec: {values: {a: b}}}\n---\n" +
+		`{kind: Site, name: split, spec: {hosts: [a.test], to: "web:http", routes: {api: {path: /api, to: "web:http"}}}}` + "\n---\n"
+	s := newScenario(t, 3, web+webService+waiting+settings+more+configured)
+	s.runFor(time.Minute)
+
+	for object, want := range map[string][]string{
+		"deployment/web": {"it runs localhost/hello:1 on m", "it has no volume"},
+		"deployment/db":  {"!no volume"},
+		"service/front":  {"it leads to deployment/web", "clients must use the pods' own ports"},
+		"site/split":     {"it serves a.test by HTTP, without TLS; / goes to web:http; /api goes to web:http"},
+		"job/nightly":    {"it has not run yet", "in the time zone UTC, so the next run is at", "02:00 UTC"},
+		"config/shop/c":  {"it is used by deployment/shop/web"},
+		"config/unused":  {"none of its namespace's"},
+		"volume/data":    {"it is used by deployment/db", "it has no backup"},
+	} {
+		a, _ := s.machines[1].explainer().Why(keyOf(t, object))
+		says(t, a.Description, want...)
+	}
+}

@@ -2155,6 +2155,7 @@ type WhyResponse struct {
 	Severity      string                 `protobuf:"bytes,8,opt,name=severity,proto3" json:"severity,omitempty"`                  // of the worst finding: notice | warning | critical; empty without any
 	Cause         *Finding               `protobuf:"bytes,9,opt,name=cause,proto3" json:"cause,omitempty"`                        // sentence and fix, as data
 	LastEdit      string                 `protobuf:"bytes,10,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"` // a person's latest edit, in the last day, of the object or of one that does its work
+	Description   string                 `protobuf:"bytes,11,opt,name=description,proto3" json:"description,omitempty"`           // what the object does, if its steps are done
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2255,6 +2256,13 @@ func (x *WhyResponse) GetCause() *Finding {
 func (x *WhyResponse) GetLastEdit() string {
 	if x != nil {
 		return x.LastEdit
+	}
+	return ""
+}
+
+func (x *WhyResponse) GetDescription() string {
+	if x != nil {
+		return x.Description
 	}
 	return ""
 }
@@ -7450,7 +7458,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\"R\n" +
 	"\aWhyLink\x12+\n" +
 	"\x04step\x18\x01 \x01(\v2\x17.starling.v1.StepStatusR\x04step\x12\x1a\n" +
-	"\brelation\x18\x02 \x01(\tR\brelation\"\xeb\x02\n" +
+	"\brelation\x18\x02 \x01(\tR\brelation\"\x8d\x03\n" +
 	"\vWhyResponse\x12\x18\n" +
 	"\averdict\x18\x01 \x01(\tR\averdict\x12\x1a\n" +
 	"\bsentence\x18\x02 \x01(\tR\bsentence\x12\x10\n" +
@@ -7462,7 +7470,8 @@ const file_starling_proto_rawDesc = "" +
 	"\bseverity\x18\b \x01(\tR\bseverity\x12*\n" +
 	"\x05cause\x18\t \x01(\v2\x14.starling.v1.FindingR\x05cause\x12\x1b\n" +
 	"\tlast_edit\x18\n" +
-	" \x01(\tR\blastEdit\"I\n" +
+	" \x01(\tR\blastEdit\x12 \n" +
+	"\vdescription\x18\v \x01(\tR\vdescription\"I\n" +
 	"\x05Fault\x12\x1a\n" +
 	"\bsentence\x18\x01 \x01(\tR\bsentence\x12\x10\n" +
 	"\x03fix\x18\x02 \x01(\tR\x03fix\x12\x12\n" +

@@ -19,7 +19,7 @@ func (s Style) Why(w *apiv1.WhyResponse) string {
 		if w.GetFix() != "" { // a person has stopped it
 			fmt.Fprintf(&b, "also: %s\nto do: %s\n", w.GetSentence(), w.GetFix())
 		}
-		return b.String() + lastEdit(w) + s.AnyView(w.GetView())
+		return b.String() + background(w) + s.AnyView(w.GetView())
 	}
 
 	fmt.Fprintf(&b, "%s: %s\n", s.verdict(w.GetVerdict()), w.GetSentence())
@@ -37,14 +37,18 @@ func (s Style) Why(w *apiv1.WhyResponse) string {
 
 	isCause := func(f *apiv1.Finding) bool { return strings.Contains(w.GetSentence(), f.GetRule()) }
 	findings = slices.DeleteFunc(slices.Clone(findings), isCause)
-	return b.String() + s.findings(findings, true) + lastEdit(w) + s.AnyView(w.GetView())
+	return b.String() + s.findings(findings, true) + background(w) + s.AnyView(w.GetView())
 }
 
-func lastEdit(w *apiv1.WhyResponse) string {
-	if w.GetLastEdit() == "" {
-		return ""
+// background prints what the object does, and the last edit.
+func background(w *apiv1.WhyResponse) (text string) {
+	if w.GetDescription() != "" {
+		text += "now: " + w.GetDescription() + "\n"
 	}
-	return "last edit: " + w.GetLastEdit() + "\n"
+	if w.GetLastEdit() != "" {
+		text += "last edit: " + w.GetLastEdit() + "\n"
+	}
+	return text
 }
 
 // findingsOf returns the findings of an answer. Older peers send only their sentences.

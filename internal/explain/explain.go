@@ -170,6 +170,8 @@ type Answer struct {
 	Chain []Link
 	// Findings lists the other problems, the worst first.
 	Findings []finding.Finding
+	// Description says what the object does, if its steps are done. It may be "".
+	Description string
 	// LastEdit describes a person's latest edit of the object, or of one that does its work, in the last day. It may be "".
 	LastEdit string
 }
@@ -198,7 +200,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	case Expelled(e.core, key):
 		a.Cause = e.removed(key)
 	default:
-		a.Cause = e.reached(s)
+		a.Cause, a.Description = e.reached(s), description(e.scene, s)
 	}
 
 	a.Cause.Object = key

@@ -33,7 +33,31 @@ func explainer() lifecycle.Explainer {
 		Supports: lastPods,
 		Cause:    cause,
 		Phase:    phase,
+		Describe: describe,
 	}
+}
+
+// describe implements [lifecycle.Explainer.Describe].
+func describe(s *lifecycle.Scene, of lifecycle.Subject) (clauses []string) {
+	f, status := of.Object.Fields, of.Object.Results["runs"].Outputs
+	runs := slices.DeleteFunc(runsIn(status), func(r *run) bool { return r.started.IsZero() })
+	if len(runs) == 0 {
+		clauses = append(clauses, "it has not run yet")
+	} else {
+		last := runs[len(runs)-1]
+		clauses = append(clauses, fmt.Sprintf("its last run began %s ago (%s)", s.Ago(last.started), last.state))
+	}
+
+	switch next := status.Time("status.next"); {
+	case f.Bool("spec.manual"):
+		return append(clauses, "it runs only when a person starts it")
+	case !f.Has("spec.schedule"):
+		return append(clauses, "it has no schedule, so it runs again only when its spec changes or a person starts it")
+	case !next.IsZero():
+		return append(clauses, fmt.Sprintf("its schedule %q is in the time zone %s, so the next run is at %s, in %s",
+			f.String("spec.schedule"), f.String("spec.timeZone"), stamp(next), next.Sub(s.Now).Round(time.Second)))
+	}
+	return clauses
 }
 
 func phase(of lifecycle.Subject) string {

@@ -15,6 +15,12 @@ func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes:    slices.Concat(findingDocs, lookupDocs, containerDocs, staleDocs, exitDocs),
 		Findings: findings, Supports: requirements, Cause: cause, Phase: phase,
+		Describe: func(_ *lifecycle.Scene, of lifecycle.Subject) []string {
+			if !of.Object.Results["container"].Outputs.Bool("status.running") {
+				return nil
+			}
+			return Describe(of.Object.Fields, []*lifecycle.Object{of.Object})
+		},
 	}
 }
 

@@ -38,7 +38,7 @@ func explainer() lifecycle.Explainer {
 			{Code: TargetClosed, Means: "A ready pod does not listen on a port that the service leads to. It is critical if none listens on any."},
 			{Code: NoSuchPort, Means: "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding."},
 		}, clientDocs...),
-		Observed: true, Findings: findings, Affects: affects,
+		Observed: true, Findings: findings, Affects: affects, Describe: describe,
 		Supports: func(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
 			return []lifecycle.Support{{Keys: backend.Of(s, Entry(of.Object)).Serving(s).Keys(), Vital: true}}
 		},
@@ -47,6 +47,35 @@ func explainer() lifecycle.Explainer {
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	return slices.Concat(podFindings(s, of), pool.Unanswered(s, of.Object.Key, of.Object.Fields.String("spec.pool")), mixed(s, of.Object))
+}
+
+// describe implements [lifecycle.Explainer.Describe].
+func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
+	spec := Entry(of.Object)
+	var owners, ports []string
+	for _, p := range backend.Of(s, spec).Serving(s) {
+		if !slices.Contains(owners, ownerOf(p)) {
+			owners = append(owners, ownerOf(p))
+		}
+	}
+	if len(owners) == 0 {
+		return nil
+	}
+
+	clauses := []string{"it leads to " + finding.List(owners)}
+	if !spec.Address.IsValid() {
+		return append(clauses, "it has no address, so its name gives those of the pods, and clients must use the pods' own ports")
+	}
+	for _, p := range spec.Ports {
+		ports = append(ports, fmt.Sprintf("%d/%s", p.Port, p.Protocol))
+	}
+	if len(ports) > 0 {
+		clauses = append(clauses, "its address accepts "+finding.List(ports))
+	}
+	if spec.Affinity {
+		return append(clauses, "each client stays with one pod")
+	}
+	return append(clauses, "each connection may go to another pod")
 }
 
 // mixed reports a service whose pods belong to several deployments. A selector that is too wide has that effect.

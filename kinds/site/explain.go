@@ -44,7 +44,7 @@ func explainer() lifecycle.Explainer {
 			{Code: routeDown, Means: "No pod behind a route is ready. It is critical if that holds for all routes."},
 			{Code: SitesNotServed, Means: "A machine can't serve sites: another program has port 80 or 443, or a firewall drops the requests."},
 		}, requestDocs...),
-		Findings: findings, Supports: backends, Cause: cause, Observed: true, Everywhere: true,
+		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
 	}
 }
 

@@ -30,7 +30,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},
 			{Code: volumeHeldUp, Means: "A volume that the object uses or moves with is not ready, or its copy or backup fails."},
 		},
-		Findings: findings,
+		Findings: findings, Describe: describeUse,
 		Cause: func(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 			return cause(s, pods, of, step, f)
 		},
@@ -59,6 +59,30 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		})
 	}
 	return list
+}
+
+// describeUse implements [lifecycle.Explainer.Describe].
+func describeUse(s *lifecycle.Scene, of lifecycle.Subject) []string {
+	status, clauses := of.Object.Status(), []string{"no pod uses it", "it has no copy", "it has no backup"}
+
+	var users []string
+	for _, o := range s.Cluster.Users(of.Object.Key) {
+		if user := cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String()); !slices.Contains(users, user) {
+			users = append(users, user)
+		}
+	}
+	if len(users) > 0 {
+		slices.Sort(users)
+		clauses[0] = "it is used by " + finding.List(users)
+	}
+
+	if copies := status.Strings("status.copied"); len(copies) > 0 {
+		clauses[1] = "its newest copy is on " + finding.List(copies)
+	}
+	if at := status.Time("status.backup.time"); !at.IsZero() {
+		clauses[2] = fmt.Sprintf("its last backup began %s ago", s.Ago(at))
+	}
+	return clauses
 }
 
 // replaced reports that a volume continues from older data.

@@ -1,0 +1,33 @@
+package site
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/lifecycle"
+)
+
+// describe implements [lifecycle.Explainer.Describe].
+func describe(_ *lifecycle.Scene, of lifecycle.Subject) []string {
+	f, scheme := of.Object.Fields, "HTTP, without TLS"
+	if Secret(of.Object.Key, f).Name != "" {
+		scheme = "HTTPS"
+	}
+	clauses := []string{fmt.Sprintf("it serves %s by %s", finding.List(served(f)), scheme)}
+
+	for _, r := range Routes(f) {
+		var targets []string
+		for _, name := range slices.Sorted(maps.Keys(r.Weights)) {
+			target := name + ":" + r.Port
+			if len(r.Weights) > 1 {
+				target += fmt.Sprintf(" (%d%%)", r.Weights[name])
+			}
+			targets = append(targets, target)
+		}
+		clauses = append(clauses, fmt.Sprintf("%s goes to %s", cmp.Or(r.Path, "/"), finding.List(targets)))
+	}
+	return clauses
+}
