@@ -70,6 +70,8 @@ type Scene struct {
 	Labelled func(namespace string) map[string][]*Object
 	// Once returns the findings that compute gives, and calls that only once for each comparable key.
 	Once func(key any, compute func() []finding.Finding) []finding.Finding
+	// Memo is like Once, for a value of any type.
+	Memo func(key any, compute func() any) any
 	// Parse returns the key that a spec names, as in deployment/shop/db.
 	Parse func(string) (api.Key, error)
 	// Votes returns how many of the voters have recently found a machine silent.

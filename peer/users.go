@@ -42,6 +42,16 @@ func (c *Core) users(source api.Key, changed func(name string) bool, visit func(
 	}
 }
 
+// Users returns the objects that use another one, such as a config or a volume. A parent stands for its children.
+func Users(c *Core, source api.Key) (list []api.Key) {
+	c.users(source, func(string) bool { return true }, func(user api.Key, _ []string) {
+		if !slices.Contains(list, user) {
+			list = append(list, user)
+		}
+	})
+	return list
+}
+
 // effectsOnUsers describes what a change of an object's values does to the objects that use them.
 func (c *Core) effectsOnUsers(source api.Key, diff []api.FieldDiff) (list []string) {
 	changed := func(name string) bool {
@@ -62,11 +72,11 @@ func (c *Core) rejectDeletionInUse(edits []Edit) *api.Error {
 			continue
 		}
 		var users []string
-		c.users(e.Key, func(string) bool { return true }, func(user api.Key, _ []string) {
-			if !slices.ContainsFunc(edits, func(other Edit) bool { return other.Key == user }) && !slices.Contains(users, user.String()) {
+		for _, user := range Users(c, e.Key) {
+			if !slices.ContainsFunc(edits, func(other Edit) bool { return other.Key == user }) {
 				users = append(users, user.String())
 			}
-		})
+		}
 		if len(users) > 0 {
 			return api.Errorf(api.Invalid, "%s is used by %s; change or delete that first", e.Key, strings.Join(users, ", "))
 		}

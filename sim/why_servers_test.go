@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
@@ -36,9 +37,14 @@ func TestWhyFollowsAClientToTheServersThatItLookedUp(t *testing.T) {
 
 	s.apply(at, strings.Replace(web, "labels:", "replicas: 0, labels:", 1))
 	s.runFor(time.Minute)
+	says(t, s.why(at, "pod/app", needs), "notice ServerAtFault")
+	needs.Observed = at.clock()
 	says(t, s.why(at, "pod/app", needs), "warning ServerAtFault: pod/app uses deployment/web, which serves nobody", "scaled to 0", "!never")
 	says(t, s.why(at, "pod/app", once), "notice ServerAtFault: pod/app uses service/front", "scaled to 0")
-	says(t, s.why(at, "pod/app", once, complaint(t, "error: no answer")), "warning ServerAtFault")
+	refused := complaint(t, "connection refused")
+	says(t, s.why(at, "pod/app", once, refused), "notice ServerAtFault")
+	refused.Severity, refused.Figures[finding.FigureCause], refused.Remedy = finding.Warning, "refused", finding.Advise("Check the port.")
+	says(t, s.why(at, "pod/app", once, refused), "warning ServerAtFault", "!Check the port")
 
 	s.write(at, peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "deployment/web")})
 	s.runFor(time.Minute)
@@ -66,12 +72,14 @@ func TestWhyLinksMissingPagesToAMountThatHidesFiles(t *testing.T) {
 	}
 	forbidden := finding.Finding{
 		Object: keyOf(t, "site/shop"), Code: site.RequestsRejected, Severity: finding.Notice, Sentence: "its pods answer 403",
-		Figures: map[string]string{"status": "403"},
+		Figures: map[string]string{"status": "403", "path": "/", site.FigurePersistent: "true"},
 	}
 
 	says(t, s.why(at, "site/shop", hides), "!warning")
 	says(t, s.why(at, "site/shop", forbidden), "!warning")
 	says(t, s.why(at, "site/shop", hides, forbidden), "warning RequestsRejected: its pods answer 403; it hides")
+	hides.Figures = map[string]string{"path": "/etc/nginx/conf.d"}
+	says(t, s.why(at, "site/shop", hides, forbidden), "!warning")
 }
 
 func TestWhyLeadsWithTheReasonForASilence(t *testing.T) {
@@ -112,6 +120,7 @@ func TestWhyNamesAServerThatAHangingPodWaitsFor(t *testing.T) {
 		Observed: at.clock(), Figures: map[string]string{finding.FigureEvidence: "true"},
 	}
 	late := finding.Finding{Object: keyOf(t, "site/shop"), Code: site.RequestsTimeOut, Severity: finding.Warning, Sentence: "it is late"}
+	late.Figures = map[string]string{"path": "/"}
 
 	says(t, s.why(at, "site/shop", awaits), "!AwaitsAnswer")
 	says(t, s.why(at, "site/shop", awaits, late), "warning AwaitsAnswer: it waits for db")
@@ -124,4 +133,26 @@ func TestWhyOfASelectorThatIsTooWide(t *testing.T) {
 	checkAnswers(t, map[string]whyCase{
 		"two deployments": {web + staging + webService, "service/front", []string{"over deployment/staging and deployment/web"}},
 	})
+}
+
+func TestServersThatLookEachOtherUpAreStillSuspected(t *testing.T) {
+	s := newScenario(t, 3, web+strings.Replace(web, "name: web", "name: worker", 1)+caller)
+	s.runFor(time.Minute)
+	at, observed := s.machines[1], []finding.Finding{lookedUp(t, "web.default", "")}
+	for _, p := range at.core.List("Pod") {
+		f := lookedUp(t, "web.default worker.default", "")
+		f.Object, f.Machine = p.Object.Key, p.Kind.MachineOf(p.Object)
+		if strings.HasPrefix(f.Object.Name, "w") {
+			observed = append(observed, f)
+		}
+		if strings.HasPrefix(f.Object.Name, "web") {
+			observed = append(observed, finding.Finding{Object: f.Object, Machine: f.Machine, Severity: finding.Warning, Sentence: "it is odd"})
+		}
+	}
+
+	e := explain.New(at.core, explain.Input{Now: at.clock(), Observed: observed})
+	e.Findings(keyOf(t, "deployment/web")) // as status does
+	if list := e.Findings(keyOf(t, "pod/app")); len(list) != 1 || !strings.HasSuffix(list[0].Sentence, "it is odd") {
+		t.Errorf("got %+v", list)
+	}
 }

@@ -113,7 +113,9 @@ func (e *Explainer) fault(key api.Key, depth int) (finding.Finding, bool) {
 		if found, ok := e.findFault(key, depth); ok {
 			f = &found
 		}
-		e.faults[key] = f
+		if f != nil || !e.pending[key] { // in a cycle, its findings are not known yet
+			e.faults[key] = f
+		}
 	}
 	if f == nil {
 		return finding.Finding{}, false

@@ -79,7 +79,7 @@ func (e *Explainer) strayTwin(s engine.Seen) []finding.Finding {
 	own, _ := lastChange(s)
 	theirs, ok := lastChange(twin)
 	created, _ := e.edited(other)
-	if !ok || twin.Object.Deleted || own.at.IsZero() || created.Sub(own.at) < together || e.scene.Now.Sub(theirs.at) > lately {
+	if !ok || twin.Object.Deleted || own.at.IsZero() || created.Sub(own.at) < together || e.scene.Now.Sub(created) > lately {
 		return nil
 	}
 	return []finding.Finding{{

@@ -40,6 +40,8 @@ type Explainer struct {
 	faults map[api.Key]*finding.Finding              // nil for an object without one
 	revs   map[api.Key][]crdt.Rev
 	found  map[api.Key][]finding.Finding // has a nil entry while the object's findings are computed, which ends cycles
+
+	pending map[api.Key]bool // the objects whose findings are being computed
 }
 
 // New returns an explainer. Use it only between two turns of the core.
@@ -48,6 +50,7 @@ func New(c *peer.Core, in Input) *Explainer {
 		core: c, unsaved: in.Unsaved, observed: map[api.Key][]finding.Finding{}, revs: map[api.Key][]crdt.Rev{},
 		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]*finding.Finding{},
 		seen: map[api.Key]*engine.Seen{}, lists: map[string]map[string][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
+		pending: map[api.Key]bool{},
 	}
 	for _, f := range in.Observed {
 		e.observed[f.Object] = append(e.observed[f.Object], f)
@@ -66,7 +69,7 @@ func New(c *peer.Core, in Input) *Explainer {
 		Cluster: c.Cluster(nil), Now: in.Now, Self: c.Self().Name,
 		In: e.in, Edited: e.edited, Votes: c.Votes, Parse: kinds.Catalog().KeyFromString,
 		Labelled: e.labelled, Observed: func(key api.Key) []finding.Finding { return e.observed[key] },
-		Once: once(), LastFailure: lastFailures(c),
+		Once: once[[]finding.Finding](), Memo: once[any](), LastFailure: lastFailures(c),
 		See: func(key api.Key) (lifecycle.Subject, bool) {
 			s, ok := e.see(key)
 			return subject(s), ok
@@ -75,10 +78,10 @@ func New(c *peer.Core, in Input) *Explainer {
 	return e
 }
 
-// once returns a [lifecycle.Scene.Once].
-func once() func(any, func() []finding.Finding) []finding.Finding {
-	known := map[any][]finding.Finding{}
-	return func(key any, compute func() []finding.Finding) []finding.Finding {
+// once returns a [lifecycle.Scene.Once] or a [lifecycle.Scene.Memo].
+func once[V any]() func(any, func() V) V {
+	known := map[any]V{}
+	return func(key any, compute func() V) V {
 		if _, ok := known[key]; !ok {
 			known[key] = compute()
 		}
@@ -200,7 +203,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	case Expelled(e.core, key):
 		a.Cause = e.removed(key)
 	default:
-		a.Cause, a.Description = e.reached(s), description(e.scene, s)
+		a.Cause, a.Description = e.reached(s), description(e.core, e.scene, subject(s))
 	}
 
 	a.Cause.Object = key

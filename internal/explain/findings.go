@@ -22,7 +22,8 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 	if list, known := e.found[key]; known {
 		return list
 	}
-	e.found[key] = nil
+	e.found[key], e.pending[key] = nil, true
+	defer delete(e.pending, key)
 
 	s, ok := e.see(key)
 	if !ok {

@@ -139,6 +139,13 @@ func (f Finding) explains(effect Finding) bool {
 func Rank(list []Finding) []Finding {
 	slices.SortStableFunc(list, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
 
+	said := map[string]bool{}
+	list = slices.DeleteFunc(list, func(f Finding) bool {
+		repeated := said[f.Sentence]
+		said[f.Sentence] = true
+		return repeated
+	})
+
 	for i, f := range list {
 		if f.Figures[FigureExplains] == "" {
 			continue
@@ -155,11 +162,5 @@ func Rank(list []Finding) []Finding {
 			list[first] = f
 		}
 	}
-
-	said := map[string]bool{}
-	return slices.DeleteFunc(list, func(f Finding) bool {
-		repeated := said[f.Sentence]
-		said[f.Sentence] = true
-		return repeated
-	})
+	return list
 }

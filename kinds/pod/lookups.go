@@ -1,6 +1,12 @@
 package pod
 
-import "starling.dev/starling/internal/finding"
+import (
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/lifecycle"
+)
 
 // The codes of the findings that follow from a pod's DNS queries.
 const (
@@ -20,4 +26,19 @@ const (
 var lookupDocs = []finding.Doc{
 	{Code: NameLacksIPv4, Means: "The pod keeps asking only for the IPv4 address of a name of the cluster that has only IPv6."},
 	{Code: NameNotFound, Means: "The pod keeps looking up a name that the cluster does not have, while a similar one leads to pods."},
+}
+
+// knowsServers reports whether a pod has looked up a service or deployment that exists.
+func knowsServers(s *lifecycle.Scene, o *lifecycle.Object) bool {
+	for _, f := range s.Observed(o.Key) {
+		for full := range strings.FieldsSeq(f.Figures[FigureNames]) {
+			name, namespace, _ := strings.Cut(full, ".")
+			_, isService := s.Cluster.Object(api.Key{Kind: "Service", Namespace: namespace, Name: name})
+			_, isDeployment := s.Cluster.Object(api.Key{Kind: "Deployment", Namespace: namespace, Name: name})
+			if isService || isDeployment {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -75,7 +75,7 @@ func seemsToHang(s *lifecycle.Scene, of lifecycle.Subject) bool {
 	stalled := slices.ContainsFunc(s.Observed(of.Object.Key), func(f finding.Finding) bool {
 		return f.Code == OutputStopped || f.Code == InitSlow || f.Code == AcceptQueueFull
 	})
-	return stalled || of.Eval.Verdict != lifecycle.Converged
+	return stalled || (of.Eval.Verdict != lifecycle.Converged && of.Eval.Goal != api.TargetStopped && !of.Object.Deleted)
 }
 
 // VolumeMount is a container's mount of a volume.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
@@ -46,23 +47,27 @@ func affects(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) 
 
 // server is a service or a deployment that a pod has looked up.
 type server struct {
-	key    api.Key
-	exists bool
-	pods   backend.Pods
+	key          api.Key
+	exists, down bool
+	pods         map[api.Key]bool
+	// recent says that the pod has looked it up in the last minutes.
 	recent bool
 }
 
 // serversOf returns the servers that a pod has looked up, except those that lead to itself.
 func serversOf(s *lifecycle.Scene, client *lifecycle.Object) (list []server) {
+	type memoKey string
+	const fresh = 2 * time.Minute // a machine does not announce that a lookup has aged
+
 	for _, f := range s.Observed(client.Key) {
 		if f.Code != pod.NamesUsed {
 			continue
 		}
 
 		for full := range strings.FieldsSeq(f.Figures[pod.FigureNames]) {
-			for _, sv := range named(s, full) {
-				sv.recent = slices.Contains(strings.Fields(f.Figures[pod.FigureRecent]), full)
-				if !slices.Contains(sv.pods.Keys(), client.Key) {
+			for _, sv := range s.Memo(memoKey(full), func() any { return named(s, full) }).([]server) {
+				sv.recent = slices.Contains(strings.Fields(f.Figures[pod.FigureRecent]), full) && s.Now.Sub(f.Observed) < fresh
+				if !sv.pods[client.Key] {
 					list = append(list, sv)
 				}
 			}
@@ -78,36 +83,51 @@ func named(s *lifecycle.Scene, full string) []server {
 	asDeployment := api.Key{Kind: "Deployment", Namespace: namespace, Name: name}
 
 	if o, ok := s.Cluster.Object(asService); ok && !o.Deleted {
-		return []server{{key: asService, exists: true, pods: backend.Of(s, Entry(o))}}
+		return []server{serverOf(s, Entry(o))}
 	}
 	if o, ok := s.Cluster.Object(asDeployment); ok && !o.Deleted {
-		return []server{{key: asDeployment, exists: true, pods: backend.Of(s, service.Spec{Key: o.Key, Parent: o.Key.String()})}}
+		return []server{serverOf(s, service.Spec{Key: o.Key, Parent: o.Key.String()})}
 	}
-	return []server{{key: asService}, {key: asDeployment}}
+	return []server{{key: asService, down: true}, {key: asDeployment, down: true}}
 }
+
+func serverOf(s *lifecycle.Scene, spec service.Spec) server {
+	pods := backend.Of(s, spec)
+	sv := server{key: spec.Key, exists: true, down: len(pods.Serving(s)) == 0, pods: map[api.Key]bool{}}
+	for _, o := range pods {
+		sv.pods[o.Key] = true
+	}
+	return sv
+}
+
+// unreached lists the kinds of errors that a client reports if its server is down.
+const unreached = "refused,unreachable,timeout,name"
 
 // faultyServers suspects the servers of a pod. The pod's own findings cover those in its dependsOn.
 func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 	o := of.Object
+	complains := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool {
+		return f.Severity >= finding.Warning && slices.Contains(strings.Split(unreached, ","), f.Figures[finding.FigureCause])
+	})
+
 	for _, sv := range serversOf(s, o) {
-		down := len(sv.pods.Serving(s)) == 0
 		seen, _ := s.See(sv.key)
-		rolling := !down && seen.Eval.Verdict == lifecycle.Progressing
+		rolling := !sv.down && seen.Eval.Verdict == lifecycle.Progressing
 		if rolling || (of.Works() && slices.Contains(pod.Dependencies(s, o.Fields), sv.key)) {
 			continue
 		}
 
 		f := finding.Finding{
 			Code: serverAtFault, Severity: finding.Notice, Because: sv.key, Suspects: true,
-			Figures: map[string]string{
-				"server": sv.key.String(), finding.FigureExplains: finding.ExplainsConnections + "," + finding.ExplainsLookups,
-			},
-			Sentence: fmt.Sprintf("%s uses %s", ownerOf(o), sv.key),
+			Figures: map[string]string{"server": sv.key.String()}, Sentence: fmt.Sprintf("%s uses %s", ownerOf(o), sv.key),
 		}
-		if down && sv.exists {
+		if sv.down {
+			f.Figures[finding.FigureExplains] = unreached
+		}
+		if sv.down && sv.exists {
 			f.Sentence += ", which serves nobody"
 		}
-		if (down && sv.recent) || len(errorsOf(s, o)) > 0 {
+		if (sv.down && sv.recent) || complains {
 			f.Severity = finding.Warning
 		}
 		list = append(list, f)

@@ -80,7 +80,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 
 		serving := backend.Of(s, spec).Serving(s)
 		if len(serving) > 0 {
-			list = slices.Concat(list, hidden(s, key, spec, e.port, serving), hiddenPages(s, key, serving), awaited(s, key, serving))
+			list = slices.Concat(list, hidden(s, key, spec, e.port, serving), causesAtPods(s, of.Object, e, serving))
 			continue
 		}
 		down++
@@ -117,39 +117,6 @@ func hidden(s *lifecycle.Scene, site api.Key, spec service.Spec, port string, po
 		Sentence: fmt.Sprintf("%s reaches the pods of %s only on their own machines: no Allow admits its requests (the namespace has %s)",
 			site, spec.Key, by),
 	}}
-}
-
-// hiddenPages links two notices that are harmless alone: a site's pods find no pages, and a mount hides files of their image.
-func hiddenPages(s *lifecycle.Scene, site api.Key, pods backend.Pods) []finding.Finding {
-	i := slices.IndexFunc(s.Observed(site), func(f finding.Finding) bool {
-		return f.Code == RequestsRejected && (f.Figures["status"] == "403" || f.Figures["status"] == "404")
-	})
-	if i < 0 {
-		return nil
-	}
-
-	for _, mount := range s.Observed(pods[0].Key) {
-		if mount.Code == pod.MountHidesFiles {
-			f := s.Observed(site)[i]
-			f.Severity, f.Sentence, f.Remedy = finding.Warning, f.Sentence+"; "+mount.Sentence, mount.Remedy
-			return []finding.Finding{f}
-		}
-	}
-	return nil
-}
-
-// awaited names a server that the pods wait for, if a site's requests get no answer in time.
-func awaited(s *lifecycle.Scene, site api.Key, pods backend.Pods) []finding.Finding {
-	if !slices.ContainsFunc(s.Observed(site), func(f finding.Finding) bool { return f.Code == RequestsTimeOut }) {
-		return nil
-	}
-	for _, o := range pods {
-		if list := pod.Awaited(s, o.Key); len(list) > 0 {
-			list[0].Severity = finding.Warning
-			return list
-		}
-	}
-	return nil
 }
 
 // takenHosts reports the hosts that a site's wildcard covers, but that another site lists by name.

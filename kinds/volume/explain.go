@@ -63,26 +63,18 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 
 // describeUse implements [lifecycle.Explainer.Describe].
 func describeUse(s *lifecycle.Scene, of lifecycle.Subject) []string {
-	status, clauses := of.Object.Status(), []string{"no pod uses it", "it has no copy", "it has no backup"}
-
-	var users []string
-	for _, o := range s.Cluster.Users(of.Object.Key) {
-		if user := cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String()); !slices.Contains(users, user) {
-			users = append(users, user)
-		}
-	}
-	if len(users) > 0 {
-		slices.Sort(users)
-		clauses[0] = "it is used by " + finding.List(users)
-	}
-
-	if copies := status.Strings("status.copied"); len(copies) > 0 {
-		clauses[1] = "its newest copy is on " + finding.List(copies)
+	status, copies, backup := of.Object.Status(), "it has no copy", "it has no backup"
+	if machines := status.Strings("status.copied"); len(machines) > 0 {
+		copies = "its newest copy is on " + finding.List(machines)
 	}
 	if at := status.Time("status.backup.time"); !at.IsZero() {
-		clauses[2] = fmt.Sprintf("its last backup began %s ago", s.Ago(at))
+		backup = fmt.Sprintf("its last backup began %s ago", s.Ago(at))
 	}
-	return clauses
+
+	if len(s.Cluster.Users(of.Object.Key)) == 0 {
+		return []string{"nothing uses it", copies, backup}
+	}
+	return []string{copies, backup}
 }
 
 // replaced reports that a volume continues from older data.

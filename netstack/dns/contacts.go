@@ -27,7 +27,23 @@ type Contact struct {
 // contacts remembers the names of the cluster that pods have looked up. The zero value is ready for use.
 type contacts struct {
 	mu sync.Mutex
-	of map[api.Key]map[string]time.Time // the last lookup, by pod and stem; Server.Contacts removes the pods that are gone
+	of map[api.Key]map[string]lookup // the last one, by pod and stem; current removes the pods that are gone
+}
+
+type lookup struct {
+	at    time.Time
+	found bool
+}
+
+// compare puts the lookup first that is evicted first. So a flood of missing names evicts only its own.
+func (l lookup) compare(other lookup) int {
+	switch {
+	case l.found == other.found:
+		return l.at.Compare(other.at)
+	case l.found:
+		return 1
+	}
+	return -1
 }
 
 // note records a pod's query, if it was meant for the cluster.
@@ -41,30 +57,38 @@ func (cs *contacts) note(pod api.Key, q dns.Question, answer *dns.Msg, now time.
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.of == nil {
-		cs.of = map[api.Key]map[string]time.Time{}
+		cs.of = map[api.Key]map[string]lookup{}
 	}
 	if cs.of[pod] == nil {
-		cs.of[pod] = map[string]time.Time{}
+		cs.of[pod] = map[string]lookup{}
 	}
 
 	names := cs.of[pod]
-	names[name] = now
+	names[name] = lookup{now, found}
 	if len(names) > keptContacts {
-		delete(names, slices.MinFunc(slices.Collect(maps.Keys(names)), func(a, b string) int { return names[a].Compare(names[b]) }))
+		delete(names, slices.MinFunc(slices.Collect(maps.Keys(names)), func(a, b string) int { return names[a].compare(names[b]) }))
 	}
+}
+
+// current returns a copy of the lookups, so that no answer waits for their evaluation. It forgets the pods that are gone.
+func (cs *contacts) current(directory Directory) map[api.Key]map[string]lookup {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+
+	all := map[api.Key]map[string]lookup{}
+	for pod, names := range cs.of {
+		if _, exists := directory.Pod(pod); exists {
+			all[pod] = maps.Clone(names)
+		} else {
+			delete(cs.of, pod)
+		}
+	}
+	return all
 }
 
 // Contacts returns the servers that this machine's pods have looked up, sorted. A server with several names may occur more than once.
 func (s *Server) Contacts() (list []Contact) {
-	s.contacts.mu.Lock()
-	defer s.contacts.mu.Unlock()
-
-	for pod, names := range s.contacts.of {
-		if _, exists := s.cfg.Directory.Pod(pod); !exists {
-			delete(s.contacts.of, pod)
-			continue
-		}
-
+	for pod, names := range s.contacts.current(s.cfg.Directory) {
 		for name, last := range names {
 			f, exists := s.zone.findShort(name+".", pod.Namespace, dns.Question{Qtype: dns.TypeAAAA})
 			server := api.Key{Namespace: f.service.Namespace, Name: f.service.Name}
@@ -73,7 +97,7 @@ func (s *Server) Contacts() (list []Contact) {
 				server = api.Key{Namespace: cmp.Or(namespace, pod.Namespace), Name: short}
 			}
 			if server.Name != "" {
-				list = append(list, Contact{pod, server, last})
+				list = append(list, Contact{pod, server, last.at})
 			}
 		}
 	}

@@ -36,9 +36,12 @@ func TestAPodsContactsAreBounded(t *testing.T) {
 	s := newServer(t, nil)
 	for i := range 3 * keptContacts {
 		q := question(fmt.Sprintf("name%d AAAA", i))
+		if i == 0 {
+			q = question("web AAAA")
+		}
 		s.noteAnswer(addr("12"), q, s.respond(t.Context(), addr("12"), q), time.Unix(int64(i), 0))
 	}
-	if got := s.Contacts(); len(got) != keptContacts {
-		t.Errorf("it keeps %d names, want %d", len(got), keptContacts)
+	if got := s.Contacts(); len(got) != keptContacts || got[len(got)-1].Server.Name != "web" {
+		t.Errorf("it keeps %v, want %d names with the one that exists", got, keptContacts)
 	}
 }

@@ -75,7 +75,7 @@ func (u *upload) Read(p []byte) (int, error) {
 func (*upload) Close() error { return nil }
 
 // errVisitor marks a failure that the visitor has caused.
-var errVisitor = errors.New("the visitor's body is invalid or late")
+var errVisitor = errors.New("the visitor's body is invalid or late, or it left before the pod was reached")
 
 // blame returns errVisitor if the body has caused a request's error, and otherwise nil. u is nil for a request without a body.
 func (u *upload) blame(err error) error {

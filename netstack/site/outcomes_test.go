@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"net/netip"
 	"strings"
 	"testing"
@@ -35,6 +36,12 @@ func sends(text string) http.HandlerFunc {
 	}
 }
 
+// givesUp makes a visitor leave when its request has been sent to a pod.
+func givesUp(r *http.Request) *http.Request {
+	ctx, leave := context.WithCancel(r.Context())
+	return r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { leave() }}))
+}
+
 func TestCausesOfFailedRequests(t *testing.T) {
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -56,10 +63,10 @@ func TestCausesOfFailedRequests(t *testing.T) {
 		"lacks HTTP2":      {pod: answers(200), http2: true, status: 502, want: CauseProtocol},
 		"hangs":            {pod: hangs, timeout: time.Millisecond, status: 504, want: CauseTimeout},
 		"visitor leaves":   {pod: hangs, status: 502, visit: func(r *http.Request) *http.Request { return r.WithContext(gone) }},
-		"visitor gives up": {
-			pod: hangs, status: 502, waited: shortestWait, want: CauseAbandoned,
-			visit: func(r *http.Request) *http.Request { return r.WithContext(gone) },
+		"visitor leaves during the dial": {
+			pod: hangs, status: 502, waited: shortestWait, visit: func(r *http.Request) *http.Request { return r.WithContext(gone) },
 		},
+		"visitor gives up": {pod: hangs, status: 502, waited: shortestWait, visit: givesUp, want: CauseAbandoned},
 		"body is invalid": {pod: answers(200), status: 502, visit: func(*http.Request) *http.Request {
 			return httptest.NewRequest(http.MethodPost, "http://a/", iotest.ErrReader(io.ErrUnexpectedEOF))
 		}},

@@ -8,7 +8,9 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"starling.dev/starling/api"
@@ -131,7 +133,8 @@ func (p *pods) record(t target, r *http.Request, answer *http.Response, err erro
 // answer's body.
 func ask(transport http.RoundTripper, r *http.Request, at netip.AddrPort, timeout time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
-	out := r.Clone(ctx)
+	var connected atomic.Bool
+	out := r.Clone(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}))
 	out.URL.Host = at.String()
 	var body *upload
 	if r.Body != nil {
@@ -144,6 +147,9 @@ func ask(transport http.RoundTripper, r *http.Request, at netip.AddrPort, timeou
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errTooLate) {
 			err = errTooLate
+		}
+		if r.Context().Err() != nil && !connected.Load() {
+			err = errors.Join(err, errVisitor)
 		}
 		cancel(err)
 		return nil, errors.Join(err, body.blame(err))

@@ -20,7 +20,7 @@ func Rejections(report site.Report, directory *service.Directory) (found []*apiv
 		_, logs := podAt(directory, r.Pod)
 		f := finding.Finding{
 			Object: r.Site, Code: sitekind.RequestsRejected, Severity: finding.Notice,
-			Figures:  map[string]string{"path": r.Path, "status": strconv.Itoa(r.Status)},
+			Figures:  map[string]string{"path": r.Path, "status": strconv.Itoa(r.Status), sitekind.FigurePersistent: fmt.Sprint(r.Persistent)},
 			Sentence: fmt.Sprintf("no recent request for %s has succeeded: its pods answer %d %s", r.Path, r.Status, http.StatusText(r.Status)),
 			Remedy:   finding.Run("The program sends these answers itself. See with %s whether it accepts the site's host and its visitors.", logs),
 		}

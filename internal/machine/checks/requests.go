@@ -44,10 +44,11 @@ func Requests(sites []site.Site, report site.Report, directory *service.Director
 // manyRequests is how many requests it takes to tell a route that is down from one page that is slow or broken.
 const manyRequests = 20
 
-// isOutage reports whether a route serves nobody. Pods that this machine can't reach may serve through other machines.
+// isOutage reports whether a route serves nobody. Pods that this machine can't reach may serve through other machines, and
+// visitors may give up each long poll.
 func isOutage(f site.FailingRoute) bool {
-	perPage := f.Cause == site.CauseTimeout || f.Cause == site.CauseAbandoned || f.Cause == site.CauseServerError
-	return f.Down() && f.Cause != site.CauseUnreachable && (!perPage || f.Requests >= manyRequests)
+	perPage := f.Cause == site.CauseTimeout || f.Cause == site.CauseServerError
+	return f.Down() && f.Cause != site.CauseUnreachable && f.Cause != site.CauseAbandoned && (!perPage || f.Requests >= manyRequests)
 }
 
 // routeFinding describes a failing route. The sentence has no counts, because each change of it is sent to all machines.

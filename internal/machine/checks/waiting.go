@@ -33,8 +33,8 @@ func Waiting(directory *service.Directory, self string, waiting func(podID strin
 		if len(names) > 0 {
 			found = append(found, observe.ForDoctor(finding.Finding{
 				Object: p.Key, Code: pod.AwaitsAnswer, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: "true"},
-				Sentence: fmt.Sprintf("it has sent a request to %s, and still waits for the answer", strings.Join(names, " and ")),
-				Remedy:   finding.Advise("Check whether that server hangs, is overloaded or holds a lock, and give the client a timeout."),
+				Sentence: fmt.Sprintf("it has sent data to %s, and has had no answer since", strings.Join(names, " and ")),
+				Remedy:   finding.Advise("If it expects one, check whether that server hangs or holds a lock, and give the client a timeout."),
 			}))
 		}
 	}

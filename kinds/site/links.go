@@ -1,0 +1,61 @@
+package site
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/internal/backend"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file links the failures of a site's requests to observations at its pods. Each of those is harmless alone.
+
+// FigurePersistent is a figure of [RequestsRejected]. It is "true" if visitors keep asking for one path, and none was ever served.
+const FigurePersistent = "persistent"
+
+// causesAtPods returns the likely causes of the failed requests to one end of a site. pods are those that serve it.
+func causesAtPods(s *lifecycle.Scene, site *lifecycle.Object, to end, pods backend.Pods) (list []finding.Finding) {
+	for _, f := range s.Observed(site.Key) {
+		concerned := slices.ContainsFunc(Routes(site.Fields), func(r Route) bool {
+			return cmp.Or(r.Path, "/") == f.Figures["path"] && r.Weights[to.name] > 0
+		})
+		switch {
+		case !concerned:
+		case f.Code == RequestsRejected:
+			list = append(list, hiddenPages(s, f, pods[0])...)
+		case f.Code == RequestsTimeOut:
+			list = append(list, awaited(s, pods)...)
+		}
+	}
+	return list
+}
+
+// hiddenPages names a mount that hides files of the image, if the pods find no pages. One below /etc usually replaces settings.
+func hiddenPages(s *lifecycle.Scene, rejected finding.Finding, o *lifecycle.Object) []finding.Finding {
+	status := rejected.Figures["status"]
+	if rejected.Figures[FigurePersistent] != "true" || (status != "403" && status != "404") {
+		return nil
+	}
+
+	for _, mount := range s.Observed(o.Key) {
+		if mount.Code == pod.MountHidesFiles && !strings.HasPrefix(mount.Figures["path"], "/etc/") {
+			rejected.Severity, rejected.Sentence, rejected.Remedy = finding.Warning, rejected.Sentence+"; "+mount.Sentence, mount.Remedy
+			return []finding.Finding{rejected}
+		}
+	}
+	return nil
+}
+
+// awaited names a server that one of the pods waits for.
+func awaited(s *lifecycle.Scene, pods backend.Pods) []finding.Finding {
+	for _, o := range pods {
+		if list := pod.Awaited(s, o.Key); len(list) > 0 {
+			list[0].Severity = finding.Warning
+			return list
+		}
+	}
+	return nil
+}
