@@ -16,14 +16,14 @@ import (
 
 // checks returns what this machine observes beside the findings of [serverNetwork.Findings].
 func (n serverNetwork) checks() []observe.Check {
-	tags := &tagCheck{containerChecks: containerChecks(n)}
+	tags, output := &tagCheck{containerChecks: containerChecks(n)}, &checks.Output{Now: time.Now}
 	return []observe.Check{
 		{Name: "the ports of pods", Every: 30 * time.Second, Run: n.checkPorts},
 		containerChecks(n).limits(),
 		containerChecks(n).volumes(),
 		containerChecks(n).directories(),
 		containerChecks(n).failures(),
-		containerChecks(n).programs(),
+		containerChecks(n).programs(output),
 		{Name: "the sites", Every: 10 * time.Second, Run: func(context.Context) ([]*apiv1.Finding, error) {
 			_, report := n.d.follower.Health()
 			return checks.Sites(n.d.follower.Sites(), report, time.Now()), nil
@@ -38,13 +38,10 @@ func (n serverNetwork) checks() []observe.Check {
 		}},
 		{Name: "the meaning of tags", Every: time.Hour, Run: tags.lookUp},
 		{Name: "the images of pods", Every: 10 * time.Second, Run: tags.compare},
-		{Name: "the databases of containers", Every: time.Hour, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
-			containers, err := containerChecks(n).running(ctx)
-			return checks.Databases(containers), err
-		}},
 		// These come last, so that a long report loses its evidence first.
 		{Name: "the requests of pods", Every: time.Hour, Run: n.checkWaiting},
 		{Name: "the servers of pods", Every: 30 * time.Second, Run: containerChecks(n).contacts},
+		containerChecks(n).details(output),
 	}
 }
 

@@ -150,6 +150,7 @@ type inside struct{ r oci.Running }
 func (i inside) Descriptors() checks.Descriptors { return checks.Descriptors(i.r.Descriptors()) }
 func (i inside) Tmpfs(path string) checks.Space  { return checks.Space(i.r.Tmpfs(path)) }
 func (i inside) Hidden(path string) []string     { return i.r.Hidden(path) }
+func (i inside) Programs() []string              { return i.r.Programs() }
 
 // dialing implements [checks.Dialing].
 type dialing struct{ r oci.Running }

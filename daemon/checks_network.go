@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/netstack/linux"
 )
@@ -77,4 +78,14 @@ func (n serverNetwork) checkWaiting(context.Context) ([]*apiv1.Finding, error) {
 		servers, _ := linux.Waiting(fd, longWait) // a kernel may lack the module tcp_diag
 		return servers
 	}), nil
+}
+
+// ping implements [server.Config.Ping].
+func (g *mesh) ping(ctx context.Context, id crdt.MachineID) bool {
+	for _, m := range g.membership.Members() {
+		if m.ID == id {
+			return linux.Ping(ctx, m.Addr.Addr())
+		}
+	}
+	return false
 }

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/internal/machine/mask"
 	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/oci"
@@ -19,8 +20,8 @@ import (
 )
 
 // programs checks the output, the connections, the variables and the mounts of containers.
-func (k containerChecks) programs() observe.Check {
-	output, mistakes := &checks.Output{Now: time.Now}, &checks.Mistakes{}
+func (k containerChecks) programs(output *checks.Output) observe.Check {
+	mistakes := &checks.Mistakes{}
 	unanswered := &checks.Unanswered{Now: time.Now}
 	return observe.Check{Name: "the output of containers", Every: 30 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
 		containers, err := k.running(ctx)
@@ -28,10 +29,25 @@ func (k containerChecks) programs() observe.Check {
 			return nil, err
 		}
 
-		cluster := k.d.home.log.Cluster()
-		unanswered.Directory = k.d.follower.Directory()
-		stale := checks.StaleAddresses(containers, k.d.follower.Directory(), netstack.ClusterPrefix(cluster[:]))
-		return slices.Concat(stale, output.Check(containers), unanswered.Check(containers), mistakes.Check(containers)), nil
+		cluster, directory := k.d.home.log.Cluster(), k.d.follower.Directory()
+		prefix, errs := netstack.ClusterPrefix(cluster[:]), output.Check(containers)
+		unanswered.Directory = directory
+		return slices.Concat(checks.StaleAddresses(containers, directory, prefix), output.KeptAddresses(containers, directory, prefix),
+			errs, unanswered.Check(containers), mistakes.Check(containers)), nil
+	}}
+}
+
+// details looks at the aspects of containers that matter mainly to `peer why`, which asks for them at once.
+func (k containerChecks) details(output *checks.Output) observe.Check {
+	return observe.Check{Name: "the details of containers", Every: time.Hour, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
+		containers, err := k.running(ctx)
+		if err != nil {
+			return nil, err
+		}
+
+		files := k.d.data.Unopened()
+		unopened := func(c checks.Container, m pod.Mount) []string { return files(c.Setup.Data, m.Name) }
+		return slices.Concat(checks.Databases(containers), checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers)), nil
 	}}
 }
 

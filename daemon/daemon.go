@@ -22,6 +22,7 @@ import (
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
 	"starling.dev/starling/store"
@@ -48,6 +49,7 @@ type Daemon struct {
 	runtime    *oci.Runtime
 	containerd *oci.Supervisor // this peer's own containerd; nil if the system's is used
 	leases     *oci.Leases
+	data       *datadir.Watched
 	facts      *facts
 	programs   *server.Programs
 	// scanned says whether the startup scan has finished in this process.
@@ -94,6 +96,7 @@ func Open(ctx context.Context, cfg Config) (*Daemon, error) {
 		cfg.Logger.Info("created a new cluster", "cluster", h.log.Cluster(), "machine", cfg.Name)
 	}
 	d := &Daemon{cfg: cfg, home: h, verifier: peer.NewVerifier(crdt.VerifyEd25519), programs: server.NewPrograms()}
+	d.data = &datadir.Watched{Dir: datadir.Of(cfg.Namespace)}
 	err = d.build(ctx)
 	if why, removed := removal(err); removed {
 		err = retired(why, d.retireUnopened(ctx))
@@ -215,6 +218,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	if why, removed := removal(err); removed {
 		err = retired(why, d.retire(ctx))
 	}
+	err = errors.Join(err, d.data.Close())
 	return errors.Join(err, d.follower.Close(), d.network.Close(), d.home.store.Close(), d.stopPods(ctx, podsLimit()), d.runtime.Close())
 }
 
@@ -251,7 +255,7 @@ func (d *Daemon) serverConfig() server.Config {
 	backups := &backupWriter{version: d.cfg.Version, data: d.cfg.Data, home: d.home, core: d.core, vault: d.vault}
 	return server.Config{
 		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.placed.neededImages},
-		Network: serverNetwork{d}, Members: d.mesh.transport,
+		Network: serverNetwork{d}, Members: d.mesh.transport, Ping: d.mesh.ping,
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: registryFaults,

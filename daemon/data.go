@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
-	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
@@ -97,7 +96,7 @@ func (v *secretReader) secretValues(ctx context.Context, key api.Key) (map[strin
 // provider implements host.DataProvider.
 type provider struct{ d *Daemon }
 
-func (p provider) Data() host.Data { return datadir.Of(p.d.cfg.Namespace) }
+func (p provider) Data() host.Data { return p.d.data }
 
 func (p provider) Signal(ctx context.Context, podID, container, signal string) error {
 	return p.d.runtime.Signal(ctx, podID, container, signal)

@@ -53,6 +53,7 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 		found := &apiv1.Finding{What: f.Check, Rule: f.Problem, Remedy: f.Remedy, Fix: f.Fix, Severity: severity.String()}
 		if f.Other != "" {
 			found.Code, found.Figures = finding.MachineCheck, map[string]string{"check": f.Check, finding.FigureOtherEnd: f.Other}
+			found.Figures[finding.FigureExplains] = finding.ExplainsHangs
 		}
 		out = append(out, found)
 	}

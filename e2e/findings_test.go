@@ -162,6 +162,11 @@ func TestWhyTellsAStoppedPeerFromAFailedOne(t *testing.T) {
 	until(t, "m1 is connected to the guest", func() bool { return c.machine(t, 1, g.name).GetConnected() })
 	g.stop(t, syscall.SIGKILL)
 	c.awaitSaid(t, 1, "its peer has died", "why", "machine/"+g.name)
+
+	c.laboratory(t, "exec", "1", "--", "nft", "table inet mute { chain in { type filter hook input priority 0; "+
+		"ip saddr "+c.lab.Address(guestNumber).String()+" tcp sport 7947 drop; }; }")
+	defer c.laboratory(t, "exec", "1", "--", "nft", "delete table inet mute")
+	c.awaitSaid(t, 1, "answers a ping, but no connection to its peer", "why", "machine/"+g.name)
 	g.start(t, "up")
 }
 

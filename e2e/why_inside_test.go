@@ -43,3 +43,18 @@ func TestWhyExplainsAScriptWithWindowsLineEnds(t *testing.T) {
 	says(t, c.ask(t, 1, specs, "apply", "-f", "-").String(), "created")
 	c.awaitSaid(t, 2, "its #! line ends in a carriage return", "why", "crlf")
 }
+
+func TestWhyNamesAMountedFileThatWasNeverOpened(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/careless", "config/ignored")
+	const specs = `{kind: Config, name: ignored, spec: {files: {app.conf: text}}}
+---
+{kind: Pod, name: careless, spec: {containers: {app: {image: "` + helloImage + `", mounts: {c: {config: ignored, path: /conf}}}}}}`
+	c.apply(t, 1, "alice", specs)
+
+	why := c.awaitSaid(t, 2, "has not opened /conf/app.conf", "why", "careless")
+	says(t, why.out, "converged: ", "its last output")
+	if status := c.must(t, 2, "status", "pod/careless"); strings.Contains(status, "has not opened") {
+		t.Errorf("status has the hint:\n%s", status)
+	}
+}

@@ -116,12 +116,12 @@ func registryCauses() []cause {
 			name: "no credentials",
 			pod:  podSpec{image: registryImage(portPrivate, "hello:1")},
 			says: `: image on m\d: registry 127\.0\.0\.1:5001 refuses image .*: it needs credentials; pass USER:PASSWORD to .peer secret set registries 127\.0\.0\.1:5001.; it will be retried`,
-			todo: "Use other credentials", step: "image is retrying on m",
+			todo: "Set or correct the credentials", step: "image is retrying on m",
 		}, {
 			name: "wrong credentials",
 			pod:  podSpec{image: registryImage(portGuarded, "hello:1")},
 			says: `: image on m\d: registry 127\.0\.0\.1:5002 refuses image .*: it rejects the credentials in secret/registries`,
-			todo: "Use other credentials", step: "image is retrying on m",
+			todo: "Set or correct the credentials", step: "image is retrying on m",
 			mend: func(t *testing.T, c *cluster, _ string) { c.authorize(t, "alice", "open sesame") },
 		},
 	}

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -78,10 +79,13 @@ type Scene struct {
 	Votes func(machine string) (silent, of int)
 }
 
+// Fresh reports whether a machine has just observed a finding, as it does for `peer why`.
+func (s *Scene) Fresh(f finding.Finding) bool { return s.Now.Sub(f.Observed) < time.Minute }
+
 // Silence returns the finding that says why a machine is silent, if there is one.
 func (s *Scene) Silence(machine string) (finding.Finding, bool) {
 	for _, f := range s.Observed(api.Key{Kind: "Machine", Name: machine}) {
-		if f.Code == finding.PeerDead || f.Code == finding.PeerStopped || f.Code == finding.PathBroken {
+		if slices.Contains([]string{finding.PeerDead, finding.PeerMute, finding.PeerStopped, finding.PathBroken}, f.Code) {
 			return f, true
 		}
 	}

@@ -22,6 +22,17 @@ type Descriptors struct{ Open, Limit int64 }
 
 // Descriptors returns those of the container's process that is nearest to its limit, or zero.
 func (c Running) Descriptors() (fullest Descriptors) {
+	for _, pid := range c.processes() {
+		d := descriptorsOf(int(pid))
+		if d.Limit > 0 && d.Open*fullest.Limit >= fullest.Open*d.Limit {
+			fullest = d
+		}
+	}
+	return fullest
+}
+
+// processes returns the first processes of the container.
+func (c Running) processes() []uint32 {
 	dir := filepath.Join(cgroupRoot, c.cgroup())
 	if cgroups.Mode() != cgroups.Unified {
 		dir = filepath.Join(cgroupRoot, "pids", c.cgroup())
@@ -29,13 +40,7 @@ func (c Running) Descriptors() (fullest Descriptors) {
 
 	text, _ := os.ReadFile(filepath.Join(dir, "cgroup.procs")) // it may have ended
 	pids := parseIDs(string(text))
-	for _, pid := range pids[:min(len(pids), countedProcesses)] {
-		d := descriptorsOf(int(pid))
-		if d.Limit > 0 && d.Open*fullest.Limit >= fullest.Open*d.Limit {
-			fullest = d
-		}
-	}
-	return fullest
+	return pids[:min(len(pids), countedProcesses)]
 }
 
 // descriptorsOf returns zero for a process that has ended.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -39,6 +40,18 @@ func (c Running) Program() (Program, error) {
 		return Program{}, os.ErrProcessDone
 	}
 	return parseProgram(pid, string(status)), nil
+}
+
+// Programs returns the names of the container's first processes without its reaper, sorted and each once.
+func (c Running) Programs() (names []string) {
+	for _, pid := range c.processes() {
+		name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+		if err == nil && (!c.Reaper || int(pid) != c.PID) {
+			names = append(names, strings.TrimSpace(string(name)))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // firstChild returns the child of a process that has the lowest number, or 0. The reaper's other children are orphans, which are younger.

@@ -63,7 +63,7 @@ type Members interface {
 	HTTPClient(id crdt.MachineID) *http.Client
 }
 
-// Config configures a server. All fields but Programs, Checks and Warn are required.
+// Config configures a server. All fields but Programs, Checks, Ping and Warn are required.
 type Config struct {
 	Driver   *peer.Driver
 	Runtime  Runtime
@@ -83,6 +83,8 @@ type Config struct {
 	Programs *Programs
 	// Checks observe this machine, beside [Network.Findings].
 	Checks []observe.Check
+	// Ping reports whether a machine's kernel answers before the context ends.
+	Ping func(context.Context, crdt.MachineID) bool
 	// Warn returns the surprises in an edit that only the parts of a machine can tell.
 	Warn func(lifecycle.Edited) []string
 }

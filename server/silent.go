@@ -22,9 +22,9 @@ const (
 	maxKnocks = 16
 )
 
-// deadPeers dials silent machines, and returns a finding for each that refuses the connection. A machine that is off stays quiet.
-func deadPeers(ctx context.Context, members Members, silent []peer.MemberInfo) []finding.Finding {
-	dialer, ok := members.(interface {
+// knock dials and pings silent machines, and returns a finding for each that shows a sign of life. A machine that is off stays quiet.
+func knock(ctx context.Context, cfg Config, silent []peer.MemberInfo) []finding.Finding {
+	dialer, ok := cfg.Members.(interface {
 		DialAPI(context.Context, crdt.MachineID) (net.Conn, error)
 	})
 	if !ok {
@@ -37,11 +37,16 @@ func deadPeers(ctx context.Context, members Members, silent []peer.MemberInfo) [
 	var all sync.WaitGroup
 	for i, m := range silent[:len(found)] {
 		all.Go(func() {
-			conn, err := dialer.DialAPI(ctx, m.ID)
-			if err == nil {
+			isUp := make(chan bool, 1)
+			go func() { isUp <- cfg.Ping != nil && cfg.Ping(ctx, m.ID) }()
+
+			switch conn, err := dialer.DialAPI(ctx, m.ID); {
+			case err == nil:
 				conn.Close() // it has just returned
-			} else if allRefused(err) {
+			case allRefused(err):
 				found[i] = observe.DeadPeer(m.Name, m.Since)
+			case <-isUp:
+				found[i] = observe.MutePeer(m.Name, m.Since)
 			}
 		})
 	}
@@ -66,5 +71,7 @@ func withoutExplainedDeaths(list []finding.Finding) []finding.Finding {
 			explained[f.Object.Name] = true
 		}
 	}
-	return slices.DeleteFunc(list, func(f finding.Finding) bool { return f.Code == finding.PeerDead && explained[f.Object.Name] })
+	return slices.DeleteFunc(list, func(f finding.Finding) bool {
+		return (f.Code == finding.PeerDead || f.Code == finding.PeerMute) && explained[f.Object.Name]
+	})
 }

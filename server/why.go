@@ -32,7 +32,7 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 
 	dead := make(chan []finding.Finding, 1)
 	concerned := slices.DeleteFunc(slices.Clone(silent), func(m peer.MemberInfo) bool { return !slices.Contains(scope.Machines, m.Name) })
-	go func() { dead <- deadPeers(ctx, s.cfg.Members, concerned) }()
+	go func() { dead <- knock(ctx, s.cfg, concerned) }()
 
 	var tunnels []finding.Finding
 	if isMachine {

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"starling.dev/starling/peer"
 )
 
 const (
@@ -61,4 +63,39 @@ func TestWhyDescribesWhatAnObjectDoes(t *testing.T) {
 		a, _ := s.machines[1].explainer().Why(keyOf(t, object))
 		says(t, a.Description, want...)
 	}
+}
+
+func TestWhyNamesAnEditThatUndidAnother(t *testing.T) {
+	s := newScenario(t, 3, settings+configured)
+	for _, value := range []string{"new", "old"} {
+		s.runFor(time.Minute)
+		a, _ := s.machines[1].explainer().Why(keyOf(t, "deployment/shop/web"))
+		says(t, a.LastEdit, "!undid")
+		s.apply(s.machines[0], strings.Replace(settings, "old", value, 1))
+	}
+	s.runFor(time.Minute)
+	a, _ := s.machines[1].explainer().Why(keyOf(t, "deployment/shop/web"))
+	says(t, a.LastEdit, "which undid the change of user:alice")
+}
+
+func TestWhyNamesAConfigThatNothingUses(t *testing.T) {
+	checkAnswers(t, map[string]whyCase{
+		"beside a deployment": {settings + strings.Replace(settings, "name: c,", "name: former,", 1) + configured, "deployment/shop/web",
+			[]string{"notice SourceUnused", "wrote config/shop/former", "!config/shop/c "}},
+		"of registries": {web + "{kind: Config, name: registries, spec: {}}", "deployment/web", []string{"!SourceUnused"}},
+	})
+}
+
+func TestWhyNamesTheDataOfADeploymentThatWasRenamed(t *testing.T) {
+	const db = `{kind: Deployment, name: db, spec: {volumes: {data: {type: directory}}, ` +
+		`containers: {app: {image: "localhost/hello:1", mounts: {data: {path: /data}}}}}}`
+	s := newScenario(t, 3, db)
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], strings.Replace(db, "name: db", "name: store", 1))
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/store"), "!DataLeftBehind")
+
+	s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "deployment/db")})
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/store"), "the data of the deleted deployment/db is in volume/db-0-data")
 }

@@ -2,11 +2,13 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -15,7 +17,7 @@ import (
 const (
 	// recentChange is how long a change is worth mentioning.
 	recentChange = 24 * time.Hour
-	// maxRelated bounds the objects that are searched for changes.
+	// maxRelated bounds the objects that are searched for changes and hints.
 	maxRelated = 200
 )
 
@@ -48,21 +50,46 @@ func lastChange(s engine.Seen) (c change, ok bool) {
 
 func isPerson(author string) bool { return api.Authors{By: []string{"user:*"}}.Has(author) }
 
-// lastEdit describes the latest recent edit of an object, or of one that does its work. It returns "" if there is none.
-func (e *Explainer) lastEdit(key api.Key) string {
+// lastEdit describes the latest recent edit of some objects. It returns "" if there is none.
+func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	var last change
-	related := e.related(key)
-	for _, s := range related[:min(len(related), maxRelated)] {
+	var of engine.Seen
+	for _, s := range objects {
 		if c, ok := lastChange(s); ok && !c.creates && c.at.After(last.at) {
-			last = c
+			last, of = c, s
 		}
 	}
-	if e.scene.Now.Sub(last.at) > recentChange {
+	if scene.Now.Sub(last.at) > recentChange {
 		return ""
 	}
 
-	return fmt.Sprintf("%s changed %s of %s %s ago; see `peer history %s --diff`",
-		last.author, finding.List(last.fields), last.key, e.scene.Ago(last.at), last.key)
+	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
+	if other := undone(of.Folded.Revs(), last); other != "" {
+		sentence += ", which undid the change of " + other
+	}
+	return fmt.Sprintf("%s; see `peer history %s --diff`", sentence, last.key)
+}
+
+// undone returns the author whose change of a field the last change has undone, or "".
+func undone(revs []crdt.Rev, last change) string {
+	type write struct{ value, author string }
+	for _, field := range last.fields {
+		var writes []write
+		for _, r := range revs {
+			i := slices.IndexFunc(r.Ops, func(op crdt.Op) bool { return op.Path == field })
+			switch {
+			case i >= 0 && r.Refused == "":
+				writes = append(writes, write{r.Ops[i].Value, r.Author})
+			case len(r.Parents) == 0: // it was created without the field
+				writes = append(writes, write{})
+			}
+		}
+
+		if n := len(writes); n >= 3 && writes[n-1].value == writes[n-3].value {
+			return writes[n-2].author
+		}
+	}
+	return ""
 }
 
 // strayTwin reports an object of the same kind and name that was written to the default namespace after an object's last change.

@@ -23,7 +23,7 @@ func description(c *peer.Core, scene *lifecycle.Scene, of lifecycle.Subject) str
 	}
 	if table := of.Kind.Table; len(users) > 0 {
 		clauses = append(clauses, "it is used by "+finding.List(users))
-	} else if table.HoldsValues && !table.Sealed { // the cluster itself uses some secrets
+	} else if table.HoldsValues && !table.Sealed && !configuresCluster(of.Object.Key) { // the cluster itself uses some secrets
 		clauses = append(clauses, "nothing uses it")
 	}
 

@@ -186,7 +186,10 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 		return Answer{}, false
 	}
 
-	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), Findings: e.Findings(key), LastEdit: e.lastEdit(key)}
+	related := e.related(key)
+	related = related[:min(len(related), maxRelated)]
+	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), LastEdit: lastEdit(e.scene, related)}
+	a.Findings = slices.Concat(e.Findings(key), observedHints(e.scene, related), unusedSources(e.core, e.scene, related))
 	blocks := slices.IndexFunc(a.Findings, func(f finding.Finding) bool { return f.Blocks && f.Object == key })
 	switch {
 	case e.unsaved != nil && (len(a.Chain) > 0 || key == machineKey(e.scene.Self)):

@@ -156,8 +156,12 @@ func (e *Explainer) ofMachine(s engine.Seen) (list []finding.Finding) {
 
 	for _, machine := range machines {
 		for _, f := range e.observed[machineKey(machine)] {
+			least := finding.Notice
+			if f.Figures[finding.FigureExplains] != "" { // it must keep up with the errors that it causes
+				least = min(f.Severity, finding.Warning)
+			}
 			if f.Figures[finding.FigureAffected] == "" {
-				f.Severity = max(f.Severity-1, finding.Notice)
+				f.Severity = max(f.Severity-1, least)
 				list = append(list, f)
 			}
 		}

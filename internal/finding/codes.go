@@ -8,7 +8,9 @@ const (
 	MachineCheck      = "MachineCheck"
 	PathBroken        = "PathBroken"
 	PeerDead          = "PeerDead"
+	PeerMute          = "PeerMute"
 	PeerStopped       = "PeerStopped"
+	SourceUnused      = "SourceUnused"
 	TunnelFailed      = "TunnelFailed"
 	TwinInDefault     = "TwinInDefault"
 )
@@ -28,7 +30,9 @@ func General() []Doc {
 		{MachineCheck, "A check of `peer doctor` has failed. The figure `check` names it: firewall, forwarding, disk, clone and others."},
 		{PathBroken, "A machine has been silent for the one that answers for 15 seconds, while others are connected to it."},
 		{PeerDead, "A silent machine refuses connections to its peer's port, so its peer has probably died. Only `why` looks for that."},
+		{PeerMute, "A silent machine answers a ping, but no connection to its peer's port. Only `why` looks for that."},
 		{PeerStopped, "A machine is silent because it was shut down, or its peer was stopped. Only those that were connected then know it."},
+		{SourceUnused, "A person wrote a config or secret of the namespace in the last hour, and nothing uses it. Only `why` shows that."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},
 		{TwinInDefault, "A namesake was created in the namespace default in the last hour, as by a file that lacks its namespace."},
 	}

@@ -115,13 +115,21 @@ const (
 	FigureExplains = "explains"
 )
 
-// FigureEvidence marks an observation that is no problem. Kinds derive findings from it, and no answer shows it.
-const FigureEvidence = "evidence"
+// FigureEvidence marks an observation that need not be a problem. Kinds derive findings from it. No answer shows it, except that
+// `why` shows one whose value is [ForWhy].
+const (
+	FigureEvidence = "evidence"
+	ForWhy         = "why"
+)
+
+// FigureVague marks a finding whose remedy only says where to look. It loses that if a warning has a better one.
+const FigureVague = "vague"
 
 // The values of [FigureExplains].
 const (
 	ExplainsLookups     = "name"
 	ExplainsSpace       = "space"
+	ExplainsHangs       = "timeout,abandoned,unreachable" // also those of a site's requests
 	ExplainsTimeouts    = "timeout"
 	ExplainsConnections = "refused,unreachable,timeout,permission" // the kernel reports a prohibited packet as "permission denied"
 )
@@ -133,9 +141,8 @@ func (f Finding) explains(effect Finding) bool {
 	return cause != "" && near && slices.Contains(strings.Split(f.Figures[FigureExplains], ","), cause)
 }
 
-// Rank sorts the worst findings first. Of equally bad ones, a reason moves before the error that it explains, which
-// loses its general remedy; the others keep their order. Of those with the same sentence, as when several machines observe the same,
-// only the first stays.
+// Rank sorts the worst findings first, and keeps the order of equally bad ones. Among those, a reason moves before the error that it
+// explains. Of findings with the same sentence, as when several machines observe the same, only the first stays.
 func Rank(list []Finding) []Finding {
 	slices.SortStableFunc(list, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
 
@@ -150,17 +157,31 @@ func Rank(list []Finding) []Finding {
 		if f.Figures[FigureExplains] == "" {
 			continue
 		}
-		for j, effect := range list {
-			if f.Severity >= effect.Severity && f.Remedy.Text != "" && f.explains(effect) {
-				list[j].Remedy = Remedy{}
-			}
-		}
-
 		first := slices.IndexFunc(list[:i], func(effect Finding) bool { return effect.Severity == f.Severity && f.explains(effect) })
 		if first >= 0 {
 			copy(list[first+1:], list[first:i])
 			list[first] = f
 		}
 	}
+	dropGeneralRemedies(list)
 	return list
+}
+
+// dropGeneralRemedies removes the remedies that other findings make needless.
+func dropGeneralRemedies(list []Finding) {
+	var reasons []Finding
+	precise := false
+	for _, f := range list {
+		if f.Remedy.Text != "" && f.Severity >= Warning && f.Figures[FigureExplains] != "" {
+			reasons = append(reasons, f)
+		}
+		precise = precise || (f.Remedy.Text != "" && f.Severity >= Warning && f.Figures[FigureVague] == "")
+	}
+
+	for i, effect := range list {
+		explained := slices.ContainsFunc(reasons, func(f Finding) bool { return f.explains(effect) })
+		if explained || (precise && effect.Figures[FigureVague] != "") {
+			list[i].Remedy = Remedy{}
+		}
+	}
 }

@@ -40,7 +40,7 @@ func explainer() lifecycle.Explainer {
 		Cause:    cause,
 		Supports: supports,
 		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {
-			return pod.Describe(of.Object.Fields, backend.Of(s, Entry(of.Object)).Serving(s))
+			return pod.Describe(s, of.Object.Fields, backend.Of(s, Entry(of.Object)).Serving(s))
 		},
 		Phase: func(of lifecycle.Subject) string {
 			if trouble := of.Eval.Trouble(); trouble.State == lifecycle.StateBlocked && trouble.Code == api.RolledBack {

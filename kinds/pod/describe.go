@@ -9,8 +9,8 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// Describe says what the pods of one spec run, where they keep data, and on which machines their host ports are open.
-func Describe(spec api.Fields, pods []*lifecycle.Object) (clauses []string) {
+// Describe says what the pods of one spec run, where they keep data and have their host ports, and what they last wrote.
+func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (clauses []string) {
 	var images, machines []string
 	for _, o := range pods {
 		machines = append(machines, o.Status().String("status.machine"))
@@ -24,8 +24,8 @@ func Describe(spec api.Fields, pods []*lifecycle.Object) (clauses []string) {
 
 	where := finding.List(distinct(machines))
 	clauses = append(clauses, fmt.Sprintf("it runs %s on %s", finding.List(distinct(images)), where))
-	if names := spec.Keys("spec.volumes"); len(names) > 0 && len(pods) > 1 {
-		clauses = append(clauses, fmt.Sprintf("each of its %d pods has its own data in %s, and shares none", len(pods), finding.List(names)))
+	if len(spec.Keys("spec.volumes")) > 0 && len(pods) > 1 {
+		clauses = append(clauses, fmt.Sprintf("each of its %d pods has volumes of its own, so they share no data", len(pods)))
 	} else if !HasVolumes(spec) {
 		clauses = append(clauses, "it has no volume")
 	}
@@ -33,7 +33,23 @@ func Describe(spec api.Fields, pods []*lifecycle.Object) (clauses []string) {
 	if ports := HostPorts(spec); len(ports) > 0 && !spec.Bool("spec.network.publish") {
 		clauses = append(clauses, fmt.Sprintf("its host port %d is open only on %s", ports[0].Host, where))
 	}
-	return clauses
+	return append(clauses, lastLineOf(s, pods)...)
+}
+
+// lastLineOf returns a clause that quotes the latest line of some pods, or nil.
+func lastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
+	var last finding.Finding
+	for _, o := range pods {
+		for _, f := range s.Observed(o.Key) {
+			if f.Code == LastLine && s.Fresh(f) && f.Since.After(last.Since) {
+				last = f
+			}
+		}
+	}
+	if last.Code == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("its last output, %s ago, was %q", s.Ago(last.Since), last.Figures["line"])}
 }
 
 func distinct(list []string) []string {

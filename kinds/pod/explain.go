@@ -15,11 +15,11 @@ func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes:    slices.Concat(findingDocs, lookupDocs, containerDocs, staleDocs, exitDocs),
 		Findings: findings, Supports: requirements, Cause: cause, Phase: phase,
-		Describe: func(_ *lifecycle.Scene, of lifecycle.Subject) []string {
+		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {
 			if !of.Object.Results["container"].Outputs.Bool("status.running") {
 				return nil
 			}
-			return Describe(of.Object.Fields, []*lifecycle.Object{of.Object})
+			return Describe(s, of.Object.Fields, []*lifecycle.Object{of.Object})
 		},
 	}
 }
@@ -123,7 +123,7 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 		f.Remedy = finding.Advise("Bring the machine back. If it is permanently lost, `peer machine remove %s` removes it, "+
 			"and its pods run elsewhere.", machine)
 	case s.Now.Sub(of.Eval.SilentSince) < grace:
-		f.Sentence += fmt.Sprintf("; it will be replaced after %s of silence, if a majority of the voters agrees", grace)
+		f.Sentence += fmt.Sprintf("; it will be replaced after %s of silence, if a majority of the voters agrees and another machine fits", grace)
 	case agree <= voters/2:
 		f.Sentence += fmt.Sprintf("; only %d of %d voters agree, and moving its pods needs a majority", agree, voters)
 		f.Remedy = finding.ForCode(api.NoMajority)

@@ -3,7 +3,6 @@ package pod
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
@@ -20,6 +19,7 @@ const (
 	CPUThrottled          = "CPUThrottled"
 	DatabaseWithoutVolume = "DatabaseWithoutVolume"
 	ErrorsInOutput        = "ErrorsInOutput"
+	FileNotOpened         = "FileNotOpened"
 	ForksFail             = "ForksFail"
 	InitSlow              = "InitSlow"
 	InodesExhausted       = "InodesExhausted"
@@ -35,15 +35,19 @@ const (
 	VolumeUnused          = "VolumeUnused"
 )
 
+// LastLine is the code of the evidence with which a machine quotes a running container. Its time is that of the line.
+const LastLine = "LastLine"
+
 var containerDocs = []finding.Doc{
 	{Code: AcceptQueueFull, Means: "A program did not accept connections fast enough, so some were dropped. It ends 5 minutes later."},
-	{Code: AddressStale, Means: "A variable or an argument has an address of the cluster's range that no pod or service has."},
+	{Code: AddressStale, Means: "A variable, an argument or an error has an address of the cluster's range that no pod or service has."},
 	{Code: AwaitsAnswer, Means: "A pod that seems to hang has waited for a server's answer on a TCP connection for 5 seconds or more."},
 	{Code: ConnectionsUnanswered, Means: "A pod keeps repeating the first packets of TCP connections. It ends a minute after the last one."},
 	{Code: ContainerSuspended, Means: "A container is frozen, or a signal has stopped its main process."},
 	{Code: CPUThrottled, Means: "A container was throttled at its CPU limit: a notice from 25 % of a minute, a warning from 75 %."},
 	{Code: DatabaseWithoutVolume, Means: "A container that keeps running has written a database's file outside of its mounts."},
 	{Code: ErrorsInOutput, Means: "A container wrote an error 3 times, or a fatal one. A known `cause` is a warning. It lasts 5 minutes."},
+	{Code: FileNotOpened, Means: "No program has opened a mounted file of a config or secret. Only `why` shows that, for a day."},
 	{Code: ForksFail, Means: "A container could not start a process or thread at its limit. It ends 5 minutes after the last failure."},
 	{Code: InitSlow, Means: "An init container has run for a minute. The finding quotes its last line."},
 	{Code: InodesExhausted, Means: "The file system of a volume that a container writes to has used 95 % of its inodes."},
@@ -62,7 +66,7 @@ var containerDocs = []finding.Doc{
 // Awaited returns the finding that names the servers from which a pod awaits an answer. Only `why` has a current one.
 func Awaited(s *lifecycle.Scene, key api.Key) []finding.Finding {
 	for _, f := range s.Observed(key) {
-		if f.Code == AwaitsAnswer && s.Now.Sub(f.Observed) < time.Minute {
+		if f.Code == AwaitsAnswer && s.Fresh(f) {
 			f.Figures = nil
 			return []finding.Finding{f}
 		}

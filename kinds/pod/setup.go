@@ -44,7 +44,9 @@ const (
 type Mount struct {
 	// Field is the mount's path in the spec, and Path its path in the container.
 	Field, Path string
-	Type        MountType
+	// Name is its name in the spec, and File the only file of a config or secret that it has, or "".
+	Name, File string
+	Type       MountType
 	// Source is the path on the machine, if the type is MountMachine.
 	Source string
 	// ReadOnly is the value of its field readonly.
@@ -76,7 +78,7 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 	for _, name := range f.Keys(at + ".mounts") {
 		field := api.Child(at+".mounts", name)
 		s.Mounts = append(s.Mounts, Mount{
-			Field: field, Path: path.Clean(f.String(field + ".path")), Type: mountType(f, field),
+			Field: field, Path: path.Clean(f.String(field + ".path")), Type: mountType(f, field), Name: name, File: f.String(field + ".file"),
 			Source: f.String(field + ".machine"), ReadOnly: f.Bool(field + ".readonly"),
 		})
 	}

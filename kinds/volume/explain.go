@@ -24,7 +24,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			almostFullDoc,
-			{Code: dataLeft, Means: "A volume was renamed in the spec, so the pods use a new one. It is a warning for 24 hours."},
+			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. For the former, it is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},
@@ -98,7 +98,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 		keys = append(keys, need.Key)
 	}
 	slices.SortFunc(keys, api.Key.Compare)
-	list = leftBehind(s, user.Object, keys)
+	list = append(leftBehind(s, user.Object, keys), orphaned(s, user.Object, keys)...)
 
 	for _, key := range slices.Compact(keys) {
 		v, ok := s.See(key)
@@ -172,6 +172,35 @@ func leftBehind(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []f
 	return nil
 }
 
+// orphaned reports a new volume that resembles one whose owner is gone, as after a deployment was renamed.
+func orphaned(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []finding.Finding {
+	if len(needs) == 0 || user.Fields.Has("spec.parent.object") {
+		return nil
+	}
+	created, _ := s.Edited(needs[0])
+	if s.Now.Sub(created) > Kept {
+		return nil
+	}
+
+	for _, old := range s.In(table.Name, user.Key.Namespace) {
+		if !resembles(old.Key, needs[0]) || !old.Fields.Has(FieldOwner) || len(s.Cluster.Users(old.Key)) > 0 {
+			continue
+		}
+		key, _ := s.Parse(old.Fields.String(FieldOwner)) // a wrong one does not exist
+		before, _ := s.Edited(old.Key)
+		if owner, exists := s.Cluster.Object(key); (exists && !owner.Deleted) || !before.Before(created) {
+			continue
+		}
+
+		return []finding.Finding{{
+			Code: dataLeft, Severity: finding.Notice, Since: created,
+			Sentence: fmt.Sprintf("%s began empty, and the data of the deleted %s is in %s, which nothing uses", needs[0], key, old.Key),
+			Remedy:   finding.Advise("If %s should continue with that data, give it the old name, or mount that volume by its name.", user.Key),
+		}}
+	}
+	return nil
+}
+
 func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	o := of.Object
 	switch {
@@ -203,7 +232,7 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 		return r.Message, finding.ForCode(r.Code)
 	}
 	if !v.Claim.Leased || !v.Status.Has("status.copied") {
-		return "its data is there", finding.Advise("Bring the machine back. If it is lost, continue from a copy with " +
+		return "its data is there", finding.Advise("Bring the machine back. If it is lost and switched off, continue from a copy with " +
 			"`peer volume recover`, or from a backup with `peer volume restore`.")
 	}
 

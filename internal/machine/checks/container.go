@@ -56,6 +56,7 @@ type Inside interface {
 	Descriptors() Descriptors
 	Tmpfs(path string) Space
 	Hidden(path string) []string
+	Programs() []string
 }
 
 // Counters has the fields of oci.Counters, which explains them.

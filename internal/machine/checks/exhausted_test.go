@@ -10,6 +10,7 @@ import (
 
 // fakeInside implements Inside. Its maps are by path.
 type fakeInside struct {
+	programs    []string
 	descriptors Descriptors
 	tmpfs       map[string]Space
 	hidden      map[string][]string
@@ -18,6 +19,7 @@ type fakeInside struct {
 func (f fakeInside) Descriptors() Descriptors    { return f.descriptors }
 func (f fakeInside) Tmpfs(path string) Space     { return f.tmpfs[path] }
 func (f fakeInside) Hidden(path string) []string { return f.hidden[path] }
+func (f fakeInside) Programs() []string          { return f.programs }
 
 func TestProcessAtItsLimitOfOpenFiles(t *testing.T) {
 	b := newBox(time.Hour)

@@ -129,8 +129,8 @@ func (s *series) continuesWith(line failureLine) bool {
 func (l *log) findings(c Container, now time.Time) (list []finding.Finding) {
 	l.expire(now)
 	ranked := slices.DeleteFunc(slices.Clone(l.series), func(s *series) bool {
-		lastWord := s.last.Equal(l.written) && now.Sub(s.last) >= remoteStart
-		return s.count < repeated && !(s.grave && (lastWord || s.last.Sub(c.Started) >= localStart))
+		once := (s.grave && s.last.Sub(c.Started) >= localStart) || (l.endsWith(s, now) && (s.grave || onlyWaiting(c) != ""))
+		return s.count < repeated && !once
 	})
 	slices.Reverse(ranked) // of equal ones the later wins, as the last line of a traceback says most
 	slices.SortStableFunc(ranked, func(a, b *series) int {
@@ -143,10 +143,29 @@ func (l *log) findings(c Container, now time.Time) (list []finding.Finding) {
 
 	for i, s := range ranked[:min(len(ranked), maxReported)] {
 		if i == 0 || s.severity(c, now) == finding.Warning {
-			list = append(list, s.finding(c, now))
+			list = append(list, l.describe(s, c, now))
 		}
 	}
 	return list
+}
+
+// endsWith reports whether a series has the last line, and nothing has followed it for some time.
+func (l *log) endsWith(s *series, now time.Time) bool {
+	return s.last.Equal(l.written) && now.Sub(s.last) >= remoteStart && !s.routine
+}
+
+// describe returns the finding of a series. It tells of a program that has died behind the script that started it.
+func (l *log) describe(s *series, c Container, now time.Time) finding.Finding {
+	f := s.finding(c, now)
+	if !l.endsWith(s, now) {
+		return f
+	}
+
+	if names := onlyWaiting(c); names != "" {
+		f.Sentence += fmt.Sprintf("; it has written nothing since, and runs only %s, so its program has probably ended", names)
+		f.Remedy.Text += " Start the program with `exec` and in the foreground, so that the container restarts when it ends."
+	}
+	return f
 }
 
 // standing is the count by which series compete. The leader's counts thrice, so that two errors of similar rates don't keep

@@ -54,7 +54,8 @@ func isOutage(f site.FailingRoute) bool {
 // routeFinding describes a failing route. The sentence has no counts, because each change of it is sent to all machines.
 func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Directory, self string) finding.Finding {
 	f := finding.Finding{Object: failing.Site, Severity: finding.Warning, Figures: map[string]string{
-		"path": r.Path, "cause": string(failing.Cause), "requests": strconv.Itoa(failing.Requests), "failed": strconv.Itoa(failing.Failed),
+		"path": r.Path, finding.FigureCause: string(failing.Cause),
+		"requests": strconv.Itoa(failing.Requests), "failed": strconv.Itoa(failing.Failed),
 		"pods": strconv.Itoa(failing.Ready), "failingPods": strconv.Itoa(len(failing.Pods)),
 	}}
 
@@ -96,6 +97,9 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 	default:
 		f.Code, reason = sitekind.ConnectionsFail, fmt.Sprintf("connections to port %d are closed without an answer", port)
 		f.Remedy = finding.Run("See with %s whether the program crashes, or expects TLS or another protocol on that port.", logs)
+	}
+	if failing.Cause == site.CauseServerError || failing.Cause == site.CauseUnreachable {
+		f.Figures[finding.FigureVague] = "true"
 	}
 	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason)
 	return f

@@ -44,6 +44,14 @@ type result struct {
 	found []*apiv1.Finding // never modified
 }
 
+// lifetime returns how long a result counts. A warning is checked again soon, so that it ends when a person has fixed its cause.
+func (r result) lifetime(c Check) time.Duration {
+	if slices.ContainsFunc(r.found, func(f *apiv1.Finding) bool { return f.GetSeverity() != finding.Notice.String() }) {
+		return min(c.Every, time.Minute)
+	}
+	return c.Every
+}
+
 func newLocal(checks []Check) *local {
 	return &local{checks: checks, running: make(chan struct{}, 1), results: make([]result, len(checks))}
 }
@@ -61,7 +69,7 @@ func (l *local) look(ctx context.Context, self string, now func() time.Time, fre
 	for i, c := range l.checks {
 		last := l.results[i] // only the holder of running writes it
 		age := asked.Sub(last.at)
-		if !last.at.IsZero() && (age < 0 || (!fresh && age < c.Every)) {
+		if !last.at.IsZero() && (age < 0 || (!fresh && age < last.lifetime(c))) {
 			continue
 		}
 

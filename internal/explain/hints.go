@@ -1,0 +1,71 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
+)
+
+// This file finds notices that only `why` shows. They are often harmless, but a person who asks has a problem.
+
+// maxHints bounds the notices of each kind.
+const maxHints = 2
+
+// observedHints returns the machines' fresh hints about some objects. Siblings have the same ones, so one pod stands for its parent.
+func observedHints(scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
+	told := map[string]bool{}
+	for _, s := range related {
+		parent := s.Object.Fields.String(engine.FieldParent)
+		if parent != "" && told[parent] {
+			continue
+		}
+
+		for _, f := range scene.Observed(s.Object.Key) {
+			if f.Figures[finding.FigureEvidence] == finding.ForWhy && scene.Fresh(f) && len(list) < maxHints {
+				list, told[parent] = append(list, f), true
+			}
+		}
+	}
+	return list
+}
+
+// unusedSources reports the configs and secrets beside some objects that a person has just written, and that nothing uses.
+func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
+	const lately = time.Hour
+	namespace := related[0].Object.Key.Namespace
+	if !slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers }) {
+		return nil
+	}
+
+	for _, k := range kinds.All() {
+		for _, o := range scene.In(k.Table.Name, namespace) {
+			if !k.Table.HoldsValues || len(list) == maxHints {
+				break
+			}
+
+			s, _ := c.See(o.Key)
+			last, ok := lastChange(s)
+			if !ok || scene.Now.Sub(last.at) > lately || configuresCluster(o.Key) || len(peer.Users(c, o.Key)) > 0 {
+				continue
+			}
+			list = append(list, finding.Finding{
+				Object: o.Key, Code: finding.SourceUnused, Severity: finding.Notice, Since: last.at,
+				Sentence: fmt.Sprintf("%s wrote %s %s ago, but nothing uses it", last.author, o.Key, scene.Ago(last.at)),
+				Remedy:   finding.Advise("If that should have an effect, mount it or refer to it, or change the one that is in use."),
+			})
+		}
+	}
+	return list
+}
+
+// configuresCluster reports whether a config or secret is the one from which all machines take the settings of registries.
+func configuresCluster(key api.Key) bool {
+	return key.Namespace == api.DefaultNamespace && key.Name == "registries"
+}

@@ -1,0 +1,94 @@
+package checks
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/pod"
+)
+
+// This file reports details that soon get out of date, and are often harmless. Only `why` shows them.
+
+// A file is reported as not opened while its container's age is between these two.
+const (
+	timeToOpen = 10 * time.Second
+	longAgo    = 24 * time.Hour
+)
+
+// Unopened reports the mounted files of configs and secrets that no program has opened.
+func Unopened(containers []Container, unopened func(Container, pod.Mount) []string, now time.Time) (found []*apiv1.Finding) {
+	for _, c := range containers {
+		if age := now.Sub(c.Started); age < timeToOpen || age > longAgo {
+			continue
+		}
+
+		var files []string
+		for _, m := range c.Setup.Mounts {
+			if m.Type == pod.MountValues {
+				files = append(files, pathsIn(m, unopened(c, m))...)
+			}
+		}
+		if len(files) > 0 {
+			found = append(found, c.report(finding.Finding{
+				Code: pod.FileNotOpened, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+				Sentence: fmt.Sprintf("has not opened %s since the content was written", finding.List(files)),
+				Remedy: finding.Advise("If the program should have read that, check the path and the file name that it expects, " +
+					"and whether it needs a restart."),
+			}))
+		}
+	}
+	return found
+}
+
+// pathsIn returns the paths in the container of some files of a mount.
+func pathsIn(m pod.Mount, names []string) (paths []string) {
+	if m.File != "" {
+		if slices.Contains(names, m.File) {
+			return []string{m.Path}
+		}
+		return nil
+	}
+
+	for _, name := range names {
+		paths = append(paths, path.Join(m.Path, name))
+	}
+	return paths
+}
+
+// LastLines reports the last line of each container's output, as the latest [Output.Check] has read it.
+func (o *Output) LastLines(containers []Container) (found []*apiv1.Finding) {
+	for _, c := range containers {
+		l := o.logs[c.ID]
+		if l == nil || l.written.IsZero() {
+			continue
+		}
+
+		if line := quoted(c, l.latest); line != "" {
+			found = append(found, c.report(finding.Finding{
+				Code: pod.LastLine, Severity: finding.Notice, Since: l.written, Sentence: "has written output",
+				Figures: map[string]string{finding.FigureEvidence: "true", "line": line},
+			}))
+		}
+	}
+	return found
+}
+
+// idlePrograms only wait, for other programs or for ever.
+var idlePrograms = []string{"sh", "bash", "dash", "ash", "tail", "sleep", "cat", "tini", "dumb-init"}
+
+// onlyWaiting returns the names of a container's programs if all of them are idle ones, or else "".
+func onlyWaiting(c Container) string {
+	if c.Inside == nil {
+		return ""
+	}
+
+	names := c.Inside.Programs()
+	if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(idlePrograms, name) }) {
+		return ""
+	}
+	return finding.List(names)
+}

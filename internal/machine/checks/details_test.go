@@ -1,0 +1,53 @@
+package checks
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/netstack/service"
+)
+
+func TestAProgramThatDiedBehindItsScript(t *testing.T) {
+	for programs, dead := range map[string]bool{"sh tail": true, "python3 sh tail": false} {
+		k := newTalker(time.Hour)
+		k.Inside = fakeInside{programs: strings.Fields(programs)}
+		reads(t, k.says(1, "Traceback (most recent call last):", "ValueError: bad message"))
+
+		k.pass(time.Minute)
+		found := k.says(0)
+		if got := len(found) == 1 && strings.Contains(found[0].GetRule(), `bad message"; it has written nothing since`); got != dead {
+			t.Errorf("with %s: %v", programs, found)
+		}
+	}
+}
+
+func TestAnErrorWithTheAddressOfAPodThatIsGone(t *testing.T) {
+	directory, cluster := service.NewDirectory(), netip.MustParsePrefix("fd00::/48")
+	directory.Update(service.Change{Synced: true})
+
+	for address, want := range map[string]int{"fd00::1:2:3": 1, "2001:db8::1:2:3": 0} {
+		k := newTalker(time.Hour)
+		k.says(3, "error: connect to ["+address+"]:80: connection refused")
+		if found := k.check.KeptAddresses([]Container{k.Container}, directory, cluster); len(found) != want {
+			t.Errorf("%s: %v", address, found)
+		}
+	}
+}
+
+func TestFilesThatAreNotOpened(t *testing.T) {
+	b := newBox(time.Minute)
+	b.Setup.Mounts = []pod.Mount{
+		{Type: pod.MountValues, Path: "/conf"}, {Type: pod.MountValues, Path: "/etc/one", File: "a"},
+		{Type: pod.MountValues, Path: "/etc/read", File: "b"}, {Type: pod.MountVolume, Path: "/data"},
+	}
+	unopened := func(Container, pod.Mount) []string { return []string{"a"} }
+
+	found := Unopened([]Container{b.Container}, unopened, b.now)
+	if len(found) != 1 || !strings.Contains(found[0].GetRule(), "has not opened /conf/a and /etc/one since") {
+		t.Errorf("got %v", found)
+	}
+	reads(t, Unopened([]Container{b.Container}, unopened, b.Started))
+}
