@@ -143,7 +143,10 @@ var codes = []Code{
 	{MachineUnreachable, "The peer that received the command can't reach the machine.", "Check the network between the two, or ask another peer."},
 	{NameTaken, "Another machine of the cluster already has this name.", "Choose another name, or replace that machine with `peer join --replace`."},
 	{NoMachineFits, "No machine meets the pod's requirements.", "Reduce the requirements, free some capacity, or add a machine."},
-	{NoMajority, "The peer can't reach a majority of the voters, so it can't tell whether silent machines have failed or this side is cut off.", "Repair the network, or start more of the voters. If they are permanently lost, remove them with `peer machine remove`, and run `peer machine reset-quorum`."},
+	{NoMajority,
+		"The peer can't reach a majority of the voters, so it can't tell whether silent machines have failed or this side is cut off.",
+		"Ask another machine first, since this one may be cut off. Repair the network, or start more of the voters. " +
+			"If they are permanently lost, remove them with `peer machine remove`, and run `peer machine reset-quorum`."},
 	{NoMemoryCgroup, "The pod has a memory limit, and the machine's kernel runs without the memory cgroup, as on Raspberry Pi OS.",
 		"Remove the limit, or run `peer doctor` on that machine to see how to turn the cgroup on."},
 	{NoRoot, "The peer runs containers and must be root.", "Run it with sudo, or install it with `peer install`."},

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -105,7 +104,7 @@ func (k containerChecks) containersOf(ctx context.Context, o *lifecycle.Object) 
 			Reaper: spec.Bool(wants+".reaper") || spec.Has(wants+".stdin"),
 		}
 		c := checks.Container{
-			Pod: o.Key, Owner: cmp.Or(spec.String("spec.parent.object"), o.Key.String()),
+			Pod: o.Key, Owner: ownerOf(o),
 			Name: name, ID: r.ID, Started: status.Time(is + ".started"),
 			CPU: spec.CPU(wants + ".resources.cpu"), Memory: spec.Bytes(wants + ".resources.memory"),
 			Batch: pod.Restart(spec, name) != host.RestartAlways, Job: spec.Has(pod.FieldTicket) && !spec.Has(wants+".role"),
@@ -150,6 +149,7 @@ type inside struct{ r oci.Running }
 func (i inside) Descriptors() checks.Descriptors { return checks.Descriptors(i.r.Descriptors()) }
 func (i inside) Tmpfs(path string) checks.Space  { return checks.Space(i.r.Tmpfs(path)) }
 func (i inside) Hidden(path string) []string     { return i.r.Hidden(path) }
+func (i inside) Overridden(path string) []string { return i.r.Overridden(path) }
 func (i inside) Programs() []string              { return i.r.Programs() }
 
 // dialing implements [checks.Dialing].

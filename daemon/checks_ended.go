@@ -1,8 +1,10 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -116,4 +118,34 @@ func (k containerChecks) lastLines(ctx context.Context, c endedContainer, count 
 		lines[i] = fmt.Sprintf("%.*s", quotedRunes, strings.ToValidUTF8(line, "?"))
 	}
 	return lines, nil
+}
+
+// crashes explains the output of the pods whose containers keep exiting.
+func (k containerChecks) crashes(ctx context.Context) (found []*apiv1.Finding, err error) {
+	const most = 32 // containers, since each takes a read of its log
+	outputs := map[endedContainer]checks.Container{}
+	err = k.eachStarted(ctx, func(o *lifecycle.Object) {
+		result := o.Results["container"]
+		for _, name := range o.Fields.Keys("spec.containers") {
+			if result.Code == api.ContainerExited && len(outputs) < most {
+				ended := endedContainer{pod: o.Key, podID: o.ID, name: name, confidential: pod.Confidential(o.Fields, result.Outputs)}
+				outputs[ended] = checks.Container{Pod: o.Key, Owner: ownerOf(o), Name: name, Setup: pod.SetupOf(o, name)}
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	for ended, c := range outputs {
+		lines, _ := k.lastLines(ctx, ended, quotedLines) // it may have written nothing
+		found = append(found, checks.Crash(c, lines)...)
+	}
+	slices.SortFunc(found, func(a, b *apiv1.Finding) int { return strings.Compare(a.What+a.Rule, b.What+b.Rule) })
+	return found, nil
+}
+
+// ownerOf returns the object whose spec a person edits: a pod's parent, or the pod.
+func ownerOf(o *lifecycle.Object) string {
+	return cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String())
 }

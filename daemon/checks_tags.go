@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -79,7 +78,7 @@ func tagUses(o *lifecycle.Object) (list []tagUse) {
 	image := o.Results["image"]
 	for _, name := range image.Outputs.Keys("status.images") {
 		list = append(list, tagUse{
-			pod: o.Key, owner: cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String()), resolved: image.Finished,
+			pod: o.Key, owner: ownerOf(o), resolved: image.Finished,
 			tag: o.Fields.String(api.Child("spec.containers", name) + ".image"), digest: image.Outputs.String(api.Child("status.images", name)),
 		})
 	}

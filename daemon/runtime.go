@@ -83,7 +83,7 @@ func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 	if found.Runtime != "" {
 		out = append(out, &apiv1.Finding{
 			What: "container runtime", Code: api.RuntimeUnavailable, Severity: critical, Rule: found.Runtime,
-			Remedy: "start containerd with `systemctl start containerd`", Command: "systemctl start containerd",
+			Remedy: "run `systemctl restart containerd`, which leaves the containers running", Command: "systemctl restart containerd",
 		})
 	}
 	if found.Disk != "" {

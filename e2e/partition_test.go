@@ -30,7 +30,8 @@ func TestPartitionedMinorityStartsNothingAndLosesNothing(t *testing.T) {
 	if !alive(left.number("containers.app.pid")) {
 		t.Error("the minority stopped what it had")
 	}
-	c.awaitText(t, 1, "majority", whyOnly(`on machine m2, which has been silent for .*, as seen from m1; only 1 of 3 voters agree, and moving its pods needs a majority`))
+	c.awaitText(t, 1, "majority", whyOnly(`on machine m2, which has been silent for .*, as seen from m1; m1 reaches no majority, `+
+		`.*; only 1 of 3 voters agree that it is silent, and moving its pods needs a majority`))
 	if s := c.current(t, 1, "majority"); s.status("machine") != "m2" || s.number("containers.app.pid") != right.number("containers.app.pid") {
 		t.Errorf("the minority placed the pod again: %v", s)
 	}

@@ -21,7 +21,7 @@ func TestWhyQuotesTheErrorThatAProgramRepeats(t *testing.T) {
 	until(t, "why quotes the line", func() bool {
 		writeFile(t, fmt.Sprintf("/proc/%d/fd/2", pid), []byte("open /srv/"+token+": read-only file system\n"))
 		why = c.ask(t, 2, "", "why", "grumbler").out
-		return strings.Contains(why, `"open /srv/***: read-only file system"`)
+		return strings.Contains(why, `times: "open /srv/***: read-only file system"`)
 	})
 	if strings.Contains(why, token) {
 		t.Errorf("why shows the secret: %s", why)

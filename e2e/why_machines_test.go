@@ -75,7 +75,8 @@ func machineCauses() []cause {
 			mend:  func(*testing.T, *cluster, string) {}, // it needs no repair
 		}, {
 			name: "partition minority waiting", key: "why-across", at: []int{1}, stage: cutOff,
-			says: ` is on machine m2, which has been silent for .*, as seen from m1; only 1 of 3 voters agree, and moving its pods needs a majority`,
+			says: ` is on machine m2, which has been silent for .*, as seen from m1; m1 reaches no majority, ` +
+				`.*; only 1 of 3 voters agree that it is silent, and moving its pods needs a majority`,
 			todo: "Repair the network",
 		}, {
 			name: "loop refused", key: "step/why-later", stage: clash,

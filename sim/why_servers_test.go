@@ -24,7 +24,7 @@ func lookedUp(t *testing.T, names, recent string) finding.Finding {
 func complaint(t *testing.T, line string) finding.Finding {
 	return finding.Finding{
 		Object: keyOf(t, "pod/app"), Machine: "m1", Code: pod.ErrorsInOutput, Severity: finding.Notice, Sentence: "it reports " + line,
-		Figures: map[string]string{"line": line},
+		Figures: map[string]string{"line": line, pod.FigureOngoing: "true"},
 	}
 }
 
@@ -69,6 +69,7 @@ func TestWhyLinksMissingPagesToAMountThatHidesFiles(t *testing.T) {
 	p := at.core.List("Pod")[0]
 	hides := finding.Finding{
 		Object: p.Object.Key, Machine: p.Kind.MachineOf(p.Object), Code: pod.MountHidesFiles, Severity: finding.Notice, Sentence: "it hides",
+		Figures: map[string]string{"path": "/srv"},
 	}
 	forbidden := finding.Finding{
 		Object: keyOf(t, "site/shop"), Code: site.RequestsRejected, Severity: finding.Notice, Sentence: "its pods answer 403",

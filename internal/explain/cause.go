@@ -90,6 +90,9 @@ func (e steps) silent(s engine.Seen) (string, finding.Remedy) {
 		sentence = fmt.Sprintf("%s %s", s.Object.Key, since)
 	}
 
+	if !e.hasQuorum() {
+		sentence += fmt.Sprintf("; %s reaches no majority, so it may be cut off itself, and its edits wait there", e.scene.Self)
+	}
 	if reason, known := e.scene.Silence(s.Eval.Silent); known {
 		return sentence + "; " + reason.Sentence, reason.Remedy
 	}

@@ -19,6 +19,8 @@ const (
 	recentChange = 24 * time.Hour
 	// maxRelated bounds the objects that are searched for changes and hints.
 	maxRelated = 200
+	// fieldRestart is the counter that `peer restart` raises.
+	fieldRestart = "lifecycle.restart"
 )
 
 // change is a person's change of an object's spec.
@@ -29,7 +31,7 @@ type change struct {
 	creates bool
 }
 
-// lastChange returns the last change of an object's spec by a person, or false.
+// lastChange returns the last edit or restart of an object by a person, or false.
 func lastChange(s engine.Seen) (c change, ok bool) {
 	if s.Folded == nil {
 		return c, false
@@ -39,11 +41,11 @@ func lastChange(s engine.Seen) (c change, ok bool) {
 	c.act, ok = lastAct(s.Folded, func(r crdt.Rev) bool {
 		c.fields, c.creates = nil, len(r.Parents) == 0
 		for _, op := range r.Ops {
-			if api.Below(op.Path, "spec") {
+			if api.Below(op.Path, "spec") || op.Path == fieldRestart {
 				c.fields = append(c.fields, op.Path)
 			}
 		}
-		return r.IsRev && len(c.fields) > 0 && isPerson(r.Author)
+		return len(c.fields) > 0 && isPerson(r.Author)
 	})
 	return c, ok
 }
@@ -64,6 +66,9 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	}
 
 	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
+	if slices.Equal(last.fields, []string{fieldRestart}) {
+		return fmt.Sprintf("%s restarted %s %s ago, which drops changes to files outside of volumes", last.author, last.key, scene.Ago(last.at))
+	}
 	if other := undone(of.Folded.Revs(), last); other != "" {
 		sentence += ", which undid the change of " + other
 	}

@@ -125,7 +125,7 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 	case s.Now.Sub(of.Eval.SilentSince) < grace:
 		f.Sentence += fmt.Sprintf("; it will be replaced after %s of silence, if a majority of the voters agrees and another machine fits", grace)
 	case agree <= voters/2:
-		f.Sentence += fmt.Sprintf("; only %d of %d voters agree, and moving its pods needs a majority", agree, voters)
+		f.Sentence += fmt.Sprintf("; only %d of %d voters agree that it is silent, and moving its pods needs a majority", agree, voters)
 		f.Remedy = finding.ForCode(api.NoMajority)
 	case spec.String("spec.onLoss") == LossFailover:
 		f.Sentence, f.Remedy = f.Sentence+"; it will run elsewhere as soon as its lease there expires", finding.Remedy{}

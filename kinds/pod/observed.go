@@ -35,6 +35,9 @@ const (
 	VolumeUnused          = "VolumeUnused"
 )
 
+// FigureOngoing marks an [ErrorsInOutput] that has outlasted the container's start, and goes on.
+const FigureOngoing = "ongoing"
+
 // LastLine is the code of the evidence with which a machine quotes a running container. Its time is that of the line.
 const LastLine = "LastLine"
 
@@ -53,7 +56,7 @@ var containerDocs = []finding.Doc{
 	{Code: InodesExhausted, Means: "The file system of a volume that a container writes to has used 95 % of its inodes."},
 	{Code: MemoryThrashing, Means: "A container is so near its memory limit that it keeps reading evicted pages. It ends 5 minutes later."},
 	{Code: MountEmpty, Means: "A mounted directory of the machine is empty. A container that may write to it gets 5 minutes to fill it."},
-	{Code: MountHidesFiles, Means: "The mount of a config, secret or tmpfs hides files that the image has at its path."},
+	{Code: MountHidesFiles, Means: "A mount hides files that the image has at its path. For a volume, only `why` shows that."},
 	{Code: OpenFilesExhausted, Means: "A process of a container has 95 % of the open files that its limit permits."},
 	{Code: OutputStopped, Means: "A running container of a job has written nothing for a minute. The finding quotes its last line."},
 	{Code: ProcessOOMKilled, Means: "The kernel killed a process of a running container for lack of memory. It ends 5 minutes later."},

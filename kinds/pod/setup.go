@@ -2,6 +2,7 @@ package pod
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -25,6 +26,8 @@ type Setup struct {
 	ExtraHosts map[string][]string
 	// Nameservers has the addresses of its spec.network.nameservers.
 	Nameservers []string
+	// Others has the names of the pod's other containers.
+	Others []string
 	// Data names the values of its configs and secrets on the machine. Its version is empty if it uses none.
 	Data host.DataID
 }
@@ -72,6 +75,7 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 		CommandLine: strings.Join(append(f.Strings(at+".command"), f.Strings(at+".args")...), " "),
 	}
 
+	s.Others = slices.DeleteFunc(f.Keys("spec.containers"), func(name string) bool { return name == container })
 	for _, name := range f.Keys("spec.extraHosts") {
 		s.ExtraHosts[name] = f.Strings(api.Child("spec.extraHosts", name))
 	}

@@ -140,7 +140,7 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 func errorsOfClients(s *lifecycle.Scene) (list []finding.Finding) {
 	for _, o := range s.Cluster.Objects("Pod") {
 		errs := errorsOf(s, o)
-		if o.Deleted || len(errs) == 0 || errs[0].Figures["line"] == "" {
+		if o.Deleted || len(errs) == 0 || errs[0].Figures["line"] == "" || errs[0].Figures[pod.FigureOngoing] == "" {
 			continue
 		}
 

@@ -157,7 +157,7 @@ func silentEntrances(s *lifecycle.Scene, site api.Key) (list []finding.Finding) 
 	return list
 }
 
-func cause(_ *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
+func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	o := of.Object
 	if step.Code == api.ValueMissing {
 		f.Because = secret.Key(o.Key.Namespace, o.Fields.String("spec.tls.secret"))
@@ -176,9 +176,24 @@ func cause(_ *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 			f.Remedy = finding.Advise("Name an existing port in the site's to, or add port %s to %s.", e.port, found[0])
 		} else {
 			f.Because = api.Key{Kind: "Deployment", Namespace: o.Key.Namespace, Name: e.name}
+			f.Sentence += choices(s, o.Key.Namespace)
 			f.Remedy.Text += " A site leads only to its own namespace."
 		}
 		break
 	}
 	return f
+}
+
+// choices returns a clause that names the deployments and services to which a site can lead, or "".
+func choices(s *lifecycle.Scene, namespace string) string {
+	var names []string
+	for _, o := range slices.Concat(s.In("Deployment", namespace), s.In("Service", namespace)) {
+		if !slices.Contains(names, o.Key.Name) {
+			names = append(names, o.Key.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "; its own namespace has " + finding.List(names)
 }

@@ -41,7 +41,7 @@ func hiddenPages(s *lifecycle.Scene, rejected finding.Finding, o *lifecycle.Obje
 	}
 
 	for _, mount := range s.Observed(o.Key) {
-		if mount.Code == pod.MountHidesFiles && !strings.HasPrefix(mount.Figures["path"], "/etc/") {
+		if mount.Code == pod.MountHidesFiles && mount.Figures["path"] != "" && !strings.HasPrefix(mount.Figures["path"], "/etc/") {
 			rejected.Severity, rejected.Sentence, rejected.Remedy = finding.Warning, rejected.Sentence+"; "+mount.Sentence, mount.Remedy
 			return []finding.Finding{rejected}
 		}

@@ -56,6 +56,7 @@ type Inside interface {
 	Descriptors() Descriptors
 	Tmpfs(path string) Space
 	Hidden(path string) []string
+	Overridden(path string) []string
 	Programs() []string
 }
 

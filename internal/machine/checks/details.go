@@ -36,8 +36,8 @@ func Unopened(containers []Container, unopened func(Container, pod.Mount) []stri
 			found = append(found, c.report(finding.Finding{
 				Code: pod.FileNotOpened, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
 				Sentence: fmt.Sprintf("has not opened %s since the content was written", finding.List(files)),
-				Remedy: finding.Advise("If the program should have read that, check the path and the file name that it expects, " +
-					"and whether it needs a restart."),
+				Remedy: finding.Advise("If the program should have read that, check that it expects this path and name, may read " +
+					"the file, and needs no restart."),
 			}))
 		}
 	}
@@ -57,6 +57,40 @@ func pathsIn(m pod.Mount, names []string) (paths []string) {
 		paths = append(paths, path.Join(m.Path, name))
 	}
 	return paths
+}
+
+// Overridden reports the volumes that hide other versions of their images' files. A volume gets those only while it is empty.
+func Overridden(containers []Container, now time.Time) (found []*apiv1.Finding) {
+	for _, c := range containers {
+		for _, m := range c.Mounts {
+			if c.Inside == nil || now.Sub(c.Started) > longAgo {
+				break
+			}
+			if names := c.Inside.Overridden(m.Path); len(names) > 0 {
+				found = append(found, c.report(finding.Finding{
+					Code: pod.MountHidesFiles, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+					Sentence: fmt.Sprintf("does not see its image's version of %q in %q, since %s is mounted there, "+
+						"and got the image's files only when it was empty", finding.List(names), m.Path, m.Volume),
+					Remedy: c.edit("If new images should bring these files, mount the volume only at the directory of the data, with %s."),
+				}))
+			}
+		}
+	}
+	return found
+}
+
+// Crash explains the last lines of a container that keeps exiting, if they have a known symptom. c needs no functions.
+func Crash(c Container, lines []string) []*apiv1.Finding {
+	for _, text := range slices.Backward(lines) {
+		if line, _ := classify(plainLine(text)); line.symptom != nil && !line.routine {
+			return []*apiv1.Finding{c.report(finding.Finding{
+				Code: pod.ErrorsInOutput, Severity: finding.Notice, Remedy: line.symptom.remedy(c, text),
+				Figures:  map[string]string{finding.FigureEvidence: finding.ForWhy},
+				Sentence: fmt.Sprintf("has written an error like %q", line.symptom.texts[0]),
+			})}
+		}
+	}
+	return nil
 }
 
 // LastLines reports the last line of each container's output, as the latest [Output.Check] has read it.

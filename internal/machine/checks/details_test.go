@@ -51,3 +51,20 @@ func TestFilesThatAreNotOpened(t *testing.T) {
 	}
 	reads(t, Unopened([]Container{b.Container}, unopened, b.Started))
 }
+
+func TestTheRemedyForACrash(t *testing.T) {
+	c := Container{Pod: newBox(0).Pod, Owner: "deployment/web", Name: "app"}
+	c.Setup.Others, c.Setup.Env = []string{"metrics"}, map[string]pod.Variable{"DB": {Text: "localhost:5432"}}
+
+	for line, want := range map[string]string{
+		"bind: address already in use":     "it shares its ports with metrics",
+		"[Errno 111] Connection refused":   "the variable DB names localhost",
+		"INFO retry: connection refused":   "",
+		"the sky has fallen, so I give up": "",
+	} {
+		found := Crash(c, []string{line, "exiting"})
+		if (len(found) == 0) != (want == "") || (want != "" && !strings.HasPrefix(found[0].GetRemedy(), want)) {
+			t.Errorf("%s: got %v, want %q", line, found, want)
+		}
+	}
+}

@@ -16,10 +16,11 @@ type fakeInside struct {
 	hidden      map[string][]string
 }
 
-func (f fakeInside) Descriptors() Descriptors    { return f.descriptors }
-func (f fakeInside) Tmpfs(path string) Space     { return f.tmpfs[path] }
-func (f fakeInside) Hidden(path string) []string { return f.hidden[path] }
-func (f fakeInside) Programs() []string          { return f.programs }
+func (f fakeInside) Descriptors() Descriptors        { return f.descriptors }
+func (f fakeInside) Tmpfs(path string) Space         { return f.tmpfs[path] }
+func (f fakeInside) Hidden(path string) []string     { return f.hidden[path] }
+func (f fakeInside) Overridden(path string) []string { return f.hidden[path] }
+func (f fakeInside) Programs() []string              { return f.programs }
 
 func TestProcessAtItsLimitOfOpenFiles(t *testing.T) {
 	b := newBox(time.Hour)

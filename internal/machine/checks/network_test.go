@@ -31,7 +31,7 @@ func TestWordsForRoutesThatServeNothing(t *testing.T) {
 		{Site: web, Path: "/", Status: 404, Persistent: true},
 		{Site: web, Path: "/admin", Status: 401, Persistent: true},
 		{Site: web, Path: "/blog", Status: 301},
-	}}, service.NewDirectory()),
+	}}, service.NewDirectory(), nil),
 		"warning site/web: no recent request for /api has succeeded: its pods answer 404 Not Found; they get the path unchanged",
 		"notice site/web: no recent request for / has",
 		"notice site/web: no recent request for /admin has succeeded: its pods answer 401",
@@ -67,4 +67,14 @@ func TestLossIsBlamedOnTheMachineWithMostLossyPaths(t *testing.T) {
 	begin(t, Loss(map[string]int{"m1": 0, "m2": 3}))
 	begin(t, Loss(map[string]int{"m1": 30, "m2": 25}), "warning network: 10 % or more of the packets to and from m1 and m2 are lost")
 	begin(t, Loss(map[string]int{"m2": 0, "m3": 25}), "notice network: 10 % or more of the packets to and from m3 are lost")
+}
+
+func TestAPortThatExpectsTLS(t *testing.T) {
+	report := site.Report{Rejecting: []site.RejectingRoute{{Path: "/", Status: 400, Pod: netip.MustParseAddrPort("[fd00::1]:8443")}}}
+	for _, speaks := range []bool{true, false} {
+		found := Rejections(report, service.NewDirectory(), func(netip.AddrPort) bool { return speaks })
+		if strings.Contains(found[0].GetRule(), "their port 8443 expects TLS") != speaks {
+			t.Errorf("with TLS %v: %v", speaks, found)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package checks
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -224,6 +225,10 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 			"at its next start. Correct the file, or undo its change with `peer rollback`.", m.Field)
 	}
 
+	if !s.stopped(now) && s.last.Sub(c.Started) >= remoteStart {
+		f.Figures[pod.FigureOngoing] = "true"
+	}
+
 	if s.quote == "" {
 		s.quote = quoted(c, s.text)
 	}
@@ -267,6 +272,9 @@ func (l *log) slowInit(c Container, now time.Time) []finding.Finding {
 	}}
 }
 
+// cutWord and wordsEnd match the parts of words at the two sides of a gap in a line.
+var cutWord, wordsEnd = regexp.MustCompile(` \S{0,20}$`), regexp.MustCompile(`^\S{0,20} `)
+
 // quoted returns a line as findings show it, or "" if it must be withheld.
 func quoted(c Container, line string) string {
 	masked, ok := c.Mask(line)
@@ -276,7 +284,8 @@ func quoted(c Container, line string) string {
 
 	runes := []rune(query.ReplaceAllString(strings.TrimSpace(masked), "?..."))
 	if len(runes) > quoteRunes { // the cause is mostly at the end
-		runes = slices.Concat(runes[:quoteRunes/3], []rune(" ... "), runes[len(runes)-quoteRunes*2/3:])
+		head, tail := string(runes[:quoteRunes/3]), string(runes[len(runes)-quoteRunes*2/3:])
+		return cutWord.ReplaceAllString(head, "") + " ... " + wordsEnd.ReplaceAllString(tail, "")
 	}
 	return string(runes)
 }

@@ -3,6 +3,7 @@ package checks
 import (
 	"fmt"
 	"net/http"
+	"net/netip"
 	"strconv"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -14,8 +15,8 @@ import (
 )
 
 // Rejections reports the routes whose pods answer, but serve nothing. Scanners cause that on a healthy site without other visitors,
-// so most such findings are notices.
-func Rejections(report site.Report, directory *service.Directory) (found []*apiv1.Finding) {
+// so most such findings are notices. speaksTLS tries a handshake with a pod.
+func Rejections(report site.Report, directory *service.Directory, speaksTLS func(netip.AddrPort) bool) (found []*apiv1.Finding) {
 	for _, r := range report.Rejecting {
 		_, logs := podAt(directory, r.Pod)
 		f := finding.Finding{
@@ -30,9 +31,9 @@ func Rejections(report site.Report, directory *service.Directory) (found []*apiv
 			f.Code, f.Severity = sitekind.RedirectLoop, finding.Warning
 			f.Sentence = fmt.Sprintf("its pods redirect requests for %s to the same URL, so browsers give up", r.Path)
 			f.Remedy = finding.Advise("The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or turn off its redirect.")
-		case r.Status == http.StatusBadRequest:
-			f.Remedy = finding.Run("The pods get plain HTTP. Check that their port does not expect TLS, and that the program accepts "+
-				"the site's host; %s shows its output.", logs)
+		case r.Status == http.StatusBadRequest && speaksTLS(r.Pod):
+			f.Sentence += fmt.Sprintf("; their port %d expects TLS, and a site sends plain HTTP", r.Pod.Port())
+			f.Remedy = finding.Run("Let the program serve plain HTTP, and name that port with %s.", "peer edit "+r.Site.String())
 		case r.Status == http.StatusRequestEntityTooLarge:
 			f.Remedy = finding.Advise("The program sends these answers itself. Raise its limit for the size of a request.")
 		case r.Status == http.StatusNotFound && r.Path == "/":

@@ -113,11 +113,30 @@ func resolveName(c Container, line string) finding.Remedy {
 }
 
 func reachServer(c Container, line string) finding.Remedy {
-	text := "Check that the server is ready, and that an Allow permits the connection. Then check its address and port %s."
-	if loopback.MatchString(line) && !c.Setup.HostNetwork {
-		text = "In a pod, localhost is the pod itself. If the server is another pod, put its name %s."
+	const itself = "In a pod, localhost is the pod itself. If the server is another pod, put its name "
+	if c.Setup.HostNetwork {
+		return correcting("Check that the server is ready, and its address and port %s.")(c, line)
 	}
-	return correcting(text)(c, line)
+	if loopback.MatchString(line) {
+		return correcting(itself+"%s.")(c, line)
+	}
+
+	for _, name := range c.variables() {
+		if loopback.MatchString(c.Setup.Env[name].Text) {
+			return c.edit("The variable " + name + " names localhost. " + itself + "there with %s.")
+		}
+	}
+	return correcting("Check that the server is ready, and its address and port %s.")(c, line)
+}
+
+func freePort(c Container, _ string) finding.Remedy {
+	switch {
+	case c.Setup.HostNetwork:
+		return c.edit("A program of the machine has that port. Stop it, or choose another port with %s.")
+	case len(c.Setup.Others) > 0:
+		return c.edit("It shares its ports with " + finding.List(c.Setup.Others) + " in the same pod. Give each container its own with %s.")
+	}
+	return finding.Advise("Two of its own programs or settings use that port. Give each another one.")
 }
 
 // readLogs is the remedy for a line without a symptom.

@@ -36,10 +36,7 @@ var symptoms = []symptom{
 			"cannot allocate memory", "out of memory", "outofmemoryerror", "memoryerror", "allowed memory size of", "oom command not allowed",
 		},
 	},
-	{
-		name: "address", texts: []string{"address already in use", "address in use", "eaddrinuse"},
-		remedy: editing("The containers of a pod share their ports. Give each program another one with %s."),
-	},
+	{name: "address", texts: []string{"address already in use", "address in use", "eaddrinuse"}, remedy: freePort},
 	{
 		name: "certificate", remote: true,
 		texts: []string{
