@@ -17,6 +17,7 @@ import (
 // checks returns what this machine observes beside the findings of [serverNetwork.Findings].
 func (n serverNetwork) checks() []observe.Check {
 	tags, output := &tagCheck{containerChecks: containerChecks(n)}, &checks.Output{Now: time.Now}
+	ports := &tlsPorts{}
 	return []observe.Check{
 		{Name: "the ports of pods", Every: 30 * time.Second, Run: n.checkPorts},
 		containerChecks(n).limits(),
@@ -28,7 +29,9 @@ func (n serverNetwork) checks() []observe.Check {
 			_, report := n.d.follower.Health()
 			return checks.Sites(n.d.follower.Sites(), report, time.Now()), nil
 		}},
-		{Name: "requests and lookups", Every: 10 * time.Second, Run: n.checkTraffic},
+		{Name: "requests and lookups", Every: 10 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
+			return n.checkTraffic(ctx, ports)
+		}},
 		{Name: "the connections of pods", Every: 10 * time.Second, Run: n.checkConnections},
 		{Name: "the addresses of pools", Every: 10 * time.Second, Run: n.checkPools},
 		{Name: "packet loss", Every: 10 * time.Second, Run: n.checkLoss},

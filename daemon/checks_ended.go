@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/internal/machine/observe"
@@ -127,7 +128,9 @@ func (k containerChecks) crashes(ctx context.Context) (found []*apiv1.Finding, e
 	err = k.eachStarted(ctx, func(o *lifecycle.Object) {
 		result := o.Results["container"]
 		for _, name := range o.Fields.Keys("spec.containers") {
-			if result.Code == api.ContainerExited && len(outputs) < most {
+			prepares := o.Fields.String(api.Child("spec.containers", name)+".role") == "init" // its errors may be those of a wait
+			restarts := pod.Restart(o.Fields, name) != host.RestartNever
+			if result.Code == api.ContainerExited && restarts && !prepares && len(outputs) < most {
 				ended := endedContainer{pod: o.Key, podID: o.ID, name: name, confidential: pod.Confidential(o.Fields, result.Outputs)}
 				outputs[ended] = checks.Container{Pod: o.Key, Owner: ownerOf(o), Name: name, Setup: pod.SetupOf(o, name)}
 			}

@@ -2,8 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/tls"
-	"errors"
 	"net/netip"
 	"path/filepath"
 	"time"
@@ -17,14 +15,11 @@ import (
 )
 
 // checkTraffic reports the failures that the site proxy and the DNS server have seen.
-func (n serverNetwork) checkTraffic(ctx context.Context) ([]*apiv1.Finding, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second) // for all handshakes
-	defer cancel()
-
+func (n serverNetwork) checkTraffic(ctx context.Context, ports *tlsPorts) ([]*apiv1.Finding, error) {
 	d, now := n.d, time.Now()
 	_, report := d.follower.Health()
 	found := checks.Requests(d.follower.Sites(), report, d.follower.Directory(), d.home.selfKey().Name)
-	found = append(found, checks.Rejections(report, d.follower.Directory(), func(at netip.AddrPort) bool { return speaksTLS(ctx, at) })...)
+	found = append(found, checks.Rejections(report, d.follower.Directory(), ports.round(ctx))...)
 	found = append(found, checks.UnknownHosts(d.follower.Sites(), report)...)
 	found = append(found, checks.Lookups(d.names.MissingNames(now))...)
 	found = append(found, checks.IPv4Lookups(d.names.IPv6Names(now))...)
@@ -34,16 +29,6 @@ func (n serverNetwork) checkTraffic(ctx context.Context) ([]*apiv1.Finding, erro
 		found = append(found, checks.Resolvers(outage, filepath.Join(d.cfg.Data, resolvers), suffering)...)
 	}
 	return found, nil
-}
-
-// speaksTLS reports whether a pod's port presents a certificate, whether or not that is valid.
-func speaksTLS(ctx context.Context, at netip.AddrPort) bool {
-	conn, err := (&tls.Dialer{}).DialContext(ctx, "tcp", at.String())
-	if err == nil {
-		conn.Close()
-	}
-	_, invalid := errors.AsType[*tls.CertificateVerificationError](err)
-	return err == nil || invalid
 }
 
 // checkConnections reports the connections of pods that the kernel has seen fail.

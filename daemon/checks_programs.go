@@ -48,7 +48,7 @@ func (k containerChecks) details(output *checks.Output) observe.Check {
 		files := k.d.data.Unopened()
 		unopened := func(c checks.Container, m pod.Mount) []string { return files(c.Setup.Data, m.Name) }
 		crashes, err := k.crashes(ctx)
-		return slices.Concat(crashes, checks.Databases(containers), checks.Overridden(containers, time.Now()),
+		return slices.Concat(crashes, checks.Databases(containers),
 			checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers)), err
 	}}
 }

@@ -81,9 +81,13 @@ func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 
 	found, critical := n.d.facts.faults(), finding.Critical.String()
 	if found.Runtime != "" {
+		restart := "systemctl restart containerd"
+		if n.d.containerd != nil { // the peer runs its own
+			restart = "systemctl restart starling"
+		}
 		out = append(out, &apiv1.Finding{
 			What: "container runtime", Code: api.RuntimeUnavailable, Severity: critical, Rule: found.Runtime,
-			Remedy: "run `systemctl restart containerd`, which leaves the containers running", Command: "systemctl restart containerd",
+			Remedy: "run `" + restart + "`, which leaves the containers running", Command: restart,
 		})
 	}
 	if found.Disk != "" {

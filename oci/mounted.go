@@ -54,19 +54,26 @@ func (c Running) rootWithoutMounts() (dir string, ok bool) {
 }
 
 func hiddenNames(image, container, path string) []string {
-	below, err := openDirBelow(image, path)
-	if err != nil {
-		return nil
-	}
-	defer below.Close()
-
 	above, err := openDirBelow(container, path)
 	if err != nil {
 		return nil
 	}
 	defer above.Close()
 
-	listing, err := reopen(below)
+	return slices.DeleteFunc(namesBelow(image, path), func(name string) bool {
+		return unix.Fstatat(int(above.Fd()), name, &unix.Stat_t{}, unix.AT_SYMLINK_NOFOLLOW) != unix.ENOENT
+	})
+}
+
+// namesBelow returns some names in a directory below a root, sorted.
+func namesBelow(root, path string) []string {
+	dir, err := openDirBelow(root, path)
+	if err != nil {
+		return nil
+	}
+	defer dir.Close()
+
+	listing, err := reopen(dir)
 	if err != nil {
 		return nil
 	}
@@ -74,9 +81,7 @@ func hiddenNames(image, container, path string) []string {
 
 	names, _ := listing.Readdirnames(hiddenEntries) // an empty directory is an error
 	slices.Sort(names)
-	return slices.DeleteFunc(names, func(name string) bool {
-		return unix.Fstatat(int(above.Fd()), name, &unix.Stat_t{}, unix.AT_SYMLINK_NOFOLLOW) != unix.ENOENT
-	})
+	return names
 }
 
 // procRoot returns the machine's path to the root directory of a process.

@@ -45,7 +45,7 @@ func knock(ctx context.Context, cfg Config, silent []peer.MemberInfo) []finding.
 				conn.Close() // it has just returned
 			case allRefused(err):
 				found[i] = observe.DeadPeer(m.Name, m.Since)
-			case <-isUp:
+			case ctx.Err() != nil && !errors.Is(err, syscall.ECONNREFUSED) && <-isUp:
 				found[i] = observe.MutePeer(m.Name, m.Since)
 			}
 		})

@@ -38,26 +38,31 @@ func observedHints(scene *lifecycle.Scene, related []engine.Seen) (list []findin
 
 // unusedSources reports the configs and secrets beside some objects that a person has just written, and that nothing uses.
 func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
-	const lately = time.Hour
+	const lately, searched = time.Hour, 10 // the search for users reads all workloads
 	namespace := related[0].Object.Key.Namespace
 	if !slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers }) {
 		return nil
 	}
 
+	var changes []change
 	for _, k := range kinds.All() {
+		if !k.Table.HoldsValues {
+			continue
+		}
 		for _, o := range scene.In(k.Table.Name, namespace) {
-			if !k.Table.HoldsValues || len(list) == maxHints {
-				break
-			}
-
 			s, _ := c.See(o.Key)
-			last, ok := lastChange(s)
-			if !ok || scene.Now.Sub(last.at) > lately || configuresCluster(o.Key) || len(peer.Users(c, o.Key)) > 0 {
-				continue
+			if last, ok := lastChange(s); ok && scene.Now.Sub(last.at) < lately && !configuresCluster(o.Key) {
+				changes = append(changes, last)
 			}
+		}
+	}
+
+	slices.SortStableFunc(changes, func(a, b change) int { return b.at.Compare(a.at) })
+	for _, last := range changes[:min(len(changes), searched)] {
+		if len(list) < maxHints && len(peer.Users(c, last.key)) == 0 {
 			list = append(list, finding.Finding{
-				Object: o.Key, Code: finding.SourceUnused, Severity: finding.Notice, Since: last.at,
-				Sentence: fmt.Sprintf("%s wrote %s %s ago, but nothing uses it", last.author, o.Key, scene.Ago(last.at)),
+				Object: last.key, Code: finding.SourceUnused, Severity: finding.Notice, Since: last.at,
+				Sentence: fmt.Sprintf("%s wrote %s %s ago, but nothing uses it", last.author, last.key, scene.Ago(last.at)),
 				Remedy:   finding.Advise("If that should have an effect, mount it or refer to it, or change the one that is in use."),
 			})
 		}

@@ -172,35 +172,6 @@ func leftBehind(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []f
 	return nil
 }
 
-// orphaned reports a new volume that resembles one whose owner is gone, as after a deployment was renamed.
-func orphaned(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []finding.Finding {
-	if len(needs) == 0 || user.Fields.Has("spec.parent.object") {
-		return nil
-	}
-	created, _ := s.Edited(needs[0])
-	if s.Now.Sub(created) > Kept {
-		return nil
-	}
-
-	for _, old := range s.In(table.Name, user.Key.Namespace) {
-		if !resembles(old.Key, needs[0]) || !old.Fields.Has(FieldOwner) || len(s.Cluster.Users(old.Key)) > 0 {
-			continue
-		}
-		key, _ := s.Parse(old.Fields.String(FieldOwner)) // a wrong one does not exist
-		before, _ := s.Edited(old.Key)
-		if owner, exists := s.Cluster.Object(key); (exists && !owner.Deleted) || !before.Before(created) {
-			continue
-		}
-
-		return []finding.Finding{{
-			Code: dataLeft, Severity: finding.Notice, Since: created,
-			Sentence: fmt.Sprintf("%s began empty, and the data of the deleted %s is in %s, which nothing uses", needs[0], key, old.Key),
-			Remedy:   finding.Advise("If %s should continue with that data, give it the old name, or mount that volume by its name.", user.Key),
-		}}
-	}
-	return nil
-}
-
 func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	o := of.Object
 	switch {

@@ -31,9 +31,13 @@ type Watched struct {
 
 // Write implements host.Data.
 func (w *Watched) Write(id host.DataID, c host.Content) error {
-	before := map[string]uint64{}
+	if len(c.Mounts) == 0 {
+		return w.Dir.Write(id, c)
+	}
+
+	opened, watched := map[uint64]bool{}, w.watched()
 	for mount := range c.Mounts {
-		eachFile(w.MountDir(id, mount), func(path string, inode uint64) { before[path] = inode })
+		eachFile(w.MountDir(id, mount), func(_ string, inode uint64) { opened[inode] = !watched[inode] })
 	}
 	if err := w.Dir.Write(id, c); err != nil {
 		return err
@@ -41,7 +45,7 @@ func (w *Watched) Write(id host.DataID, c host.Content) error {
 
 	for mount := range c.Mounts {
 		eachFile(w.MountDir(id, mount), func(path string, inode uint64) {
-			if before[path] != inode {
+			if !opened[inode] { // the write itself has read the old files
 				w.watch(path)
 			}
 		})
@@ -71,8 +75,8 @@ func (w *Watched) watch(path string) {
 
 var watchedInode = regexp.MustCompile(`(?m)^inotify wd:\S+ ino:([0-9a-f]+) `)
 
-// Unopened returns a function that lists the files of a mount that nobody has opened so far. The names are relative and sorted.
-func (w *Watched) Unopened() func(id host.DataID, mount string) []string {
+// watched returns the inodes that still have a watch.
+func (w *Watched) watched() map[uint64]bool {
 	w.mu.Lock()
 	var info []byte
 	if w.opened {
@@ -85,7 +89,12 @@ func (w *Watched) Unopened() func(id host.DataID, mount string) []string {
 		inode, _ := strconv.ParseUint(string(m[1]), 16, 64) // the pattern admits only digits
 		watched[inode] = true
 	}
+	return watched
+}
 
+// Unopened returns a function that lists the files of a mount that nobody has opened so far. The names are relative and sorted.
+func (w *Watched) Unopened() func(id host.DataID, mount string) []string {
+	watched := w.watched()
 	return func(id host.DataID, mount string) (names []string) {
 		dir := w.MountDir(id, mount)
 		eachFile(dir, func(path string, inode uint64) {

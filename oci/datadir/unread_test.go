@@ -31,4 +31,6 @@ func TestFilesThatNobodyHasOpened(t *testing.T) {
 
 	write(map[string]string{"a": "1", "sub/b": "2", "c": "1"})
 	want("c", "sub/b")
+	write(map[string]string{"a": "1", "sub/b": "2", "c": "1"})
+	want("c", "sub/b")
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
@@ -50,8 +51,9 @@ func (o *Output) KeptAddresses(containers []Container, directory *service.Direct
 			continue
 		}
 
-		address := addressIn(l.leader.text, vacant)
-		if _, inSpec := staleAddress(c, vacant); !address.IsValid() || inSpec.IsValid() {
+		address := addressIn(l.leader.newest, vacant)
+		dials := slices.Contains([]string{"refused", "unreachable", "timeout"}, l.leader.symptom.name) // a warning has a symptom
+		if _, inSpec := staleAddress(c, vacant); !dials || !address.IsValid() || inSpec.IsValid() {
 			continue
 		}
 		found = append(found, c.report(finding.Finding{

@@ -3,6 +3,7 @@ package checks
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"time"
 
@@ -59,24 +60,22 @@ func pathsIn(m pod.Mount, names []string) (paths []string) {
 	return paths
 }
 
-// Overridden reports the volumes that hide other versions of their images' files. A volume gets those only while it is empty.
-func Overridden(containers []Container, now time.Time) (found []*apiv1.Finding) {
-	for _, c := range containers {
-		for _, m := range c.Mounts {
-			if c.Inside == nil || now.Sub(c.Started) > longAgo {
-				break
-			}
-			if names := c.Inside.Overridden(m.Path); len(names) > 0 {
-				found = append(found, c.report(finding.Finding{
-					Code: pod.MountHidesFiles, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
-					Sentence: fmt.Sprintf("does not see its image's version of %q in %q, since %s is mounted there, "+
-						"and got the image's files only when it was empty", finding.List(names), m.Path, m.Volume),
-					Remedy: c.edit("If new images should bring these files, mount the volume only at the directory of the data, with %s."),
-				}))
-			}
-		}
+// overridden reports a volume that hides newer versions of its image's files. A volume gets those only while it is empty.
+func overridden(m mount) []finding.Finding {
+	if m.of.Inside == nil {
+		return nil
 	}
-	return found
+	names := m.of.Inside.Overridden(m.Path)
+	if len(names) == 0 {
+		return nil
+	}
+
+	return []finding.Finding{{
+		Code: pod.MountHidesFiles, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+		Sentence: fmt.Sprintf("sees an older %q in %q than its image has, since %s is mounted there, "+
+			"and got the image's files only when it was empty", finding.List(names), m.Path, m.Volume),
+		Remedy: m.of.edit("If new images should bring these files, mount the volume only at the directory of the data, with %s."),
+	}}
 }
 
 // Crash explains the last lines of a container that keeps exiting, if they have a known symptom. c needs no functions.
@@ -93,11 +92,14 @@ func Crash(c Container, lines []string) []*apiv1.Finding {
 	return nil
 }
 
+// credential matches a line that may show one that the program has made up. The masks know only the cluster's secrets.
+var credential = regexp.MustCompile(`(?i)passw|pwd|token|secret|key|://\S+@`)
+
 // LastLines reports the last line of each container's output, as the latest [Output.Check] has read it.
 func (o *Output) LastLines(containers []Container) (found []*apiv1.Finding) {
 	for _, c := range containers {
 		l := o.logs[c.ID]
-		if l == nil || l.written.IsZero() {
+		if l == nil || l.written.IsZero() || credential.MatchString(l.latest) {
 			continue
 		}
 

@@ -59,6 +59,7 @@ func TestTheRemedyForACrash(t *testing.T) {
 	for line, want := range map[string]string{
 		"bind: address already in use":     "it shares its ports with metrics",
 		"[Errno 111] Connection refused":   "the variable DB names localhost",
+		"dial db:5432: connection refused": "check that the server is ready",
 		"INFO retry: connection refused":   "",
 		"the sky has fallen, so I give up": "",
 	} {

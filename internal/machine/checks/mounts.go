@@ -67,6 +67,7 @@ func inspectMounts(dir string, mounts []mount) (list []mountFinding) {
 		if len(found) == 0 && len(entries) == 0 {
 			found = unused(m)
 		}
+		found = append(found, overridden(m)...)
 		for _, f := range found {
 			if len(mounts) > 1 { // this container may only read what another one writes
 				f.Severity = finding.Notice

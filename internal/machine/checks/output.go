@@ -68,6 +68,8 @@ type series struct {
 	text string
 	// seen is the time of the last line with its shape.
 	seen time.Time
+	// newest is the last line, not masked.
+	newest string
 	// quote is text as findings show it, or "" if it has not been masked.
 	quote string
 }
@@ -115,7 +117,7 @@ func (l *log) add(at time.Time, text string) {
 		s.seen = at
 	}
 	s.count++
-	s.last = at
+	s.last, s.newest = at, text
 }
 
 func (l *log) expire(now time.Time) {
@@ -163,8 +165,8 @@ func (l *log) describe(s *series, c Container, now time.Time) finding.Finding {
 	}
 
 	if names := onlyWaiting(c); names != "" {
-		f.Sentence += fmt.Sprintf("; it has written nothing since, and runs only %s, so its program has probably ended", names)
-		f.Remedy.Text += " Start the program with `exec` and in the foreground, so that the container restarts when it ends."
+		f.Sentence += fmt.Sprintf("; it has written nothing since, and runs only %s", names)
+		f.Remedy.Text += " If its program has ended, start that with `exec` and in the foreground, so that the container restarts."
 	}
 	return f
 }

@@ -112,6 +112,12 @@ func resolveName(c Container, line string) finding.Remedy {
 	return r
 }
 
+var (
+	// notAServer matches the variables that have localhost for another purpose, and withPort a line that names its server.
+	notAServer = regexp.MustCompile(`(?i)proxy|allowed|bind|listen|origin|public`)
+	withPort   = regexp.MustCompile(`[\]a-z]:\d{2,5}\b|\d\.\d+:\d{2,5}\b|\bport \d`)
+)
+
 func reachServer(c Container, line string) finding.Remedy {
 	const itself = "In a pod, localhost is the pod itself. If the server is another pod, put its name "
 	if c.Setup.HostNetwork {
@@ -122,7 +128,7 @@ func reachServer(c Container, line string) finding.Remedy {
 	}
 
 	for _, name := range c.variables() {
-		if loopback.MatchString(c.Setup.Env[name].Text) {
+		if loopback.MatchString(c.Setup.Env[name].Text) && !notAServer.MatchString(name) && !withPort.MatchString(line) {
 			return c.edit("The variable " + name + " names localhost. " + itself + "there with %s.")
 		}
 	}

@@ -57,8 +57,8 @@ func DeadPeer(silent string, since time.Time) finding.Finding {
 func MutePeer(silent string, since time.Time) finding.Finding {
 	return finding.Finding{
 		Object: api.Key{Kind: "Machine", Name: silent}, Code: finding.PeerMute, Severity: finding.Critical, Machine: silent, Since: since,
-		Sentence: fmt.Sprintf("%s answers a ping, but no connection to its peer, so a firewall drops the peer's ports (7946 and 7947 by "+
-			"default) or the peer hangs; its containers may still run", silent),
+		Sentence: fmt.Sprintf("the address of %s answers a ping, but no connection to its peer, so a firewall probably drops the peer's "+
+			"ports (7946 and 7947 by default), or the peer hangs; its containers may still run", silent),
 		Remedy: finding.Run("Run %s there. If its firewall is open, check the firewalls on the way, and restart the peer.", "peer doctor"),
 	}
 }
