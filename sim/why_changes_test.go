@@ -55,7 +55,7 @@ func TestWhyDescribesWhatAnObjectDoes(t *testing.T) {
 		"deployment/db":  {"!no volume"},
 		"service/front":  {"it leads to deployment/web", "clients must use the pods' own ports"},
 		"site/split":     {"it serves a.test by HTTP, without TLS; / goes to web:http; /api goes to web:http"},
-		"job/nightly":    {"it has not run yet", "in the time zone UTC, so the next run is at", "02:00 UTC"},
+		"job/nightly":    {"it has not run yet", "in the time zone UTC, so the next run is on", "02:00 UTC"},
 		"config/shop/c":  {"it is used by deployment/shop/web"},
 		"config/unused":  {"nothing uses it"},
 		"volume/data":    {"it is used by deployment/db", "it has no backup"},

@@ -109,6 +109,10 @@ func TestWhyOfARolloutWithoutRoomForItsSurge(t *testing.T) {
 	s.apply(s.machines[1], strings.Replace(tight, "8080", "8081", 1))
 	s.runFor(20 * time.Second)
 	says(t, s.why(s.machines[1], "deployment/web"), "notice SurgeUnplaced", "surge: 0 and unavailable: 1")
+
+	s.apply(s.machines[1], strings.Replace(tight, "2Gi", "512Gi", 1))
+	s.runFor(20 * time.Second)
+	says(t, s.why(s.machines[1], "deployment/web"), "no machine fits", "!SurgeUnplaced")
 }
 
 func TestWhyNamesAServerThatAHangingPodWaitsFor(t *testing.T) {
@@ -156,4 +160,19 @@ func TestServersThatLookEachOtherUpAreStillSuspected(t *testing.T) {
 	if list := e.Findings(keyOf(t, "pod/app")); len(list) != 1 || !strings.HasSuffix(list[0].Sentence, "it is odd") {
 		t.Errorf("got %+v", list)
 	}
+}
+
+func TestWhyOfARouteThatGetsNoRequests(t *testing.T) {
+	shadowed := strings.Replace(webSite, "hosts:", `routes: {all: {path: /, to: "web:http"}}, hosts:`, 1)
+	checkAnswers(t, map[string]whyCase{
+		"the site's own path": {web + shadowed, "site/shop", []string{"warning RouteShadowed", "spec.routes.all gets no requests"}},
+	})
+}
+
+func TestWhyOfAClientThatFailedBehindAnAllow(t *testing.T) {
+	const allow = "{kind: Allow, name: inner, spec: {from: {labels: {app: web}}, to: {labels: {app: web}}}}"
+	s := newScenario(t, 3, web+strings.Replace(caller, "hello", "crash", 1)+allow)
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "pod/app"), "!NotAllowed")
+	says(t, s.why(s.machines[1], "pod/app", lookedUp(t, "web.default", "")), "has looked up deployment/web, but no Allow lets it")
 }

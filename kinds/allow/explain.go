@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
@@ -35,7 +36,7 @@ func explainer() lifecycle.Explainer {
 			return append(unused(s, of), wrongPorts(s, of.Object)...)
 		},
 		Affects: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-			return append(refusedConnections(s, of), refusedElsewhere(s, of)...)
+			return slices.Concat(refusedConnections(s, of), refusedElsewhere(s, of), refusedBeforeExit(s, of))
 		},
 	}
 }
@@ -175,6 +176,31 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 				Code: NotAllowed, Severity: finding.Warning,
 				Sentence: fmt.Sprintf("%s requires %s, but no Allow lets it connect there (the namespace has %s)", name, key, by),
 				Remedy:   finding.Advise("If it should connect, add an Allow from its labels to those of %s; see `peer explain allow`.", key),
+			})
+		}
+	}
+	return list
+}
+
+// refusedBeforeExit reports the deployments that a failed pod has looked up, and may not connect to. Its machine may have forgotten
+// the refusal.
+func refusedBeforeExit(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
+	o := of.Object
+	if !of.Kind.Table.HasContainers {
+		return nil
+	}
+	result := o.Results["container"]
+	if _, code := pod.FailedExit(result.Outputs); code == 0 && result.Code != api.ContainerExited {
+		return nil
+	}
+
+	name := cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String())
+	for _, server := range pod.LookedUp(s, o.Key) {
+		if by := parts(s, o, server); by != "" && server.Key.Kind == "Deployment" && server.Key.String() != name {
+			list = append(list, finding.Finding{
+				Code: NotAllowed, Severity: finding.Warning,
+				Sentence: fmt.Sprintf("%s has looked up %s, but no Allow lets it connect there (the namespace has %s)", name, server.Key, by),
+				Remedy:   finding.Advise("Give it the labels that an Allow admits, or add an Allow from its labels to those of %s.", server.Key),
 			})
 		}
 	}

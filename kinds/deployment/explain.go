@@ -123,13 +123,13 @@ func halfRolled(o *lifecycle.Object) []finding.Finding {
 func withoutSurgeRoom(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	b := boundsOf(o.Fields, pod.HasVolumes(o.Fields))
 	pods := backend.Of(s, Entry(o))
-	if b.surge == 0 || b.unavailable > 0 || len(pods) <= b.replicas || len(pods.Serving(s)) < b.replicas {
+	if b.surge == 0 || b.unavailable > 0 || len(pods) <= b.replicas || len(pods.Serving(s)) < max(b.replicas, 1) {
 		return nil
 	}
 
 	unplaced := slices.ContainsFunc(pods, func(p *lifecycle.Object) bool {
 		seen, ok := s.See(p.Key)
-		return ok && seen.Eval.Trouble().Code == api.NoMachineFits
+		return ok && seen.Eval.Trouble().Code == api.NoMachineFits && needsNoMore(p.Fields, pods.Serving(s)[0].Fields)
 	})
 	if !unplaced {
 		return nil
@@ -140,6 +140,14 @@ func withoutSurgeRoom(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding
 		Remedy: finding.Run("If the new pod would fit in an old one's place, set surge: 0 and unavailable: 1 with %s.",
 			"peer edit "+o.Key.String()),
 	}}
+}
+
+// needsNoMore reports whether the containers of a pod have at most the processor and memory limits of another pod's.
+func needsNoMore(spec, other api.Fields) bool {
+	return !slices.ContainsFunc(spec.Keys("spec.containers"), func(name string) bool {
+		at := api.Child("spec.containers", name) + ".resources"
+		return spec.CPU(at+".cpu") > other.CPU(at+".cpu") || spec.Bytes(at+".memory") > other.Bytes(at+".memory")
+	})
 }
 
 // overruled reports a scaling loop that keeps a deployment below the spec.replicas of an edit, or that has never reported. The

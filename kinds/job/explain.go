@@ -54,8 +54,8 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) (clauses []string) {
 	case !f.Has("spec.schedule"):
 		return append(clauses, "it has no schedule, so it runs again only when its spec changes or a person starts it")
 	case !next.IsZero():
-		return append(clauses, fmt.Sprintf("its schedule %q is in the time zone %s, so the next run is at %s, in %s",
-			f.String("spec.schedule"), f.String("spec.timeZone"), stamp(next), next.Sub(s.Now).Round(time.Second)))
+		return append(clauses, fmt.Sprintf("its schedule %q is in the time zone %s, so the next run is on %s, %s",
+			f.String("spec.schedule"), f.String("spec.timeZone"), next.UTC().Weekday(), stamp(next)))
 	}
 	return clauses
 }

@@ -33,11 +33,11 @@ func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (cl
 	if ports := HostPorts(spec); len(ports) > 0 && !spec.Bool("spec.network.publish") {
 		clauses = append(clauses, fmt.Sprintf("its host port %d is open only on %s", ports[0].Host, where))
 	}
-	return append(clauses, lastLineOf(s, pods)...)
+	return append(clauses, LastLineOf(s, pods)...)
 }
 
-// lastLineOf returns a clause that quotes the latest line of some pods, or nil.
-func lastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
+// LastLineOf returns a clause that quotes the latest line of some pods, or nil.
+func LastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
 	var last finding.Finding
 	for _, o := range pods {
 		for _, f := range s.Observed(o.Key) {

@@ -117,7 +117,8 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 
 	switch {
 	case HasVolumes(spec):
-		f.Sentence, f.Remedy = f.Sentence+"; it stays with its volumes", finding.Remedy{}
+		f.Sentence += "; it stays with its volumes"
+		f.Remedy = finding.Advise("Bring %s back. If it is lost, `peer why` of a volume says how to continue.", machine)
 	case WaitsForMachine(spec):
 		f.Sentence += "; it waits for its machine"
 		f.Remedy = finding.Advise("Bring the machine back. If it is permanently lost, `peer machine remove %s` removes it, "+

@@ -191,7 +191,7 @@ func silentServers(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	failing := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool {
 		return f.Code == ConnectionsUnanswered || slices.Contains([]string{"timeout", "unreachable", "refused"}, f.Figures[finding.FigureCause])
 	})
-	if !failing || knowsServers(s, o) {
+	if !failing || len(LookedUp(s, o.Key)) > 0 {
 		return nil
 	}
 

@@ -28,17 +28,18 @@ var lookupDocs = []finding.Doc{
 	{Code: NameNotFound, Means: "The pod keeps looking up a name that the cluster does not have, while a similar one leads to pods."},
 }
 
-// knowsServers reports whether a pod has looked up a service or deployment that exists.
-func knowsServers(s *lifecycle.Scene, o *lifecycle.Object) bool {
-	for _, f := range s.Observed(o.Key) {
+// LookedUp returns the existing services and deployments that a pod has looked up.
+func LookedUp(s *lifecycle.Scene, key api.Key) (servers []*lifecycle.Object) {
+	for _, f := range s.Observed(key) {
 		for full := range strings.FieldsSeq(f.Figures[FigureNames]) {
 			name, namespace, _ := strings.Cut(full, ".")
-			_, isService := s.Cluster.Object(api.Key{Kind: "Service", Namespace: namespace, Name: name})
-			_, isDeployment := s.Cluster.Object(api.Key{Kind: "Deployment", Namespace: namespace, Name: name})
-			if isService || isDeployment {
-				return true
+			for _, kind := range []string{"Service", "Deployment"} {
+				if o, ok := s.Cluster.Object(api.Key{Kind: kind, Namespace: namespace, Name: name}); ok && !o.Deleted {
+					servers = append(servers, o)
+					break
+				}
 			}
 		}
 	}
-	return false
+	return servers
 }

@@ -63,7 +63,7 @@ var containerDocs = []finding.Doc{
 	{Code: TmpfsFull, Means: "A tmpfs of a container, or its /dev/shm, is 95 % full."},
 	{Code: ValueSuspect, Means: "A variable has a stray line break or space, is empty by reference, or names another that is not expanded."},
 	{Code: VolumeNotWritable, Means: "Owners and modes keep a container's user from writing to a volume, or to the files at its top."},
-	{Code: VolumeUnused, Means: "A volume is empty, and its container has written data elsewhere. The mount's path may be wrong."},
+	{Code: VolumeUnused, Means: "A volume is empty. Unless its container has written data elsewhere, only `why` shows that."},
 }
 
 // Awaited returns the finding that names the servers from which a pod awaits an answer. Only `why` has a current one.

@@ -1,7 +1,6 @@
 package site
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,7 +26,7 @@ func describe(_ *lifecycle.Scene, of lifecycle.Subject) []string {
 			}
 			targets = append(targets, target)
 		}
-		clauses = append(clauses, fmt.Sprintf("%s goes to %s", cmp.Or(r.Path, "/"), finding.List(targets)))
+		clauses = append(clauses, fmt.Sprintf("%s goes to %s", r.Path, finding.List(targets)))
 	}
 	return clauses
 }

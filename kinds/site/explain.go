@@ -28,6 +28,7 @@ const (
 const (
 	entranceSilent = "EntranceSilent"
 	routeDown      = "RouteDown"
+	routeShadowed  = "RouteShadowed"
 )
 
 // All is the object of a finding that concerns every site.
@@ -42,6 +43,7 @@ func explainer() lifecycle.Explainer {
 			{Code: entranceSilent, Means: "A machine is silent, so visitors whose DNS leads there get no answer."},
 			{Code: hostElsewhere, Means: "Another site lists a host that this one covers only by a wildcard, so that site gets the requests."},
 			{Code: routeDown, Means: "No pod behind a route is ready. It is critical if that holds for all routes."},
+			{Code: routeShadowed, Means: "A route has the path of an earlier one, or of the site itself, so it gets no requests."},
 			{Code: SitesNotServed, Means: "A machine can't serve sites: another program has port 80 or 443, or a firewall drops the requests."},
 		}, requestDocs...),
 		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
@@ -94,7 +96,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 			list[i].Severity = finding.Critical
 		}
 	}
-	return slices.Concat(list, brokenPaths(s, key), takenHosts(s, of.Object), silentEntrances(s, key))
+	return slices.Concat(list, brokenPaths(s, key), takenHosts(s, of.Object), shadowedRoutes(of.Object), silentEntrances(s, key))
 }
 
 // hidden reports a route whose pods only the site of their own machine can reach.
@@ -117,6 +119,21 @@ func hidden(s *lifecycle.Scene, site api.Key, spec service.Spec, port string, po
 		Sentence: fmt.Sprintf("%s reaches the pods of %s only on their own machines: no Allow admits its requests (the namespace has %s)",
 			site, spec.Key, by),
 	}}
+}
+
+// shadowedRoutes reports the routes that get no requests, because an earlier one has their path.
+func shadowedRoutes(o *lifecycle.Object) (list []finding.Finding) {
+	routes := Routes(o.Fields)
+	for i, r := range routes {
+		if first := slices.IndexFunc(routes, func(other Route) bool { return other.Path == r.Path }); first < i {
+			list = append(list, finding.Finding{
+				Code: routeShadowed, Severity: finding.Warning,
+				Sentence: fmt.Sprintf("%s: %s gets no requests, since those for %s go to %s.to", o.Key, r.At, r.Path, routes[first].At),
+				Remedy:   finding.Run("Change "+routes[first].At+".to instead, or give the route another path, with %s.", "peer edit "+o.Key.String()),
+			})
+		}
+	}
+	return list
 }
 
 // takenHosts reports the hosts that a site's wildcard covers, but that another site lists by name.

@@ -1,7 +1,7 @@
 package site
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -20,12 +20,12 @@ const FigurePersistent = "persistent"
 func causesAtPods(s *lifecycle.Scene, site *lifecycle.Object, to end, pods backend.Pods) (list []finding.Finding) {
 	for _, f := range s.Observed(site.Key) {
 		concerned := slices.ContainsFunc(Routes(site.Fields), func(r Route) bool {
-			return cmp.Or(r.Path, "/") == f.Figures["path"] && r.Weights[to.name] > 0
+			return r.Path == f.Figures["path"] && r.Weights[to.name] > 0
 		})
 		switch {
 		case !concerned:
 		case f.Code == RequestsRejected:
-			list = append(list, hiddenPages(s, f, pods[0])...)
+			list = slices.Concat(list, hiddenPages(s, f, pods[0]), lastWords(s, to, pods))
 		case f.Code == RequestsTimeOut:
 			list = append(list, awaited(s, pods)...)
 		}
@@ -47,6 +47,16 @@ func hiddenPages(s *lifecycle.Scene, rejected finding.Finding, o *lifecycle.Obje
 		}
 	}
 	return nil
+}
+
+// lastWords quotes the pods that reject requests. A program often says why, without calling it an error.
+func lastWords(s *lifecycle.Scene, to end, pods backend.Pods) (list []finding.Finding) {
+	for _, clause := range pod.LastLineOf(s, pods) {
+		list = append(list, finding.Finding{
+			Code: RequestsRejected, Severity: finding.Notice, Sentence: fmt.Sprintf("%s rejects the requests; %s", to.name, clause),
+		})
+	}
+	return list
 }
 
 // awaited names a server that one of the pods waits for.

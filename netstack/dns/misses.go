@@ -26,6 +26,8 @@ const (
 	missAge    = 2 * time.Minute
 )
 
+const kubernetesDomain = ".svc.cluster.local"
+
 // MissingName is a name that a pod keeps looking up. It does not exist, but a similar one does.
 type MissingName struct {
 	Pod           api.Key
@@ -145,8 +147,9 @@ func (s *Server) noteAnswer(client netip.Addr, q, answer *dns.Msg, now time.Time
 		s.contacts.note(o.Pod.Key, q.Question[0], answer, now)
 		s.noteFamily(o.Pod.Key, q.Question[0], answer, now)
 
-		// A name without a dot is most likely meant for the cluster, so the resolvers are not why it fails.
-		if answer.Rcode == dns.RcodeServerFailure && strings.Contains(stem(q.Question[0].Name, o.Pod.Namespace), ".") {
+		// A name without a dot, or one of Kubernetes, is most likely meant for the cluster, so the resolvers are not why it fails.
+		name := stem(q.Question[0].Name, o.Pod.Namespace)
+		if answer.Rcode == dns.RcodeServerFailure && strings.Contains(name, ".") && !strings.HasSuffix(name, kubernetesDomain) {
 			s.unanswered.add(o.Pod.Key, now)
 		}
 	}
@@ -166,7 +169,7 @@ func (s *Server) MissingNames(now time.Time) (list []MissingName) {
 			continue // it was created meanwhile
 		}
 
-		short, foreign := strings.CutSuffix(m.Name, ".svc.cluster.local") // the domain of Kubernetes
+		short, foreign := strings.CutSuffix(m.Name, kubernetesDomain)
 		name, namespace, _ := strings.Cut(short, ".")
 		wanted := api.Key{Namespace: cmp.Or(namespace, m.Pod.Namespace), Name: name}
 		similar, ok := s.zone.nearest(wanted, withoutOwn(services, m.Pod))

@@ -78,6 +78,15 @@ func overridden(m mount) []finding.Finding {
 	}}
 }
 
+// stillEmpty reports an empty volume whose container has written nothing elsewhere either.
+func stillEmpty(m mount) []finding.Finding {
+	return []finding.Finding{{
+		Code: pod.VolumeUnused, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+		Sentence: fmt.Sprintf("has written nothing to %s at %q so far", m.Volume, m.Path),
+		Remedy:   finding.Advise("If it should have, check that the program saves its data at all, and to that directory."),
+	}}
+}
+
 // Crash explains the last lines of a container that keeps exiting, if they have a known symptom. c needs no functions.
 func Crash(c Container, lines []string) []*apiv1.Finding {
 	for _, text := range slices.Backward(lines) {

@@ -67,6 +67,9 @@ func inspectMounts(dir string, mounts []mount) (list []mountFinding) {
 		if len(found) == 0 && len(entries) == 0 {
 			found = unused(m)
 		}
+		if len(found) == 0 && len(entries) == 0 {
+			found = stillEmpty(m)
+		}
 		found = append(found, overridden(m)...)
 		for _, f := range found {
 			if len(mounts) > 1 { // this container may only read what another one writes

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 )
@@ -131,7 +132,9 @@ func TestEmptyVolumeBesideDataInTheLayer(t *testing.T) {
 
 	writeSparse(t, layer+"/tmp/download", 100<<20)
 	writeSparse(t, layer+"/etc/settings", 100)
-	reads(t, checkVolumes(t, c, volumes, b.Container))
+	if found := checkVolumes(t, c, volumes, b.Container); len(found) != 1 || found[0].GetFigures()[finding.FigureEvidence] != finding.ForWhy {
+		t.Errorf("without data, want only a hint for why: %v", found)
+	}
 
 	writeSparse(t, layer+"/var/lib/db/version", 1000)
 	if found := checkVolumes(t, c, volumes, b.Container); len(found) != 1 || found[0].GetFigures()["directory"] != "/var/lib/db" {
