@@ -182,13 +182,15 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 	return list
 }
 
-// refusedBeforeExit reports the deployments that a failed pod has looked up, and may not connect to. Its machine may have forgotten
-// the refusal.
+// refusedBeforeExit reports the deployments that a failed pod has looked up, and may not connect to. Its machine forgets a
+// refusal soon, and answers don't show those of a pod that is being restarted.
 func refusedBeforeExit(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 	o := of.Object
-	if !of.Kind.Table.HasContainers {
+	remembered := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Code == ConnectionRefused })
+	if !of.Kind.Table.HasContainers || (remembered && o.Results["container"].Phase == lifecycle.PhaseDone) {
 		return nil
 	}
+
 	result := o.Results["container"]
 	if _, code := pod.FailedExit(result.Outputs); code == 0 && result.Code != api.ContainerExited {
 		return nil
