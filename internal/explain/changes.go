@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// This file tells what people have lately changed. A valid spec may still be another than they meant.
+// This file describes recent changes by people. A valid spec may still not be the intended one.
 
 const (
 	// recentChange is how long a change is worth mentioning.
