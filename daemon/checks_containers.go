@@ -104,7 +104,7 @@ func (k containerChecks) containersOf(ctx context.Context, o *lifecycle.Object) 
 			Reaper: spec.Bool(wants+".reaper") || spec.Has(wants+".stdin"),
 		}
 		c := checks.Container{
-			Pod: o.Key, Owner: ownerOf(o),
+			Pod: o.Key, Owner: pod.Owner(o),
 			Name: name, ID: r.ID, Started: status.Time(is + ".started"),
 			CPU: spec.CPU(wants + ".resources.cpu"), Memory: spec.Bytes(wants + ".resources.memory"),
 			Batch: pod.Restart(spec, name) != host.RestartAlways, Job: spec.Has(pod.FieldTicket) && !spec.Has(wants+".role"),

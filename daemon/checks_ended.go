@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -132,7 +131,7 @@ func (k containerChecks) crashes(ctx context.Context) (found []*apiv1.Finding, e
 			restarts := pod.Restart(o.Fields, name) != host.RestartNever
 			if result.Code == api.ContainerExited && restarts && !prepares && len(outputs) < most {
 				ended := endedContainer{pod: o.Key, podID: o.ID, name: name, confidential: pod.Confidential(o.Fields, result.Outputs)}
-				outputs[ended] = checks.Container{Pod: o.Key, Owner: ownerOf(o), Name: name, Setup: pod.SetupOf(o, name)}
+				outputs[ended] = checks.Container{Pod: o.Key, Owner: pod.Owner(o), Name: name, Setup: pod.SetupOf(o, name)}
 			}
 		}
 	})
@@ -146,9 +145,4 @@ func (k containerChecks) crashes(ctx context.Context) (found []*apiv1.Finding, e
 	}
 	slices.SortFunc(found, func(a, b *apiv1.Finding) int { return strings.Compare(a.What+a.Rule, b.What+b.Rule) })
 	return found, nil
-}
-
-// ownerOf returns the object whose spec a person edits: a pod's parent, or the pod.
-func ownerOf(o *lifecycle.Object) string {
-	return cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String())
 }

@@ -78,7 +78,7 @@ func tagUses(o *lifecycle.Object) (list []tagUse) {
 	image := o.Results["image"]
 	for _, name := range image.Outputs.Keys("status.images") {
 		list = append(list, tagUse{
-			pod: o.Key, owner: ownerOf(o), resolved: image.Finished,
+			pod: o.Key, owner: pod.Owner(o), resolved: image.Finished,
 			tag: o.Fields.String(api.Child("spec.containers", name) + ".image"), digest: image.Outputs.String(api.Child("status.images", name)),
 		})
 	}

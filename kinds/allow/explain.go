@@ -1,7 +1,6 @@
 package allow
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -146,7 +145,7 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 	if !of.Kind.Table.HasContainers || !o.Results["container"].Outputs.Bool("status.running") {
 		return nil
 	}
-	name := cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String())
+	name := pod.Owner(o)
 
 	if ports := pod.HostPorts(o.Fields); len(ports) > 0 {
 		if by := Hides(s, o, ports[0].Pod); by != "" {
@@ -196,7 +195,7 @@ func refusedBeforeExit(s *lifecycle.Scene, of lifecycle.Subject) (list []finding
 		return nil
 	}
 
-	name := cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String())
+	name := pod.Owner(o)
 	for _, server := range pod.LookedUp(s, o.Key) {
 		if by := parts(s, o, server); by != "" && server.Key.Kind == "Deployment" && server.Key.String() != name {
 			list = append(list, finding.Finding{

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"net/netip"
 
 	"starling.dev/starling/api"
@@ -24,6 +25,9 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p.Slot = int(o.Fields.Int("spec.parent.slot"))
 	return p
 }
+
+// Owner returns the object whose spec a person edits: a pod's parent, or else the pod.
+func Owner(o *lifecycle.Object) string { return cmp.Or(o.Fields.String(fieldParent), o.Key.String()) }
 
 // Ports returns the ports of all containers by name. If two containers have a port of the same name,
 // the first container counts.

@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -87,7 +86,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		}
 		f.Remedy = finding.Run("If the message names a user, a program or a path, correct it in the image, or in the spec with %s. "+
 			"A mounted script must be listed in the mount's executable. Otherwise run `peer doctor` on the pod's machine.",
-			"peer edit "+cmp.Or(o.Fields.String(fieldParent), o.Key.String()))
+			"peer edit "+Owner(o))
 	case api.ReadinessFailed:
 		f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
 	case api.VolumesElsewhere:

@@ -63,7 +63,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	list := volume.OfUser(s, of)
 	for _, f := range notices(o) {
 		if f.Code != aliasReplaced { // that names the pod. The others hold for its siblings too, and should be said once.
-			f.Sentence = cmp.Or(o.Fields.String(fieldParent), o.Key.String()) + ": " + f.Sentence
+			f.Sentence = Owner(o) + ": " + f.Sentence
 		}
 		list = append(list, f)
 	}
@@ -165,7 +165,7 @@ func mostRestarted(o *lifecycle.Object) string {
 
 // hiddenNames reports the entries of extraHosts that have the name of an object in the pod's namespace.
 func hiddenNames(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
-	owner := cmp.Or(o.Fields.String(fieldParent), o.Key.String())
+	owner := Owner(o)
 	for _, name := range o.Fields.Keys("spec.extraHosts") {
 		field := api.Child("spec.extraHosts", name)
 		for _, kind := range []string{"Service", "Deployment"} {
@@ -195,7 +195,7 @@ func silentServers(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 		return nil
 	}
 
-	owner := cmp.Or(o.Fields.String(fieldParent), o.Key.String())
+	owner := Owner(o)
 	for _, other := range s.In(table.Name, o.Key.Namespace) {
 		if other.Fields.String(fieldParent) == owner {
 			continue
@@ -240,7 +240,7 @@ func requirementsDown(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.F
 		}
 		list = append(list, finding.Finding{
 			Code: requirementDown, Severity: finding.Warning, Because: key, Figures: map[string]string{"requires": key.String()},
-			Sentence: fmt.Sprintf("%s requires %s, which is not up", cmp.Or(o.Fields.String(fieldParent), o.Key.String()), key),
+			Sentence: fmt.Sprintf("%s requires %s, which is not up", Owner(o), key),
 			Remedy:   finding.ForCode(api.ObjectMissing),
 		})
 	}

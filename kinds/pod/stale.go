@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -37,7 +36,7 @@ func staleValues(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 		return nil
 	}
 
-	name, status := cmp.Or(o.Fields.String(fieldParent), o.Key.String()), o.Results["container"].Outputs
+	name, status := Owner(o), o.Results["container"].Outputs
 	for _, container := range o.Fields.Keys("spec.containers") {
 		started := status.Time(api.Child("status.containers", container) + ".started")
 		for _, u := range usesOf(o.Fields, container) {

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -119,7 +118,7 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 
 		f := finding.Finding{
 			Code: serverAtFault, Severity: finding.Notice, Because: sv.key, Suspects: true,
-			Figures: map[string]string{"server": sv.key.String()}, Sentence: fmt.Sprintf("%s uses %s", ownerOf(o), sv.key),
+			Figures: map[string]string{"server": sv.key.String()}, Sentence: fmt.Sprintf("%s uses %s", pod.Owner(o), sv.key),
 		}
 		if sv.down {
 			f.Figures[finding.FigureExplains] = unreached
@@ -147,15 +146,15 @@ func errorsOfClients(s *lifecycle.Scene) (list []finding.Finding) {
 		line := errs[0].Figures["line"]
 		servers := slices.DeleteFunc(serversOf(s, o), func(sv server) bool { return !sv.exists })
 		for _, sv := range servers {
-			said := func(f finding.Finding) bool { return f.Object == sv.key && f.Figures["client"] == ownerOf(o) }
+			said := func(f finding.Finding) bool { return f.Object == sv.key && f.Figures["client"] == pod.Owner(o) }
 			if (len(servers) > 1 && !strings.Contains(strings.ToLower(line), sv.key.Name)) || slices.ContainsFunc(list, said) {
 				continue
 			}
 			list = append(list, finding.Finding{
 				Object: sv.key, Code: clientErrors, Severity: finding.Notice, Since: errs[0].Since, Observed: errs[0].Observed,
-				Figures:  map[string]string{"client": ownerOf(o), "line": line},
-				Sentence: fmt.Sprintf("%s uses %s, and reports an error that may concern it: %q", ownerOf(o), sv.key, line),
-				Remedy:   finding.Run("Ask about the client with %s.", "peer why "+ownerOf(o)),
+				Figures:  map[string]string{"client": pod.Owner(o), "line": line},
+				Sentence: fmt.Sprintf("%s uses %s, and reports an error that may concern it: %q", pod.Owner(o), sv.key, line),
+				Remedy:   finding.Run("Ask about the client with %s.", "peer why "+pod.Owner(o)),
 			})
 		}
 	}
@@ -169,8 +168,4 @@ func errorsOf(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) 
 		}
 	}
 	return list
-}
-
-func ownerOf(o *lifecycle.Object) string {
-	return cmp.Or(o.Fields.String("spec.parent.object"), o.Key.String())
 }

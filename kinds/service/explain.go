@@ -54,8 +54,8 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	spec := Entry(of.Object)
 	var owners, ports []string
 	for _, p := range backend.Of(s, spec).Serving(s) {
-		if !slices.Contains(owners, ownerOf(p)) {
-			owners = append(owners, ownerOf(p))
+		if !slices.Contains(owners, pod.Owner(p)) {
+			owners = append(owners, pod.Owner(p))
 		}
 	}
 	if len(owners) == 0 {
