@@ -92,11 +92,11 @@ func emptyVolumes(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 	return list
 }
 
-// resembles reports whether a volume may be an earlier name of another: with the same last word in the same namespace,
-// or of the same name if one of the two is in the default namespace.
+// resembles reports whether a volume may be an earlier name of another: of the same name in another namespace, or with
+// the same last word in the same one.
 func resembles(old, renamed api.Key) bool {
 	if old.Namespace != renamed.Namespace {
-		return old.Name == renamed.Name && (old.Namespace == api.DefaultNamespace || renamed.Namespace == api.DefaultNamespace)
+		return old.Name == renamed.Name
 	}
 	lastWord := func(name string) string { return name[strings.LastIndex(name, "-")+1:] }
 	return lastWord(old.Name) == lastWord(renamed.Name) || strings.Contains(renamed.Name, old.Name)
