@@ -33,8 +33,8 @@ type MissingName struct {
 	Pod           api.Key
 	Name, Nearest string // both with the cluster's domain
 	Lookups       int
-	// Namespaces lists those that have the name, if they are several. Nearest is then a mere example.
-	Namespaces []string
+	// Namespaces lists the namespaces that have the name, separated by spaces, if there are several. Nearest is then only an example.
+	Namespaces string
 }
 
 // misses remembers the names that pods did not find. The zero value is ready for use.
@@ -185,7 +185,7 @@ func (s *Server) MissingNames(now time.Time) (list []MissingName) {
 		}
 		m.Nearest = strings.TrimSuffix(serviceName(similar), ".")
 		if similar.Namespace != wanted.Namespace && namespace == "" {
-			m.Namespaces = severalWith(name, services)
+			m.Namespaces = strings.Join(severalWith(name, services), " ")
 		}
 		if m.Name != m.Nearest {
 			list = append(list, m)

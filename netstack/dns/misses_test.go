@@ -162,3 +162,25 @@ func TestResolversAreNotBlamedForANameWithoutADot(t *testing.T) {
 		}
 	}
 }
+
+func TestANameThatSeveralOtherNamespacesHave(t *testing.T) {
+	s, now := newServer(t, nil), time.Unix(1e9, 0)
+	for namespace, address := range map[string]string{"blog": "21", "mail": "22"} {
+		p := service.Pod{
+			Key: api.Key{Kind: "Pod", Namespace: namespace, Name: "p"}, Address: addr(address), Serving: true, Parent: namespace + "/store",
+		}
+		s.cfg.Directory.(*service.Directory).Update(service.Change{
+			Pods: []service.Pod{p}, Synced: true,
+			Services: []service.Spec{{Key: api.Key{Kind: "Deployment", Namespace: namespace, Name: "store"}, Parent: p.Parent}},
+		})
+	}
+
+	for range minLookups {
+		now = now.Add(lookupTime)
+		s.misses.add(api.Key{Kind: "Pod", Namespace: "shop", Name: "web2"}, "store", now)
+	}
+	got := s.MissingNames(now)
+	if len(got) != 1 || got[0].Namespaces != "blog mail" || got[0] == (MissingName{}) { // callers may compare the type
+		t.Errorf("got %+v", got)
+	}
+}

@@ -28,8 +28,8 @@ func Lookups(missing []dns.MissingName) (found []*apiv1.Finding) {
 		}
 
 		hint := fmt.Sprintf("did you mean %s?", m.Nearest)
-		if len(m.Namespaces) > 0 {
-			hint = fmt.Sprintf("the namespaces %s have that name, and NAME.NAMESPACE leads there", finding.List(m.Namespaces))
+		if m.Namespaces != "" {
+			hint = fmt.Sprintf("the namespaces %s have that name, and NAME.NAMESPACE leads there", finding.List(strings.Fields(m.Namespaces)))
 		}
 		found = append(found, observe.ForDoctor(finding.Finding{
 			Object: m.Pod, Code: pod.NameNotFound, Severity: finding.Warning,
