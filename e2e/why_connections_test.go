@@ -88,6 +88,6 @@ func TestWhyFollowsAClientToTheServerThatItLooksUp(t *testing.T) {
 	c.awaitReady(t, 1, "caller")
 
 	c.awaitFetch(t, "caller", "http://callee:8080/", "callee")
-	why := c.awaitSaid(t, 2, "pod/caller uses deployment/callee, which serves nobody", "why", "caller")
+	why := c.awaitSaid(t, 2, "pod/caller uses deployment/callee, which is down", "why", "caller")
 	says(t, why.out, "warning: ", "peer scale deployment/callee 1")
 }

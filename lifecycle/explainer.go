@@ -20,7 +20,7 @@ type Explainer struct {
 	Supports func(*Scene, Subject) []Support
 	// Cause refines the general explanation of the step that holds up an object.
 	Cause func(s *Scene, of Subject, step StepState, general finding.Finding) finding.Finding
-	// Describe says in a few clauses what an object does whose steps are done.
+	// Describe summarizes a converged object in a few clauses.
 	Describe func(*Scene, Subject) []string
 	// Phase returns one or two words for an object's state, or "" if the general ones will do.
 	Phase func(Subject) string

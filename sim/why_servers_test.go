@@ -39,7 +39,7 @@ func TestWhyFollowsAClientToTheServersThatItLookedUp(t *testing.T) {
 	s.runFor(time.Minute)
 	says(t, s.why(at, "pod/app", needs), "notice ServerAtFault")
 	needs.Observed = at.clock()
-	says(t, s.why(at, "pod/app", needs), "warning ServerAtFault: pod/app uses deployment/web, which serves nobody", "scaled to 0", "!never")
+	says(t, s.why(at, "pod/app", needs), "warning ServerAtFault: pod/app uses deployment/web, which is down", "scaled to 0", "!never")
 	says(t, s.why(at, "pod/app", once), "notice ServerAtFault: pod/app uses service/front", "scaled to 0")
 	refused := complaint(t, "connection refused")
 	says(t, s.why(at, "pod/app", once, refused), "notice ServerAtFault")

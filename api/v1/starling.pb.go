@@ -2155,7 +2155,7 @@ type WhyResponse struct {
 	Severity      string                 `protobuf:"bytes,8,opt,name=severity,proto3" json:"severity,omitempty"`                  // of the worst finding: notice | warning | critical; empty without any
 	Cause         *Finding               `protobuf:"bytes,9,opt,name=cause,proto3" json:"cause,omitempty"`                        // sentence and fix, as data
 	LastEdit      string                 `protobuf:"bytes,10,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"` // a person's latest edit, in the last day, of the object or of one that does its work
-	Description   string                 `protobuf:"bytes,11,opt,name=description,proto3" json:"description,omitempty"`           // what the object does, if its steps are done
+	Description   string                 `protobuf:"bytes,11,opt,name=description,proto3" json:"description,omitempty"`           // a summary of the object's work, if its steps are done
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -40,7 +40,7 @@ func (s Style) Why(w *apiv1.WhyResponse) string {
 	return b.String() + s.findings(findings, true) + background(w) + s.AnyView(w.GetView())
 }
 
-// background prints what the object does, and the last edit.
+// background prints the object's description and its last edit.
 func background(w *apiv1.WhyResponse) (text string) {
 	if w.GetDescription() != "" {
 		text += "now: " + w.GetDescription() + "\n"

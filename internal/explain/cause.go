@@ -91,7 +91,7 @@ func (e steps) silent(s engine.Seen) (string, finding.Remedy) {
 	}
 
 	if !e.hasQuorum() {
-		sentence += fmt.Sprintf("; %s reaches no majority, so it may be cut off itself, and its edits wait there", e.scene.Self)
+		sentence += fmt.Sprintf("; %s reaches no majority, so it may be cut off itself, and the others may lack its edits", e.scene.Self)
 	}
 	if reason, known := e.scene.Silence(s.Eval.Silent); known {
 		return sentence + "; " + reason.Sentence, reason.Remedy

@@ -23,7 +23,7 @@ const (
 	fieldRestart = "lifecycle.restart"
 )
 
-// change is a person's change of an object's spec.
+// change is a person's edit or restart of an object.
 type change struct {
 	act
 	key     api.Key
@@ -65,10 +65,11 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 		return ""
 	}
 
-	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
 	if slices.Equal(last.fields, []string{fieldRestart}) {
-		return fmt.Sprintf("%s restarted %s %s ago, which drops changes to files outside of volumes", last.author, last.key, scene.Ago(last.at))
+		return fmt.Sprintf("%s restarted %s %s ago, which can reset files outside of volumes", last.author, last.key, scene.Ago(last.at))
 	}
+
+	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
 	if other := undone(of.Folded.Revs(), last); other != "" {
 		sentence += ", which undid the change of " + other
 	}

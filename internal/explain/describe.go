@@ -11,7 +11,7 @@ import (
 // maxClauses bounds a description. A site may have many routes.
 const maxClauses = 8
 
-// description says what an object does whose steps are done. A person may see there that the spec is not the intended one.
+// description summarizes a converged object, so that a person can spot a spec that is valid but wrong.
 func description(c *peer.Core, scene *lifecycle.Scene, of lifecycle.Subject) string {
 	if !of.Works() {
 		return ""

@@ -173,7 +173,7 @@ type Answer struct {
 	Chain []Link
 	// Findings lists the other problems, the worst first.
 	Findings []finding.Finding
-	// Description says what the object does, if its steps are done. It may be "".
+	// Description summarizes the object, if its steps are done. It may be "".
 	Description string
 	// LastEdit describes a person's latest edit of the object, or of one that does its work, in the last day. It may be "".
 	LastEdit string

@@ -122,7 +122,7 @@ const (
 	ForWhy         = "why"
 )
 
-// FigureVague marks a finding whose remedy only says where to look. It loses that if a warning has a better one.
+// FigureVague marks a finding whose remedy only says where to look. That remedy is dropped if a warning has a precise one.
 const FigureVague = "vague"
 
 // The values of [FigureExplains].

@@ -181,8 +181,8 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 	return list
 }
 
-// refusedBeforeExit reports the deployments that a failed pod has looked up, and may not connect to. Its machine forgets a
-// refusal soon, and answers don't show those of a pod that is being restarted.
+// refusedBeforeExit reports the deployments that a failed pod has looked up, and may not connect to. It covers refusals
+// that the machine has forgotten, and those of a pod in a crash loop.
 func refusedBeforeExit(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 	o := of.Object
 	remembered := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Code == ConnectionRefused })

@@ -89,7 +89,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	}
 	f.Sentence = fmt.Sprintf("%s: %s: %s; its run %s has lasted %s, %s",
 		key, step.Step, step.Message, runs[i].name, s.Ago(runs[i].started), limit)
-	f.Remedy = finding.Run("%s shows what it does. If it hangs, end it with `peer job cancel "+key+"`.", "peer logs "+key)
+	f.Remedy = finding.Run("%s shows its progress. If it hangs, end it with `peer job cancel "+key+"`.", "peer logs "+key)
 	return f
 }
 

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// Describe says what the pods of one spec run, where they keep data and have their host ports, and what they last wrote.
+// Describe summarizes the pods of one spec: their images, machines, volumes and host ports, and their last output.
 func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (clauses []string) {
 	var images, machines []string
 	for _, o := range pods {

@@ -124,7 +124,7 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 			f.Figures[finding.FigureExplains] = unreached
 		}
 		if sv.down && sv.exists {
-			f.Sentence += ", which serves nobody"
+			f.Sentence += ", which is down"
 		}
 		if (sv.down && sv.recent) || complains {
 			f.Severity = finding.Warning

@@ -24,7 +24,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			almostFullDoc,
-			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. For the former, it is a warning for 24 hours."},
+			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},

@@ -35,7 +35,7 @@ type lookup struct {
 	found bool
 }
 
-// compare puts the lookup first that is evicted first. So a flood of missing names evicts only its own.
+// compare orders lookups for eviction: failed ones first, and then the oldest. So missing names never evict a server.
 func (l lookup) compare(other lookup) int {
 	switch {
 	case l.found == other.found:

@@ -52,7 +52,7 @@ func routedAddresses(host *space, cluster netip.Prefix, state machineState) (lis
 	return list
 }
 
-// diversion says what the rules do with packets to an address, or returns "" if they leave them to our routes.
+// diversion describes the effect of the rules on packets to an address. It returns "" if the packets take our routes.
 func diversion(to netip.Addr) string {
 	found, err := netlink.RouteGet(to.AsSlice())
 	switch {

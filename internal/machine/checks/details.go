@@ -101,7 +101,7 @@ func Crash(c Container, lines []string) []*apiv1.Finding {
 	return nil
 }
 
-// credential matches a line that may show one that the program has made up. The masks know only the cluster's secrets.
+// credential matches a line that may show a generated password or token. The masks know only the cluster's secrets.
 var credential = regexp.MustCompile(`(?i)passw|pwd|token|secret|key|://\S+@`)
 
 // LastLines reports the last line of each container's output, as the latest [Output.Check] has read it.

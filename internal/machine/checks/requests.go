@@ -44,7 +44,7 @@ func Requests(sites []site.Site, report site.Report, directory *service.Director
 // manyRequests is how many requests it takes to tell a route that is down from one page that is slow or broken.
 const manyRequests = 20
 
-// isOutage reports whether a route serves nobody. Pods that this machine can't reach may serve through other machines, and
+// isOutage reports whether a route is down for all visitors. Pods that this machine can't reach may serve through other machines, and
 // visitors may give up each long poll.
 func isOutage(f site.FailingRoute) bool {
 	perPage := f.Cause == site.CauseTimeout || f.Cause == site.CauseServerError
@@ -77,7 +77,7 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 			"If it is slow, raise spec.timeout of the site, or the timeout of its route.", logs)
 	case site.CauseAbandoned:
 		f.Code, reason = sitekind.RequestsTimeOut, "the program hangs or is slow, and nearly every visitor gives up before an answer begins"
-		f.Remedy = finding.Run("See with %s what it waits for, or restart it. A liveness probe with http restarts a program that hangs.", logs)
+		f.Remedy = finding.Run("Look for the cause with %s, or restart it. A liveness probe with http restarts a program that hangs.", logs)
 	case site.CauseProtocol:
 		f.Code = sitekind.ProtocolWrong
 		reason, f.Remedy = wrongProtocol(r, port, "peer edit "+failing.Site.String())
