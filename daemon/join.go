@@ -25,7 +25,6 @@ type JoinRequest struct {
 	Addr    string // optional, because the token holds its sponsor's addresses
 	Token   string
 	Replace bool // replace the silent machine of the same name
-	Resume  bool // succeed if this machine belongs to the token's cluster already
 }
 
 // Join makes this machine a member of the token's cluster and stores that on disk. It returns a warning for the
@@ -42,9 +41,6 @@ func Join(ctx context.Context, cfg Config, req JoinRequest) (warning string, err
 	if err := migrate(ctx, cfg, true); err != nil {
 		return "", err
 	}
-	if req.Resume && belongsTo(cfg, token) {
-		return "", nil
-	}
 	h, err := openEmptyHome(cfg)
 	if err != nil {
 		return "", err
@@ -58,16 +54,6 @@ func Join(ctx context.Context, cfg Config, req JoinRequest) (warning string, err
 		return "", fmt.Errorf("this machine was admitted, but can't store that: %w; fix the problem and run the same command again", err)
 	}
 	return result.Warning, nil
-}
-
-// belongsTo reports whether the data directory belongs to a token's cluster.
-func belongsTo(cfg Config, token identity.Token) bool {
-	h, member, err := openHome(cfg)
-	if err != nil {
-		return false // the join meets the same error
-	}
-	defer h.store.Close()
-	return member && h.log.Cluster().Prefix() == token.Cluster
 }
 
 // openEmptyHome opens a data directory that belongs to no cluster.

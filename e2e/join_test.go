@@ -10,8 +10,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"starling.dev/starling/remote"
 )
 
 // rows returns the number of machines in a list.
@@ -45,14 +43,6 @@ func TestTokensThatAreRefused(t *testing.T) {
 	// The valid token still works, but only once.
 	if a := g.join(t, token); a.code != 0 {
 		t.Fatal(a)
-	}
-	refuses(t, g.join(t, token), "belongs to cluster")
-	for resumed, code := range map[string]int{token: 0, foreign: 1} { // as `machine add` does after an interruption
-		cmd := g.command(t.Context(), g.with("join", "--no-run", "--token", resumed)...)
-		cmd.Env = append(cmd.Environ(), remote.ResumeJoin+"=1")
-		if a := g.finish(t, cmd); a.code != code {
-			t.Errorf("a resumed join: %v, want exit code %d", a, code)
-		}
 	}
 	g.forget(t)
 	refuses(t, g.join(t, token, "--name=m5"), "used", "peer invite")

@@ -145,16 +145,14 @@ func (in Installer) join(ctx context.Context, h Host, peer *client.Client) error
 		return err
 	}
 	in.Say("%s: joining", h)
-	script := ResumeJoin + "=1 peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags()
-	if _, err := h.run(ctx, strings.NewReader(invited.GetToken()), script); err != nil { // other users can read arguments
+	script := "peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags() // other users can read arguments
+	_, err = h.run(ctx, strings.NewReader(invited.GetToken()), script)
+	// An interrupted run may have joined. Over SSH only the text tells, since the exit code is 1 for every refusal.
+	if err != nil && !strings.Contains(err.Error(), "belongs to cluster "+ours.GetCluster()+" already") {
 		return err
 	}
 	return in.start(ctx, h)
 }
-
-// ResumeJoin names the variable that makes `peer join` succeed if an interrupted run has joined already. It is no flag, since the
-// program on the host may be older, and would refuse that.
-const ResumeJoin = "PEER_RESUME_JOIN"
 
 // homeFlags returns the flags that decide where and under which name the machine keeps its membership.
 func (in Installer) homeFlags() string {

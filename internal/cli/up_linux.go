@@ -14,7 +14,6 @@ import (
 	"starling.dev/starling/daemon"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
-	"starling.dev/starling/remote"
 	"starling.dev/starling/systemd"
 )
 
@@ -92,7 +91,6 @@ func joinCommand(build Build) *cobra.Command {
 					return err
 				}
 			}
-			req.Resume = os.Getenv(remote.ResumeJoin) != ""
 			warning, err := daemon.Join(c.Context(), cfg, req)
 			if err != nil {
 				return err
