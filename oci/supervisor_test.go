@@ -55,7 +55,12 @@ func TestSupervisorAdoptsAndRestarts(t *testing.T) {
 func awaitAnother(t *testing.T, s *Supervisor, old int) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)
-	for ownPID(t, s) == old || !Answers(context.Background(), s.Socket()) {
+	replaced := func() bool {
+		text, _ := os.ReadFile(s.pidPath()) // it is empty while the supervisor writes it
+		pid, err := strconv.Atoi(string(text))
+		return err == nil && pid != old
+	}
+	for !replaced() || !Answers(context.Background(), s.Socket()) {
 		select {
 		case <-deadline:
 			t.Fatal("containerd was not started again")
