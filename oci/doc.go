@@ -31,8 +31,9 @@
 //
 // # Output
 //
-// containerd's shim starts one small logger process per task (`peer logger`, see
-// [RunLogger]), which survives both daemons. It writes segments of limited size that anyone
+// containerd's shim starts a logger for each task (`peer logger`, see [RunLogger]). The logger
+// hands the output to a keeper that all containers of the peer share, and that survives both
+// daemons (package internal/keeper). The keeper writes segments of limited size that anyone
 // can read and follow ([Runtime.Logs]).
 //
 // # Which containerd

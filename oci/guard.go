@@ -1,21 +1,22 @@
 package oci
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"runtime"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/internal/keeper"
+	"starling.dev/starling/internal/wake"
 )
 
 // killAgain is the interval at which a guard kills after the deadline. A container that was
@@ -33,9 +34,12 @@ func BootTime() time.Duration {
 
 // RunGuard implements `peer guard ARG`. This process kills the containers of a leased pod
 // when the lease ends, even if the peer has died. ARG comes from guardArg: the file with
-// the deadline, and the pod's cgroup. RunGuard returns when that file is removed, or at
+// the deadline, and the pod's cgroup. The process ends when that file is removed, or at
 // once if the pod has another guard. After SIGTERM, which all processes get when the
-// machine shuts down, it returns when the pod's processes have ended.
+// machine shuts down, it ends when the pod's processes have ended.
+//
+// All leased pods of a peer share the process that does the work, so RunGuard usually
+// replaces the calling process with a shell that waits for that end.
 func RunGuard(args []string) error {
 	if len(args) != 1 {
 		return errors.New("peer guard is started by the peer, with one argument")
@@ -44,39 +48,43 @@ func RunGuard(args []string) error {
 	if err != nil {
 		return fmt.Errorf("read the guard's argument: %w", err)
 	}
-	// The process lives as long as the pod, so keep it small.
-	runtime.GOMAXPROCS(1)
-	debug.SetGCPercent(25)
-	signal.Ignore(syscall.SIGHUP, syscall.SIGINT)
-	shutdown := make(chan os.Signal, 1) // one is enough to end
-	signal.Notify(shutdown, syscall.SIGTERM)
+	return keeper.Run(keeper.Config{Command: "guard", Scope: filepath.Dir(arg.Path), Ready: fdGuarding, Start: startGuarding}, args[0])
+}
+
+// startGuarding takes the lock of a pod's guard.
+func startGuarding(job keeper.Job) (run func(context.Context), err error) {
+	arg, err := url.Parse(job.Arg)
+	if err != nil {
+		return nil, fmt.Errorf("read the guard's argument: %w", err)
+	}
 	lock, held, err := lockGuard(arg.Path)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer lock.Close()
-	if err := reportGuarding(); err != nil || held {
-		return err
-	}
-	cgroup, ended := arg.Query().Get("cgroup"), make(chan error, 1) // capacity 1: nothing reads it after a shutdown
-	go func() { ended <- guard(arg.Path, cgroup) }()
-	select {
-	case err := <-ended:
-		return err
-	case <-shutdown:
-		return awaitEmpty(cgroup)
-	}
+
+	return func(shutdown context.Context) {
+		defer lock.Close()
+		if held {
+			return
+		}
+
+		cgroup := arg.Query().Get("cgroup")
+		ctx, end := context.WithCancel(context.Background())
+		defer end()
+		defer context.AfterFunc(shutdown, func() {
+			awaitEmpty(ctx, cgroup)
+			end()
+		})()
+		guard(ctx, arg.Path, cgroup)
+	}, nil
 }
 
 // awaitEmpty returns when the pod's processes have ended. When the lease ends, the guard
 // kills those that remain.
-func awaitEmpty(cgroup string) error {
-	for len(processes(cgroup)) > 0 {
-		if err := sleepUntil(BootTime() + killAgain); err != nil {
-			return err
-		}
+func awaitEmpty(ctx context.Context, cgroup string) {
+	for len(processes(cgroup)) > 0 && ctx.Err() == nil {
+		wake.After(ctx, killAgain)
 	}
-	return nil
 }
 
 func guardArg(file, cgroup string) string {
@@ -100,38 +108,29 @@ func lockGuard(file string) (lock *os.File, held bool, err error) {
 // fdGuarding is the file to which a guard writes one byte once the pod is guarded.
 const fdGuarding = 3
 
-func reportGuarding() error {
-	ready := os.NewFile(fdGuarding, "guarding")
-	if _, err := ready.Write([]byte{0}); err != nil {
-		return fmt.Errorf("tell the peer that the pod is guarded: %w; peer guard is started by the peer", err)
-	}
-	return ready.Close()
-}
-
 // guard kills all processes in the cgroup after the deadline. It returns when the file is
-// removed.
-func guard(file, cgroup string) error {
-	for {
+// removed, or ctx ends.
+func guard(ctx context.Context, file, cgroup string) {
+	for ctx.Err() == nil {
 		until, err := readDeadline(file)
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil
+			return
 		}
 		// An unreadable file grants no time.
-		if left := until - BootTime(); err == nil && left > 0 {
-			if err := sleepUntil(until); err != nil {
-				return err
+		if err == nil && until > BootTime() {
+			if sleepUntil(ctx, until) != nil {
+				wake.After(ctx, killAgain) // without a timer, the guard polls
 			}
 			continue
 		}
+
 		if found := processes(cgroup); len(found) > 0 {
 			// Without this file the end is shown as an exit with code 137. The peer looks for it as
 			// soon as the container has ended.
 			_ = os.WriteFile(killedFile(file), nil, 0o600)
 			killCgroup(cgroup, found)
 		}
-		if err := sleepUntil(BootTime() + killAgain); err != nil {
-			return err
-		}
+		wake.After(ctx, killAgain)
 	}
 }
 
@@ -163,22 +162,21 @@ func writeDeadline(file string, until time.Duration) error {
 
 // sleepUntil waits on the boot-time clock. The clock of time.Sleep stops while the machine
 // sleeps.
-func sleepUntil(at time.Duration) error {
-	fd, err := unix.TimerfdCreate(unix.CLOCK_BOOTTIME, unix.TFD_CLOEXEC)
+func sleepUntil(ctx context.Context, at time.Duration) error {
+	fd, err := unix.TimerfdCreate(unix.CLOCK_BOOTTIME, unix.TFD_CLOEXEC|unix.TFD_NONBLOCK)
 	if err != nil {
 		return fmt.Errorf("wait for a lease's end: %w", err)
 	}
-	defer unix.Close(fd)
+	timer := os.NewFile(uintptr(fd), "timer")
+	defer timer.Close()
 	when := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(at))}
 	if err := unix.TimerfdSettime(fd, unix.TFD_TIMER_ABSTIME, &when, nil); err != nil {
 		return fmt.Errorf("wait for a lease's end: %w", err)
 	}
-	var expired [8]byte
-	for {
-		if _, err := unix.Read(fd, expired[:]); !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
+
+	defer context.AfterFunc(ctx, func() { timer.Close() })()
+	_, err = timer.Read(make([]byte, 8))
+	return err
 }
 
 // killCgroup kills every process of a cgroup and its children, which were just found.

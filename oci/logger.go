@@ -7,15 +7,13 @@ import (
 	"io"
 	"net/url"
 	"os"
-	"os/signal"
-	"runtime"
-	"runtime/debug"
 	"strconv"
 	"sync"
-	"syscall"
 	"time"
 
-	"starling.dev/starling/netstack/relay"
+	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/internal/keeper"
 	"starling.dev/starling/oci/datadir"
 )
 
@@ -24,7 +22,7 @@ const (
 	fdStdout = 3
 	fdStderr = 4
 	// fdReady receives one byte and is then closed, to report that the container may be
-	// created.
+	// created. containerd before 1.7 waits only for the close.
 	fdReady = 5
 )
 
@@ -32,119 +30,129 @@ const (
 // pipes contain all remaining output.
 const drainTime = 2 * time.Second
 
+// pipeBytes is the output that a container can write without blocking while its keeper is replaced. The kernel
+// allocates only the part that is in use.
+const pipeBytes = 1 << 20
+
+// A stream's buffer begins with smallBuffer bytes, which suffice for a container that logs little.
+const (
+	smallBuffer = 1 << 10
+	largeBuffer = 2 * maxLogLine
+)
+
+// resumeNote marks the place at which a keeper has died. It may have read one buffer of each stream without writing it.
+const resumeNote = "[the log keeper was restarted; up to 32 KiB of each stream may be missing here]\n"
+
 // RunLogger implements `peer logger ARG`, the process that containerd's shim starts for
-// each task to store its output. ARG comes from loggerArgs. RunLogger returns when the
-// output has ended, and writes nothing to its own output.
+// each task to store its output. ARG comes from loggerArgs. All containers of a peer share
+// the process that does the work, so RunLogger usually replaces the calling process with a
+// shell that waits for the end of the output. It writes nothing to its own output.
 func RunLogger(args []string) error {
 	if len(args) != 1 {
 		return errors.New("peer logger is started by containerd, with one argument")
 	}
-	dir, run, limits, err := parseLoggerArg(args[0])
-	if err != nil {
-		return err
-	}
-	// The process lives as long as the container, so keep it small.
-	runtime.GOMAXPROCS(1)
-	debug.SetGCPercent(25)
-	streams, err := openStreams()
-	if err != nil {
-		return err
-	}
-	endOnSignal(streams)
-	writer, err := newLogWriter(dir, run, limits, time.Now)
-	if err != nil {
-		return err
-	}
-	arg, _ := url.Parse(args[0])
-	if network := arg.Query().Get("relay"); network != "" {
-		go relay.Serve(context.Background(), network, arg.Query().Get("resolv")) // `peer why` names the ports that lack it
-	}
-	if arg.Query().Get("env") != "" {
-		if err := datadir.CompleteBundle(arg.Query().Get("env")); err != nil {
+	if keeper.Begins(args[0]) {
+		arg, err := parseLoggerArg(args[0])
+		if err == nil && arg.envFile != "" {
+			err = datadir.CompleteBundle(arg.envFile)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if err := reportReady(); err != nil {
-		return err
-	}
-	copyStreams(streams, writer)
-	return nil
+
+	relays := &relays{}
+	return keeper.Run(keeper.Config{
+		Command: "logger", Scope: os.Getenv("CONTAINER_NAMESPACE"), Files: []int{fdStdout, fdStderr}, Ready: fdReady,
+		Start: func(job keeper.Job) (func(context.Context), error) { return startLogging(job, relays) },
+	}, args[0])
 }
 
-// copyStreams writes both streams until they end, and then the closing line of the run.
-func copyStreams(streams map[byte]*os.File, writer *logWriter) {
+// startLogging opens the log of a container's run, and starts the relay of its pod.
+func startLogging(job keeper.Job, relays *relays) (run func(context.Context), err error) {
+	arg, err := parseLoggerArg(job.Arg)
+	if err != nil {
+		return nil, err
+	}
+
+	writer := newLogWriter(arg.dir, arg.run, arg.limits, time.Now)
+	if job.Resumed {
+		writer.write(codeStderr, []byte(resumeNote), false)
+	}
+	release := relays.use(arg.network, arg.resolv)
+
+	return func(asked context.Context) {
+		defer release()
+		copyStreams(asked, map[byte]*os.File{codeStdout: job.Files[0], codeStderr: job.Files[1]}, writer)
+	}, nil
+}
+
+// copyStreams writes both streams until they end, and then the closing line of the run. When the shim asks the logger to
+// end, it has closed its side. Reading then continues for drainTime, in case another process holds a pipe open.
+func copyStreams(asked context.Context, streams map[byte]*os.File, writer *logWriter) {
 	var group sync.WaitGroup
 	for code, stream := range streams {
-		group.Go(func() { copyStream(stream, code, writer) })
+		enlargePipe(stream)
+		stop := context.AfterFunc(asked, func() { _ = stream.SetReadDeadline(time.Now().Add(drainTime)) })
+		group.Go(func() {
+			defer stop()
+			copyStream(stream, code, writer)
+		})
 	}
 	group.Wait()
 	writer.end()
 }
 
+// enlargePipe gives a pipe room for pipeBytes. If the kernel refuses, the container only blocks sooner.
+func enlargePipe(pipe *os.File) {
+	if raw, err := pipe.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, pipeBytes) })
+	}
+}
+
 // copyStream writes one stream until it ends.
 func copyStream(from io.Reader, code byte, to *logWriter) {
-	buffer := make([]byte, 2*maxLogLine)
+	buffer := make([]byte, smallBuffer)
 	held := 0
 	for {
 		n, err := from.Read(buffer[held:])
 		rest := to.write(code, buffer[:held+n], err != nil)
-		held = copy(buffer, rest)
 		if err != nil {
 			return
 		}
+
+		if held+n == smallBuffer && len(buffer) == smallBuffer {
+			buffer = make([]byte, largeBuffer)
+		}
+		held = copy(buffer, rest)
 	}
 }
 
-// parseLoggerArg parses the argument made by loggerArgs.
-func parseLoggerArg(arg string) (dir string, run uint64, limits LogLimits, err error) {
-	target, err := url.Parse(arg)
+// loggerArg is the argument that loggerArgs makes.
+type loggerArg struct {
+	dir     string
+	run     uint64
+	limits  LogLimits
+	envFile string // "" if the container has no further variables
+	network string // the path of the pod's network namespace, or ""
+	resolv  string // the pod's resolv.conf
+}
+
+func parseLoggerArg(text string) (loggerArg, error) {
+	target, err := url.Parse(text)
 	if err != nil {
-		return "", 0, limits, fmt.Errorf("read the logger's argument: %w", err)
+		return loggerArg{}, fmt.Errorf("read the logger's argument: %w", err)
 	}
 	query := target.Query()
-	run, err = strconv.ParseUint(query.Get("run"), 10, 64)
+	arg := loggerArg{dir: target.Path, envFile: query.Get("env"), network: query.Get("relay"), resolv: query.Get("resolv")}
+	arg.run, err = strconv.ParseUint(query.Get("run"), 10, 64)
 	if err != nil {
-		return "", 0, limits, fmt.Errorf("read the logger's run %q: %w", query.Get("run"), err)
+		return loggerArg{}, fmt.Errorf("read the logger's run %q: %w", query.Get("run"), err)
 	}
+
 	// Missing or malformed limits get the defaults.
-	limits.SegmentBytes, _ = strconv.ParseInt(query.Get("bytes"), 10, 64)
-	limits.Segments, _ = strconv.Atoi(query.Get("segments"))
-	return target.Path, run, limits.withDefaults(), nil
-}
-
-// openStreams makes the pipes non-blocking, so that they support deadlines.
-func openStreams() (map[byte]*os.File, error) {
-	streams := map[byte]*os.File{}
-	for code, fd := range map[byte]int{codeStdout: fdStdout, codeStderr: fdStderr} {
-		if err := syscall.SetNonblock(fd, true); err != nil {
-			return nil, fmt.Errorf("take over the container's output: %w; peer logger is started by containerd", err)
-		}
-		streams[code] = os.NewFile(uintptr(fd), "output")
-	}
-	return streams, nil
-}
-
-// endOnSignal sets a deadline for reading once the shim asks the logger to end. The shim
-// has closed its side by then, and the logger still reads the output left in the pipes.
-func endOnSignal(streams map[byte]*os.File) {
-	asked := make(chan os.Signal, 1)
-	signal.Notify(asked, syscall.SIGTERM)
-	signal.Ignore(syscall.SIGINT, syscall.SIGHUP, syscall.SIGPIPE)
-	go func() {
-		<-asked
-		for _, stream := range streams {
-			// An error means that the stream is closed already.
-			_ = stream.SetReadDeadline(time.Now().Add(drainTime))
-		}
-	}()
-}
-
-// reportReady tells the shim to continue. containerd before 1.7 waits for the pipe to
-// close, later versions also for a byte before that.
-func reportReady() error {
-	ready := os.NewFile(fdReady, "ready")
-	if _, err := ready.Write([]byte{0}); err != nil {
-		return fmt.Errorf("tell containerd that the logger is ready: %w", err)
-	}
-	return ready.Close()
+	arg.limits.SegmentBytes, _ = strconv.ParseInt(query.Get("bytes"), 10, 64)
+	arg.limits.Segments, _ = strconv.Atoi(query.Get("segments"))
+	arg.limits = arg.limits.withDefaults()
+	return arg, nil
 }

@@ -10,10 +10,7 @@ import (
 
 func TestLongLinesAreReadWhole(t *testing.T) {
 	dir, long := t.TempDir(), strings.Repeat("x", 100_000)
-	w, err := newLogWriter(dir, 1, LogLimits{SegmentBytes: 40_000, Segments: 100}.withDefaults(), time.Now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := newLogWriter(dir, 1, LogLimits{SegmentBytes: 40_000, Segments: 100}.withDefaults(), time.Now)
 	defer w.end()
 
 	// The long line spans segments, and the other stream interrupts it.
@@ -39,7 +36,7 @@ func TestLongLinesAreReadWhole(t *testing.T) {
 
 	var tail []string
 	list, _ := segments(dir)
-	_, err = readSegments(t.Context(), dir, list, LogOptions{Tail: 2}, func(l LogLine) error {
+	_, err := readSegments(t.Context(), dir, list, LogOptions{Tail: 2}, func(l LogLine) error {
 		tail = append(tail, l.Text)
 		return nil
 	})

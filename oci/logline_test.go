@@ -29,10 +29,7 @@ func TestLogLineRoundTrip(t *testing.T) {
 func TestOutputIsKeptWhole(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		dir := t.TempDir()
-		w, err := newLogWriter(dir, 1, LogLimits{SegmentBytes: 1 << 20, Segments: 4}, time.Now)
-		if err != nil {
-			rt.Fatal(err)
-		}
+		w := newLogWriter(dir, 1, LogLimits{SegmentBytes: 1 << 20, Segments: 4}, time.Now)
 		var sent []byte
 		var chunks [][]byte
 		for range rapid.IntRange(1, 5).Draw(rt, "chunks") {

@@ -134,10 +134,7 @@ func TestLoggerSurvivesADiskThatDoesNotTake(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, 0) })
-	w, err := newLogWriter(dir, 1, LogLimits{SegmentBytes: 1 << 20, Segments: 4}, time.Now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := newLogWriter(dir, 1, LogLimits{SegmentBytes: 1 << 20, Segments: 4}, time.Now)
 	ballast := filepath.Join(dir, "ballast")
 	w.write(codeStdout, []byte("before\n"), false)
 	// The disk is now full, except for the rest of the segment's own page.
@@ -161,10 +158,7 @@ func TestLoggerSurvivesADiskThatDoesNotTake(t *testing.T) {
 
 func TestAFollowerIsToldOfLinesThatItHasMissed(t *testing.T) {
 	dir := t.TempDir()
-	w, err := newLogWriter(dir, 1, LogLimits{SegmentBytes: 100, Segments: 3}, time.Now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := newLogWriter(dir, 1, LogLimits{SegmentBytes: 100, Segments: 3}, time.Now)
 	defer w.end()
 	write := func(from, to int) {
 		for n := from; n <= to; n++ {
@@ -175,7 +169,7 @@ func TestAFollowerIsToldOfLinesThatItHasMissed(t *testing.T) {
 	write(1, 1)
 	var got []string
 	done := errors.New("done")
-	err = followLog(t.Context(), dir, LogOptions{Follow: true}, func(l LogLine) error {
+	err := followLog(t.Context(), dir, LogOptions{Follow: true}, func(l LogLine) error {
 		got = append(got, l.Text)
 		switch l.Text {
 		case "1":
@@ -196,10 +190,7 @@ func TestAFollowerIsToldOfLinesThatItHasMissed(t *testing.T) {
 
 func TestTailReadsOverSegments(t *testing.T) {
 	dir := t.TempDir()
-	w, err := newLogWriter(dir, 7, LogLimits{SegmentBytes: 100, Segments: 100}, func() time.Time { return time.Unix(1, 0) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := newLogWriter(dir, 7, LogLimits{SegmentBytes: 100, Segments: 100}, func() time.Time { return time.Unix(1, 0) })
 	var want []string
 	for n := range 10 {
 		want = append(want, fmt.Sprint("line ", n))

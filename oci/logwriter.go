@@ -22,23 +22,23 @@ type logWriter struct {
 	file   *os.File // nil if it could not be opened
 	part   segment  // the open segment, with its size
 	lost   int      // lines
-	buffer []byte
 }
 
+// lineBuffers holds the *[]byte in which writers format lines, so that an idle container has none.
+var lineBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // newLogWriter opens the run's next segment at once, so that the run exists in the log
-// before its first line.
-func newLogWriter(dir string, run uint64, limits LogLimits, now func() time.Time) (*logWriter, error) {
+// before its first line. If that fails, each write tries again.
+func newLogWriter(dir string, run uint64, limits LogLimits, now func() time.Time) *logWriter {
 	w := &logWriter{dir: dir, limits: limits, now: now, part: segment{Run: run}}
-	list, err := segments(dir)
-	if err != nil {
-		return nil, err
-	}
+	list, _ := segments(dir)
 	for _, s := range list {
 		if s.Run == run {
 			w.part.Part = s.Part
 		}
 	}
-	return w, w.next()
+	_ = w.next()
+	return w
 }
 
 // next closes the segment, opens another, and removes old segments beyond the limits.
@@ -63,23 +63,25 @@ func (w *logWriter) write(stream byte, output []byte, final bool) (rest []byte) 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	at := w.now()
-	w.buffer = w.buffer[:0]
-	lines := 0
+	pooled := lineBuffers.Get().(*[]byte)
+	defer lineBuffers.Put(pooled)
+	buffer, lines := (*pooled)[:0], 0
 	for {
 		text, left, partial, ok := splitOutput(output)
 		if !ok {
 			break
 		}
-		w.buffer = appendLogLine(w.buffer, at, stream, partial, text)
+		buffer = appendLogLine(buffer, at, stream, partial, text)
 		output = left
 		lines++
 	}
 	if final && len(output) > 0 {
-		w.buffer = appendLogLine(w.buffer, at, stream, false, output)
+		buffer = appendLogLine(buffer, at, stream, false, output)
 		output = nil
 		lines++
 	}
-	w.flush(at, lines)
+	w.flush(buffer, at, lines)
+	*pooled = buffer
 	return output
 }
 
@@ -87,8 +89,7 @@ func (w *logWriter) write(stream byte, output []byte, final bool) (rest []byte) 
 func (w *logWriter) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.buffer = appendLogLine(w.buffer[:0], w.now(), codeEnd, false, nil)
-	w.flush(w.now(), 0)
+	w.flush(appendLogLine(nil, w.now(), codeEnd, false, nil), w.now(), 0)
 	if w.file != nil {
 		w.file.Close()
 	}
@@ -96,28 +97,28 @@ func (w *logWriter) end() {
 
 // flush appends the buffer to the segment with a single write, so that readers see whole
 // lines.
-func (w *logWriter) flush(at time.Time, lines int) {
-	if len(w.buffer) == 0 {
+func (w *logWriter) flush(buffer []byte, at time.Time, lines int) {
+	if len(buffer) == 0 {
 		return
 	}
 	if w.lost > 0 {
 		note := fmt.Sprintf("[%d lines of output were lost: the log could not be written]", w.lost)
-		w.buffer = append(appendLogLine(nil, at, codeStderr, false, []byte(note)), w.buffer...)
+		buffer = append(appendLogLine(nil, at, codeStderr, false, []byte(note)), buffer...)
 	}
-	if err := w.append(); err != nil {
+	if err := w.append(buffer); err != nil {
 		w.lost += lines
 		return
 	}
 	w.lost = 0
 }
 
-func (w *logWriter) append() error {
-	if w.file == nil || (w.part.Size > 0 && w.part.Size+int64(len(w.buffer)) > w.limits.SegmentBytes) {
+func (w *logWriter) append(buffer []byte) error {
+	if w.file == nil || (w.part.Size > 0 && w.part.Size+int64(len(buffer)) > w.limits.SegmentBytes) {
 		if err := w.next(); err != nil && w.file == nil {
 			return err
 		}
 	}
-	n, err := w.file.Write(w.buffer)
+	n, err := w.file.Write(buffer)
 	if err == nil {
 		w.part.Size += int64(n)
 		return nil

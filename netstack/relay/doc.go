@@ -5,5 +5,5 @@
 // and none for IPv6, it hands the connection to the relay, which copies the data. All other connections stay in the
 // kernel, a closed port stays closed, and a listener on 127.0.0.1 stays private.
 //
-// The peer calls [Steer] for each pod. [Serve] runs in the loggers of its containers, which outlive the peer.
+// The peer calls [Steer] for each pod. [Serve] runs in the keeper of its containers' logs, which outlives the peer.
 package relay

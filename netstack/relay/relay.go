@@ -36,16 +36,16 @@ const (
 	pause          = 50 * time.Millisecond
 )
 
-// Serve relays connections in the network namespace at path until the context ends. Only one process serves a
-// namespace. The others wait for its end. resolv is the pod's resolv.conf.
+// Serve relays connections in the network namespace at path until the context ends, which also ends the connections.
+// Only one call serves a namespace. The others wait for its end. resolv is the pod's resolv.conf.
 func Serve(ctx context.Context, path, resolv string) error {
 	fd, err := linux.OpenNamespace(path)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(fd)
-	if err := unix.Flock(fd, unix.LOCK_EX); err != nil {
-		return fmt.Errorf("wait for the pod's other relay: %w", err)
+	if err := lock(ctx, fd); err != nil || ctx.Err() != nil {
+		return err
 	}
 	server, _, _ := strings.Cut(strings.TrimPrefix(resolv, "nameserver "), "\n")
 	p := pod{fd, net.JoinHostPort(server, "53"), new(sync.Mutex)}
@@ -55,6 +55,21 @@ func Serve(ctx context.Context, path, resolv string) error {
 		group.Go(func() error { return p.serveUDP(ctx, at) })
 	}
 	return group.Wait()
+}
+
+// lock waits for the lock of a namespace until ctx ends. It polls, because a blocking flock can't be interrupted.
+func lock(ctx context.Context, namespace int) error {
+	for {
+		err := unix.Flock(namespace, unix.LOCK_EX|unix.LOCK_NB)
+		switch {
+		case err == nil:
+			return nil
+		case !errors.Is(err, unix.EWOULDBLOCK):
+			return fmt.Errorf("wait for the pod's other relay: %w", err)
+		case !wake.After(ctx, pause):
+			return nil
+		}
+	}
 }
 
 // pod is an open network namespace and its name server.
@@ -101,8 +116,8 @@ func renew(fd int) error {
 }
 
 // reach connects to the target of an address: the pod's own program, its name server, or the service behind an alias.
-func (p pod) reach(network string, asked netip.AddrPort) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), dialTime)
+func (p pod) reach(ctx context.Context, network string, asked netip.AddrPort) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()
 	if netip.AddrPortFrom(asked.Addr().Unmap(), asked.Port()) == dockerNames {
 		return p.dial(ctx, network, p.server)
@@ -136,20 +151,25 @@ func (p pod) serveTCP(ctx context.Context, at netip.AddrPort) error {
 		case err != nil: // the process may be out of file descriptors
 			wake.After(ctx, pause)
 		default:
-			group.Go(func() error { p.connect(client); return nil })
+			group.Go(func() error { p.connect(ctx, client); return nil })
 		}
 	}
 }
 
-func (p pod) connect(client *net.TCPConn) {
+func (p pod) connect(ctx context.Context, client *net.TCPConn) {
 	defer client.Close()
-	reached, err := p.reach("tcp", client.LocalAddr().(*net.TCPAddr).AddrPort())
+	reached, err := p.reach(ctx, "tcp", client.LocalAddr().(*net.TCPAddr).AddrPort())
 	if err != nil {
 		_ = client.SetLinger(0)
 		return
 	}
 	program := reached.(*net.TCPConn)
 	defer program.Close()
+	defer context.AfterFunc(ctx, func() {
+		client.Close()
+		program.Close()
+	})()
+
 	var group errgroup.Group
 	group.Go(func() error { return carry(program, client) })
 	if errors.Join(carry(client, program), group.Wait()) != nil {

@@ -40,6 +40,8 @@ func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
 		return nil
 	}
 	context.AfterFunc(ctx, func() { l.Close() })
+	awaitDatagram(l.(*net.UDPConn)) // most pods never get one, and need no buffer
+
 	flows, data, control := map[ends]*flow{}, make([]byte, 1<<16), make([]byte, 64)
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -57,7 +59,7 @@ func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
 		if f := flows[e]; f != nil && f.send(e, data[:n]) {
 			continue
 		}
-		program, err := p.reach("udp", e.asked)
+		program, err := p.reach(ctx, "udp", e.asked)
 		if err != nil {
 			continue
 		}
@@ -70,6 +72,16 @@ func (p pod) serveUDP(ctx context.Context, at netip.AddrPort) error {
 		flows[e] = &flow{Conn: program}
 		flows[e].send(e, data[:n])
 		group.Go(func() { p.answer(e, program) })
+	}
+}
+
+// awaitDatagram returns when a datagram waits in a socket, or the socket is closed.
+func awaitDatagram(conn *net.UDPConn) {
+	if raw, err := conn.SyscallConn(); err == nil {
+		_ = raw.Read(func(fd uintptr) bool {
+			_, _, err := unix.Recvfrom(int(fd), nil, unix.MSG_PEEK)
+			return !errors.Is(err, unix.EAGAIN)
+		})
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/term"
 )
@@ -45,6 +46,8 @@ func main() {
 	case "count":
 		count(args)
 		wait()
+	case "tick":
+		tick(args)
 	case "echo":
 		io.Copy(os.Stdout, os.Stdin)
 	case "fork":
@@ -141,5 +144,17 @@ func terminal() {
 			fmt.Printf("size %dx%d\n", width, height)
 			return
 		}
+	}
+}
+
+// tick writes the given number of numbered lines, 10,000 a second.
+func tick(args []string) {
+	lines, _ := strconv.Atoi(args[0])
+	ticks := time.Tick(10 * time.Millisecond)
+	for n := range lines {
+		if n%100 == 0 {
+			<-ticks
+		}
+		fmt.Printf("%08d\n", n)
 	}
 }

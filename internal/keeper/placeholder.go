@@ -1,0 +1,82 @@
+package keeper
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+const shell = "/bin/sh"
+
+// script is the placeholder. $0 is the command, $1 its argument, and READY the number of [Config.Ready]. Standard input
+// and output are the connection to the keeper. Descriptor 2 is the program's file.
+//
+// A line to the keeper asks the job to end. The keeper sends [ended] at the job's end. If the connection ends without
+// that, the keeper has died.
+const script = `await() { read -r _ || ` + resumedEnv + `=1 exec /proc/self/fd/2 "$0" "$1"; exit 0; }; ` +
+	`trap 'echo; await "$1"' TERM; echo >&READY; exec READY>/dev/null; await "$1"`
+
+// ended has two lines, because SIGTERM may make the placeholder read again after it has read one.
+const ended = "\n\n"
+
+func canHoldPlace() bool { return unix.Access(shell, unix.X_OK) == nil }
+
+// holdPlace replaces the process with the placeholder of a job that the keeper has started.
+func holdPlace(cfg Config, arg string, keeper *net.UnixConn) error {
+	failed := execPlaceholder(cfg, arg, keeper)
+
+	// The job runs nevertheless, so wait for it here.
+	if err := reportReady(cfg.Ready); err != nil {
+		return errors.Join(failed, err)
+	}
+	_, err := io.Copy(io.Discard, keeper)
+	return err
+}
+
+// execPlaceholder returns only if it fails.
+func execPlaceholder(cfg Config, arg string, keeper *net.UnixConn) error {
+	conn, err := keeper.File()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	self, err := os.Open(program)
+	if err != nil {
+		return err
+	}
+	defer self.Close()
+
+	// The Go runtime may use any other low descriptor until the exec.
+	for fd, file := range []*os.File{conn, conn, self} {
+		if err := unix.Dup3(int(file.Fd()), fd, 0); err != nil {
+			return err
+		}
+	}
+	if err := unix.SetNonblock(0, false); err != nil {
+		return err
+	}
+	for _, fd := range slices.Concat(cfg.Files, []int{cfg.Ready}) {
+		if err := inherit(fd, true); err != nil {
+			return err
+		}
+	}
+
+	text := strings.ReplaceAll(script, "READY", fmt.Sprint(cfg.Ready))
+	return unix.Exec(shell, []string{"sh", "-c", text, cfg.Command, arg}, os.Environ())
+}
+
+// inherit sets whether a descriptor stays open in a program that this process executes.
+func inherit(fd int, stays bool) error {
+	flags := unix.FD_CLOEXEC
+	if stays {
+		flags = 0
+	}
+	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETFD, flags)
+	return err
+}
