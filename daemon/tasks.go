@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 
+	"starling.dev/starling/internal/heap"
 	"starling.dev/starling/internal/machine/images"
 	"starling.dev/starling/internal/machine/mask"
 	"starling.dev/starling/internal/machine/pressure"
@@ -24,8 +25,14 @@ func (d *Daemon) coreTasks() []Task {
 		named("secrets", d.vault.Run),
 		&scrubber{d.cfg.Logger.With("part", "store"), current},
 		named("withdrawal", withdrawal.Run),
-		named("unused memory", trimMemory),
+		named("unused memory", manageMemory),
 	}
+}
+
+func manageMemory(ctx context.Context) error {
+	heap.Pace()
+	heap.Trim(ctx)
+	return nil
 }
 
 // podTasks returns the tasks for containers, and for their images and volumes.

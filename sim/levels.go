@@ -14,18 +14,18 @@ import (
 // also those of the next level. The older one keeps and forwards changes that it does not
 // understand.
 
-var nextLevel = replica.Level() + 1
+func nextLevel() uint32 { return replica.Level() + 1 }
 
 // upgrade restarts a machine's peer with the newer program.
 func (w *World) upgrade() {
 	m := random.Pick(w.random.damage, w.members())
-	if m.level == nextLevel || m.core == nil {
+	if m.level == nextLevel() || m.core == nil {
 		return
 	}
 	w.say("%s: the newer program takes over", m.name)
 	w.sometimes("a machine is upgraded")
 	m.kill()
-	m.level = nextLevel
+	m.level = nextLevel()
 	w.after(w.random.damage.About(time.Second), m.restartIfDown)
 }
 
@@ -33,7 +33,7 @@ func (w *World) upgrade() {
 func (w *World) writeOfTheFuture() {
 	r := w.random.damage
 	m := random.Pick(r, w.members())
-	if m.core == nil || m.level != nextLevel {
+	if m.core == nil || m.level != nextLevel() {
 		return
 	}
 	o, ok := w.somePod(m, r)
@@ -41,7 +41,7 @@ func (w *World) writeOfTheFuture() {
 		return
 	}
 	ch := w.mallorysChange(m, o, r, crdt.Op{Kind: crdt.OpSet, Path: "spec.labels.future", Value: api.Int(r.Int64N(9))})
-	ch.Level = nextLevel
+	ch.Level = nextLevel()
 	birth := crdt.Birth{PublicKey: publicOf(m.key), Nonce: r.Uint64()}
 	b := crdt.SignBatch(crdt.Batch{Actor: birth.ActorID(), First: 1, Birth: &birth, Changes: [][]byte{ch.Encode()}}, m.signer())
 	w.sometimes("a change of the next level")
@@ -56,11 +56,11 @@ func (w *World) upgradeAll() {
 	if !w.future {
 		return
 	}
-	w.level = nextLevel
+	w.level = nextLevel()
 	for _, m := range w.members() {
-		if m.level != nextLevel {
+		if m.level != nextLevel() {
 			m.kill()
-			m.level = nextLevel
+			m.level = nextLevel()
 		}
 	}
 }

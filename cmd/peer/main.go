@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"starling.dev/starling/internal/cli"
+	_ "starling.dev/starling/internal/heap/early"
 )
 
 // The build sets these (-ldflags "-X main.version=…"). releaseKey is the public key that signs releases.

@@ -50,7 +50,7 @@ func (s state) await() { runtime.AddCleanup(new([16]byte), state.look, s) }
 func (s state) look() {
 	found := read()
 	now := state{at: time.Now(), allocs: found[0].Value.Uint64()}
-	rate := float64(now.allocs-s.allocs) / max(now.at.Sub(s.at).Seconds(), 1e-3)
+	rate := float64(now.allocs-s.allocs) / max(now.at.Sub(s.at).Seconds(), 0.1) // two collections in a row are no load
 	now.percent = percent(found[1].Value.Uint64(), uint64(rate))
 	if now.percent != s.percent { // setting it stops all goroutines
 		debug.SetGCPercent(now.percent)

@@ -1,7 +1,7 @@
 // Package keeper lets many long jobs that outlive the peer share one process, because each Go process costs megabytes.
 //
 // A job begins as a process of its own, such as the logger that containerd starts for a container. That process hands
-// the job to a keeper, and starts the keeper if none runs (handover.go). It then replaces itself with a placeholder: a
+// the job to a keeper, and starts the keeper if none runs (delegate.go). It then replaces itself with a placeholder: a
 // shell that costs about 0.1 MB (placeholder.go). The placeholder
 //
 //   - holds the job's files open, so a container can write to its pipes while there is no keeper;

@@ -60,7 +60,7 @@ func Run(cfg Config, arg string) error {
 
 	job := Job{Arg: arg, Resumed: !Begins(arg)}
 	if canHoldPlace() {
-		keeper, err := handOver(cfg, job)
+		keeper, err := delegate(cfg, job)
 		if err == nil {
 			return holdPlace(cfg, arg, keeper)
 		}

@@ -10,12 +10,12 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime/debug"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/heap"
 	"starling.dev/starling/internal/wake"
 )
 
@@ -44,6 +44,7 @@ func serve(start StartFunc) error {
 	defer cancel()
 	arrived, left := make(chan *net.UnixConn), make(chan struct{})
 	go accept(listener, arrived)
+	go heap.Trim(context.Background())
 
 	for jobs := 0; ; {
 		select {
@@ -66,7 +67,6 @@ func serve(start StartFunc) error {
 func prepareProcess() {
 	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0) // or ps shows "exe"
 	_ = unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: maxOpen, Max: maxOpen})
-	debug.SetGCPercent(50)
 }
 
 func accept(listener net.Listener, arrived chan<- *net.UnixConn) {

@@ -30,8 +30,8 @@ const (
 	attempts = 3
 )
 
-// handOver returns the connection to the keeper that has started a job.
-func handOver(cfg Config, job Job) (keeper *net.UnixConn, err error) {
+// delegate returns the connection to the keeper that has started a job.
+func delegate(cfg Config, job Job) (keeper *net.UnixConn, err error) {
 	for range attempts {
 		keeper, err = connect(cfg)
 		if err != nil {
@@ -105,7 +105,7 @@ func connect(cfg Config) (*net.UnixConn, error) {
 	listener.SetUnlinkOnClose(false)
 	defer listener.Close()
 
-	// The connection comes first, so that the keeper never waits for its first job in vain.
+	// The connection comes first, so that a keeper always has a first job with which it can end.
 	conn, err := net.DialUnix("unix", nil, address)
 	if err != nil {
 		return nil, err

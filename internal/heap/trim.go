@@ -1,37 +1,38 @@
-package daemon
+package heap
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
 
-	"starling.dev/starling/internal/heap"
 	"starling.dev/starling/internal/wake"
 )
 
 const (
-	// trimEvery is how often a peer checks for unused memory.
-	trimEvery = time.Minute
-	// trimWorth is how much unused memory is worth a collection, in bytes. A peer that allocates trimBusy bytes
-	// within trimEvery is busy, and will soon use the memory again.
-	trimWorth = 16 << 20
-	trimBusy  = 128 << 20
+	// trimEvery is how often a process checks for unused memory.
+	trimEvery = 5 * time.Second
+	// trimWorth is how much unused memory is worth a collection, in bytes. A large heap takes longer to collect, so
+	// it must also be the part trimPart of the live memory.
+	trimWorth = 4 << 20
+	trimPart  = 4
+	// A process that allocates trimBusy bytes within trimEvery is busy, and will soon use the memory again.
+	trimBusy = 8 << 20
 )
 
-// trimMemory returns memory to the machine after a burst of writes. The Go runtime by itself keeps as much again
+// Trim returns memory to the machine after each burst of work, until ctx ends. The Go runtime by itself keeps as much again
 // as is in use.
-func trimMemory(ctx context.Context) error {
-	heap.Pace()
+func Trim(ctx context.Context) {
 	for before := readUse(); wake.After(ctx, trimEvery); {
 		now := readUse()
 		if now.wastes(before) {
+			runtime.GC() // a sync.Pool keeps its buffers through one collection
 			debug.FreeOSMemory()
 			now = readUse()
 		}
 		before = now
 	}
-	return nil
 }
 
 // use holds the Go runtime's memory figures, in bytes.
@@ -45,7 +46,7 @@ type use struct {
 // wastes reports whether a collection would return much memory that isn't needed soon.
 func (u use) wastes(before use) bool {
 	garbage := u.used - min(u.live, u.used)
-	return u.allocated-before.allocated < trimBusy && u.free+garbage >= trimWorth
+	return u.allocated-before.allocated < trimBusy && u.free+garbage >= max(trimWorth, u.live/trimPart)
 }
 
 func readUse() use {
