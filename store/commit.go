@@ -19,6 +19,9 @@ func (s *Store) Commit(c crdt.Commit) error {
 			return err
 		}
 	}
+	if err := s.compactors.startIfDue(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.usable(); err != nil {
@@ -47,6 +50,7 @@ func (s *Store) Commit(c crdt.Commit) error {
 	if err := s.persist(p); err != nil {
 		return s.fail(err)
 	}
+	s.compactors.look()
 	return nil
 }
 

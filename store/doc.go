@@ -76,6 +76,7 @@
 //     differences are within the noise.
 //   - Tables are not compressed, and there is no block cache. Snappy saves a third of the disk, and
 //     costs up to twice the CPU time when a start reads the whole log.
+//   - The compactors run only while they have work (compactors.go).
 //   - Iterators don't prefetch, which would start a goroutine for each value. That halves the CPU
 //     time to read the log.
 //   - After the database was read in full it is reopened, because mapped tables count as memory of

@@ -36,7 +36,8 @@ type Store struct {
 	gate sync.RWMutex
 	// still means that the database was opened without compaction, because the disk has no
 	// room for it. Written under gate and mu.
-	still atomic.Bool
+	still      atomic.Bool
+	compactors compactors
 
 	// saving is held while a checkpoint is written or dropped. It is locked before gate.
 	saving sync.Mutex
@@ -74,6 +75,7 @@ func Open(cfg Config) (_ *Store, err error) {
 		return nil, err
 	}
 	s := &Store{log: cfg.Logger, lock: lock, space: newSpace(cfg)}
+	s.compactors.store = s
 	if err := s.open(cfg); err != nil {
 		if isFull(err) {
 			err = fmt.Errorf("%w: %w", ErrDiskFull, err)
@@ -93,7 +95,7 @@ func (s *Store) open(cfg Config) error {
 	if err := s.lock.sign(); err != nil {
 		return err
 	}
-	if err := s.openDB(); err != nil {
+	if err := s.openDB(compactNow); err != nil {
 		return err
 	}
 	if err := s.rollBack(); err != nil {
@@ -102,9 +104,8 @@ func (s *Store) open(cfg Config) error {
 	return s.openMarks(filepath.Join(cfg.Dir, highWaterName))
 }
 
-// openDB opens the database. It disables compaction if the disk has no room for it, because
-// Badger would start it at once.
-func (s *Store) openDB() error {
+// openDB opens the database. It disables compaction if the disk has no room for it.
+func (s *Store) openDB(when compaction) error {
 	dir := filepath.Join(s.space.dir, "db")
 	tables, err := tableBytes(dir)
 	if err != nil {
@@ -118,12 +119,13 @@ func (s *Store) openDB() error {
 	if err := dropUnbegun(dir); err != nil {
 		return err
 	}
-	if !s.still.Load() {
+	s.compactors.running = when == compactInBackground && !s.still.Load()
+	if when == compactNow && !s.still.Load() {
 		if err := compactIfDue(dir, s.log); err != nil {
 			return fmt.Errorf("open database %s: %w", dir, err)
 		}
 	}
-	db, err := badger.Open(badgerOptions(dir, s.log, !s.still.Load()))
+	db, err := badger.Open(badgerOptions(dir, s.log, s.compactors.running))
 	if err != nil {
 		return fmt.Errorf("open database %s: %w", dir, err)
 	}
@@ -136,16 +138,16 @@ func (s *Store) openDB() error {
 	return err
 }
 
-// reopenDB closes the database and opens it again, with compaction if the disk has room for
-// it now. The caller holds gate and mu, or is the only user of the store.
-func (s *Store) reopenDB() error {
+// reopenDB closes the database and opens it again, like openDB. The caller holds gate and mu, or is the
+// only user of the store.
+func (s *Store) reopenDB(when compaction) error {
 	if err := errors.Join(s.wal.close(), s.db.Close()); err != nil {
 		return fmt.Errorf("close database to open it again: %w", err)
 	}
-	return s.openDB()
+	return s.openDB(when)
 }
 
-// stir reopens a still database with compaction once the disk has room.
+// stir reopens a still database once the disk has room.
 func (s *Store) stir() error {
 	s.gate.Lock()
 	defer s.gate.Unlock()
@@ -158,7 +160,7 @@ func (s *Store) stir() error {
 	if err != nil || free < normalRoom+s.tables() {
 		return err
 	}
-	if err := s.reopenDB(); err != nil {
+	if err := s.reopenDB(compactNow); err != nil {
 		return s.fail(err)
 	}
 	return nil
@@ -219,7 +221,7 @@ func (s *Store) trim() error {
 	if free, err := s.space.free(); err != nil || free < normalRoom {
 		return err
 	}
-	return s.reopenDB()
+	return s.reopenDB(compactNow)
 }
 
 // Close waits for running reads and closes the store. It may be called more than once.
@@ -245,6 +247,7 @@ func (s *Store) Close() error {
 		}
 	}
 	s.closed = true
+	s.compactors.close()
 	var errs []error
 	if s.db != nil {
 		errs = append(errs, s.wal.close(), s.db.Close())
