@@ -27,26 +27,42 @@ func (hostAddresses) Own() ([]netip.Addr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the machine's interfaces: %w", err)
 	}
-	var own, tunnels []netip.Addr
+	all, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, fmt.Errorf("list the machine's addresses: %w", err)
+	}
+
+	// Each call of Addrs reads all addresses of the machine, and each pod has an interface. So only the exceptions are asked.
+	own := plainAddrs(all)
+	var tunnels []netip.Addr
 	for _, link := range links {
-		list, err := link.Addrs()
-		if err != nil {
-			continue // the interface has just disappeared
+		if link.Flags&(net.FlagPointToPoint|net.FlagLoopback) == 0 {
+			continue
 		}
-		into := &own
-		if link.Flags&net.FlagPointToPoint != 0 {
-			into = &tunnels
-		}
-		for _, a := range list {
-			p, err := netip.ParsePrefix(a.String())
-			if err == nil && (link.Flags&net.FlagLoopback == 0 || p.Addr().IsLoopback()) {
-				*into = append(*into, p.Addr().Unmap())
+		list, _ := link.Addrs() // the interface may have just disappeared
+		for _, a := range plainAddrs(list) {
+			at := slices.Index(own, a)
+			if at < 0 || a.IsLoopback() {
+				continue
+			}
+			own = slices.Delete(own, at, at+1)
+			if link.Flags&net.FlagLoopback == 0 {
+				tunnels = append(tunnels, a)
 			}
 		}
 	}
 	slices.SortFunc(own, netip.Addr.Compare)
 	slices.SortFunc(tunnels, netip.Addr.Compare)
 	return append(own, tunnels...), nil
+}
+
+func plainAddrs(list []net.Addr) (addrs []netip.Addr) {
+	for _, a := range list {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			addrs = append(addrs, p.Addr().Unmap())
+		}
+	}
+	return addrs
 }
 
 // Towards finds the route by connecting a UDP socket, which sends nothing.

@@ -162,8 +162,8 @@ func (t *Transport) connect(ctx context.Context, id crdt.MachineID, proto string
 		return nil, fmt.Errorf("connect to %s: this machine has withdrawn from the cluster", id)
 	}
 	addrs := t.cfg.Lookup(id)
-	if last, ok := t.lastAddr(id); ok && !slices.Contains(addrs, last) {
-		addrs = append(slices.Clone(addrs), last)
+	if last, ok := t.last.Load(id); ok && !slices.Contains(addrs, last.(string)) {
+		addrs = append(slices.Clone(addrs), last.(string))
 	}
 	if len(addrs) == 0 {
 		return nil, fmt.Errorf("connect to %s: %w", id, ErrUnknownMachine)
@@ -199,20 +199,6 @@ func (t *Transport) connect(ctx context.Context, id crdt.MachineID, proto string
 	return nil, all
 }
 
-// lastAddr returns the last address at which this machine reached another one.
-func (t *Transport) lastAddr(id crdt.MachineID) (string, bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	addr, ok := t.last[id]
-	return addr, ok
-}
-
-func (t *Transport) noteAddr(id crdt.MachineID, addr string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.last[id] = addr
-}
-
 func (t *Transport) connectAt(ctx context.Context, id crdt.MachineID, addr, proto string) (*tls.Conn, error) {
 	dialer := net.Dialer{Timeout: connectTimeout}
 	raw, err := dialer.DialContext(ctx, "tcp", addr)
@@ -235,6 +221,6 @@ func (t *Transport) connectAt(ctx context.Context, id crdt.MachineID, addr, prot
 		secure.Close()
 		return nil, err
 	}
-	t.noteAddr(id, addr)
+	t.last.Store(id, addr)
 	return secure, nil
 }

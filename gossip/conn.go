@@ -38,6 +38,7 @@ type conn struct {
 	pongs    func(nonce uint64)
 	dark     func() bool    // for tests: reports whether to drop frames to the peer
 	sent     *atomic.Uint64 // counts the bytes of frames
+	heard    *atomic.Uint64 // counts the frames that were read
 
 	surplus bool            // another connection is kept; this one is only read, until the peer closes it
 	after   <-chan struct{} // closed when the replaced connection has ended; nil if none was replaced
@@ -110,6 +111,7 @@ func (c *conn) read() error {
 		if err != nil {
 			return readError(err, c.timing.DeadAfter)
 		}
+		c.heard.Add(1)
 		switch f.kind {
 		case frameData:
 			c.touch()

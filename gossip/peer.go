@@ -3,10 +3,12 @@ package gossip
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -21,6 +23,7 @@ type peer struct {
 	// kick and rush have capacity 1. kick makes the keeper check the peer again. rush does
 	// the same and ends the backoff before the next dial.
 	kick, rush chan struct{}
+	heard      atomic.Uint64 // counts its frames, over all connections
 
 	// Guarded by Transport.mu.
 	wanted bool // keep a connection open
@@ -46,9 +49,9 @@ func (t *Transport) addPeerLocked(id crdt.MachineID) *peer {
 func (t *Transport) keep(ctx context.Context, p *peer) {
 	wait := t.cfg.Timing.RedialMin
 	for ctx.Err() == nil {
-		if !t.lacksConn(p) {
+		if lacksConn, patience := t.needs(p); !lacksConn {
 			wait = t.cfg.Timing.RedialMin
-			if !p.await(ctx, t.cfg.Timing.Idle) && t.settle(p) {
+			if !p.await(ctx, patience) && t.settle(p) {
 				return
 			}
 			continue
@@ -69,11 +72,15 @@ func (t *Transport) keep(ctx context.Context, p *peer) {
 	}
 }
 
-// lacksConn reports whether the peer needs a connection and has none.
-func (t *Transport) lacksConn(p *peer) bool {
+// needs reports whether the peer needs a connection and has none, and how long to wait before it is settled.
+func (t *Transport) needs(p *peer) (lacksConn bool, patience time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return p.conn == nil && (p.wanted || p.asked)
+	patience = t.cfg.Timing.Idle
+	if p.lingers(t.self) {
+		patience = cmp.Or(t.cfg.Timing.Linger, patience)
+	}
+	return p.conn == nil && (p.wanted || p.asked), patience
 }
 
 // giveUp drops the waiting frames. They would be stale when the peer returns, and
@@ -110,7 +117,12 @@ func (p *peer) backOff(ctx context.Context, d time.Duration) (rushed bool) {
 	return true
 }
 
-// settle removes an unused peer, or closes a connection that has been idle for long. Only
+// lingers reports whether this machine has opened a connection that it does not want. The caller holds Transport.mu.
+func (p *peer) lingers(self crdt.MachineID) bool {
+	return !p.wanted && p.conn != nil && p.conn.dialedBy == self
+}
+
+// settle removes an unused peer, or closes a connection that has been idle or unwanted for long. Only
 // the side that dialed closes it, so the machine that needs the connection ends up as the
 // dialer.
 func (t *Transport) settle(p *peer) (gone bool) {
@@ -121,7 +133,7 @@ func (t *Transport) settle(p *peer) (gone bool) {
 	case p.conn == nil:
 		delete(t.peers, p.id)
 		return true
-	case p.conn.dialedBy == t.self && p.conn.idleFor(time.Now()) >= t.cfg.Timing.Idle:
+	case p.lingers(t.self) && (t.cfg.Timing.Linger > 0 || p.conn.idleFor(time.Now()) >= t.cfg.Timing.Idle):
 		p.conn.retire()
 	}
 	return false
@@ -190,7 +202,7 @@ func (t *Transport) awaitWelcome(c *conn) error {
 func (t *Transport) newConn(secure secureConn, id, dialedBy crdt.MachineID) *conn {
 	c := &conn{
 		tls: secure, peer: id, dialedBy: dialedBy, timing: t.cfg.Timing,
-		handler: t.cfg.Handler, pongs: t.pings.answer, sent: &t.sent,
+		handler: t.cfg.Handler, pongs: t.pings.answer, sent: &t.sent, heard: new(atomic.Uint64),
 		retired: make(chan struct{}), done: make(chan struct{}),
 	}
 	if t.cfg.Filter != nil {
@@ -216,6 +228,7 @@ func (t *Transport) register(c *conn) bool {
 	if p == nil {
 		p = t.addPeerLocked(c.peer)
 	}
+	c.heard = &p.heard
 	old := p.conn
 	if old != nil && !prevails(c, old) {
 		// If the old connection is left over from before a restart of the peer, this write

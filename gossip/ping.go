@@ -82,3 +82,14 @@ func (m *Membership) Probe(_ context.Context, id crdt.MachineID) error {
 	}
 	return nil
 }
+
+// Heard returns the number of frames of any kind that have arrived from a machine. It begins again when the machine has
+// been unneeded for a while.
+func (t *Transport) Heard(id crdt.MachineID) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.peers[id]; p != nil {
+		return p.heard.Load()
+	}
+	return 0
+}

@@ -74,6 +74,9 @@ type StreamTiming struct {
 	RedialMin    time.Duration // first backoff before dialing again
 	RedialMax    time.Duration // longest backoff
 	Idle         time.Duration // an unneeded connection is closed after this long without data
+	// Linger closes an unneeded connection even if it carries data; 0 means never. Replication uses every connection that
+	// exists, so without it a large cluster ends up with a connection between any two machines.
+	Linger time.Duration
 }
 
 // DefaultStreamTiming returns the timing for a LAN, or a WAN with a latency of some 100 ms.
@@ -81,7 +84,7 @@ func DefaultStreamTiming() StreamTiming {
 	return StreamTiming{
 		KeepAlive: 2 * time.Second, DeadAfter: 5 * time.Second, WriteTimeout: 30 * time.Second,
 		Coalesce: 2 * time.Millisecond, Dial: 5 * time.Second,
-		RedialMin: 100 * time.Millisecond, RedialMax: 10 * time.Second, Idle: 2 * time.Minute,
+		RedialMin: 100 * time.Millisecond, RedialMax: 10 * time.Second, Idle: 2 * time.Minute, Linger: 30 * time.Second,
 	}
 }
 
@@ -111,6 +114,7 @@ type Transport struct {
 	ready   chan struct{} // closed once connections are accepted
 	news    *news
 	clones  *clones
+	last    sync.Map // the last working address of each machine, a string by crdt.MachineID
 
 	mu       sync.Mutex
 	listener net.Listener
@@ -119,7 +123,6 @@ type Transport struct {
 	spawn    func(func())                   // starts a goroutine that Run waits for; nil while not running
 	ctx      context.Context                // Run's context, for the goroutines that spawn starts
 	clients  map[crdt.MachineID]*http.Client
-	last     map[crdt.MachineID]string // last working address of each machine
 	reason   string                    // why this machine has withdrawn; empty if it has not
 	reasons  map[crdt.MachineID]string // the same for other machines, as they told it
 }
@@ -148,7 +151,6 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 		peers:   map[crdt.MachineID]*peer{},
 		open:    map[*rawConn]ed25519.PublicKey{},
 		clients: map[crdt.MachineID]*http.Client{},
-		last:    map[crdt.MachineID]string{},
 		reasons: map[crdt.MachineID]string{},
 	}
 	t.refuseGossipWhenWithdrawn(tls.server)
@@ -249,6 +251,14 @@ func (t *Transport) SetPeers(ids []crdt.MachineID) {
 			t.addPeerLocked(id).wanted = true
 		}
 	}
+}
+
+// Wanted reports whether the last call of SetPeers named a machine.
+func (t *Transport) Wanted(id crdt.MachineID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[id]
+	return p != nil && p.wanted
 }
 
 // Send queues a bulk frame for a machine, and connects to it if needed. The caller must not

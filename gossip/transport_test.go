@@ -389,7 +389,7 @@ func TestLeftoverKeepAliveIsNoReasonToDial(t *testing.T) {
 	close(release)
 
 	s2.waitUp(t, keyID(1), false)
-	if s2.lacksConn(p) || len(s2.Connected()) > 0 {
+	if lacksConn, _ := s2.needs(p); lacksConn || len(s2.Connected()) > 0 {
 		t.Error("the machine dials again, although it has nothing to send")
 	}
 }

@@ -19,6 +19,8 @@ type MemberInfo struct {
 	Since                   time.Time
 	Reserved                lifecycle.Reservation
 	Pods                    int
+	// Reached says that it is alive and can be called. In a large cluster that needs no open connection.
+	Reached bool
 }
 
 // Members returns the machines of the cluster, sorted by name.
@@ -28,7 +30,7 @@ func (c *Core) Members() []MemberInfo {
 		r := c.turn.Members.Get(m.ID, c.turn.Now)
 		info := MemberInfo{
 			Machine: m, Alive: c.turn.Members.Alive(m.ID), Connected: r.Connected || m.ID == c.turn.Self.ID, Since: r.Since,
-			Voter: c.voting.Lists(m.ID)}
+			Voter: c.voting.Lists(m.ID), Reached: c.turn.Members.Reached(m.ID)}
 		info.Reserved, info.Pods = c.engine.Usage(m.Name)
 		list = append(list, info)
 	}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 
@@ -12,28 +11,30 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// others holds a client for each connected member, by name.
+// others holds a client for each member that can be called, by name.
 type others map[string]apiv1connect.StarlingClient
-
-func (o others) names() []string { return slices.Sorted(maps.Keys(o)) }
 
 // around returns this machine's name and the members to ask. If the caller is a member itself, there are no
 // others to ask. *v receives this machine's view.
 func (s *Server) around(ctx context.Context, v **apiv1.View) (self string, o others, err error) {
 	o = others{}
+	var members []peer.MemberInfo
 	err = s.read(ctx, func(c *peer.Core) *api.Error {
 		*v, self = view(c), c.Self().Name
-		if s.member {
-			return nil
-		}
-		for _, m := range c.Members() {
-			if m.Name != self && m.Connected {
-				o[m.Name] = s.memberClient(m.ID, m.Name)
-			}
+		if !s.member {
+			members = callable(c)
 		}
 		return nil
 	})
+	for _, m := range members {
+		o[m.Name] = s.memberClient(m.ID, m.Name)
+	}
 	return self, o, err
+}
+
+// callable returns the other members that can be called, sorted by name. In a large cluster, most have no open connection.
+func callable(c *peer.Core) []peer.MemberInfo {
+	return slices.DeleteFunc(c.Members(), func(m peer.MemberInfo) bool { return m.ID == c.Self().ID || !(m.Connected || m.Reached) })
 }
 
 // ask sends a question to all members at once, and returns a function that waits for them. question asks one

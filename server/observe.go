@@ -19,10 +19,15 @@ func newBoard(s *Server) *observe.Board {
 	return observe.New(observe.Config{
 		Checks: slices.Concat([]observe.Check{machine}, s.cfg.Checks),
 		Now:    time.Now,
-		Machines: func(ctx context.Context) (string, []string, error) {
-			var v *apiv1.View
-			self, connected, err := s.around(ctx, &v)
-			return self, connected.names(), err
+		Machines: func(ctx context.Context) (self string, others []string, err error) {
+			err = s.read(ctx, func(c *peer.Core) *api.Error {
+				self = c.Self().Name
+				for _, m := range callable(c) {
+					others = append(others, m.Name)
+				}
+				return nil
+			})
+			return self, others, err
 		},
 		Call: func(ctx context.Context, machine string, req *apiv1.ObserveRequest) (*apiv1.Observations, error) {
 			other, err := s.elsewhere(ctx, machine)
