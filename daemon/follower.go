@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
@@ -36,6 +37,8 @@ func (d *Daemon) followerConfig() follower.Config {
 		},
 		Turned: func() <-chan struct{} { return d.core.Turned() },
 		Probe:  d.mesh.probe, PodIPv4: d.nat64.podIPv4, LeadIPv4: d.nat64.leadIPv4,
+		Heard:       func(id crdt.MachineID) uint64 { return d.mesh.transport.Heard(id) },
+		Linked:      func(id crdt.MachineID) bool { return d.mesh.transport.Wanted(id) },
 		Listening:   d.inventory.setListening,
 		SitesSocket: site.Socket(d.cfg.Socket),
 		TunnelPort: func() uint16 {

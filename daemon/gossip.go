@@ -135,7 +135,6 @@ func (g *mesh) member(m gossip.Member) {
 		return
 	}
 	g.post(peer.Membership{Machine: m.ID, Alive: m.Alive})
-	g.nudge()
 	g.choosePeers()
 }
 
@@ -145,6 +144,7 @@ const viewTurn = 5 * time.Minute
 func (g *mesh) choosePeers() {
 	number := uint64(time.Now().Unix()) / uint64(viewTurn.Seconds())
 	g.transport.SetPeers(gossip.View(g.home.id(), g.membership.Members(), turn.MaxLinks, number))
+	g.nudge()
 }
 
 // rotateView chooses new connections every viewTurn.
@@ -171,16 +171,23 @@ func (g *mesh) imageMembers(ctx context.Context) []imagestore.Member {
 	return list
 }
 
-// probe checks whether a member's peer answers. A packet may be lost or misrouted, so probe then tries the
-// connection with the member.
+// probe checks whether a member's peer answers. It uses their connection, so that the member also learns that this peer is
+// alive, and no keep-alive is needed. The connection may be congested or new, so probe then also sends a packet.
 func (g *mesh) probe(ctx context.Context, id crdt.MachineID) error {
-	if g.membership.Probe(ctx, id) == nil {
+	const headStart = 250 * time.Millisecond
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	sent := make(chan error, 1) // capacity 1: nothing may receive the result
+	defer time.AfterFunc(headStart, func() {
+		sent <- g.membership.Probe(ctx, id)
+		cancel()
+	}).Stop()
+
+	if _, err := g.transport.Ping(ctx, id); err == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
-	defer cancel()
-	_, err := g.transport.Ping(ctx, id)
-	return err
+	return <-sent
 }
 
 // joinAddresses returns where newcomers can reach this machine, as "host:port", best first. It waits until

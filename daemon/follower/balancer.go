@@ -58,7 +58,7 @@ func (f *Follower) weigh() (all, mine []netip.Addr) {
 				mine = append(mine, a)
 			}
 			if !first.IsZero() {
-				watch = append(watch, first)
+				watch[first] = closely
 			}
 			if slices.Contains(own, a) {
 				continue // the tables would close the machine's own ports there
@@ -76,18 +76,29 @@ func (f *Follower) weigh() (all, mine []netip.Addr) {
 	return all, mine
 }
 
-// neighbours returns the machines to which this one sends requests for services. In a large cluster, these are only
-// some of them.
-func (f *Follower) neighbours() (list []crdt.MachineID) {
+// fewNeighbours is the most neighbours that are watched closely. It keeps the number of probes from growing with the cluster.
+const fewNeighbours = 4
+
+// neighbours returns the machines to which this one sends requests for services, and how to watch them. In a large cluster,
+// these are only some of them.
+func (f *Follower) neighbours() map[crdt.MachineID]pace {
+	watch := map[crdt.MachineID]pace{}
 	if len(f.directory.Services()) == 0 {
-		return nil
+		return watch
 	}
-	for _, m := range f.directory.Machines() {
-		if m.Name != f.cfg.Self && len(list) < turn.MaxLinks {
-			list = append(list, f.members[m.Name])
+
+	machines, pace := f.directory.Machines(), closely
+	if len(machines)-1 > fewNeighbours {
+		pace = loosely
+	}
+	all := len(machines)-1 <= turn.MaxLinks || f.cfg.Linked == nil
+	for _, m := range machines {
+		id := f.members[m.Name]
+		if m.Name != f.cfg.Self && len(watch) < turn.MaxLinks && (all || f.cfg.Linked(id)) {
+			watch[id] = pace
 		}
 	}
-	return list
+	return watch
 }
 
 // balance applies the addresses from pools. This machine answers for its addresses last, when everything behind

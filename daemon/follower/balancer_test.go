@@ -17,7 +17,7 @@ import (
 func TestAddressesAreTheMembers(t *testing.T) {
 	f := &Follower{directory: service.NewDirectory()}
 	f.subscribe()
-	f.balancer.watch = newWatcher(func(context.Context, crdt.MachineID) error { return nil }, func() {})
+	f.balancer.watch = newWatcher(func(context.Context, crdt.MachineID) error { return nil }, nil, func() {})
 	f.pools[api.Key{Kind: "Pool", Name: "lan"}] = api.Fields{}
 	var members []peer.MemberInfo
 	for n, name := range []string{"m1", "m2", "m3", "removed"} {

@@ -83,7 +83,7 @@ func New(cfg Config) (*Follower, error) {
 		left: map[netip.Addr]time.Time{}, draining: map[string]time.Time{},
 		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}},
 	}
-	f.balancer.holder, f.balancer.watch = cfg.Holder, newWatcher(cfg.Probe, f.Nudge)
+	f.balancer.holder, f.balancer.watch = cfg.Holder, newWatcher(cfg.Probe, cfg.Heard, f.Nudge)
 	f.subscribe()
 	return f, nil
 }
@@ -324,6 +324,10 @@ type Config struct {
 	Turned func() <-chan struct{}
 	// Probe checks whether a member's peer answers. It fails if there is no answer in time.
 	Probe func(context.Context, crdt.MachineID) error
+	// Heard returns a number that changes whenever a member's peer has sent something. It saves probes. Optional.
+	Heard func(crdt.MachineID) uint64
+	// Linked reports whether this machine stays connected to a member. In a large cluster, it watches only those. Optional.
+	Linked func(crdt.MachineID) bool
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.
 	PodIPv4 func(podID, mode string) (a netip.Addr, own bool)
 	// LeadIPv4 makes the NAT64 forward IPv4 to these targets and no others. It returns the IPv4 address of each.

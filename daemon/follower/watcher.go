@@ -3,7 +3,6 @@ package follower
 import (
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -12,91 +11,135 @@ import (
 )
 
 const (
+	// watchEvery is the length of a tick. A member is probed at most once in each.
 	watchEvery = 250 * time.Millisecond
-	// watchMissed is the number of unanswered probes in a row after which a member is lost.
+	// watchMissed is the number of ticks without a sign of life after which a member is lost.
 	// With the timeout of the last probe that takes 2.5 s. Membership takes longer to be
 	// sure, since more depends on its decision.
 	watchMissed = 8
 )
 
+// pace is the number of ticks without a sign of life after which a member's probes begin. It does not change how soon
+// a failure is noticed. A slower pace only takes a shorter pause for one: 1.25 s instead of 2 s.
+type pace int
+
+const (
+	closely pace = 1
+	loosely pace = 4
+)
+
 // watcher probes a few members, more often than membership does. The peer itself answers,
-// so a machine whose peer has died does not. watcher counts probes, not time, so that a
+// so a machine whose peer has died does not. watcher counts ticks, not time, so that a
 // pause of this machine doesn't make the others seem silent.
 type watcher struct {
 	ask     func(context.Context, crdt.MachineID) error
+	heard   func(crdt.MachineID) uint64 // may be nil
 	changed func()
+	added   chan struct{} // capacity 1: there may be members to watch
 
-	mu     sync.Mutex              // guards the fields below
-	missed map[crdt.MachineID]int  // unanswered probes in a row of each watched member
-	lost   map[crdt.MachineID]bool // members with too many unanswered probes
+	mu      sync.Mutex // guards the fields below, and the values of members
+	tick    int64
+	members map[crdt.MachineID]*watched
 }
 
-// newWatcher returns a watcher without any members to watch. ask probes a member and fails
-// if it doesn't answer in time, like [Config].Probe. changed is called when a member is
-// lost or found; it must not block.
-func newWatcher(ask func(context.Context, crdt.MachineID) error, changed func()) *watcher {
-	return &watcher{ask: ask, changed: changed, missed: map[crdt.MachineID]int{}, lost: map[crdt.MachineID]bool{}}
+type watched struct {
+	pace pace
+	// alive is the latest tick after whose beginning the member gave a sign of life.
+	alive int64
+	// heard is the result of watcher.heard at the last tick.
+	heard uint64
+	lost  bool
 }
 
-// Watch replaces the list of watched members.
-func (w *watcher) Watch(list []crdt.MachineID) {
+// newWatcher returns a watcher without any members to watch. ask and heard are like [Config].Probe and
+// [Config].Heard. changed is called when a member is lost or found; it must not block.
+func newWatcher(ask func(context.Context, crdt.MachineID) error, heard func(crdt.MachineID) uint64, changed func()) *watcher {
+	return &watcher{ask: ask, heard: heard, changed: changed, added: make(chan struct{}, 1), members: map[crdt.MachineID]*watched{}}
+}
+
+// Watch replaces the watched members.
+func (w *watcher) Watch(paces map[crdt.MachineID]pace) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	keep := make(map[crdt.MachineID]bool, len(list))
-	for _, id := range list {
-		keep[id] = true
-		w.missed[id] += 0 // adds new members with a count of 0
-	}
-	for id := range w.missed {
-		if !keep[id] {
-			delete(w.missed, id)
-			delete(w.lost, id)
+	maps.DeleteFunc(w.members, func(id crdt.MachineID, _ *watched) bool { return paces[id] == 0 })
+	for id, pace := range paces {
+		if w.members[id] == nil {
+			w.members[id] = &watched{alive: w.tick, heard: w.count(id)}
+			wake.Signal(w.added)
 		}
+		w.members[id].pace = pace
 	}
+}
+
+func (w *watcher) count(id crdt.MachineID) uint64 {
+	if w.heard == nil {
+		return 0
+	}
+	return w.heard(id)
 }
 
 // Lost reports whether a watched member has stopped answering.
 func (w *watcher) Lost(id crdt.MachineID) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.lost[id]
+	m := w.members[id]
+	return m != nil && m.lost
 }
 
-// Run probes the watched members until ctx ends.
+// Run probes the watched members until ctx ends. It sleeps while there are none.
 func (w *watcher) Run(ctx context.Context) error {
 	var probes sync.WaitGroup
 	defer probes.Wait()
-	for ticks := time.Tick(watchEvery); wake.On(ctx, ticks); {
-		for _, id := range w.watched() {
-			probes.Go(func() {
-				if err := w.ask(ctx, id); ctx.Err() == nil {
-					w.note(id, err == nil)
-				}
-			})
+	for wake.On(ctx, w.added) {
+		for ticks := time.Tick(watchEvery); wake.On(ctx, ticks); {
+			tick, due, idle := w.advance()
+			if idle {
+				break
+			}
+			for _, id := range due {
+				probes.Go(func() {
+					if err := w.ask(ctx, id); ctx.Err() == nil {
+						w.note(id, tick, err == nil)
+					}
+				})
+			}
 		}
 	}
 	return nil
 }
 
-func (w *watcher) watched() []crdt.MachineID {
+// advance begins the next tick, and returns the members to probe in it. idle means that no member is watched.
+func (w *watcher) advance() (tick int64, due []crdt.MachineID, idle bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Collect(maps.Keys(w.missed))
+	w.tick++
+	for id, m := range w.members {
+		heard := w.count(id)
+		if heard != m.heard && m.pace != closely && !m.lost { // only an answer shows that the path works both ways
+			m.alive = w.tick - 1
+		}
+		m.heard = heard
+
+		if w.tick-m.alive >= int64(m.pace) {
+			due = append(due, id)
+		}
+	}
+	return w.tick, due, len(w.members) == 0
 }
 
-// note records whether a member answered a probe.
-func (w *watcher) note(id crdt.MachineID, answered bool) {
+// note records whether a member answered the probe of a tick.
+func (w *watcher) note(id crdt.MachineID, tick int64, answered bool) {
 	w.mu.Lock()
-	missed, watched := w.missed[id]
-	if missed++; answered {
-		missed = 0
-	}
-	lost := missed >= watchMissed
-	news := watched && lost != w.lost[id]
-	if watched {
-		w.missed[id], w.lost[id] = missed, lost
+	m, news := w.members[id], false
+	if m != nil {
+		if answered {
+			m.alive = max(m.alive, tick)
+		}
+		lost := !answered && (m.lost || tick-m.alive >= watchMissed)
+		news, m.lost = lost != m.lost, lost
 	}
 	w.mu.Unlock()
+
 	if news {
 		w.changed()
 	}

@@ -3,6 +3,7 @@ package follower
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -28,7 +29,7 @@ func TestWatcherLosesWhoDoesNotAnswer(t *testing.T) {
 			defer cancel()
 			<-wait.Done()
 			return errors.New("no answer")
-		}, func() { told.Add(1) })
+		}, nil, func() { told.Add(1) })
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- w.Run(ctx) }()
@@ -40,7 +41,7 @@ func TestWatcherLosesWhoDoesNotAnswer(t *testing.T) {
 				t.Fatalf("lost: %v, told %d times; want %v, %d", w.Lost(id), told.Load(), lost, news)
 			}
 		}
-		w.Watch([]crdt.MachineID{id})
+		w.Watch(map[crdt.MachineID]pace{id: closely})
 		after(time.Minute, false, 0)
 		mute.Store(true)
 		after(1500*time.Millisecond, false, 0) // a few lost packets don't matter
@@ -62,4 +63,57 @@ func TestWatcherLosesWhoDoesNotAnswer(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// A slower pace saves probes, and other traffic saves all of them. A failure is noticed as soon, whenever it happens.
+func TestLooseWatchIsCheapAndAsQuick(t *testing.T) {
+	const timeout, limit = 750 * time.Millisecond, 2750 * time.Millisecond
+	for offset := range 10 {
+		synctest.Test(t, func(t *testing.T) {
+			id := crdt.MachineID{1}
+			var mute, chatty atomic.Bool
+			var asked, heard atomic.Uint64
+			w := newWatcher(func(context.Context, crdt.MachineID) error {
+				asked.Add(1)
+				if !mute.Load() {
+					return nil
+				}
+				<-time.After(timeout)
+				return errors.New("no answer")
+			}, func(crdt.MachineID) uint64 {
+				if chatty.Load() {
+					heard.Add(1)
+				}
+				return heard.Load()
+			}, func() {})
+			var running sync.WaitGroup
+			ctx, cancel := context.WithCancel(t.Context())
+			defer running.Wait()
+			defer cancel()
+			running.Go(func() { _ = w.Run(ctx) })
+			w.Watch(map[crdt.MachineID]pace{id: loosely})
+
+			<-time.After(time.Minute + time.Millisecond)
+			if n := asked.Swap(0); n != 60 {
+				t.Errorf("%d probes in a quiet minute", n)
+			}
+			chatty.Store(true)
+			<-time.After(time.Minute)
+			if n := asked.Load(); n != 0 {
+				t.Errorf("%d probes in a minute with traffic", n)
+			}
+
+			chatty.Store(false)
+			<-time.After(time.Duration(offset) * 130 * time.Millisecond)
+			mute.Store(true)
+			<-time.After(time.Second)
+			if w.Lost(id) {
+				t.Error("it is lost after a second")
+			}
+			<-time.After(limit - time.Second)
+			if !w.Lost(id) {
+				t.Errorf("it is not lost after %v", limit)
+			}
+		})
+	}
 }

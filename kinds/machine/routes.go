@@ -58,7 +58,7 @@ func RoutesOf(v lifecycle.Cluster, moved []*lifecycle.Object) map[string]string 
 // Entry returns a machine as the name service needs it: with its address in the cluster.
 func Entry(o *lifecycle.Object, silent bool) service.Machine {
 	m := service.Machine{Name: o.Key.Name, Silent: silent}
-	if own, err := netip.ParsePrefix(o.Status().String("status.prefix")); err == nil {
+	if own, err := netip.ParsePrefix(o.Select("status.prefix").String("status.prefix")); err == nil {
 		m.Address = netstack.MachineAddress(own)
 	}
 	return m
