@@ -35,6 +35,17 @@ const (
 type leased struct {
 	pods    bool
 	volumes []api.Key
+	// turned is closed once the core's state may differ; nil if the core has never answered.
+	turned <-chan struct{}
+}
+
+func (l leased) outdated() bool {
+	select {
+	case <-l.turned:
+		return true
+	default:
+		return l.turned == nil
+	}
 }
 
 // withdrawer is the task that withdraws this machine from the cluster while its disk fails.
@@ -52,9 +63,12 @@ type withdrawer struct {
 func (w *withdrawer) Run(ctx context.Context) error {
 	var here leased
 	var watch diskWatch
+	var fault error
 	for wake.After(ctx, diskLook) {
-		here = w.leasedHere(ctx, here)
-		fault := w.diskFault(here.volumes)
+		if fault != nil || here.outdated() { // a core that has failed reports no turns
+			here = w.leasedHere(ctx, here)
+		}
+		fault = w.diskFault(here.volumes)
 
 		reason := watch.look(fault, here.pods || len(here.volumes) > 0, w.lacksRoom)
 		switch {
@@ -136,7 +150,7 @@ func (w *withdrawer) leasedHere(ctx context.Context, last leased) leased {
 	ctx, cancel := context.WithTimeout(ctx, diskLook/10)
 	defer cancel()
 
-	var here leased
+	here := leased{turned: w.core.Turned()}
 	err := w.core.Query(ctx, func(c *peer.Core) {
 		pods := c.Here()
 		if w.core.Unsaved() != nil { // a core that could not run yet has not noted where the pods are

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"syscall"
 
 	tasksapi "github.com/containerd/containerd/api/services/tasks/v1"
@@ -36,7 +37,15 @@ func (r *Runtime) Condemn(ctx context.Context, podID, container string) error {
 // LimitDisks kills the containers whose writable layers exceed their limits. [Runtime.Watch] reports their exits.
 func (r *Runtime) LimitDisks(ctx context.Context) error {
 	ctx = r.in(ctx)
+	created := r.diskLimits.created.Load()
+	if r.diskLimits.noneUntil.Load() > created {
+		return nil
+	}
 	limited, all := r.records(ctx, fmt.Sprintf("labels.%q~=disk", labelGiven))
+	if len(limited) == 0 && all == nil {
+		r.diskLimits.noneUntil.Store(created + 1)
+	}
+
 	for _, rec := range limited {
 		if rec.Phase != phaseRunning {
 			continue
@@ -50,4 +59,12 @@ func (r *Runtime) LimitDisks(ctx context.Context) error {
 		all = errors.Join(all, err)
 	}
 	return all
+}
+
+// diskLimits spares containerd the search for containers with a disk limit while there are none.
+type diskLimits struct {
+	// created counts the containers with a limit that the runtime has created.
+	created atomic.Uint64
+	// noneUntil is the value of created from which on the search is needed again.
+	noneUntil atomic.Uint64
 }

@@ -18,10 +18,10 @@ type logWriter struct {
 	limits LogLimits
 	now    func() time.Time
 
-	mu     sync.Mutex
-	file   *os.File // nil if it could not be opened
-	part   segment  // the open segment, with its size
-	lost   int      // lines
+	mu   sync.Mutex
+	file *os.File // nil if it could not be opened
+	part segment  // the open segment, with its size
+	lost int      // lines
 }
 
 // lineBuffers holds the *[]byte in which writers format lines, so that an idle container has none.

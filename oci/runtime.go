@@ -24,6 +24,8 @@ type Runtime struct {
 	// pods serialises the changes of a pod, by pod ID.
 	pods  keyed.Mutex
 	board exitBoard
+
+	diskLimits diskLimits
 }
 
 // New returns a Runtime. It does not connect. containerd may stop and start at any time,

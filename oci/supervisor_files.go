@@ -35,6 +35,7 @@ func (s *Supervisor) configuration() string {
 	for _, plugin := range []string{
 		"io.containerd.grpc.v1.cri",
 		"io.containerd.internal.v1.opt",
+		"io.containerd.internal.v1.restart",
 		"io.containerd.internal.v1.tracing",
 		"io.containerd.snapshotter.v1.aufs",
 		"io.containerd.snapshotter.v1.btrfs",
@@ -47,6 +48,8 @@ func (s *Supervisor) configuration() string {
 	fmt.Fprintf(&b, "]\n\n[grpc]\n  address = %q\n\n[debug]\n  level = \"warn\"\n", s.Socket())
 	// The machines of a lab share a containerd, and would otherwise get each other's layers without a transfer.
 	b.WriteString("\n[plugins.\"io.containerd.metadata.v1.bolt\"]\n  content_sharing_policy = \"isolated\"\n")
+	// By default, an idle containerd checks for garbage at a pace that follows from the length of a collection: about 50 times a second.
+	b.WriteString("\n[plugins.\"io.containerd.gc.v1.scheduler\"]\n  pause_threshold = 0.0\n")
 	return b.String()
 }
 

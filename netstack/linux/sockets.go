@@ -1,13 +1,19 @@
 package linux
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
 )
 
 // Listener is a socket that accepts TCP connections, or UDP packets from any sender. A socket for
@@ -26,7 +32,13 @@ func Listening(fd int) (list []Listener, err error) {
 	// from any sender.
 	const listen, unconnected = "0A", "07"
 	err = Within(fd, func() error {
-		for file, state := range map[string]string{"tcp": listen, "tcp6": listen, "udp": unconnected, "udp6": unconnected} {
+		files := map[string]string{"udp": unconnected, "udp6": unconnected}
+		list, err = tcpListeners()
+		if err != nil { // a kernel may lack the module tcp_diag
+			files["tcp"], files["tcp6"] = listen, listen
+		}
+
+		for file, state := range files {
 			raw, err := os.ReadFile("/proc/thread-self/net/" + file)
 			if err != nil {
 				return fmt.Errorf("read which ports are in use: %w", err)
@@ -44,6 +56,37 @@ func Listening(fd int) (list []Listener, err error) {
 		return nil
 	})
 	return list, err
+}
+
+// tcpListeners returns the TCP listeners of the thread's namespace. See sock_diag(7). It is much faster than /proc/net/tcp,
+// which walks the table of the connections of all namespaces.
+func tcpListeners() (list []Listener, err error) {
+	const requestSize, answerSize = 56, 72 // struct inet_diag_req_v2, struct inet_diag_msg
+	const statesAt, portAt, addressAt, inodeAt = 4, 4, 8, 68
+
+	for family, size := range map[byte]int{unix.AF_INET: net.IPv4len, unix.AF_INET6: net.IPv6len} {
+		query := make([]byte, requestSize)
+		query[0], query[1] = family, unix.IPPROTO_TCP
+		binary.NativeEndian.PutUint32(query[statesAt:], 1<<netlink.TCP_LISTEN)
+		request := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
+		request.AddRawData(query)
+
+		answers, err := request.Execute(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY)
+		if err != nil {
+			return nil, fmt.Errorf("list TCP listeners: %w", err)
+		}
+		for _, a := range answers {
+			if len(a) < answerSize {
+				continue
+			}
+			address, _ := netip.AddrFromSlice(a[addressAt : addressAt+size])
+			list = append(list, Listener{
+				At:    netip.AddrPortFrom(address.Unmap(), binary.BigEndian.Uint16(a[portAt:])),
+				Inode: fmt.Sprint(binary.NativeEndian.Uint32(a[inodeAt:])), Protocol: "tcp",
+			})
+		}
+	}
+	return list, nil
 }
 
 // Unanswered returns the destinations of the TCP connections that have repeated their first packet and still wait for an answer,

@@ -25,6 +25,9 @@ import (
 // runtimeLook is how often this machine checks its container runtime and its disks.
 const runtimeLook = 3 * time.Second
 
+// rootLook is how often it asks for the runtime's directory, which only a restart of the runtime changes.
+const rootLook = time.Minute
+
 // A disk is full when less than leastFree of its space or of its inodes is free. On a large disk, plentyFree
 // bytes are enough. The disk takes pods again when twice as much is free.
 const (
@@ -122,13 +125,16 @@ func (m *Monitor) Faults() Faults {
 // Run runs the runtime step again when the container runtime stops or resumes answering, and when a
 // disk becomes full or has enough room again.
 func (m *Monitor) Run(ctx context.Context) error {
-	dirs, relieved := []string{m.cfg.Data}, time.Time{}
+	dirs := []string{m.cfg.Data}
+	var relieved, asked time.Time
 	for {
 		known, found := m.Faults(), Faults{}
 		if _, err := m.cfg.Runtime.Version(ctx); err != nil {
 			found.Runtime = err.Error()
-		} else if root, err := m.cfg.Images.Root(ctx); err == nil {
-			dirs = []string{m.cfg.Data, root}
+		} else if len(dirs) == 1 || known.Runtime != "" || time.Since(asked) >= rootLook {
+			if root, err := m.cfg.Images.Root(ctx); err == nil {
+				dirs, asked = []string{m.cfg.Data, root}, time.Now()
+			}
 		}
 		found.Disk = m.lookAtDisks(ctx, dirs, known.Disk)
 		m.faults.Store(&found)
