@@ -89,6 +89,7 @@ func (c *Replica) Finish() {
 	c.spread.periodic()
 	c.compaction.periodic()
 	c.journal.seal()
+	c.spread.announcer.flush(c.turn)
 }
 
 // NextWake returns when Finish has something to do again.

@@ -29,8 +29,9 @@ type replicator struct {
 	// synced holds the members that had nothing that was missing here, at any time since the start.
 	synced map[crdt.MachineID]bool
 
-	trees   *forest
-	missing map[crdt.ActorID]*missing
+	trees     *forest
+	announcer announcer
+	missing   map[crdt.ActorID]*missing
 	// lacking holds the machines that listed something missing here in the current comparison.
 	lacking map[crdt.MachineID]bool
 	pulls   map[crdt.ActorID]pull
@@ -119,6 +120,7 @@ func (r *replicator) greet(to crdt.MachineID) {
 // gone forgets the state of a link.
 func (r *replicator) gone(p crdt.MachineID) {
 	r.trees.left(p, r.c.turn.Now)
+	delete(r.announcer.pending, p)
 	delete(r.lacking, p)
 	delete(r.asking, p)
 	delete(r.c.compaction.told, p)
@@ -143,7 +145,9 @@ func (r *replicator) periodic() {
 	}
 }
 
-func (r *replicator) nextWake() time.Time { return turn.Earliest(r.nextSync, r.graftWake()) }
+func (r *replicator) nextWake() time.Time {
+	return turn.Earliest(r.nextSync, r.graftWake(), r.announcer.nextWake())
+}
 
 func (r *replicator) receiveDigest(from crdt.MachineID, m wire.Digest) {
 	if m.Auth != r.c.turn.Trust.Root {

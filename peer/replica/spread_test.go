@@ -234,6 +234,7 @@ func (s *spread) turn(i int) {
 	p := s.peers[i]
 	p.core.spread.periodic()
 	p.core.journal.seal()
+	p.core.spread.announcer.flush(p.core.turn)
 	r := p.core.turn.Out
 	p.core.turn.Out = turn.Effects{}
 	p.core.State().Park()

@@ -138,16 +138,13 @@ func (r *replicator) push(b crdt.Batch, head crdt.Head) {
 // spread passes on a fresh batch that ends with the actor's head: in full over eager links, and as
 // an announcement over lazy ones. All recipients share the same message.
 func (r *replicator) spread(from crdt.MachineID, actor crdt.ActorID, head crdt.Head, raw []byte) {
-	var whole, name wire.Message
+	var whole wire.Message
 	lazy := r.trees.of(actor, r.c.turn.Now).lazy
 	for _, to := range r.c.turn.Members.Connected() {
 		switch {
 		case to == from:
 		case lazy[to]:
-			if name == nil {
-				name = wire.Have{Heads: crdt.Heads{actor: head}}
-			}
-			r.c.turn.Send(to, name) // claims to hold the entry, so it leaves only after the sync
+			r.announcer.add(to, actor, head)
 		default:
 			if whole == nil {
 				whole = wire.Push{Batches: [][]byte{raw}, Fresh: true}
@@ -183,6 +180,9 @@ func (r *replicator) receiveHave(from crdt.MachineID, m wire.Have) {
 	r.noteAcked(from, m.Heads)
 	for actor, head := range m.Heads { // the order has no effect
 		if head.Seq <= r.c.journal.log.Head(actor).Seq {
+			if r.c.journal.machine(actor) != from { // the author takes an announcement as an acknowledgement
+				r.announcer.drop(from, actor, head)
+			}
 			continue
 		}
 		g := r.missing[actor]
