@@ -21,6 +21,9 @@ type evaluator struct {
 	held       *ledger
 	entries    entryCounts
 
+	// spare is the memory for the next evaluation of a child. A parent evaluates all its children at each change of one.
+	spare lifecycle.Evaluation
+
 	// health holds the last probe results of this machine, by identity and container.
 	health map[string]map[string]Probed
 }

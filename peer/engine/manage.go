@@ -95,7 +95,10 @@ func (v *view) Children(parent *lifecycle.Object, loop string) []lifecycle.Child
 func (e *evaluator) childState(t *tracked, v *view) lifecycle.ChildState {
 	snap := e.derive(t, v)
 	never := func(string) bool { return false }
-	eval := t.kind.Graph.Evaluate(snap, e.table.goal(t), lifecycle.Env{
+	eval := e.spare // taken, in case this call leads to another one
+	e.spare = lifecycle.Evaluation{}
+	defer func() { e.spare = eval }()
+	t.kind.Graph.Reevaluate(&eval, &t.cached().memo, snap, e.table.goal(t), lifecycle.Env{
 		Executor: e.membership.executor(t), Machine: t.kind.MachineOf(snap), Member: v.Member, Removed: e.membership.removed, Now: e.turn.Now,
 		Running: func(string) (lifecycle.Running, bool) { return lifecycle.Running{}, false },
 		Adopt:   never, Effects: never, MayRetry: never,
