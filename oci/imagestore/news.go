@@ -10,7 +10,8 @@ import (
 func (s *Store) announce(ctx context.Context, ref imageRef) {
 	s.cfg.Loaded(ctx, ref.name)
 
-	ask(ctx, s.swarm(ctx, ref), false, func(ctx context.Context, m Member) (Member, error) {
+	all := s.swarm(ctx, ref)
+	ask(ctx, all, all.members, false, func(ctx context.Context, m Member) (Member, error) {
 		answer, err := m.call(ctx, http.MethodPost, ref, "/news/"+ref.suffix(), 0)
 		if err != nil {
 			return m, err

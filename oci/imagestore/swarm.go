@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -30,6 +31,8 @@ const (
 	sinceHeader = "Starling-Since"
 	// lastYear bounds a member's times, so that a later one can always be written.
 	lastYear = 9000
+	// firstAsked is the number of members that are asked for a part first. The others are asked only if those fail.
+	firstAsked = 6
 )
 
 // Member is another machine.
@@ -64,17 +67,18 @@ type swarm struct {
 	mu    sync.Mutex
 	given map[Member]int64 // bytes that each member was asked for
 	late  map[Member]bool  // members that are no longer worth a wait
+	named map[Member]bool  // members that have some version of the image
 }
 
 func (s *Store) swarm(ctx context.Context, ref imageRef) *swarm {
 	return &swarm{
 		ref: ref, members: s.cfg.Members(ctx), turns: make(chan struct{}, layersAtOnce), arrived: s.progress.report,
-		given: map[Member]int64{}, late: map[Member]bool{},
+		given: map[Member]int64{}, late: map[Member]bool{}, named: map[Member]bool{},
 	}
 }
 
-// ask puts a question to all members, and returns the successful answers. A patient call waits longer for the first one.
-func ask[T any](ctx context.Context, w *swarm, patient bool, question func(context.Context, Member) (T, error)) (list []T) {
+// ask puts a question to some members, and returns the successful answers. A patient call waits longer for the first one.
+func ask[T any](ctx context.Context, w *swarm, whom []Member, patient bool, question func(context.Context, Member) (T, error)) (list []T) {
 	ctx, cancel := context.WithTimeout(ctx, stalled)
 	defer cancel()
 	type answer struct {
@@ -82,8 +86,8 @@ func ask[T any](ctx context.Context, w *swarm, patient bool, question func(conte
 		value T
 		err   error
 	}
-	answers, pending := make(chan answer, len(w.members)), slices.Clone(w.members)
-	for _, m := range w.members {
+	answers, pending := make(chan answer, len(whom)), slices.Clone(whom)
+	for _, m := range whom {
 		go func() {
 			value, err := question(ctx, m)
 			answers <- answer{m, value, err}
@@ -114,7 +118,7 @@ func (w *swarm) prompt(m Member) bool {
 
 // newest returns the latest version of the image that a member has.
 func (w *swarm) newest(ctx context.Context, patient bool) (v version, found bool) {
-	list := ask(ctx, w, patient, func(ctx context.Context, m Member) (v version, err error) {
+	list := ask(ctx, w, w.members, patient, func(ctx context.Context, m Member) (v version, err error) {
 		answer, err := m.call(ctx, http.MethodGet, w.ref, "/manifests/"+w.ref.suffix(), 0)
 		if err != nil {
 			return v, err
@@ -124,6 +128,10 @@ func (w *swarm) newest(ctx context.Context, patient bool) (v version, found bool
 			v.since = since
 		}
 		_, v.target, err = readManifest(answer.Body, w.ref)
+
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.named[m] = err == nil
 		return v, err
 	})
 	if len(list) == 0 {
@@ -142,19 +150,58 @@ func (w *swarm) fetch(ctx context.Context, store content.Store, part ocispec.Des
 	}
 	w.turns <- struct{}{}
 	defer func() { <-w.turns }()
-	holders := ask(ctx, w, w.ref.local(), func(ctx context.Context, m Member) (Member, error) {
+
+	var failures []string
+	for _, members := range w.waves() {
+		done, failed := w.fetchFrom(ctx, store, w.holders(ctx, members, part), part)
+		if done {
+			return nil
+		}
+		failures = append(failures, failed...)
+	}
+	return errors.New(cmp.Or(strings.Join(failures, "; "), "no reachable machine has "+part.Digest.String()))
+}
+
+// waves returns the members in the groups in which they are asked for a part. If each machine asked all others, the
+// work would grow with the square of the cluster. The first group prefers members that have the image.
+func (w *swarm) waves() [][]Member {
+	if len(w.members) <= firstAsked {
+		return [][]Member{w.members}
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var likely, others []Member
+	for _, i := range rand.Perm(len(w.members)) {
+		if m := w.members[i]; w.named[m] {
+			likely = append(likely, m)
+		} else {
+			others = append(others, m)
+		}
+	}
+	all := slices.Concat(likely, others)
+	return [][]Member{all[:firstAsked], all[firstAsked:]}
+}
+
+// holders returns those of the members that have a part.
+func (w *swarm) holders(ctx context.Context, members []Member, part ocispec.Descriptor) []Member {
+	return ask(ctx, w, members, w.ref.local(), func(ctx context.Context, m Member) (Member, error) {
 		answer, err := m.call(ctx, http.MethodHead, w.ref, "/blobs/"+part.Digest.String(), 0)
 		if err != nil {
 			return m, err
 		}
 		return m, answer.Body.Close()
 	})
+}
+
+// fetchFrom tries the holders until the part is stored, and describes each failure.
+func (w *swarm) fetchFrom(ctx context.Context, store content.Store, holders []Member, part ocispec.Descriptor) (bool, []string) {
 	var failures []string
 	for len(holders) > 0 {
 		m := w.choose(holders, part.Size)
 		resumed, err := w.copy(ctx, store, m, part)
 		if err == nil || errdefs.IsAlreadyExists(err) {
-			return nil
+			return true, nil
 		}
 		// Wrong bytes are dropped. They may have come from the member before.
 		if errdefs.IsFailedPrecondition(err) && store.Abort(ctx, remotes.MakeRefKey(ctx, part)) == nil && resumed {
@@ -163,7 +210,7 @@ func (w *swarm) fetch(ctx context.Context, store content.Store, part ocispec.Des
 		failures = append(failures, fmt.Sprintf("%s: %v", m.Host, err))
 		holders = slices.DeleteFunc(holders, func(other Member) bool { return other == m })
 	}
-	return errors.New(cmp.Or(strings.Join(failures, "; "), "no reachable machine has "+part.Digest.String()))
+	return false, failures
 }
 
 // choose returns the holder that has had the least work, and among those the one that answered first.
