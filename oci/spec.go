@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/oci/confine"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/oci/reaper"
 	"starling.dev/starling/oci/seed"
 	"starling.dev/starling/oci/users"
 )
@@ -42,7 +44,7 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 		options = append(options, withoutEntrypoint(image))
 	}
 	if i := spec.Isolation; i.Reaper || i.Stdin != "" {
-		options = append(options, withReaper(r.cfg.LoggerPath, i.Stdin))
+		options = append(options, withReaper(filepath.Join(r.cfg.StateDir, "reaper"), i.Stdin))
 	}
 	if spec.Isolation.DockerDefaults {
 		options = append(options, withDockerEnv)
@@ -89,9 +91,12 @@ const (
 	reaperArgs = 3
 )
 
-// withReaper makes the peer's program, which is linked statically, the container's first process.
+// withReaper makes the reaper the container's first process. It installs the program in a file of the machine.
 func withReaper(program, stdin string) oci.SpecOpts {
 	return func(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+		if err := reaper.Install(program); err != nil {
+			return err
+		}
 		s.Mounts = append(s.Mounts, bind(program, reaperPath, true))
 		s.Process.Args = append([]string{reaperPath, "reaper", stdin}, s.Process.Args...)
 		return nil

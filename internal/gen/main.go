@@ -21,6 +21,9 @@ func main() {
 	for _, object := range objects {
 		err = errors.Join(err, compile(*root, filepath.Join(*root, programs, object)))
 	}
+	for file := range reapers {
+		err = errors.Join(err, compileReaper(*root, filepath.Join(*root, reaperDir, file)))
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gen:", err)
 		os.Exit(1)

@@ -43,11 +43,20 @@ func TestEBPFIsCurrent(t *testing.T) {
 		t.Skip("clang is not installed (Debian: clang llvm)")
 	}
 	for _, object := range objects {
-		checkObject(t, object)
+		checkObject(t, programs, object, compile)
 	}
 }
 
-func checkObject(t *testing.T, object string) {
+func TestReaperIsCurrent(t *testing.T) {
+	if _, err := exec.LookPath("ld.lld"); err != nil {
+		t.Skip("clang's linker is not installed (Debian: clang lld llvm)")
+	}
+	for file := range reapers {
+		checkObject(t, reaperDir, file, compileReaper)
+	}
+}
+
+func checkObject(t *testing.T, dir, object string, compile func(root, out string) error) {
 	const root = "../.."
 	out := filepath.Join(t.TempDir(), object)
 	if err := compile(root, out); err != nil {
@@ -61,7 +70,7 @@ func checkObject(t *testing.T, object string) {
 		t.Logf("the object is clang %s's, and this is %s: bytes are not compared", madeWith, version)
 		return
 	}
-	if read(t, out) != read(t, filepath.Join(root, programs, object)) {
-		t.Errorf("%s/%s does not match its source; run `make generate` and commit the result", programs, object)
+	if read(t, out) != read(t, filepath.Join(root, dir, object)) {
+		t.Errorf("%s/%s does not match its source; run `make generate` and commit the result", dir, object)
 	}
 }

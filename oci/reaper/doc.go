@@ -1,0 +1,8 @@
+// Package reaper is the first process of containers that ask for one. It passes signals to the program, collects
+// orphans, and holds the program's standard input or terminal.
+//
+// containerd's own terminal is of no use: with it, the logger starts too late to add secrets to the environment.
+//
+// The reaper is a small static program in C (folder c), because each container has its own, and a Go process costs
+// megabytes. `make generate` compiles it for each supported processor.
+package reaper
