@@ -11,6 +11,8 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 # KEY is the private key that signs releases. The program trusts its public key, KEY.pub.
 KEY     := $(HOME)/.config/starling/release.key
 LDFLAGS := -s -w -X main.version=$(VERSION) -X main.releaseKey=$(shell tail -n 1 '$(KEY).pub' 2>/dev/null)
+# gRPC's trace pages use text/template. With that, the linker keeps every exported method, and the program is 8 MB larger.
+TAGS    := grpcnotrace
 PROGRAM := bin/peer
 PREFIX  := /usr/local
 
@@ -20,7 +22,7 @@ help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
 
 build: ## Build bin/peer
-	go build -trimpath -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/peer
+	go build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/peer
 
 install: build ## Copy bin/peer to PREFIX=/usr/local; `peer install` then makes it a service
 	install -D -m 755 bin/peer $(DESTDIR)$(PREFIX)/bin/peer.new
@@ -93,7 +95,7 @@ soak: ## Kill and cut apart peers while people write, and rot a peer's disk, ROU
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
 	  go test -count=1 -timeout 0 -v -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
 
-generate: ## Generate code from api/v1/starling.proto
+generate: ## Generate code from api/v1/starling.proto, and compile the programs in C
 	go run ./internal/gen
 
 clean: ## Remove what was built

@@ -1,54 +1,46 @@
 package users
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"strings"
+	"slices"
 
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/core/containers"
 	"github.com/containerd/containerd/v2/core/mount"
 	"github.com/containerd/containerd/v2/pkg/oci"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+	specs "github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/oci/seed"
-	"starling.dev/starling/oci/tree"
 )
 
-// With applies the image's configuration and the user of the spec. Both look up users in
-// the image's files. containerd would open whatever has the name of such a file, in any
-// layer. If that is a pipe, it would wait forever, and opening a device may have any effect. So it
-// gets the files of a mount, after a check. The same mount serves to fill new volumes.
+// With applies the image's configuration and the user of the spec. It looks up users in a mount
+// of the image's files, and opens only regular ones: a pipe would make it wait forever, and
+// opening a device may have any effect. The same mount serves to fill new volumes.
 func With(image containerd.Image, spec host.ContainerSpec) oci.SpecOpts {
-	options := []oci.SpecOpts{oci.WithImageConfigArgs(image, spec.Args)}
-	if spec.User != "" {
-		user, _, _ := strings.Cut(spec.User, ":")
-		options = append(options, oci.WithUser(spec.User), oci.WithAdditionalGIDs(user))
-	}
-	if groups := spec.Isolation.Groups; len(groups) > 0 {
-		options = append(options, oci.WithAppendAdditionalGroups(groups...))
-	}
 	return func(ctx context.Context, client oci.Client, c *containers.Container, s *oci.Spec) error {
+		file, err := image.Spec(ctx)
+		if err != nil {
+			return err
+		}
+		configure(s.Process, file.Config, spec.Args)
+
 		mounts, err := client.SnapshotService(c.Snapshotter).Mounts(ctx, c.SnapshotKey)
 		if err != nil {
 			return fmt.Errorf("look up the container's user: %w", err)
 		}
 		return mount.WithReadonlyTempMount(ctx, mounts, func(dir string) error {
-			if err := check(dir, spec.Image); err != nil {
-				return err
-			}
-			mounted, usual := *c, s.Root.Path
-			mounted.Snapshotter, mounted.SnapshotKey, s.Root.Path = "", "", dir
-			err := oci.Compose(options...)(ctx, client, &mounted, s)
-			s.Root.Path = usual
-			if errors.Is(err, oci.ErrNoUsersFound) || errors.Is(err, oci.ErrNoGroupsFound) || errors.Is(err, fs.ErrNotExist) {
+			s.Process.User, err = identityIn(dir, cmp.Or(spec.User, file.Config.User), spec.Isolation.Groups)
+			if errors.Is(err, errUnlisted) {
 				return fmt.Errorf("image %s does not list the container's user or group in /etc/passwd and /etc/group; write numbers, such as user: \"1000:1000\"", spec.Image)
 			} else if err != nil {
-				return err
+				return fmt.Errorf("image %s: %w", spec.Image, err)
 			}
 			for _, m := range spec.Mounts {
 				if err := seed.Fill(m, dir, int(s.Process.User.UID), int(s.Process.User.GID)); err != nil {
@@ -60,30 +52,26 @@ func With(image containerd.Image, spec host.ContainerSpec) oci.SpecOpts {
 	}
 }
 
-// check returns an error if an image has a list of users or groups that is not a
-// regular file.
-func check(dir, image string) error {
+// configure gives a process the variables, command and directory of an image. args replace the image's, if there are any.
+func configure(p *specs.Process, image ocispec.ImageConfig, args []string) {
+	if len(args) == 0 {
+		args = image.Cmd
+	}
+	p.Env = slices.DeleteFunc(slices.Concat(image.Env, p.Env), func(variable string) bool { return variable == "" })
+	p.Args, p.Cwd = slices.Concat(image.Entrypoint, args), cmp.Or(image.WorkingDir, "/")
+}
+
+// identityIn is [accounts.resolve] with the lists below a directory.
+func identityIn(dir, text string, further []string) (specs.User, error) {
 	top, err := os.OpenFile(dir, unix.O_PATH|unix.O_DIRECTORY, 0)
 	if err != nil {
-		return err
+		return specs.User{}, err
 	}
 	defer top.Close()
-	for _, name := range []string{"/etc/passwd", "/etc/group"} {
-		f, err := tree.Open(top, name)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		info, err := f.Stat()
-		f.Close()
-		if err != nil {
-			return err
-		}
-		if !info.Mode().IsRegular() {
-			return fmt.Errorf("%s in image %s is not a regular file, so its users can't be looked up", name, image)
-		}
+
+	listed, err := readAccounts(top)
+	if err != nil {
+		return specs.User{}, err
 	}
-	return nil
+	return listed.resolve(text, further)
 }
