@@ -24,6 +24,7 @@ type options struct {
 	exitAfter time.Duration
 	allocate  int64
 	lines     int
+	rate      int
 	failReady bool
 	get       string
 }
@@ -61,6 +62,7 @@ func parse(args []string) (options, error) {
 	flags.DurationVar(&o.exitAfter, "exit-after", -1, "exit after this `duration`; negative for never")
 	flags.Int64Var(&o.allocate, "allocate", 0, "`bytes` of memory to fill at the start")
 	flags.IntVar(&o.lines, "lines", 0, "print so many `lines` at the start")
+	flags.IntVar(&o.rate, "lines-per-second", 0, "keep printing so many numbered `lines` a second")
 	flags.BoolVar(&o.failReady, "fail-ready", false, "answer /ready with 503")
 	flags.StringVar(&o.get, "get", "", "instead of serving, print what `URL` answers")
 	return o, flags.Parse(args)
@@ -98,6 +100,9 @@ func run(ctx context.Context, o options, out io.Writer) (int, error) {
 	for i := range o.lines {
 		fmt.Fprintf(out, "hello: line %d\n", i+1)
 	}
+	if o.rate > 0 {
+		go count(ctx, o.rate, out)
+	}
 	failed := make(chan error, 1)
 	if o.listen != "" {
 		network := "tcp"
@@ -129,6 +134,19 @@ func run(ctx context.Context, o options, out io.Writer) (int, error) {
 			return 0, nil
 		}
 		return 1, fmt.Errorf("serve HTTP: %w", err)
+	}
+}
+
+// count prints numbered lines at a rate per second, until ctx is done.
+func count(ctx context.Context, rate int, out io.Writer) {
+	began, printed := time.Now(), 0
+	for range time.Tick(10 * time.Millisecond) {
+		for due := int(time.Since(began).Seconds() * float64(rate)); printed < due; printed++ {
+			fmt.Fprintf(out, "hello: line %d\n", printed+1)
+		}
+		if ctx.Err() != nil {
+			return
+		}
 	}
 }
 
