@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/internal/bench/report"
+	"starling.dev/starling/internal/bench/versus"
 )
 
 func TestParseReadsEveryFigure(t *testing.T) {
@@ -16,7 +17,7 @@ func TestParseReadsEveryFigure(t *testing.T) {
 }
 
 func TestAnUnknownPartIsRefused(t *testing.T) {
-	if err := run(t.Context(), "0", []string{"nonsense"}); err == nil {
+	if err := run(t.Context(), "0", versus.Options{}, []string{"nonsense"}); err == nil {
 		t.Error("an unknown part was accepted")
 	}
 }

@@ -11,9 +11,11 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"starling.dev/starling/internal/bench/logbench"
 	"starling.dev/starling/internal/bench/report"
+	"starling.dev/starling/internal/bench/versus"
 )
 
 // part is a named group of measurements.
@@ -25,8 +27,17 @@ type part struct {
 // is reports whether the part has this name, or belongs to the group of this name.
 func (p part) is(name string) bool { return p.name == name || strings.HasPrefix(p.name, name+"/") }
 
-func parts(objects []int) []part {
+func parts(objects []int, o versus.Options) []part {
 	return []part{
+		{"peers", "one machine beside Docker Swarm and Nomad (root)", func(ctx context.Context) ([]report.Row, error) {
+			return versus.Peers(ctx, o)
+		}},
+		{"machines", "labs of 3, 20 and 40 machines (root)", func(ctx context.Context) ([]report.Row, error) {
+			return versus.Machines(ctx, o)
+		}},
+		{"steady", "an hour of pods that come and go on five machines (root)", func(ctx context.Context) ([]report.Row, error) {
+			return versus.Steady(ctx, o)
+		}},
 		{"log/writes", "durable writes beside etcd", logbench.Writes},
 		{"log/reads", "reads through the API beside etcd", logbench.Reads},
 		{"log/bytes", "bytes of a change", logbench.Bytes},
@@ -53,13 +64,18 @@ func main() {
 	}
 	sizes := flag.String("objects", "0,10000,100000", "numbers of objects that memory and restart are measured with")
 	profile := flag.String("cpuprofile", "", "write a CPU profile of this process to `FILE`, and of the last peer that it starts to FILE.peer")
+	var o versus.Options
+	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers and machines")
+	flag.DurationVar(&o.Rest, "rest", 30*time.Second, "how long they measure the processor at rest")
+	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
+	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, which they measure too")
 	flag.Parse()
 	if *profile != "" {
 		exit(os.Setenv(profileEnv, *profile+".peer"))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE) // child processes end too
 	defer stop()
-	exit(profiled(*profile, func() error { return run(ctx, *sizes, flag.Args()) }))
+	exit(profiled(*profile, func() error { return run(ctx, *sizes, o, flag.Args()) }))
 }
 
 // profileEnv is the environment variable that names a child process's profile.
@@ -89,12 +105,12 @@ func exit(err error) {
 	}
 }
 
-func run(ctx context.Context, sizes string, names []string) error {
+func run(ctx context.Context, sizes string, o versus.Options, names []string) error {
 	objects, err := logbench.Sizes(sizes)
 	if err != nil {
 		return err
 	}
-	all := parts(objects)
+	all := parts(objects, o)
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(p part) bool { return p.is(name) }) {
 			return fmt.Errorf("there is no part %q; choose of: %s", name, list(all))

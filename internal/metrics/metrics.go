@@ -44,6 +44,13 @@ func Write(w io.Writer, c *peer.Core) {
 	e.backups(c)
 }
 
+// WriteGoroutines writes the number of the peer's goroutines, under the name that dashboards for Go programs expect.
+func WriteGoroutines(w io.Writer, n int) {
+	e := exposition{w}
+	e.family("go_goroutines", "gauge", "Number of goroutines of this peer.")
+	e.value("go_goroutines", float64(n))
+}
+
 // exposition writes metric families.
 type exposition struct{ w io.Writer }
 

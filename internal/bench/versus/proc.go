@@ -1,0 +1,88 @@
+package versus
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// processes returns the command lines of all processes, by their IDs. It omits the kernel's threads.
+func processes() map[int][]string {
+	found := map[int][]string{}
+	entries, _ := os.ReadDir("/proc")
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil {
+			continue
+		}
+		if line := read("/proc/%d/cmdline", pid); line != "" {
+			found[pid] = strings.Split(line, "\x00")
+		}
+	}
+	return found
+}
+
+// read returns the content of a file, or "" if it can't be read, as when its process has ended.
+func read(format string, args ...any) string {
+	raw, _ := os.ReadFile(fmt.Sprintf(format, args...))
+	return string(raw)
+}
+
+// applications counts the application's processes that have an argument, or all of them for "".
+func applications(argument string) (n int) {
+	for _, args := range processes() {
+		if args[0] == application && slices.Contains(args, argument) { // each command line ends with ""
+			n++
+		}
+	}
+	return n
+}
+
+// number returns a column of the line that begins with a word, or 0. The word is column 0.
+func number(text, word string, column int) float64 {
+	for line := range strings.Lines(text) {
+		if fields := strings.Fields(line); len(fields) > column && fields[0] == word {
+			n, _ := strconv.ParseFloat(fields[column], 64)
+			return n
+		}
+	}
+	return 0
+}
+
+// megabytes returns the proportional set size of processes, in MiB.
+func megabytes(pids ...int) (sum float64) {
+	for _, pid := range pids {
+		sum += number(read("/proc/%d/smaps_rollup", pid), "Pss:", 1) / 1024
+	}
+	return sum
+}
+
+// cpuTime returns the processor time of the threads that processes have now.
+func cpuTime(pids ...int) (sum time.Duration) {
+	for _, pid := range pids {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
+		for _, file := range threads {
+			first, _, _ := strings.Cut(read("%s", file), " ")
+			nanoseconds, _ := strconv.ParseInt(first, 10, 64)
+			sum += time.Duration(nanoseconds)
+		}
+	}
+	return sum
+}
+
+// busySeconds returns the processor time of the whole computer since its start.
+func busySeconds() (sum float64) {
+	const ticksPerSecond = 100
+	stat := read("/proc/stat")
+	for _, column := range []int{1, 2, 3, 6, 7} { // user, nice, system, irq, softirq
+		sum += number(stat, "cpu", column) / ticksPerSecond
+	}
+	return sum
+}
+
+// packets returns the number of packets that the machine of a lab's peer has received from its LAN.
+func packets(pid int) float64 { return number(read("/proc/%d/net/dev", pid), "eth0:", 2) }
