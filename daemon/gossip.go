@@ -50,6 +50,7 @@ func (g *mesh) build(name string) (err error) {
 		Lookup:    func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
 		Handler:   func(from crdt.MachineID, frame []byte) { g.core.Receive(context.Background(), from, frame) },
 		OnPeer:    g.connection,
+		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },
 		OnReached: func(local, remote netip.Addr) { g.membership.Reached(local, remote) },
 		Join:      sponsor.Serve, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
 	})
@@ -63,7 +64,8 @@ func (g *mesh) build(name string) (err error) {
 		Advertise: g.cfg.Advertise, Known: table.knownPeers(), Admitted: g.admitted,
 		Removals: func() uint64 { return g.verifier.Snapshot().Removals() },
 		Streams:  g.transport, OnMember: g.member, OnPeers: table.savePeers, Log: log,
-		Filter: func(crdt.MachineID) bool { return g.transport.Present() },
+		OnUnreachable: func(id crdt.MachineID) { gossip.SpreadDoubt(g.transport, id) },
+		Filter:        func(crdt.MachineID) bool { return g.transport.Present() },
 	})
 	return err
 }
@@ -147,9 +149,9 @@ func (g *mesh) choosePeers() {
 	g.nudge()
 }
 
-// rotateView chooses new connections every viewTurn.
+// rotateView chooses new connections at the beginning of each turn, when the other machines do.
 func (g *mesh) rotateView(ctx context.Context) error {
-	for wake.After(ctx, viewTurn) {
+	for wake.After(ctx, time.Until(time.Now().Truncate(viewTurn).Add(viewTurn))) {
 		g.choosePeers()
 	}
 	return nil

@@ -36,16 +36,18 @@ type conn struct {
 	timing   StreamTiming
 	handler  func(from crdt.MachineID, frame []byte)
 	pongs    func(nonce uint64)
-	dark     func() bool    // for tests: reports whether to drop frames to the peer
-	sent     *atomic.Uint64 // counts the bytes of frames
-	heard    *atomic.Uint64 // counts the frames that were read
+	doubts   func(crdt.MachineID) // may be nil
+	dark     func() bool          // for tests: reports whether to drop frames to the peer
+	sent     *atomic.Uint64       // counts the bytes of frames
+	heard    *atomic.Uint64       // counts the frames that were read
 
-	surplus bool            // another connection is kept; this one is only read, until the peer closes it
-	after   <-chan struct{} // closed when the replaced connection has ended; nil if none was replaced
-	retired chan struct{}   // closed by retire
-	done    chan struct{}   // closed when run returns
-	once    sync.Once       // closes retired
-	lastUse atomic.Int64    // Unix nanoseconds of the last data frame in either direction
+	surplus  bool            // another connection is kept; this one is only read, until the peer closes it
+	after    <-chan struct{} // closed when the replaced connection has ended; nil if none was replaced
+	retired  chan struct{}   // closed by retire
+	done     chan struct{}   // closed when run returns
+	once     sync.Once       // closes retired
+	lastUse  atomic.Int64    // Unix nanoseconds of the last data frame in either direction
+	lastPing atomic.Int64    // the same for the last ping or pong that arrived
 }
 
 // retire closes the connection gracefully. For at most a second, it still writes the frames
@@ -102,6 +104,10 @@ func (c *conn) idleFor(now time.Time) time.Duration {
 	return now.Sub(time.Unix(0, c.lastUse.Load()))
 }
 
+func (c *conn) pingedWithin(d time.Duration) bool {
+	return time.Since(time.Unix(0, c.lastPing.Load())) < d
+}
+
 // read handles frames until the connection ends. The peer sends something every KeepAlive,
 // so it is dead if nothing arrives for DeadAfter. The time that the handler takes is not
 // included.
@@ -117,9 +123,15 @@ func (c *conn) read() error {
 			c.touch()
 			c.handler(c.peer, f.body)
 		case framePing:
+			c.lastPing.Store(time.Now().UnixNano())
 			// A full queue drops the pong; the sender of the ping has a deadline.
 			_ = c.queue.push(frame{framePong, f.body}, true)
+		case frameDoubt:
+			if len(f.body) == len(crdt.MachineID{}) && c.doubts != nil {
+				c.doubts(crdt.MachineID(f.body))
+			}
 		case framePong:
+			c.lastPing.Store(time.Now().UnixNano())
 			if len(f.body) == 8 {
 				c.pongs(binary.BigEndian.Uint64(f.body))
 			}

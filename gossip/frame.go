@@ -23,6 +23,7 @@ const (
 	framePong    frameType = 4
 	frameWelcome frameType = 5 // body ignored
 	frameRefuse  frameType = 6 // body: one byte, the refusal, and its details
+	frameDoubt   frameType = 7 // body: the ID of a member that the sender can't reach
 )
 
 // refusal is the reason why the accepting side refuses a connection.

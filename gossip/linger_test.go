@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
 )
 
 func TestUnwantedConnectionIsClosedAlthoughItCarriesData(t *testing.T) {
@@ -25,4 +26,63 @@ func TestUnwantedConnectionIsClosedAlthoughItCarriesData(t *testing.T) {
 
 	s1.SetPeers(nil)
 	s1.waitUp(t, keyID(2), false)
+}
+
+// A machine that sends to another one all the time, as to a voter, soon keeps its connection.
+func TestConnectionThatIsNeededAgainLingersLonger(t *testing.T) {
+	b, trust := &book{}, admit(1, 2)
+	short := fastStreams()
+	short.Idle, short.Linger = time.Hour, 10*time.Millisecond
+	s1 := startStream(t, 1, b, trust, func(c *TransportConfig) { c.Timing = short })
+	s2 := startStream(t, 2, b, trust, nil)
+	for round := range 3 {
+		if err := s1.Send(keyID(2), []byte("vote")); err != nil {
+			t.Fatal(err)
+		}
+		s2.wait(t, "the frame", func() bool { return len(s2.got[keyID(1)]) > round })
+		for len(s1.Connected()) > 0 && wake.After(t.Context(), time.Millisecond) {
+		}
+	}
+
+	s1.Transport.mu.Lock()
+	defer s1.Transport.mu.Unlock()
+	if got := s1.Transport.peers[keyID(2)].returns; got != 2 {
+		t.Errorf("the linger has doubled %d times", got)
+	}
+}
+
+func TestDoubtsReachNeighboursAndFollowFailedDials(t *testing.T) {
+	b, trust := &book{}, admit(1, 2, 3)
+	doubted := make(chan crdt.MachineID, 16)
+	s1 := startStream(t, 1, b, trust, nil)
+	s2 := startStream(t, 2, b, trust, func(c *TransportConfig) {
+		c.OnDoubt = func(id crdt.MachineID) {
+			select {
+			case doubted <- id:
+			default:
+			}
+		}
+	})
+	expect := func(id crdt.MachineID) {
+		t.Helper()
+		select {
+		case got := <-doubted:
+			if got != id {
+				t.Fatalf("%s is doubted, want %s", got, id)
+			}
+		case <-time.After(20 * time.Second):
+			t.Fatalf("%s is not doubted", id)
+		}
+	}
+
+	s1.SetPeers([]crdt.MachineID{keyID(2)})
+	s1.waitUp(t, keyID(2), true)
+	SpreadDoubt(s1.Transport, keyID(4))
+	expect(keyID(4))
+
+	startStream(t, 3, b, trust, nil).stop()
+	if err := s2.Send(keyID(3), []byte("lost")); err != nil {
+		t.Fatal(err)
+	}
+	expect(keyID(3))
 }

@@ -57,6 +57,9 @@ type MembershipConfig struct {
 	// Optional.
 	OnMember func(Member)
 	OnPeers  func([]Known)
+	// OnUnreachable receives a member that can't be reached although gossip may report it as alive. Optional; called
+	// concurrently, must not block.
+	OnUnreachable func(crdt.MachineID)
 	// Timing is optional; the zero value means [LAN].
 	Timing Timing
 	Log    *slog.Logger // required

@@ -3,7 +3,6 @@ package gossip
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -29,6 +28,10 @@ type peer struct {
 	wanted bool // keep a connection open
 	asked  bool // frames wait for a connection
 	conn   *conn
+	// needed is when the connection was opened, or was last wanted or pinged.
+	needed time.Time
+	// returns counts how often an unwanted connection was opened again for waiting frames.
+	returns int
 }
 
 func (p *peer) poke()  { wake.Signal(p.kick) }
@@ -63,6 +66,9 @@ func (t *Transport) keep(ctx context.Context, p *peer) {
 		t.cfg.Log.Debug("connect to a member", "id", p.id.String(), "err", err)
 		if !errors.Is(err, errDuplicate) {
 			t.giveUp(p)
+			if t.cfg.OnDoubt != nil && ctx.Err() == nil {
+				t.cfg.OnDoubt(p.id)
+			}
 		}
 		if p.backOff(ctx, jitter(wait)) {
 			wait = t.cfg.Timing.RedialMin
@@ -77,8 +83,8 @@ func (t *Transport) needs(p *peer) (lacksConn bool, patience time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	patience = t.cfg.Timing.Idle
-	if p.lingers(t.self) {
-		patience = cmp.Or(t.cfg.Timing.Linger, patience)
+	if p.lingers(t.self) && t.cfg.Timing.Linger > 0 {
+		patience = min(patience, p.lingerLeft(t.cfg.Timing.Linger))
 	}
 	return p.conn == nil && (p.wanted || p.asked), patience
 }
@@ -122,6 +128,17 @@ func (p *peer) lingers(self crdt.MachineID) bool {
 	return !p.wanted && p.conn != nil && p.conn.dialedBy == self
 }
 
+// maxReturns limits how often the linger of a connection doubles.
+const maxReturns = 7
+
+// lingerLeft returns the time until a lingering connection is closed. The caller holds Transport.mu.
+func (p *peer) lingerLeft(linger time.Duration) time.Duration {
+	if pinged := time.Unix(0, p.conn.lastPing.Load()); pinged.After(p.needed) {
+		p.needed = pinged
+	}
+	return time.Until(p.needed.Add(linger << p.returns))
+}
+
 // settle removes an unused peer, or closes a connection that has been idle or unwanted for long. Only
 // the side that dialed closes it, so the machine that needs the connection ends up as the
 // dialer.
@@ -130,11 +147,15 @@ func (t *Transport) settle(p *peer) (gone bool) {
 	defer t.mu.Unlock()
 	switch {
 	case p.wanted || p.asked:
+		p.needed = time.Now()
 	case p.conn == nil:
 		delete(t.peers, p.id)
 		return true
-	case p.lingers(t.self) && (t.cfg.Timing.Linger > 0 || p.conn.idleFor(time.Now()) >= t.cfg.Timing.Idle):
+	case !p.lingers(t.self):
+	case p.conn.idleFor(time.Now()) >= t.cfg.Timing.Idle && !p.conn.pingedWithin(t.cfg.Timing.Idle),
+		t.cfg.Timing.Linger > 0 && p.lingerLeft(t.cfg.Timing.Linger) <= 0:
 		p.conn.retire()
+		p.needed = time.Now() // the connection takes a moment to end
 	}
 	return false
 }
@@ -202,7 +223,7 @@ func (t *Transport) awaitWelcome(c *conn) error {
 func (t *Transport) newConn(secure secureConn, id, dialedBy crdt.MachineID) *conn {
 	c := &conn{
 		tls: secure, peer: id, dialedBy: dialedBy, timing: t.cfg.Timing,
-		handler: t.cfg.Handler, pongs: t.pings.answer, sent: &t.sent, heard: new(atomic.Uint64),
+		handler: t.cfg.Handler, pongs: t.pings.answer, doubts: t.cfg.OnDoubt, sent: &t.sent, heard: new(atomic.Uint64),
 		retired: make(chan struct{}), done: make(chan struct{}),
 	}
 	if t.cfg.Filter != nil {
@@ -238,7 +259,10 @@ func (t *Transport) register(c *conn) bool {
 	}
 	delete(t.reasons, c.peer)
 	c.queue = p.queue
-	p.conn, p.asked = c, false
+	if p.asked && !p.wanted && !p.needed.IsZero() {
+		p.returns = min(p.returns+1, maxReturns)
+	}
+	p.conn, p.asked, p.needed = c, false, time.Now()
 	if old != nil {
 		c.after = old.done
 		old.retire()

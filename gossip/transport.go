@@ -45,6 +45,9 @@ type TransportConfig struct {
 	// OnPeer is called when a peer connects or disconnects. One goroutine makes all calls
 	// and reports only the latest state. Optional.
 	OnPeer func(id crdt.MachineID, connected bool)
+	// OnDoubt receives a member that this machine has failed to dial, or that a neighbour can't reach. Optional; called
+	// concurrently, must not block.
+	OnDoubt func(crdt.MachineID)
 	// OnReached receives the local address at which another machine reached this one; see
 	// [Membership.Reached]. Optional.
 	OnReached func(local, remote netip.Addr)
@@ -75,7 +78,8 @@ type StreamTiming struct {
 	RedialMax    time.Duration // longest backoff
 	Idle         time.Duration // an unneeded connection is closed after this long without data
 	// Linger closes an unneeded connection even if it carries data; 0 means never. Replication uses every connection that
-	// exists, so without it a large cluster ends up with a connection between any two machines.
+	// exists, so without it a large cluster ends up with a connection between any two machines. A connection stays while
+	// it carries pings, and lingers twice as long each time that it has to be opened again.
 	Linger time.Duration
 }
 
@@ -243,6 +247,9 @@ func (t *Transport) SetPeers(ids []crdt.MachineID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, p := range t.peers {
+		if p.wanted {
+			p.needed = time.Now()
+		}
 		p.wanted = slices.Contains(ids, id)
 		p.hurry()
 	}

@@ -44,6 +44,9 @@ func (m *Membership) settle(ctx context.Context, id crdt.MachineID) {
 		default:
 			failed++
 		}
+		if failed == doubtsFrom && m.cfg.OnUnreachable != nil {
+			m.cfg.OnUnreachable(id)
+		}
 		if ctx.Err() != nil || m.table.judge(id, failed) || !wake.After(ctx, jitter(wait)) {
 			return
 		}
