@@ -172,7 +172,7 @@ func (d *Daemon) buildCore(context.Context) (err error) {
 func (d *Daemon) connect(context.Context) error {
 	d.placed = placed{core: d.core}
 	d.puller.core = d.core
-	d.secrets = secretReader{vault: d.vault, transport: d.mesh.transport}
+	d.secrets = secretReader{vault: d.vault, transport: d.mesh.transport, membership: d.mesh.membership}
 	d.volumePeers = volumePeers{core: d.core, transport: d.mesh.transport}
 	d.inventory = inventory{
 		advertise: d.cfg.Advertise, self: d.home.selfKey, facts: d.facts, core: d.core, network: d.network,

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -14,6 +15,7 @@ import (
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/server"
 	"starling.dev/starling/vault"
 )
@@ -31,32 +33,52 @@ const askTime = 15 * time.Second
 
 // secretReader reads the values of secrets, and gets missing ones from other members.
 type secretReader struct {
-	vault     *vault.Follower
-	transport *gossip.Transport
+	vault      *vault.Follower
+	transport  *gossip.Transport
+	membership *gossip.Membership
 }
 
-// askForValues asks all connected members at once for values of a secret.
+// askForValues asks all connected members at once for values of a secret. In a large cluster, it then asks the others.
 func (v *secretReader) askForValues(ctx context.Context, key api.Key, refs []string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		ctx, cancel := context.WithTimeout(ctx, askTime)
-		defer cancel()
-		members := v.transport.Connected()
-		answers := make(chan [][]byte, len(members)) // so that no sender blocks
-		for _, id := range members {
-			go func() {
-				req := &apiv1.ExportSecretRequest{Key: &apiv1.Key{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}, Refs: refs}
-				got, _ := server.NewMemberClient(v.transport.HTTPClient(id), id.String()).ExportSecret(ctx, req) // another one may answer
-				answers <- got.GetSalted()
-			}()
+		connected := v.transport.Connected()
+		if !v.ask(ctx, connected, key, refs, yield) {
+			return
 		}
-		for range members {
-			for _, salted := range <-answers {
-				if !yield(salted) {
-					return
-				}
+
+		var alive []crdt.MachineID
+		for _, m := range v.membership.Members() {
+			if m.Alive {
+				alive = append(alive, m.ID)
+			}
+		}
+		if len(alive) > turn.MaxLinks {
+			v.ask(ctx, slices.DeleteFunc(alive, func(id crdt.MachineID) bool { return slices.Contains(connected, id) }), key, refs, yield)
+		}
+	}
+}
+
+// ask yields the values that some members have, and reports whether more are wanted.
+func (v *secretReader) ask(ctx context.Context, members []crdt.MachineID, key api.Key, refs []string, yield func([]byte) bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	answers := make(chan [][]byte, len(members)) // so that no sender blocks
+	for _, id := range members {
+		go func() {
+			req := &apiv1.ExportSecretRequest{Key: &apiv1.Key{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}, Refs: refs}
+			got, _ := server.NewMemberClient(v.transport.HTTPClient(id), id.String()).ExportSecret(ctx, req) // another one may answer
+			answers <- got.GetSalted()
+		}()
+	}
+
+	for range members {
+		for _, salted := range <-answers {
+			if !yield(salted) {
+				return false
 			}
 		}
 	}
+	return true
 }
 
 // stored returns a value if this machine has it. It asks no other machine.

@@ -56,10 +56,18 @@ func (s *Server) Observe(ctx context.Context, req *apiv1.ObserveRequest) (*apiv1
 	}
 
 	var name string
-	if err := s.read(ctx, func(c *peer.Core) *api.Error { name = c.NameOf(id); return nil }); err != nil {
+	var members []peer.MemberInfo
+	if err := s.read(ctx, func(c *peer.Core) *api.Error { name, members = c.NameOf(id), callable(c); return nil }); err != nil {
 		return nil, err
 	}
-	return s.board.Serve(ctx, name, req)
+	report, err := s.board.Serve(ctx, name, req)
+	if err != nil {
+		return nil, err
+	}
+	report.Connected = slices.DeleteFunc(report.Connected, func(other string) bool { // only an open connection proves a path
+		return !slices.ContainsFunc(members, func(m peer.MemberInfo) bool { return m.Name == other && m.Connected })
+	})
+	return report, nil
 }
 
 // Doctor reports problems on this machine that keep the cluster from working.

@@ -23,7 +23,7 @@ type Latencies interface {
 // roundTripsTimeout limits the wait for other machines' measurements.
 const roundTripsTimeout = 2 * time.Second
 
-// RoundTrips returns the round trips between machines. The connected machines report their measurements, and this one
+// RoundTrips returns the round trips between machines. The reachable machines report their measurements, and this one
 // estimates the rest. A member gets only this machine's measurements.
 func (s *Server) RoundTrips(ctx context.Context, req *apiv1.RoundTripsRequest) (*apiv1.RoundTripsResponse, error) {
 	out := &apiv1.RoundTripsResponse{}

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -169,6 +170,8 @@ func (e steps) waitsForMachine(s engine.Seen, st lifecycle.StepState, machine st
 		return fmt.Sprintf("%s: %s waits for %s: %s", key, st.Step, machine, st.Message), finding.Remedy{}
 	case due.IsZero() || now.Sub(due) < tardy || now.Sub(heard) < tardy:
 		return fmt.Sprintf("%s: step %s is about to run on %s", key, st.Step, machine), finding.Remedy{}
+	case slices.ContainsFunc(e.core.Members(), isRemote(machine)):
+		return fmt.Sprintf("%s: %s has been due on %s for %s", key, st.Step, machine, ago(due)), finding.Remedy{}
 	}
 
 	sentence := fmt.Sprintf("%s: %s has been due on %s for %s, and %s has not heard from %s for %s",
@@ -177,6 +180,11 @@ func (e steps) waitsForMachine(s engine.Seen, st lifecycle.StepState, machine st
 		sentence += "; another machine will take over when this one is declared silent"
 	}
 	return sentence, finding.ForCode(api.MachineSilent)
+}
+
+// isRemote matches the member with a name if it is alive and has no connection with this one, so that its silence means nothing.
+func isRemote(name string) func(peer.MemberInfo) bool {
+	return func(m peer.MemberInfo) bool { return m.Name == name && m.Reached && !m.Connected }
 }
 
 // when returns how soon a time comes, as in "in 3s".

@@ -19,7 +19,8 @@ import (
 // Config connects a board to its peer. All fields are required.
 type Config struct {
 	Checks []Check
-	// Machines returns this machine's name, and the names of the other members that are connected.
+	// Machines returns this machine's name, and the names of the other members that can be called. They count as
+	// connected here, although most members of a large cluster have no open connection.
 	Machines func(context.Context) (self string, others []string, err error)
 	// Call makes the API call Observe at another member.
 	Call func(ctx context.Context, machine string, req *apiv1.ObserveRequest) (*apiv1.Observations, error)
