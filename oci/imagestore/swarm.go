@@ -31,7 +31,7 @@ const (
 	sinceHeader = "Starling-Since"
 	// lastYear bounds a member's times, so that a later one can always be written.
 	lastYear = 9000
-	// firstAsked is the number of members that are asked for a part first. The others are asked only if those fail.
+	// firstAsked is the number of members that are asked for a part first. All are asked if those fail.
 	firstAsked = 6
 )
 
@@ -65,15 +65,15 @@ type swarm struct {
 	arrived func()        // is called when bytes arrive
 
 	mu    sync.Mutex
-	given map[Member]int64 // bytes that each member was asked for
-	late  map[Member]bool  // members that are no longer worth a wait
-	named map[Member]bool  // members that have some version of the image
+	given map[Member]int64   // bytes that each member was asked for
+	late  map[Member]bool    // members that are no longer worth a wait
+	named map[Member]version // the version of the image that each member has
 }
 
 func (s *Store) swarm(ctx context.Context, ref imageRef) *swarm {
 	return &swarm{
 		ref: ref, members: s.cfg.Members(ctx), turns: make(chan struct{}, layersAtOnce), arrived: s.progress.report,
-		given: map[Member]int64{}, late: map[Member]bool{}, named: map[Member]bool{},
+		given: map[Member]int64{}, late: map[Member]bool{}, named: map[Member]version{},
 	}
 }
 
@@ -131,7 +131,9 @@ func (w *swarm) newest(ctx context.Context, patient bool) (v version, found bool
 
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.named[m] = err == nil
+		if err == nil {
+			w.named[m] = v
+		}
 		return v, err
 	})
 	if len(list) == 0 {
@@ -152,8 +154,9 @@ func (w *swarm) fetch(ctx context.Context, store content.Store, part ocispec.Des
 	defer func() { <-w.turns }()
 
 	var failures []string
-	for _, members := range w.waves() {
-		done, failed := w.fetchFrom(ctx, store, w.holders(ctx, members, part), part)
+	for _, wave := range w.waves() {
+		patient := w.ref.local() && len(wave) == len(w.members) // no registry has it
+		done, failed := w.fetchFrom(ctx, store, w.holders(ctx, wave, patient, part), part)
 		if done {
 			return nil
 		}
@@ -163,7 +166,7 @@ func (w *swarm) fetch(ctx context.Context, store content.Store, part ocispec.Des
 }
 
 // waves returns the members in the groups in which they are asked for a part. If each machine asked all others, the
-// work would grow with the square of the cluster. The first group prefers members that have the image.
+// work would grow with the square of the cluster. The first group prefers members with the newest version.
 func (w *swarm) waves() [][]Member {
 	if len(w.members) <= firstAsked {
 		return [][]Member{w.members}
@@ -171,21 +174,15 @@ func (w *swarm) waves() [][]Member {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var likely, others []Member
-	for _, i := range rand.Perm(len(w.members)) {
-		if m := w.members[i]; w.named[m] {
-			likely = append(likely, m)
-		} else {
-			others = append(others, m)
-		}
-	}
-	all := slices.Concat(likely, others)
-	return [][]Member{all[:firstAsked], all[firstAsked:]}
+	all := slices.Clone(w.members)
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	slices.SortStableFunc(all, func(a, b Member) int { return w.named[b].compare(w.named[a]) })
+	return [][]Member{all[:firstAsked], all}
 }
 
 // holders returns those of the members that have a part.
-func (w *swarm) holders(ctx context.Context, members []Member, part ocispec.Descriptor) []Member {
-	return ask(ctx, w, members, w.ref.local(), func(ctx context.Context, m Member) (Member, error) {
+func (w *swarm) holders(ctx context.Context, members []Member, patient bool, part ocispec.Descriptor) []Member {
+	return ask(ctx, w, members, patient, func(ctx context.Context, m Member) (Member, error) {
 		answer, err := m.call(ctx, http.MethodHead, w.ref, "/blobs/"+part.Digest.String(), 0)
 		if err != nil {
 			return m, err
