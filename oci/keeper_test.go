@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/wake"
 )
 
 // holders returns the processes that have a file open whose link in /proc begins with prefix, by their command lines.
@@ -182,4 +183,47 @@ func TestLeasedPodsAreStillKilledAfterTheirKeeperWas(t *testing.T) {
 			t.Fatal("a pod still runs long after its lease")
 		}
 	}
+}
+
+// Without memory, the process that resumes a job may die too.
+func TestOutputContinuesWhenTheResumptionIsKilled(t *testing.T) {
+	f := newLoadedFixture(t)
+	exits := f.watch()
+	container := f.ensure(app("wait"))[0].PID
+	f.await("app", "waiting")
+	first := placeholderOf(t, container)
+	isNote := func(text string) bool { return text[0] == '[' }
+
+	// The lock holds up the process that resumes the job.
+	sockets, err := os.Open("/run/starling/keepers")
+	if err == nil {
+		defer sockets.Close()
+		err = syscall.Flock(int(sockets.Fd()), syscall.LOCK_EX)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	killProcess(t, keeperOf(t, f.podsDir()))
+	resuming := 0
+	for resuming == 0 && wake.After(f.ctx, time.Millisecond) {
+		for pid, args := range holders(sockets.Name()) {
+			if strings.Contains(args[len(args)-1], f.pod.ID) && pid != first {
+				resuming = pid
+			}
+		}
+	}
+	if resuming == 0 {
+		t.Fatal("no process resumes the job")
+	}
+	killProcess(t, resuming)
+	sockets.Close()
+
+	if err := syscall.Kill(int(container), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	exit := f.next(exits)
+	if exit.Code != 0 || !slices.Contains(exit.LastLines, "asked to stop") || !slices.ContainsFunc(exit.LastLines, isNote) {
+		t.Errorf("the container ended with %+v", exit)
+	}
+	awaitEnd(t, uint32(first))
 }

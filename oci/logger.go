@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"starling.dev/starling/internal/keeper"
 	"starling.dev/starling/oci/datadir"
 )
@@ -29,10 +27,6 @@ const (
 // drainTime is how long the logger continues to read after it was asked to end. By then the
 // pipes contain all remaining output.
 const drainTime = 2 * time.Second
-
-// pipeBytes is the output that a container can write without blocking while its keeper is replaced. The kernel
-// allocates only the part that is in use.
-const pipeBytes = 1 << 20
 
 // A stream's buffer begins with smallBuffer bytes, which suffice for a container that logs little.
 const (
@@ -61,15 +55,15 @@ func RunLogger(args []string) error {
 		}
 	}
 
-	relays := &relays{}
+	relays, large := &relays{}, make(pipeBudget, maxLargePipes)
 	return keeper.Run(keeper.Config{
 		Command: "logger", Scope: os.Getenv("CONTAINER_NAMESPACE"), Files: []int{fdStdout, fdStderr}, Ready: fdReady,
-		Start: func(job keeper.Job) (func(context.Context), error) { return startLogging(job, relays) },
+		Start: func(job keeper.Job) (func(context.Context), error) { return startLogging(job, relays, large) },
 	}, args[0])
 }
 
 // startLogging opens the log of a container's run, and starts the relay of its pod.
-func startLogging(job keeper.Job, relays *relays) (run func(context.Context), err error) {
+func startLogging(job keeper.Job, relays *relays, large pipeBudget) (run func(context.Context), err error) {
 	arg, err := parseLoggerArg(job.Arg)
 	if err != nil {
 		return nil, err
@@ -83,31 +77,25 @@ func startLogging(job keeper.Job, relays *relays) (run func(context.Context), er
 
 	return func(asked context.Context) {
 		defer release()
-		copyStreams(asked, map[byte]*os.File{codeStdout: job.Files[0], codeStderr: job.Files[1]}, writer)
+		copyStreams(asked, map[byte]*os.File{codeStdout: job.Files[0], codeStderr: job.Files[1]}, writer, large)
 	}, nil
 }
 
 // copyStreams writes both streams until they end, and then the closing line of the run. When the shim asks the logger to
 // end, it has closed its side. Reading then continues for drainTime, in case another process holds a pipe open.
-func copyStreams(asked context.Context, streams map[byte]*os.File, writer *logWriter) {
+func copyStreams(asked context.Context, streams map[byte]*os.File, writer *logWriter, large pipeBudget) {
 	var group sync.WaitGroup
 	for code, stream := range streams {
-		enlargePipe(stream)
 		stop := context.AfterFunc(asked, func() { _ = stream.SetReadDeadline(time.Now().Add(drainTime)) })
 		group.Go(func() {
 			defer stop()
-			copyStream(stream, code, writer)
+			pipe := &growingPipe{file: stream, budget: large}
+			defer pipe.release()
+			copyStream(pipe, code, writer)
 		})
 	}
 	group.Wait()
 	writer.end()
-}
-
-// enlargePipe gives a pipe room for pipeBytes. If the kernel refuses, the container only blocks sooner.
-func enlargePipe(pipe *os.File) {
-	if raw, err := pipe.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, pipeBytes) })
-	}
 }
 
 // copyStream writes one stream until it ends.

@@ -3,9 +3,11 @@ package oci
 import (
 	"context"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack/relay"
 )
 
@@ -43,10 +45,16 @@ func (r *relays) use(path, resolv string) (release func()) {
 	if r.running[key] == nil {
 		ctx, stop := context.WithCancel(context.Background())
 		r.running[key] = &sharedRelay{stop: stop}
-		go relay.Serve(ctx, path, resolv)
+		go serveRelay(ctx, path, resolv)
 	}
 	r.running[key].users++
 	return func() { r.release(key) }
+}
+
+// serveRelay runs a relay until ctx ends. It tries again after a failure, as when the process is out of descriptors.
+func serveRelay(ctx context.Context, path, resolv string) {
+	for relay.Serve(ctx, path, resolv) != nil && wake.After(ctx, time.Second) {
+	}
 }
 
 func (r *relays) release(key relayKey) {

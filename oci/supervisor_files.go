@@ -37,6 +37,7 @@ func (s *Supervisor) configuration() string {
 		"io.containerd.internal.v1.opt",
 		"io.containerd.internal.v1.restart",
 		"io.containerd.internal.v1.tracing",
+		"io.containerd.monitor.container.v1.restart",
 		"io.containerd.snapshotter.v1.aufs",
 		"io.containerd.snapshotter.v1.btrfs",
 		"io.containerd.snapshotter.v1.devmapper",

@@ -6,7 +6,7 @@
 //
 //   - holds the job's files open, so a container can write to its pipes while there is no keeper;
 //   - passes SIGTERM on to the job, and exits when the job has ended, as the job's own process would;
-//   - executes the program again if the keeper dies, which hands the job to a new keeper.
+//   - starts the program again if the keeper dies, which passes the job to a new keeper.
 //
 // So there is no stored state, and the peer takes no part. The keeper ends with its last job (serve.go).
 //

@@ -16,6 +16,8 @@ type Job struct {
 	Files []*os.File `json:"-"`
 	// Resumed says that an earlier keeper has died during the job.
 	Resumed bool
+	// Asked says that the job was asked to end before it was resumed.
+	Asked bool
 }
 
 // StartFunc prepares a job, and returns the function that does it. The context of that function ends when the job is
@@ -38,8 +40,8 @@ type Config struct {
 // serveArg is the argument of the keeper's own process.
 const serveArg = "keeper"
 
-// resumedEnv is set in a process that a placeholder has executed.
-const resumedEnv = "STARLING_KEEPER_RESUMED"
+// resumedEnv is set in a process that a placeholder has started. Its value is askedValue if the placeholder has had SIGTERM.
+const resumedEnv, askedValue = "STARLING_KEEPER_RESUMED", "asked"
 
 // Begins reports whether the process with this argument begins a job. Otherwise it resumes one, or is a keeper.
 func Begins(arg string) bool { return arg != serveArg && os.Getenv(resumedEnv) == "" }
@@ -58,7 +60,7 @@ func Run(cfg Config, arg string) error {
 		}
 	}
 
-	job := Job{Arg: arg, Resumed: !Begins(arg)}
+	job := Job{Arg: arg, Resumed: !Begins(arg), Asked: os.Getenv(resumedEnv) == askedValue}
 	if canHoldPlace() {
 		keeper, err := delegate(cfg, job)
 		if err == nil {
@@ -83,6 +85,9 @@ func runAlone(cfg Config, job Job) error {
 		return err
 	}
 
+	if job.Asked {
+		cancel()
+	}
 	run(asked)
 	return nil
 }

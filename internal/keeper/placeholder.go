@@ -18,9 +18,20 @@ const shell = "/bin/sh"
 // and output are the connection to the keeper. Descriptor 2 is the program's file.
 //
 // A line to the keeper asks the job to end. The keeper sends [ended] at the job's end. If the connection ends without
-// that, the keeper has died.
-const script = `await() { read -r _ || ` + resumedEnv + `=1 exec /proc/self/fd/2 "$0" "$1"; exit 0; }; ` +
-	`trap 'echo; await "$1"' TERM; echo >&READY; exec READY>/dev/null; await "$1"`
+// that, the keeper has died, and the script calls DIED.
+const script = `await() { read -r _ || DIED; exit 0; }; trap 'asked=` + askedValue + `; echo; await "$1"' TERM; ` +
+	`echo >&READY; exec READY>/dev/null; await "$1"`
+
+// resumeScript is DIED in a job's first placeholder. That one stays, so the job's files stay open even if the resumption
+// fails, as it may for lack of memory. The child becomes a second placeholder. It exits with 0 at the job's end, with 1 if
+// the job can't start any more, and with 75 if its keeper dies too.
+const resumeScript = `{ trap 'asked=` + askedValue + `; kill $child' TERM; while :; do ` +
+	resumedEnv + `=${asked:-1} /proc/self/fd/2 "$0" "$1" & child=$!; ` +
+	`while wait $child; code=$?; [ $code -gt 128 ] && kill -0 $child; do :; done; ` +
+	`case $code in 0|1) break;; 75) ;; *) sleep 0.2;; esac; done; }`
+
+// againScript is DIED in a second placeholder.
+const againScript = `exit 75`
 
 // ended has two lines, because SIGTERM may make the placeholder read again after it has read one.
 const ended = "\n\n"
@@ -67,7 +78,11 @@ func execPlaceholder(cfg Config, arg string, keeper *net.UnixConn) error {
 		}
 	}
 
-	text := strings.ReplaceAll(script, "READY", fmt.Sprint(cfg.Ready))
+	died := againScript
+	if Begins(arg) {
+		died = resumeScript
+	}
+	text := strings.NewReplacer("READY", fmt.Sprint(cfg.Ready), "DIED", died).Replace(script)
 	return unix.Exec(shell, []string{"sh", "-c", text, cfg.Command, arg}, os.Environ())
 }
 

@@ -110,7 +110,7 @@ func serveJob(terminated context.Context, conn *net.UnixConn, start StartFunc) {
 	asked, ask := context.WithCancel(context.Background())
 	defer ask()
 	go func() {
-		if awaitByte(conn) == nil || wake.On(asked, terminated.Done()) {
+		if job.Asked || awaitByte(conn) == nil || wake.On(asked, terminated.Done()) {
 			ask()
 		}
 	}()

@@ -57,16 +57,17 @@ func Serve(ctx context.Context, path, resolv string) error {
 	return group.Wait()
 }
 
-// lock waits for the lock of a namespace until ctx ends. It polls, because a blocking flock can't be interrupted.
+// lock waits for the lock of a namespace until ctx ends. It polls, because a blocking flock can't be interrupted. A restart
+// in place frees the lock soon or not at all, so the pause grows with the time.
 func lock(ctx context.Context, namespace int) error {
-	for {
+	for began := time.Now(); ; {
 		err := unix.Flock(namespace, unix.LOCK_EX|unix.LOCK_NB)
 		switch {
 		case err == nil:
 			return nil
 		case !errors.Is(err, unix.EWOULDBLOCK):
 			return fmt.Errorf("wait for the pod's other relay: %w", err)
-		case !wake.After(ctx, pause):
+		case !wake.After(ctx, min(pause+time.Since(began)/100, time.Second)):
 			return nil
 		}
 	}
