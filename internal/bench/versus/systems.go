@@ -216,7 +216,7 @@ func (n *nomad) put(ctx context.Context, name string, replicas int, argument str
 	return err
 }
 
-func (n *nomad) list(ctx context.Context) error { return nomadCLI.run(ctx, "job", "status") }
+func (n *nomad) list(ctx context.Context) error { return nomadCLI.run(ctx, "node", "status", "-self") } // with its allocations
 
 func (n *nomad) stop(ctx context.Context) (err error) {
 	for name := range n.jobs {
