@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"iter"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -31,6 +32,9 @@ func (d *Daemon) buildVault(context.Context) error {
 // askTime bounds the wait for other machines' values.
 const askTime = 15 * time.Second
 
+// furtherAsked is the number of members without a connection that are asked in one attempt. Each costs a handshake.
+const furtherAsked = 4
+
 // secretReader reads the values of secrets, and gets missing ones from other members.
 type secretReader struct {
 	vault      *vault.Follower
@@ -38,7 +42,8 @@ type secretReader struct {
 	membership *gossip.Membership
 }
 
-// askForValues asks all connected members at once for values of a secret. In a large cluster, it then asks the others.
+// askForValues asks all connected members at once for values of a secret. In a large cluster, it then asks a few others,
+// and each further call asks different ones.
 func (v *secretReader) askForValues(ctx context.Context, key api.Key, refs []string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		connected := v.transport.Connected()
@@ -52,9 +57,12 @@ func (v *secretReader) askForValues(ctx context.Context, key api.Key, refs []str
 				alive = append(alive, m.ID)
 			}
 		}
-		if len(alive) > turn.MaxLinks {
-			v.ask(ctx, slices.DeleteFunc(alive, func(id crdt.MachineID) bool { return slices.Contains(connected, id) }), key, refs, yield)
+		if len(alive) <= turn.MaxLinks {
+			return
 		}
+		others := slices.DeleteFunc(alive, func(id crdt.MachineID) bool { return slices.Contains(connected, id) })
+		rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+		v.ask(ctx, others[:min(len(others), furtherAsked)], key, refs, yield)
 	}
 }
 

@@ -8,7 +8,8 @@ import (
 // as alive, and these machines have no reason to verify it. So a machine that can't reach a member tells its neighbours. They
 // verify it themselves, and tell theirs if they fail too.
 
-// doubtsFrom is the number of failed attempts in a row at which the neighbours are told.
+// doubtsFrom is the number of failed attempts in a row at which the neighbours are told. They are told again after
+// every patience further ones, for the sake of machines that have started since.
 const doubtsFrom = 2
 
 // SpreadDoubt tells the connected machines that a member can't be reached. Use it for [MembershipConfig].OnUnreachable.
@@ -22,5 +23,13 @@ func SpreadDoubt(t *Transport, id crdt.MachineID) {
 	}
 }
 
-// Doubt requests the verification of a member. Use it for [TransportConfig].OnDoubt.
-func (m *Membership) Doubt(id crdt.MachineID) { m.table.doubt(id) }
+// Doubt requests the verification of a member that counts as alive. It ignores a silent one, or doubts could go round for ever.
+// Use it for [TransportConfig].OnDoubt.
+func (m *Membership) Doubt(id crdt.MachineID) {
+	t := m.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if r := t.members[id]; r != nil && r.Alive {
+		t.doubtLocked(r)
+	}
+}

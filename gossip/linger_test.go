@@ -42,6 +42,7 @@ func TestConnectionThatIsNeededAgainLingersLonger(t *testing.T) {
 		s2.wait(t, "the frame", func() bool { return len(s2.got[keyID(1)]) > round })
 		for len(s1.Connected()) > 0 && wake.After(t.Context(), time.Millisecond) {
 		}
+		wake.After(t.Context(), short.Linger) // a frame right after the end would count as a leftover
 	}
 
 	s1.Transport.mu.Lock()

@@ -259,7 +259,8 @@ func (t *Transport) register(c *conn) bool {
 	}
 	delete(t.reasons, c.peer)
 	c.queue = p.queue
-	if p.asked && !p.wanted && !p.needed.IsZero() {
+	leftover := time.Since(p.needed) < t.cfg.Timing.Linger/30 // frames of replication that the last connection missed
+	if p.asked && !p.wanted && !p.needed.IsZero() && !leftover {
 		p.returns = min(p.returns+1, maxReturns)
 	}
 	p.conn, p.asked, p.needed = c, false, time.Now()

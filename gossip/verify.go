@@ -44,7 +44,7 @@ func (m *Membership) settle(ctx context.Context, id crdt.MachineID) {
 		default:
 			failed++
 		}
-		if failed == doubtsFrom && m.cfg.OnUnreachable != nil {
+		if failed%patience == doubtsFrom && m.cfg.OnUnreachable != nil {
 			m.cfg.OnUnreachable(id)
 		}
 		if ctx.Err() != nil || m.table.judge(id, failed) || !wake.After(ctx, jitter(wait)) {

@@ -23,12 +23,12 @@ const script = `await() { read -r _ || DIED; exit 0; }; trap 'asked=` + askedVal
 	`echo >&READY; exec READY>/dev/null; await "$1"`
 
 // resumeScript is DIED in a job's first placeholder. That one stays, so the job's files stay open even if the resumption
-// fails, as it may for lack of memory. The child becomes a second placeholder. It exits with 0 at the job's end, with 1 if
-// the job can't start any more, and with 75 if its keeper dies too.
-const resumeScript = `{ trap 'asked=` + askedValue + `; kill $child' TERM; while :; do ` +
+// is killed. Only a shell that can't fork gives up. The child becomes a second placeholder. It exits with 0 at the job's
+// end, with 1 if the job can't start any more, and with 75 if its keeper dies too. A signal cuts `wait` short.
+const resumeScript = `{ trap 'asked=` + askedValue + `; cut=1; kill $child' TERM; while :; do ` +
 	resumedEnv + `=${asked:-1} /proc/self/fd/2 "$0" "$1" & child=$!; ` +
-	`while wait $child; code=$?; [ $code -gt 128 ] && kill -0 $child; do :; done; ` +
-	`case $code in 0|1) break;; 75) ;; *) sleep 0.2;; esac; done; }`
+	`while cut=; wait $child; code=$?; [ $code -gt 128 ] && [ "$cut" ]; do :; done; child=; ` +
+	`case $code in 0|1) break;; 75) ;; *) sleep 1;; esac; done; }`
 
 // againScript is DIED in a second placeholder.
 const againScript = `exit 75`
