@@ -39,6 +39,7 @@ func (d *Daemon) followerConfig() follower.Config {
 		Probe:  d.mesh.probe, PodIPv4: d.nat64.podIPv4, LeadIPv4: d.nat64.leadIPv4,
 		Heard:       func(id crdt.MachineID) uint64 { return d.mesh.transport.Heard(id) },
 		Linked:      func(id crdt.MachineID) bool { return d.mesh.transport.Wanted(id) },
+		OnLost:      d.mesh.lost,
 		Listening:   d.inventory.setListening,
 		SitesSocket: site.Socket(d.cfg.Socket),
 		TunnelPort: func() uint16 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
@@ -24,7 +25,7 @@ type mesh struct {
 	cluster  netip.Prefix
 	verifier *peer.Verifier
 	core     *peer.Driver
-	nudge    func() // wakes the follower
+	follower *follower.Follower
 
 	// Set by build.
 	transport  *gossip.Transport
@@ -32,7 +33,7 @@ type mesh struct {
 }
 
 func (d *Daemon) buildGossip(name string) error {
-	d.mesh = mesh{cfg: d.cfg, home: d.home, cluster: d.facts.cluster, verifier: d.verifier, core: d.core, nudge: d.follower.Nudge}
+	d.mesh = mesh{cfg: d.cfg, home: d.home, cluster: d.facts.cluster, verifier: d.verifier, core: d.core, follower: d.follower}
 	return d.mesh.build(name)
 }
 
@@ -50,7 +51,7 @@ func (g *mesh) build(name string) (err error) {
 		Lookup:    func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
 		Handler:   func(from crdt.MachineID, frame []byte) { g.core.Receive(context.Background(), from, frame) },
 		OnPeer:    g.connection,
-		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },
+		OnDoubt:   g.doubt,
 		OnReached: func(local, remote netip.Addr) { g.membership.Reached(local, remote) },
 		Join:      sponsor.Serve, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
 	})
@@ -146,7 +147,7 @@ const viewTurn = 5 * time.Minute
 func (g *mesh) choosePeers() {
 	number := uint64(time.Now().Unix()) / uint64(viewTurn.Seconds())
 	g.transport.SetPeers(gossip.View(g.home.id(), g.membership.Members(), turn.MaxLinks, number))
-	g.nudge()
+	g.follower.Nudge()
 }
 
 // rotateView chooses new connections at the beginning of each turn, when the other machines do.
@@ -190,6 +191,19 @@ func (g *mesh) probe(ctx context.Context, id crdt.MachineID) error {
 		return nil
 	}
 	return <-sent
+}
+
+// lost tells the neighbours about a member that has stopped answering. In a small cluster, they all watch it themselves.
+func (g *mesh) lost(id crdt.MachineID) {
+	if len(g.membership.Members()) > turn.MaxLinks {
+		gossip.SpreadDoubt(g.transport, id)
+	}
+}
+
+// doubt checks a member that this machine or a neighbour could not reach.
+func (g *mesh) doubt(id crdt.MachineID) {
+	follower.Suspect(g.follower, id)
+	g.membership.Doubt(id)
 }
 
 // joinAddresses returns where newcomers can reach this machine, as "host:port", best first. It waits until

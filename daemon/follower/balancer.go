@@ -80,10 +80,11 @@ func (f *Follower) weigh() (all, mine []netip.Addr) {
 const fewNeighbours = 4
 
 // neighbours returns the machines to which this one sends requests for services, and how to watch them. In a large cluster,
-// these are only some of them.
+// these are only some of them, and those that other machines have lost.
 func (f *Follower) neighbours() map[crdt.MachineID]pace {
 	watch := map[crdt.MachineID]pace{}
 	if len(f.directory.Services()) == 0 {
+		f.balancer.watch.Suspects(nil)
 		return watch
 	}
 
@@ -92,14 +93,23 @@ func (f *Follower) neighbours() map[crdt.MachineID]pace {
 		pace = loosely
 	}
 	all := len(machines)-1 <= turn.MaxLinks || f.cfg.Linked == nil
+	alive := map[crdt.MachineID]bool{}
 	for _, m := range machines {
 		id := f.members[m.Name]
+		alive[id] = m.Name != f.cfg.Self && !m.Silent
 		if m.Name != f.cfg.Self && len(watch) < turn.MaxLinks && (all || f.cfg.Linked(id)) {
 			watch[id] = pace
 		}
 	}
+	for _, id := range f.balancer.watch.Suspects(alive) {
+		watch[id] = closely
+	}
 	return watch
 }
+
+// Suspect makes the follower probe a member that another machine can't reach, although it may not be a neighbour.
+// It is safe for concurrent use, and does not block.
+func Suspect(f *Follower, id crdt.MachineID) { f.balancer.watch.Suspect(id) }
 
 // balance applies the addresses from pools. This machine answers for its addresses last, when everything behind
 // them is set up.

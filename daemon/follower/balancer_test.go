@@ -2,7 +2,9 @@ package follower
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
+	"slices"
 	"testing"
 
 	"starling.dev/starling/api"
@@ -45,5 +47,52 @@ func TestAddressesAreTheMembers(t *testing.T) {
 		if holders != 1 {
 			t.Errorf("%s has no holder", address)
 		}
+	}
+}
+
+// In a large cluster, a machine also watches a member that another one has lost, until it answers or counts as silent.
+func TestMemberThatOthersHaveLostIsWatched(t *testing.T) {
+	f := &Follower{directory: service.NewDirectory(), begun: newBeginning()}
+	f.cfg.Self, f.cfg.Linked = "m1", func(crdt.MachineID) bool { return false }
+	f.subscribe()
+	var told []crdt.MachineID
+	w := newWatcher(nil, nil, func() {})
+	f.balancer.watch, w.onLost = w, func(id crdt.MachineID) { told = append(told, id) }
+	var members []peer.MemberInfo
+	for n := range byte(2 * turn.MaxLinks) {
+		key := api.Key{Kind: "Machine", Name: fmt.Sprint("m", n+1)}
+		f.machines[key] = &lifecycle.Object{Key: key}
+		members = append(members, peer.MemberInfo{Machine: turn.Machine{ID: crdt.MachineID{n + 1}, Name: key.Name}, Alive: true})
+	}
+	f.change.Services = []service.Spec{{Key: api.Key{Kind: "Service", Namespace: "default", Name: "web"}}}
+	step := func() (probed []crdt.MachineID) {
+		f.updateMachines(members)
+		f.directory.Update(f.change)
+		f.change = service.Change{}
+		w.Watch(f.neighbours())
+		_, probed, _ = w.advance()
+		return probed
+	}
+
+	dead, slow := members[1].ID, members[2].ID
+	for _, id := range []crdt.MachineID{dead, slow, members[0].ID, {0xff}} {
+		Suspect(f, id)
+	}
+	if probed := step(); len(probed) != 2 {
+		t.Fatalf("the probes go to %v, want the two other members", probed)
+	}
+	w.note(dead, w.tick, false)
+	w.note(slow, w.tick, true)
+	if probed := step(); !slices.Equal(probed, []crdt.MachineID{dead}) {
+		t.Errorf("the probes go to %v, want the dead member", probed)
+	}
+	w.note(dead, w.tick, false)
+	if m, _ := f.directory.Machine("m2"); !m.Doubtful || !slices.Equal(told, []crdt.MachineID{dead}) {
+		t.Errorf("the dead member is %+v, and the others were told of %v", m, told)
+	}
+
+	members[1].Alive = false
+	if probed := step(); len(probed) != 0 {
+		t.Errorf("the probes go to %v after the verdict", probed)
 	}
 }

@@ -84,6 +84,7 @@ func New(cfg Config) (*Follower, error) {
 		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}},
 	}
 	f.balancer.holder, f.balancer.watch = cfg.Holder, newWatcher(cfg.Probe, cfg.Heard, f.Nudge)
+	f.balancer.watch.onLost = cfg.OnLost
 	f.subscribe()
 	return f, nil
 }
@@ -328,6 +329,8 @@ type Config struct {
 	Heard func(crdt.MachineID) uint64
 	// Linked reports whether this machine stays connected to a member. In a large cluster, it watches only those. Optional.
 	Linked func(crdt.MachineID) bool
+	// OnLost receives a watched member that has stopped answering, so that other machines can [Suspect] it. Optional; must not block.
+	OnLost func(crdt.MachineID)
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.
 	PodIPv4 func(podID, mode string) (a netip.Addr, own bool)
 	// LeadIPv4 makes the NAT64 forward IPv4 to these targets and no others. It returns the IPv4 address of each.

@@ -3,6 +3,7 @@ package follower
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,11 +36,15 @@ type watcher struct {
 	ask     func(context.Context, crdt.MachineID) error
 	heard   func(crdt.MachineID) uint64 // may be nil
 	changed func()
-	added   chan struct{} // capacity 1: there may be members to watch
+	// onLost is called when a member is lost. It may be nil, and must not block.
+	onLost func(crdt.MachineID)
+	added  chan struct{} // capacity 1: there may be members to watch
 
 	mu      sync.Mutex // guards the fields below, and the values of members
 	tick    int64
 	members map[crdt.MachineID]*watched
+	// suspects holds the members that another machine has lost, until they answer this one.
+	suspects map[crdt.MachineID]bool
 }
 
 type watched struct {
@@ -54,7 +59,10 @@ type watched struct {
 // newWatcher returns a watcher without any members to watch. ask and heard are like [Config].Probe and
 // [Config].Heard. changed is called when a member is lost or found; it must not block.
 func newWatcher(ask func(context.Context, crdt.MachineID) error, heard func(crdt.MachineID) uint64, changed func()) *watcher {
-	return &watcher{ask: ask, heard: heard, changed: changed, added: make(chan struct{}, 1), members: map[crdt.MachineID]*watched{}}
+	return &watcher{
+		ask: ask, heard: heard, changed: changed, added: make(chan struct{}, 1),
+		members: map[crdt.MachineID]*watched{}, suspects: map[crdt.MachineID]bool{},
+	}
 }
 
 // Watch replaces the watched members.
@@ -65,10 +73,36 @@ func (w *watcher) Watch(paces map[crdt.MachineID]pace) {
 	for id, pace := range paces {
 		if w.members[id] == nil {
 			w.members[id] = &watched{alive: w.tick, heard: w.count(id)}
+			if w.suspects[id] { // it has been quiet for long enough, so one probe decides
+				w.members[id].alive -= watchMissed
+			}
 			wake.Signal(w.added)
 		}
 		w.members[id].pace = pace
 	}
+}
+
+// Suspect notes that another machine can't reach a member. Unless the member is watched already, it is among
+// [watcher.Suspects] until it answers.
+func (w *watcher) Suspect(id crdt.MachineID) {
+	w.mu.Lock()
+	news := w.members[id] == nil && !w.suspects[id]
+	if news {
+		w.suspects[id] = true
+	}
+	w.mu.Unlock()
+
+	if news {
+		w.changed()
+	}
+}
+
+// Suspects forgets the suspects that don't matter, and returns the others. The caller should watch them.
+func (w *watcher) Suspects(matter map[crdt.MachineID]bool) []crdt.MachineID {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.suspects, func(id crdt.MachineID, _ bool) bool { return !matter[id] })
+	return slices.Collect(maps.Keys(w.suspects))
 }
 
 func (w *watcher) count(id crdt.MachineID) uint64 {
@@ -130,17 +164,25 @@ func (w *watcher) advance() (tick int64, due []crdt.MachineID, idle bool) {
 // note records whether a member answered the probe of a tick.
 func (w *watcher) note(id crdt.MachineID, tick int64, answered bool) {
 	w.mu.Lock()
-	m, news := w.members[id], false
-	if m != nil {
-		if answered {
-			m.alive = max(m.alive, tick)
-		}
-		lost := !answered && (m.lost || tick-m.alive >= watchMissed)
-		news, m.lost = lost != m.lost, lost
+	m := w.members[id]
+	if m == nil {
+		w.mu.Unlock()
+		return
 	}
+	cleared := answered && w.suspects[id]
+	if answered {
+		m.alive = max(m.alive, tick)
+		delete(w.suspects, id)
+	}
+	lost := !answered && (m.lost || tick-m.alive >= watchMissed)
+	news := lost != m.lost
+	m.lost = lost
 	w.mu.Unlock()
 
-	if news {
+	if news || cleared {
 		w.changed()
+	}
+	if news && lost && w.onLost != nil {
+		w.onLost(id)
 	}
 }
