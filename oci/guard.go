@@ -105,6 +105,18 @@ func lockGuard(file string) (lock *os.File, held bool, err error) {
 	return lock, err != nil, nil
 }
 
+// guardIsGone reports whether a pod has had a guard, and has none now. If so, the caller must start one, because the check
+// may have turned away a guard that was just starting.
+func guardIsGone(file string) bool {
+	lock, err := os.Open(file + ".lock")
+	if err != nil {
+		return false
+	}
+	defer lock.Close()
+	defer unix.Flock(int(lock.Fd()), unix.LOCK_UN) // a child that is being started shares the descriptor
+	return unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil
+}
+
 // fdGuarding is the file to which a guard writes one byte once the pod is guarded.
 const fdGuarding = 3
 

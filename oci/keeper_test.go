@@ -185,6 +185,31 @@ func TestLeasedPodsAreStillKilledAfterTheirKeeperWas(t *testing.T) {
 	}
 }
 
+func TestRenewalReplacesAGuardThatWasKilledWithItsKeeper(t *testing.T) {
+	l := newTestLeases(t)
+	ended := victim(t, podCgroup(l.cfg.Namespace, "orphan"))
+	l.Tell(host.Lease{ID: "orphan", Held: true, Until: BootTime() + time.Hour})
+	if _, err := l.Hold(t.Context(), "orphan"); err != nil {
+		t.Fatal(err)
+	}
+
+	keeper := keeperOf(t, l.file("orphan"))
+	for pid, args := range holders("/") {
+		if pid != keeper && args[len(args)-1] == guardArg(l.file("orphan"), podCgroup(l.cfg.Namespace, "orphan")) {
+			killProcess(t, pid)
+		}
+	}
+	killProcess(t, keeper)
+	awaitUnguarded(t, l, "orphan")
+
+	l.Tell(host.Lease{ID: "orphan", Held: true, Until: BootTime()})
+	select {
+	case <-ended:
+	case <-time.After(20 * time.Second):
+		t.Fatal("the pod still runs long after its lease")
+	}
+}
+
 // Without memory, the process that resumes a job may die too.
 func TestOutputContinuesWhenTheResumptionIsKilled(t *testing.T) {
 	f := newLoadedFixture(t)

@@ -60,7 +60,7 @@ func NewLeases(cfg LeaseConfig) (*Leases, error) {
 }
 
 // Tell records the state of a lease and extends the deadline of its guard, even if an
-// earlier run of this program started that guard.
+// earlier run of this program started that guard. It replaces a guard that was killed.
 func (l *Leases) Tell(lease host.Lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -71,9 +71,23 @@ func (l *Leases) Tell(lease host.Lease) {
 		if err := writeDeadline(l.file(lease.ID), lease.Until); err != nil {
 			l.cfg.Logger.Error("a leased pod will be killed: its guard can't be told of the renewal", "pod", lease.ID, "error", err)
 		}
+		if guardIsGone(l.file(lease.ID)) {
+			go l.replaceGuard(lease.ID)
+		}
 	}
 	close(l.changed)
 	l.changed = make(chan struct{})
+}
+
+// replaceGuard starts a guard for a pod that has lost its own. If that fails, the next renewal tries again.
+func (l *Leases) replaceGuard(podID string) {
+	ctx, cancel := context.WithTimeout(context.Background(), holdPatience)
+	defer cancel()
+	if err := l.start(ctx, podID); err != nil {
+		l.cfg.Logger.Error("a leased pod has no guard, so it would outlive its lease if this peer died", "pod", podID, "error", err)
+		return
+	}
+	l.cfg.Logger.Warn("the guard of a leased pod had ended, and was replaced", "pod", podID)
 }
 
 // Hold waits until the lease is held and its guard runs, and returns the lease.
