@@ -28,7 +28,7 @@ type LogOptions struct {
 	Since time.Time
 }
 
-// ErrNoLog means that the container has never run on this machine.
+// ErrNoLog means that the container has not run on this machine since its pod was last stopped.
 var ErrNoLog = errors.New("there is no log")
 
 // Logs calls each for every line of a container's log, in order. If each returns an error,
@@ -39,7 +39,7 @@ func (r *Runtime) Logs(ctx context.Context, podID, container string, o LogOption
 	}
 	dir := r.logDir(podID, container)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("read the log of container %s of pod %s: %w on this machine; it has never run here", container, podID, ErrNoLog)
+		return fmt.Errorf("read the log of container %s of pod %s: %w on this machine", container, podID, ErrNoLog)
 	}
 	if o.Follow && !o.Previous {
 		return followLog(ctx, dir, o, each)

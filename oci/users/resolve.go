@@ -19,7 +19,7 @@ import (
 // program, which makes it 8 MB larger.
 
 // errUnlisted means that an image lacks a user or a group of some name.
-var errUnlisted = errors.New("the image does not list the name")
+var errUnlisted = errors.New("it lacks the name")
 
 // accounts holds the users and groups of an image.
 type accounts struct {
@@ -100,7 +100,7 @@ func (a accounts) user(name string) (user.User, error) {
 	case isNumber:
 		return user.User{Uid: int(uid)}, nil
 	}
-	return user.User{}, errUnlisted
+	return user.User{}, fmt.Errorf("%w %q", errUnlisted, name)
 }
 
 // group returns the ID of a group, by name or number. "" means 0.
@@ -112,7 +112,7 @@ func (a accounts) group(name string, most int64) (uint32, error) {
 
 	at := slices.IndexFunc(a.groups, func(g user.Group) bool { return g.Name == name })
 	if at < 0 {
-		return 0, errUnlisted
+		return 0, fmt.Errorf("%w %q", errUnlisted, name)
 	}
 	return uint32(a.groups[at].Gid), nil
 }

@@ -35,21 +35,31 @@ func With(image containerd.Image, spec host.ContainerSpec) oci.SpecOpts {
 		if err != nil {
 			return fmt.Errorf("look up the container's user: %w", err)
 		}
-		return mount.WithReadonlyTempMount(ctx, mounts, func(dir string) error {
-			s.Process.User, err = identityIn(dir, cmp.Or(spec.User, file.Config.User), spec.Isolation.Groups)
-			if errors.Is(err, errUnlisted) {
-				return fmt.Errorf("image %s does not list the container's user or group in /etc/passwd and /etc/group; write numbers, such as user: \"1000:1000\"", spec.Image)
-			} else if err != nil {
-				return fmt.Errorf("image %s: %w", spec.Image, err)
-			}
-			for _, m := range spec.Mounts {
-				if err := seed.Fill(m, dir, int(s.Process.User.UID), int(s.Process.User.GID)); err != nil {
-					return fmt.Errorf("fill the volume at %s: %w", m.Target, err)
-				}
-			}
+		var failed error // apart from the mount's error, which names a temporary directory
+		err = mount.WithReadonlyTempMount(ctx, mounts, func(dir string) error {
+			s.Process.User, failed = prepare(dir, cmp.Or(spec.User, file.Config.User), spec)
 			return nil
 		})
+		return errors.Join(failed, err)
 	}
+}
+
+// prepare looks up a user in the image's files below dir, and fills the container's new volumes from them.
+func prepare(dir, name string, spec host.ContainerSpec) (specs.User, error) {
+	u, err := identityIn(dir, name, spec.Isolation.Groups)
+	if errors.Is(err, errUnlisted) {
+		return u, fmt.Errorf("image %s does not list the container's user or group in /etc/passwd and /etc/group (%w); "+
+			"write numbers, such as user: \"1000:1000\"", spec.Image, err)
+	} else if err != nil {
+		return u, fmt.Errorf("image %s: %w", spec.Image, err)
+	}
+
+	for _, m := range spec.Mounts {
+		if err := seed.Fill(m, dir, int(u.UID), int(u.GID)); err != nil {
+			return u, fmt.Errorf("fill the volume at %s: %w", m.Target, err)
+		}
+	}
+	return u, nil
 }
 
 // configure gives a process the variables, command and directory of an image. args replace the image's, if there are any.
