@@ -10,23 +10,30 @@ import (
 // hasn't heard are silent.
 const settleTime = 4 * time.Second
 
+// returnTime is how long a machine that answers again stays in doubt. A peer that has just started may wait 5 s for the
+// others' state before it reports which of its pods have ended.
+const returnTime = 6 * time.Second
+
 // beginning decides which machines are silent right after a start, when this peer hasn't heard from all of them
 // yet. Otherwise it would forward connections to its own pods only, and answer for addresses of other machines.
 // It also remembers which machines were lost a moment ago.
 type beginning struct {
 	at    time.Time
 	heard map[crdt.MachineID]bool      // machines that were alive at any time since at
-	lost  map[crdt.MachineID]time.Time // when a machine was last found lost
+	lost  map[crdt.MachineID]time.Time // when a lost machine returned; zero while it is lost
 	waits bool                         // some machine is neither alive nor silent yet, or is doubtful
 }
 
 // doubts records whether a member is lost now, and reports whether it is, or was until a moment ago.
 func (b *beginning) doubts(id crdt.MachineID, lost bool) bool {
 	if lost {
-		b.lost[id] = time.Now()
+		b.lost[id] = time.Time{}
 		return true
 	}
-	if time.Since(b.lost[id]) > settleTime {
+	if returned, known := b.lost[id]; known && returned.IsZero() {
+		b.lost[id] = time.Now()
+	}
+	if time.Since(b.lost[id]) > returnTime {
 		delete(b.lost, id)
 		return false
 	}

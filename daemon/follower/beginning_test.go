@@ -2,6 +2,8 @@ package follower
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"starling.dev/starling/crdt"
 )
@@ -42,4 +44,16 @@ func TestReturnedMachineIsInDoubtForAWhile(t *testing.T) {
 	if b.doubts(id, false) {
 		t.Error("a machine that returned long ago is in doubt")
 	}
+}
+
+// While a machine is lost, nothing may happen that makes the follower look at it.
+func TestDoubtBeginsAtTheReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, id := newBeginning(), crdt.MachineID{1}
+		b.doubts(id, true)
+		<-time.After(10 * settleTime)
+		if !b.doubts(id, false) {
+			t.Error("a machine that has just returned is not in doubt")
+		}
+	})
 }
