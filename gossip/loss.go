@@ -129,6 +129,14 @@ func (l *losses) lacking(at netip.AddrPort, now time.Time) int {
 	if last < 1 || !slices.ContainsFunc(list[max(last-cleanPeriods, 0):last], partlyLost) {
 		return 0
 	}
+	missing := min(list[last].lost(), 0) // late answers
+	for _, c := range list[max(last-cleanPeriods, 0):last] {
+		missing += c.lost()
+	}
+	if missing <= 0 { // the machine is busy, and more probes would add to that
+		return 0
+	}
+
 	if now.Sub(list[last].began) >= lossPeriod {
 		return closeProbes
 	}

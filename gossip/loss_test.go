@@ -51,3 +51,15 @@ func TestOnlyAPathThatLosesSomeProbesGetsMore(t *testing.T) {
 		}
 	}
 }
+
+func TestBusyMachineGetsNoFurtherProbes(t *testing.T) {
+	var l losses
+	at, now := netip.MustParseAddrPort("192.0.2.1:7946"), time.Unix(1e9, 0)
+	l.add(at, probeCount{began: now, probes: 5, answers: 4})
+	now = now.Add(lossPeriod)
+	l.add(at, probeCount{began: now, probes: 1, answers: 2})
+
+	if got := l.lacking(at, now); got != 0 {
+		t.Errorf("after a late answer, %d probes are lacking", got)
+	}
+}
