@@ -116,7 +116,7 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 		return out.Send(&apiv1.LogLine{TimeNs: l.At.UnixNano(), Stream: l.Stream, Line: []byte(l.Text)})
 	})
 	if errors.Is(err, oci.ErrNoLog) {
-		return wire(api.Errorf(api.NotFound, "%s: container %s has not run yet, or its pod is stopped: %w",
+		return wire(api.Errorf(api.NotFound, "%s: the pod is stopped, or container %s has not run yet: %w",
 			keyOf(req.GetKey()), p.container, err))
 	}
 	if ctx.Err() != nil && o.Follow {
