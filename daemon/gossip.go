@@ -51,7 +51,8 @@ func (g *mesh) build(name string) (err error) {
 		Lookup:    func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
 		Handler:   func(from crdt.MachineID, frame []byte) { g.core.Receive(context.Background(), from, frame) },
 		OnPeer:    g.connection,
-		OnDoubt:   g.doubt,
+		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },
+		OnLoss:    func(id crdt.MachineID) { follower.Suspect(g.follower, id) },
 		OnReached: func(local, remote netip.Addr) { g.membership.Reached(local, remote) },
 		Join:      sponsor.Serve, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
 	})
@@ -176,8 +177,19 @@ func (g *mesh) imageMembers(ctx context.Context) []imagestore.Member {
 
 // probe checks whether a member's peer answers. It uses their connection, so that the member also learns that this peer is
 // alive, and no keep-alive is needed. The connection may be congested or new, so probe then also sends a packet.
+// For a member that is no neighbour, the packet comes first.
 func (g *mesh) probe(ctx context.Context, id crdt.MachineID) error {
 	const headStart = 250 * time.Millisecond
+
+	if !g.transport.Wanted(id) {
+		if g.membership.Probe(ctx, id) == nil {
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(ctx, headStart)
+		defer cancel()
+		_, err := g.transport.Ping(ctx, id)
+		return err
+	}
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -196,14 +208,8 @@ func (g *mesh) probe(ctx context.Context, id crdt.MachineID) error {
 // lost tells the neighbours about a member that has stopped answering. In a small cluster, they all watch it themselves.
 func (g *mesh) lost(id crdt.MachineID) {
 	if len(g.membership.Members()) > turn.MaxLinks {
-		gossip.SpreadDoubt(g.transport, id)
+		gossip.SpreadLoss(g.transport, id)
 	}
-}
-
-// doubt checks a member that this machine or a neighbour could not reach.
-func (g *mesh) doubt(id crdt.MachineID) {
-	follower.Suspect(g.follower, id)
-	g.membership.Doubt(id)
 }
 
 // joinAddresses returns where newcomers can reach this machine, as "host:port", best first. It waits until

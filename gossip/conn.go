@@ -36,10 +36,10 @@ type conn struct {
 	timing   StreamTiming
 	handler  func(from crdt.MachineID, frame []byte)
 	pongs    func(nonce uint64)
-	doubts   func(crdt.MachineID) // may be nil
-	dark     func() bool          // for tests: reports whether to drop frames to the peer
-	sent     *atomic.Uint64       // counts the bytes of frames
-	heard    *atomic.Uint64       // counts the frames that were read
+	hints    func(frameType, crdt.MachineID) // may be nil
+	dark     func() bool                     // for tests: reports whether to drop frames to the peer
+	sent     *atomic.Uint64                  // counts the bytes of frames
+	heard    *atomic.Uint64                  // counts the frames that were read
 
 	surplus  bool            // another connection is kept; this one is only read, until the peer closes it
 	after    <-chan struct{} // closed when the replaced connection has ended; nil if none was replaced
@@ -126,9 +126,9 @@ func (c *conn) read() error {
 			c.lastPing.Store(time.Now().UnixNano())
 			// A full queue drops the pong; the sender of the ping has a deadline.
 			_ = c.queue.push(frame{framePong, f.body}, true)
-		case frameDoubt:
-			if len(f.body) == len(crdt.MachineID{}) && c.doubts != nil {
-				c.doubts(crdt.MachineID(f.body))
+		case frameDoubt, frameLost:
+			if len(f.body) == len(crdt.MachineID{}) && c.hints != nil {
+				c.hints(f.kind, crdt.MachineID(f.body))
 			}
 		case framePong:
 			c.lastPing.Store(time.Now().UnixNano())

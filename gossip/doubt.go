@@ -13,12 +13,18 @@ import (
 const doubtsFrom = 2
 
 // SpreadDoubt tells the connected machines that a member can't be reached. Use it for [MembershipConfig].OnUnreachable.
-func SpreadDoubt(t *Transport, id crdt.MachineID) {
+func SpreadDoubt(t *Transport, id crdt.MachineID) { spread(t, frameDoubt, id) }
+
+// SpreadLoss tells the connected machines that a member has stopped answering probes. It may only be busy, so this is an early
+// warning, which costs the member no handshakes. They receive it in [TransportConfig].OnLoss.
+func SpreadLoss(t *Transport, id crdt.MachineID) { spread(t, frameLost, id) }
+
+func spread(t *Transport, kind frameType, id crdt.MachineID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range t.peers {
 		if p.conn != nil && p.id != id {
-			_ = p.queue.push(frame{frameDoubt, id[:]}, true) // other neighbours tell a machine whose queue is full
+			_ = p.queue.push(frame{kind, id[:]}, true) // other neighbours tell a machine whose queue is full
 		}
 	}
 }
@@ -31,5 +37,15 @@ func (m *Membership) Doubt(id crdt.MachineID) {
 	defer t.mu.Unlock()
 	if r := t.members[id]; r != nil && r.Alive {
 		t.doubtLocked(r)
+	}
+}
+
+// hint passes on what a neighbour says about a member.
+func (cfg *TransportConfig) hint(kind frameType, id crdt.MachineID) {
+	switch {
+	case kind == frameDoubt && cfg.OnDoubt != nil:
+		cfg.OnDoubt(id)
+	case kind == frameLost && cfg.OnLoss != nil:
+		cfg.OnLoss(id)
 	}
 }

@@ -24,6 +24,7 @@ const (
 	frameWelcome frameType = 5 // body ignored
 	frameRefuse  frameType = 6 // body: one byte, the refusal, and its details
 	frameDoubt   frameType = 7 // body: the ID of a member that the sender can't reach
+	frameLost    frameType = 8 // body: the ID of a member that has just stopped answering the sender's probes
 )
 
 // refusal is the reason why the accepting side refuses a connection.

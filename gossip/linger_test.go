@@ -54,7 +54,7 @@ func TestConnectionThatIsNeededAgainLingersLonger(t *testing.T) {
 
 func TestDoubtsReachNeighboursAndFollowFailedDials(t *testing.T) {
 	b, trust := &book{}, admit(1, 2, 3)
-	doubted := make(chan crdt.MachineID, 16)
+	doubted, lost := make(chan crdt.MachineID, 16), make(chan crdt.MachineID, 1)
 	s1 := startStream(t, 1, b, trust, nil)
 	s2 := startStream(t, 2, b, trust, func(c *TransportConfig) {
 		c.OnDoubt = func(id crdt.MachineID) {
@@ -63,6 +63,7 @@ func TestDoubtsReachNeighboursAndFollowFailedDials(t *testing.T) {
 			default:
 			}
 		}
+		c.OnLoss = func(id crdt.MachineID) { lost <- id }
 	})
 	expect := func(id crdt.MachineID) {
 		t.Helper()
@@ -78,8 +79,12 @@ func TestDoubtsReachNeighboursAndFollowFailedDials(t *testing.T) {
 
 	s1.SetPeers([]crdt.MachineID{keyID(2)})
 	s1.waitUp(t, keyID(2), true)
+	SpreadLoss(s1.Transport, keyID(5))
 	SpreadDoubt(s1.Transport, keyID(4))
 	expect(keyID(4))
+	if len(lost) != 1 || <-lost != keyID(5) {
+		t.Error("the loss did not arrive before the doubt")
+	}
 
 	startStream(t, 3, b, trust, nil).stop()
 	if err := s2.Send(keyID(3), []byte("lost")); err != nil {

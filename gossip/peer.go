@@ -223,7 +223,7 @@ func (t *Transport) awaitWelcome(c *conn) error {
 func (t *Transport) newConn(secure secureConn, id, dialedBy crdt.MachineID) *conn {
 	c := &conn{
 		tls: secure, peer: id, dialedBy: dialedBy, timing: t.cfg.Timing,
-		handler: t.cfg.Handler, pongs: t.pings.answer, doubts: t.cfg.OnDoubt, sent: &t.sent, heard: new(atomic.Uint64),
+		handler: t.cfg.Handler, pongs: t.pings.answer, hints: t.cfg.hint, sent: &t.sent, heard: new(atomic.Uint64),
 		retired: make(chan struct{}), done: make(chan struct{}),
 	}
 	if t.cfg.Filter != nil {

@@ -115,7 +115,8 @@ func (q *queue) waiting() (bulk, control int) {
 func (q *queue) needsConn() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.bulk) > 0 || slices.ContainsFunc(q.control, func(f frame) bool { return f.kind != frameIdle && f.kind != frameDoubt })
+	matters := func(f frame) bool { return f.kind != frameIdle && f.kind != frameDoubt && f.kind != frameLost }
+	return len(q.bulk) > 0 || slices.ContainsFunc(q.control, matters)
 }
 
 func (q *queue) drops() uint64 {

@@ -48,6 +48,8 @@ type TransportConfig struct {
 	// OnDoubt receives a member that this machine has failed to dial, or that a neighbour can't reach. Optional; called
 	// concurrently, must not block.
 	OnDoubt func(crdt.MachineID)
+	// OnLoss receives the members of a neighbour's [SpreadLoss]. Optional; called like OnDoubt.
+	OnLoss func(crdt.MachineID)
 	// OnReached receives the local address at which another machine reached this one; see
 	// [Membership.Reached]. Optional.
 	OnReached func(local, remote netip.Addr)

@@ -36,7 +36,7 @@ type watcher struct {
 	ask     func(context.Context, crdt.MachineID) error
 	heard   func(crdt.MachineID) uint64 // may be nil
 	changed func()
-	// onLost is called when a member is lost. It may be nil, and must not block.
+	// onLost is called when a member is lost while most others answer. It may be nil, and must not block.
 	onLost func(crdt.MachineID)
 	added  chan struct{} // capacity 1: there may be members to watch
 
@@ -177,12 +177,27 @@ func (w *watcher) note(id crdt.MachineID, tick int64, answered bool) {
 	lost := !answered && (m.lost || tick-m.alive >= watchMissed)
 	news := lost != m.lost
 	m.lost = lost
+	tell := news && lost && w.onLost != nil && w.overdueLocked() <= fewOverdue
 	w.mu.Unlock()
 
 	if news || cleared {
 		w.changed()
 	}
-	if news && lost && w.onLost != nil {
+	if tell {
 		w.onLost(id)
 	}
+}
+
+// fewOverdue is the most members that may be overdue when a loss is told. With more, this machine or the whole cluster is likely
+// overloaded, and the other machines' probes would make that worse.
+const fewOverdue = 3
+
+// overdueLocked counts the members that have let two ticks pass since their probes began.
+func (w *watcher) overdueLocked() (n int) {
+	for _, m := range w.members {
+		if w.tick-m.alive > int64(m.pace)+1 {
+			n++
+		}
+	}
+	return n
 }

@@ -117,3 +117,23 @@ func TestLooseWatchIsCheapAndAsQuick(t *testing.T) {
 		})
 	}
 }
+
+func TestLossIsToldOnlyWhileMostMembersAnswer(t *testing.T) {
+	for mute, want := range map[byte]int{1: 1, fewOverdue: fewOverdue, fewOverdue + 1: 0} {
+		w, told, paces := newWatcher(nil, nil, func() {}), 0, map[crdt.MachineID]pace{}
+		w.onLost = func(crdt.MachineID) { told++ }
+		for n := range byte(16) {
+			paces[crdt.MachineID{n}] = loosely
+		}
+		w.Watch(paces)
+		for range 2 * watchMissed {
+			tick, due, _ := w.advance()
+			for _, id := range due {
+				w.note(id, tick, id[0] >= mute)
+			}
+		}
+		if told != want {
+			t.Errorf("of %d mute members, %d were told; want %d", mute, told, want)
+		}
+	}
+}
