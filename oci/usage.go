@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -155,9 +154,9 @@ func (u *Usage) readMemory(whole, stat, inactive string) error {
 
 // number reads a file that contains a single number.
 func number(path string) (int64, error) {
-	text, err := os.ReadFile(path)
+	text, err := readKernelFile(path)
 	if err != nil {
 		return 0, err
 	}
-	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	return strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 }
