@@ -18,37 +18,22 @@ type addresses interface {
 	Towards(target netip.Addr) (netip.Addr, error)
 }
 
-// hostAddresses asks the kernel.
-type hostAddresses struct {
-	mu sync.Mutex // guards the fields below
-	// all are the machine's addresses at the last call of Own, and own is that call's result.
-	all, own []netip.Addr
-}
+type hostAddresses struct{}
 
 // Own lists the addresses of all interfaces, tunnels last. It omits the peer's own address
 // on the loopback interface, to which others have a route only once they know this machine.
-func (h *hostAddresses) Own() ([]netip.Addr, error) {
-	list, err := net.InterfaceAddrs()
+func (hostAddresses) Own() ([]netip.Addr, error) {
+	links, err := net.Interfaces()
+	if err != nil {
+		return nil, fmt.Errorf("list the machine's interfaces: %w", err)
+	}
+	all, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil, fmt.Errorf("list the machine's addresses: %w", err)
 	}
 
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	// Each pod has an interface, and they take long to list. So that is only done when the addresses have changed.
-	if all := plainAddrs(list); !slices.Equal(all, h.all) {
-		links, err := net.Interfaces()
-		if err != nil {
-			return nil, fmt.Errorf("list the machine's interfaces: %w", err)
-		}
-		h.all, h.own = all, tunnelsLast(slices.Clone(all), links)
-	}
-	return slices.Clone(h.own), nil
-}
-
-// tunnelsLast reorders the addresses, and removes those of the loopback interface that aren't loopback addresses.
-func tunnelsLast(own []netip.Addr, links []net.Interface) []netip.Addr {
-	// Each call of Addrs reads all addresses of the machine. So only the exceptions are asked.
+	// Each call of Addrs reads all addresses of the machine, and each pod has an interface. So only the exceptions are asked.
+	own := plainAddrs(all)
 	var tunnels []netip.Addr
 	for _, link := range links {
 		if link.Flags&(net.FlagPointToPoint|net.FlagLoopback) == 0 {
@@ -68,7 +53,7 @@ func tunnelsLast(own []netip.Addr, links []net.Interface) []netip.Addr {
 	}
 	slices.SortFunc(own, netip.Addr.Compare)
 	slices.SortFunc(tunnels, netip.Addr.Compare)
-	return append(own, tunnels...)
+	return append(own, tunnels...), nil
 }
 
 func plainAddrs(list []net.Addr) (addrs []netip.Addr) {
@@ -81,7 +66,7 @@ func plainAddrs(list []net.Addr) (addrs []netip.Addr) {
 }
 
 // Towards finds the route by connecting a UDP socket, which sends nothing.
-func (*hostAddresses) Towards(target netip.Addr) (netip.Addr, error) {
+func (hostAddresses) Towards(target netip.Addr) (netip.Addr, error) {
 	c, err := net.Dial("udp", netip.AddrPortFrom(target, 9).String())
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("find the source address towards %s: %w", target, err)
@@ -238,7 +223,7 @@ func bindOrDefault(bind netip.AddrPort, port uint16) netip.AddrPort {
 // GuessAddress returns last if this machine still has that address, and otherwise the one that it would advertise
 // before it knows other machines. The result is zero if other machines could reach none.
 func GuessAddress(last netip.Addr) netip.Addr {
-	a := advertised{host: &hostAddresses{}, addr: last}
+	a := advertised{host: hostAddresses{}, addr: last}
 	if own, err := a.host.Own(); err == nil && !slices.Contains(own, last) {
 		if a.addr, _ = a.pick(nil, own); a.addr.IsLoopback() {
 			return netip.Addr{}

@@ -56,7 +56,7 @@ func TestAddressStaysWhileTheNetworkRestarts(t *testing.T) {
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Fatal(err)
 	}
-	a := newAdvertised(netip.Addr{}, netip.Addr{}, &hostAddresses{})
+	a := newAdvertised(netip.Addr{}, netip.Addr{}, hostAddresses{})
 	for _, step := range []string{
 		"ip link set lo up; ip address add fd00::1/128 dev lo; ip link add eth0 type veth peer name x; ip link set eth0 up; ip address add 192.0.2.7/24 dev eth0",
 		"ip address flush dev eth0",

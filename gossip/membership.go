@@ -144,7 +144,7 @@ func NewMembership(cfg MembershipConfig) (*Membership, error) {
 	}
 	cfg.Bind = bindOrDefault(cfg.Bind, DefaultGossipPort)
 	if cfg.host == nil {
-		cfg.host = &hostAddresses{}
+		cfg.host = hostAddresses{}
 	}
 	keys, err := newKeys(cfg.Removals)
 	if err != nil {
