@@ -29,11 +29,11 @@ func oomKills(cgroup string) (uint64, error) {
 
 // readCounter reads one of the counters in a cgroup's file.
 func readCounter(path, name string) (uint64, error) {
-	text, err := readKernelFile(path)
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err
 	}
-	return counter(text, name)
+	return counter(string(text), name)
 }
 
 // counter returns the value of the line "name value" in a cgroup's file.

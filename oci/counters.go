@@ -81,9 +81,9 @@ func readCounters(root, cgroup string, unified bool) (c Counters, err error) {
 		c.Frozen = value("freezer.self_freezing") == 1
 	}
 
-	stat, _ := readKernelFile(path("memory.stat"))
-	c.Unreclaimable = sumCounters(stat, "anon", "rss", "shmem")                     // v1 says rss for anon
-	c.Refaults = sumCounters(stat, "workingset_refault_file", "workingset_refault") // the second before Linux 5.9
+	stat, _ := os.ReadFile(path("memory.stat"))
+	c.Unreclaimable = sumCounters(string(stat), "anon", "rss", "shmem")                     // v1 says rss for anon
+	c.Refaults = sumCounters(string(stat), "workingset_refault_file", "workingset_refault") // the second before Linux 5.9
 
 	// Last, so that the zeros of a cgroup that was removed meanwhile are not returned.
 	if _, err := os.Stat(path("cpu.stat")); err != nil {

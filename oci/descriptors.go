@@ -38,15 +38,15 @@ func (c Running) processes() []uint32 {
 		dir = filepath.Join(cgroupRoot, "pids", c.cgroup())
 	}
 
-	text, _ := readKernelFile(filepath.Join(dir, "cgroup.procs")) // it may have ended
-	pids := parseIDs(text)
+	text, _ := os.ReadFile(filepath.Join(dir, "cgroup.procs")) // it may have ended
+	pids := parseIDs(string(text))
 	return pids[:min(len(pids), countedProcesses)]
 }
 
 // descriptorsOf returns zero for a process that has ended.
 func descriptorsOf(pid int) (d Descriptors) {
-	limits, _ := readKernelFile(fmt.Sprintf("/proc/%d/limits", pid))
-	_, rest, _ := strings.Cut(limits, "Max open files")
+	limits, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid))
+	_, rest, _ := strings.Cut(string(limits), "Max open files")
 	soft, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
 	d.Limit, _ = strconv.ParseInt(soft, 10, 64)
 

@@ -44,8 +44,8 @@ func (c Running) Hidden(path string) []string {
 
 // rootWithoutMounts returns the container's root as its shim has mounted it. The shim is its parent, and works in its bundle.
 func (c Running) rootWithoutMounts() (dir string, ok bool) {
-	status, _ := readKernelFile(fmt.Sprintf("/proc/%d/status", c.PID)) // it may have ended
-	_, rest, _ := strings.Cut(status, "\nPPid:")
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID)) // it may have ended
+	_, rest, _ := strings.Cut(string(status), "\nPPid:")
 	parent, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
 
 	link := filepath.Join("/proc", parent, "cwd")

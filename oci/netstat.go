@@ -2,6 +2,7 @@ package oci
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,8 +15,8 @@ func (c Running) ListenOverflows() uint64 { return c.netstat("ListenOverflows") 
 func (c Running) RepeatedSYNs() uint64 { return c.netstat("TCPSynRetrans") }
 
 func (c Running) netstat(counter string) uint64 {
-	text, _ := readKernelFile(fmt.Sprintf("/proc/%d/net/netstat", c.PID)) // it may have ended
-	return netstatCounter(text, counter)
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/netstat", c.PID)) // it may have ended
+	return netstatCounter(string(text), counter)
 }
 
 // netstatCounter returns a counter of /proc/net/netstat, where a line of values follows each line of names.

@@ -31,23 +31,23 @@ func (c Running) Program() (Program, error) {
 		pid = firstChild(pid)
 	}
 
-	status, err := readKernelFile(fmt.Sprintf("/proc/%d/status", pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return Program{}, err
 	}
-	member, _ := readKernelFile(fmt.Sprintf("/proc/%d/cgroup", pid))
-	if !strings.Contains(member, c.cgroup()) { // another process has got its number
+	member, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	if !strings.Contains(string(member), c.cgroup()) { // another process has got its number
 		return Program{}, os.ErrProcessDone
 	}
-	return parseProgram(pid, status), nil
+	return parseProgram(pid, string(status)), nil
 }
 
 // Programs returns the names of the container's first processes without its reaper, sorted and each once.
 func (c Running) Programs() (names []string) {
 	for _, pid := range c.processes() {
-		name, err := readKernelFile(fmt.Sprintf("/proc/%d/comm", pid))
+		name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
 		if err == nil && (!c.Reaper || int(pid) != c.PID) {
-			names = append(names, strings.TrimSpace(name))
+			names = append(names, strings.TrimSpace(string(name)))
 		}
 	}
 	slices.Sort(names)
@@ -58,8 +58,8 @@ func (c Running) Programs() (names []string) {
 func firstChild(pid int) (first int) {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, file := range threads {
-		text, _ := readKernelFile(file) // a thread that has ended has no children
-		for _, child := range parseIDs(text) {
+		text, _ := os.ReadFile(file) // a thread that has ended has no children
+		for _, child := range parseIDs(string(text)) {
 			if first == 0 || int(child) < first {
 				first = int(child)
 			}
@@ -108,9 +108,9 @@ func parseIDs(text string) (ids []uint32) {
 
 // LayerDir returns the machine's directory with the files that the container has written outside of its mounts, or "".
 func (c Running) LayerDir() string {
-	mounts, _ := readKernelFile(fmt.Sprintf("/proc/%d/mountinfo", c.PID)) // it may have ended
+	mounts, _ := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", c.PID)) // it may have ended
 	// A container that may mount could name any directory here.
-	if dir := upperDir(mounts); dir == filepath.Clean(dir) && snapshotDir.MatchString(dir) {
+	if dir := upperDir(string(mounts)); dir == filepath.Clean(dir) && snapshotDir.MatchString(dir) {
 		return dir
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -154,9 +155,9 @@ func (u *Usage) readMemory(whole, stat, inactive string) error {
 
 // number reads a file that contains a single number.
 func number(path string) (int64, error) {
-	text, err := readKernelFile(path)
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err
 	}
-	return strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 }
