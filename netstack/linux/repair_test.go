@@ -207,6 +207,7 @@ func TestForeignThingsAreNotTouched(t *testing.T) {
 			ip -6 rule; nft list table inet starlings; nft list table ip starling`)
 	}
 	before := look()
+	halfMadeNamespace(t)
 	for range 2 {
 		c.routeAll()
 		p := m.attach(1)

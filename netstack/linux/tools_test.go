@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -14,6 +15,8 @@ import (
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
+
+	"starling.dev/starling/netstack/linux"
 )
 
 // sh runs a shell command in the machine's namespace.
@@ -22,17 +25,17 @@ func (m *machine) sh(t testing.TB, script string) string {
 	return shell(t, m.node.Namespace, script)
 }
 
+// shell runs a script in a namespace, and returns its standard output alone: ip(8) prints a warning
+// whenever any process of the machine is halfway through making a namespace in /run/netns.
 func shell(t testing.TB, path, script string) string {
 	t.Helper()
-	var out []byte
-	err := in(t, path, func() (err error) {
-		out, err = exec.Command("sh", "-ec", script).CombinedOutput()
-		return err
-	})
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", script, err, out)
+	var out, warnings strings.Builder
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Stdout, cmd.Stderr = &out, &warnings
+	if err := in(t, path, cmd.Run); err != nil {
+		t.Fatalf("%s: %v\n%s%s", script, err, out.String(), warnings.String())
 	}
-	return string(out)
+	return out.String()
 }
 
 // echo returns each TCP connection's input to the client.
@@ -101,4 +104,14 @@ func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 func repeatedSYNs(t testing.TB, path string) string {
 	t.Helper()
 	return strings.TrimSpace(shell(t, path, `nstat -asz TcpExtTCPSynRetrans | awk '/^TcpExt/{print $2}'`))
+}
+
+// halfMadeNamespace puts a file into /run/netns that no namespace is mounted on yet.
+func halfMadeNamespace(t *testing.T) {
+	t.Helper()
+	check(t, os.MkdirAll(linux.DefaultNamespaces, 0o755))
+	file, err := os.CreateTemp(linux.DefaultNamespaces, "half-made")
+	check(t, err)
+	check(t, file.Close())
+	t.Cleanup(func() { check(t, os.Remove(file.Name())) })
 }
