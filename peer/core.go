@@ -138,7 +138,9 @@ func (c *Core) Step(now time.Time, e Event) {
 	case Connection:
 		c.receiveConnection(e)
 	case Write:
-		if fault := c.writes.begin(e); fault != nil {
+		if e.Look != nil && !e.Look(c) {
+			c.answers = append(c.answers, Answer{Request: e.Request})
+		} else if fault := c.writes.begin(e); fault != nil {
 			c.answers = append(c.answers, Answer{Request: e.Request, Err: fault})
 		}
 	case Manage:

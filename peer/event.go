@@ -40,6 +40,9 @@ type Write struct {
 	Author  string // "user:alice"
 	Message string
 	Edits   []Edit
+	// Look, if set, sees the state that the edits will be applied to, without the cost of a query's own turn. It runs inside the
+	// core and must not change it. If it returns false, nothing is written, and the answer is empty.
+	Look func(*Core) bool `json:"-"`
 }
 
 // Manage adds records to the authorisation log in this machine's name: invite, admit, remove. Do

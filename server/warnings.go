@@ -14,35 +14,47 @@ import (
 // sizesWithin bounds the wait for the sizes of volumes, since a warning must not hold up the write.
 const sizesWithin = 2 * time.Second
 
-// warnings describes the surprises in edits that have not been written yet. The core can't wait for other machines, so if a
-// kind asks how much data there is, the warnings are computed a second time, with the answer.
-func (s *Server) warnings(ctx context.Context, edits []peer.Edit) (list []string) {
-	sizes, asked := map[api.Key]int64{}, false
-	compute := func(c *peer.Core) *api.Error {
+// warnings describes the surprises in edits that have not been written yet. It hands inCore a function to run in the core. The core
+// can't wait for other machines, so if a kind asks how much data there is, that function returns false, and inCore is called a
+// second time, with the answer.
+func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(look func(*peer.Core) bool) error) ([]string, error) {
+	var (
+		list    []string
+		sizes   map[api.Key]int64 // nil until they are fetched
+		lacking bool
+	)
+	look := func(c *peer.Core) bool {
+		lacking = false
 		list = admit.Warnings(c.Cluster(nil), edits, func(key api.Key) (int64, bool) {
 			used, known := sizes[key]
-			asked = true
+			lacking = sizes == nil
 			return used, known
 		}, s.cfg.Warn)
-		return nil
-	}
-	if err := s.read(ctx, compute); err != nil {
-		return nil // the write reports it
-	}
-	if !asked {
-		return list
+		return !lacking
 	}
 
-	limited, cancel := context.WithTimeout(ctx, sizesWithin)
+	err := inCore(look)
+	if err == nil && lacking {
+		sizes = s.volumeSizes(ctx)
+		err = inCore(look)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return list, nil
+}
+
+// volumeSizes returns the bytes in each volume whose machine answers in time.
+func (s *Server) volumeSizes(ctx context.Context) map[api.Key]int64 {
+	ctx, cancel := context.WithTimeout(ctx, sizesWithin)
 	defer cancel()
-	got, _ := s.Volumes(limited, &apiv1.VolumesRequest{}) // without it, one warning is left out
+
+	sizes := map[api.Key]int64{}
+	got, _ := s.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, one warning is left out
 	for _, d := range got.GetData() {
 		if d.GetRole() == string(record.Home) {
 			sizes[keyOf(d.GetKey())] = d.GetUsed()
 		}
 	}
-	if err := s.read(ctx, compute); err != nil {
-		return nil
-	}
-	return list
+	return sizes
 }

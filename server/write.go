@@ -64,8 +64,11 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	if err != nil {
 		return nil, wire(err)
 	}
-	warnings := slices.Concat(s.warnings(ctx, p.Edits), p.Notes)
-	a, err := s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits})
+	var a peer.Answer
+	warnings, err := s.warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
+		a, err = s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Look: look})
+		return err
+	})
 	if err != nil {
 		return nil, wire(err)
 	}
@@ -73,6 +76,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 		s.discard(ctx, p.Items)
 		return nil, wire(a.Err)
 	}
+	warnings = append(warnings, p.Notes...)
 	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: viewTo(a.View), Warnings: warnings}
 	for _, o := range a.Objects {
 		out.Outcomes = append(out.Outcomes, outcomeTo(o))
@@ -163,7 +167,13 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	for i, p := range out.Objects {
 		p.Concerns = append(p.Concerns, s.describeMoves(ctx, plans[i].Moves)...)
 	}
-	out.Warnings = slices.Concat(s.warnings(ctx, edits), prepared.Notes)
+	warnings, err := s.warnings(ctx, edits, func(look func(*peer.Core) bool) error {
+		return s.cfg.Driver.Query(ctx, func(c *peer.Core) { look(c) })
+	})
+	if err != nil {
+		return nil, wire(err)
+	}
+	out.Warnings = slices.Concat(warnings, prepared.Notes)
 	return out, nil
 }
 
