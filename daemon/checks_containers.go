@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"starling.dev/starling/api"
@@ -26,14 +27,18 @@ const volumePatience = time.Second
 // containerChecks reads the kernel's data on this machine's containers and volumes. It does not call containerd.
 type containerChecks struct{ d *Daemon }
 
+// limits checks the kernel's counters of containers, and those of their connections.
 func (k containerChecks) limits() observe.Check {
 	limits := &checks.Limits{Now: time.Now, Sleep: time.Sleep}
+	unanswered := &checks.Unanswered{Now: time.Now}
 	return observe.Check{Name: "the limits of containers", Every: 30 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
 		containers, err := k.running(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return limits.Check(containers), nil
+
+		unanswered.Directory = k.d.follower.Directory()
+		return slices.Concat(limits.Check(containers), unanswered.Check(containers)), nil
 	}}
 }
 
@@ -127,7 +132,8 @@ func (k containerChecks) containersOf(ctx context.Context, o *lifecycle.Object) 
 			c.Inside = inside{r}
 		}
 		if !sandboxed && !c.Setup.HostNetwork && !spec.Bool(wants+".security.noNetwork") && !countsOverflows(list) {
-			c.Overflows, c.Dialing = r.ListenOverflows, dialing{r}
+			network := podTCP{r.PID, sync.OnceValue(r.TCPCounters)}
+			c.Overflows, c.Dialing = network.overflows, network
 		}
 		list = append(list, c)
 	}
@@ -152,11 +158,15 @@ func (i inside) Hidden(path string) []string     { return i.r.Hidden(path) }
 func (i inside) Overridden(path string) []string { return i.r.Overridden(path) }
 func (i inside) Programs() []string              { return i.r.Programs() }
 
-// dialing implements [checks.Dialing].
-type dialing struct{ r oci.Running }
+// podTCP implements [checks.Dialing]. It lasts for one check, and reads the counters once.
+type podTCP struct {
+	pid      int
+	counters func() oci.TCPCounters
+}
 
-func (d dialing) RepeatedSYNs() uint64         { return d.r.RepeatedSYNs() }
-func (d dialing) Unanswered() []netip.AddrPort { return linux.Unanswered(d.r.PID) }
+func (n podTCP) overflows() uint64            { return n.counters().ListenOverflows }
+func (n podTCP) RepeatedSYNs() uint64         { return n.counters().RepeatedSYNs }
+func (n podTCP) Unanswered() []netip.AddrPort { return linux.Unanswered(n.pid) }
 
 // held returns the volumes whose home is this machine.
 func (k containerChecks) held(ctx context.Context) ([]checks.Volume, error) {

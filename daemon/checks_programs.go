@@ -19,10 +19,9 @@ import (
 	"starling.dev/starling/oci/datadir"
 )
 
-// programs checks the output, the connections, the variables and the mounts of containers.
+// programs checks the output, the variables and the mounts of containers.
 func (k containerChecks) programs(output *checks.Output) observe.Check {
 	mistakes := &checks.Mistakes{}
-	unanswered := &checks.Unanswered{Now: time.Now}
 	return observe.Check{Name: "the output of containers", Every: 30 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
 		containers, err := k.running(ctx)
 		if err != nil {
@@ -31,9 +30,8 @@ func (k containerChecks) programs(output *checks.Output) observe.Check {
 
 		cluster, directory := k.d.home.log.Cluster(), k.d.follower.Directory()
 		prefix, errs := netstack.ClusterPrefix(cluster[:]), output.Check(containers)
-		unanswered.Directory = directory
 		return slices.Concat(checks.StaleAddresses(containers, directory, prefix), output.KeptAddresses(containers, directory, prefix),
-			errs, unanswered.Check(containers), mistakes.Check(containers)), nil
+			errs, mistakes.Check(containers)), nil
 	}}
 }
 

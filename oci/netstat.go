@@ -8,15 +8,20 @@ import (
 	"strings"
 )
 
-// ListenOverflows counts the connections that found a full accept queue in the container's network namespace, since that was created.
-func (c Running) ListenOverflows() uint64 { return c.netstat("ListenOverflows") }
+// TCPCounters are events in a network namespace, since that was created.
+type TCPCounters struct {
+	// ListenOverflows counts the connections that found a full accept queue.
+	ListenOverflows uint64
+	// RepeatedSYNs counts the first packets of connections that were sent again for lack of an answer.
+	RepeatedSYNs uint64
+}
 
-// RepeatedSYNs is like ListenOverflows, for the first packets of TCP connections that were sent again for lack of an answer.
-func (c Running) RepeatedSYNs() uint64 { return c.netstat("TCPSynRetrans") }
-
-func (c Running) netstat(counter string) uint64 {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/netstat", c.PID)) // it may have ended
-	return netstatCounter(string(text), counter)
+// TCPCounters returns those of the container's network namespace, or zeros if it has ended. The kernel adds up hundreds of counters
+// for each call.
+func (c Running) TCPCounters() TCPCounters {
+	raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/netstat", c.PID))
+	text := string(raw)
+	return TCPCounters{ListenOverflows: netstatCounter(text, "ListenOverflows"), RepeatedSYNs: netstatCounter(text, "TCPSynRetrans")}
 }
 
 // netstatCounter returns a counter of /proc/net/netstat, where a line of values follows each line of names.
