@@ -20,10 +20,13 @@ import (
 const (
 	steadyMachines = 5
 	// churnEvery is the pause between two changes, and sampleEvery that between two samples.
-	churnEvery  = 6 * time.Second
+	churnEvery  = time.Second
 	sampleEvery = 30 * time.Second
-	// living is the number of pods that come and go at the same time.
-	living = 8
+	// batch is the number of pods that a change replaces. A peer's bounded caches take about a thousand pods to fill, and
+	// must be full when the second quarter is measured.
+	batch = 4
+	// living is the number of batches that run at the same time.
+	living = 2
 )
 
 // The figures of a long run. Each is the sum over all machines.
@@ -64,7 +67,7 @@ func Steady(ctx context.Context, o Options) (rows []report.Row, err error) {
 			}
 		}
 	}
-	progress("%d changes: %v", changes, found)
+	progress("%d pods: %v", changes*batch, found)
 	return steadyRows(found), nil
 }
 
@@ -79,18 +82,25 @@ func steadyRows(found samples) (rows []report.Row) {
 	return rows
 }
 
-// churn makes the nth change. It replaces the oldest pod with one of another name, and now and then rolls a deployment. Every
+// churn makes the nth change. It replaces the oldest pods with some of other names, and now and then rolls a deployment. Every
 // second pod has a lease and a reaper.
 func churn(ctx context.Context, s starling, n int) error {
-	name, onLoss := fmt.Sprint("pod/p", n), []string{"replace", "failover"}[n%2]
-	spec := fmt.Sprintf("kind: Pod\nname: p%d\nspec: {onLoss: %s, containers: {app: {image: %q, args: [--lines=1000], reaper: %t}}}",
-		n, onLoss, image, n%2 == 1)
-	_, err := run(ctx, spec, s.first().with("apply", "-f", "-")...)
-	if err == nil {
-		err = s.first().run(ctx, "wait", name)
+	const pod = "---\nkind: Pod\nname: p%d\nspec: {onLoss: %s, containers: {app: {image: %q, args: [--lines=1000], reaper: %t}}}\n"
+	var specs strings.Builder
+	var added, oldest []string
+	for i := n * batch; i < (n+1)*batch; i++ {
+		fmt.Fprintf(&specs, pod, i, []string{"replace", "failover"}[i%2], image, i%2 == 1)
+		added, oldest = append(added, fmt.Sprint("pod/p", i)), append(oldest, fmt.Sprint("pod/p", i-living*batch))
+	}
+
+	_, err := run(ctx, specs.String(), s.first().with("apply", "-f", "-")...)
+	for _, name := range added {
+		if err == nil {
+			err = s.first().run(ctx, "wait", name)
+		}
 	}
 	if err == nil && n >= living {
-		err = s.first().run(ctx, "delete", fmt.Sprint("pod/p", n-living))
+		err = s.first().with("delete").run(ctx, oldest...)
 	}
 	if err == nil && n%10 == 0 {
 		err = s.put(ctx, "web", steadyMachines, fmt.Sprint("v", n))
