@@ -54,6 +54,8 @@ type watched struct {
 	// heard is the result of watcher.heard at the last tick.
 	heard uint64
 	lost  bool
+	// told says that onLost was called for the present loss.
+	told bool
 }
 
 // newWatcher returns a watcher without any members to watch. ask and heard are like [Config].Probe and
@@ -97,12 +99,20 @@ func (w *watcher) Suspect(id crdt.MachineID) {
 	}
 }
 
-// Suspects forgets the suspects that don't matter, and returns the others. The caller should watch them.
+// Suspects forgets the suspects that don't matter. It returns the others, and the lost members that matter. The caller should
+// watch them, even if they are no neighbours any more.
 func (w *watcher) Suspects(matter map[crdt.MachineID]bool) []crdt.MachineID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	maps.DeleteFunc(w.suspects, func(id crdt.MachineID, _ bool) bool { return !matter[id] })
-	return slices.Collect(maps.Keys(w.suspects))
+
+	list := slices.Collect(maps.Keys(w.suspects))
+	for id, m := range w.members {
+		if m.lost && matter[id] && !w.suspects[id] {
+			list = append(list, id)
+		}
+	}
+	return list
 }
 
 func (w *watcher) count(id crdt.MachineID) uint64 {
@@ -177,7 +187,8 @@ func (w *watcher) note(id crdt.MachineID, tick int64, answered bool) {
 	lost := !answered && (m.lost || tick-m.alive >= watchMissed)
 	news := lost != m.lost
 	m.lost = lost
-	tell := news && lost && w.onLost != nil && w.overdueLocked() <= fewOverdue
+	tell := lost && !m.told && w.onLost != nil && w.overdueLocked() <= fewOverdue
+	m.told = lost && (m.told || tell)
 	w.mu.Unlock()
 
 	if news || cleared {
@@ -192,10 +203,11 @@ func (w *watcher) note(id crdt.MachineID, tick int64, answered bool) {
 // overloaded, and the other machines' probes would make that worse.
 const fewOverdue = 3
 
-// overdueLocked counts the members that have let two ticks pass since their probes began.
+// overdueLocked counts the members that have let two ticks pass since their probes began. Suspects are overdue from the start,
+// so they don't count.
 func (w *watcher) overdueLocked() (n int) {
-	for _, m := range w.members {
-		if w.tick-m.alive > int64(m.pace)+1 {
+	for id, m := range w.members {
+		if !w.suspects[id] && w.tick-m.alive > int64(m.pace)+1 {
 			n++
 		}
 	}

@@ -120,20 +120,75 @@ func TestLooseWatchIsCheapAndAsQuick(t *testing.T) {
 
 func TestLossIsToldOnlyWhileMostMembersAnswer(t *testing.T) {
 	for mute, want := range map[byte]int{1: 1, fewOverdue: fewOverdue, fewOverdue + 1: 0} {
-		w, told, paces := newWatcher(nil, nil, func() {}), 0, map[crdt.MachineID]pace{}
-		w.onLost = func(crdt.MachineID) { told++ }
-		for n := range byte(16) {
-			paces[crdt.MachineID{n}] = loosely
+		w, _, told := withNeighbours()
+		probeWhile(w, func(member byte) bool { return member < mute })
+		if len(told) != want {
+			t.Errorf("of %d mute members, %d were told; want %d", mute, len(told), want)
 		}
-		w.Watch(paces)
-		for range 2 * watchMissed {
-			tick, due, _ := w.advance()
-			for _, id := range due {
-				w.note(id, tick, id[0] >= mute)
-			}
+	}
+}
+
+// withNeighbours returns a watcher of the members 0 to 15, their paces, and the losses that it tells.
+func withNeighbours() (*watcher, map[crdt.MachineID]pace, map[byte]int) {
+	w, paces, told := newWatcher(nil, nil, func() {}), map[crdt.MachineID]pace{}, map[byte]int{}
+	w.onLost = func(id crdt.MachineID) { told[id[0]]++ }
+	for n := range byte(16) {
+		paces[crdt.MachineID{n}] = loosely
+	}
+	w.Watch(paces)
+	return w, paces, told
+}
+
+// probeWhile lets enough ticks pass to lose the mute members.
+func probeWhile(w *watcher, mute func(member byte) bool) {
+	for range 2 * watchMissed {
+		tick, due, _ := w.advance()
+		for _, id := range due {
+			w.note(id, tick, !mute(id[0]))
 		}
-		if told != want {
-			t.Errorf("of %d mute members, %d were told; want %d", mute, told, want)
-		}
+	}
+}
+
+// A rack fails. Only its own neighbours say whether a machine is overloaded.
+func TestManyLossesArePassedOn(t *testing.T) {
+	const first, count = 100, 3 * fewOverdue
+	w, paces, told := withNeighbours()
+	for n := range byte(count) {
+		w.Suspect(crdt.MachineID{first + n})
+		paces[crdt.MachineID{first + n}] = closely
+	}
+	w.Watch(paces)
+
+	probeWhile(w, func(member byte) bool { return member == 0 || member >= first })
+	if len(told) != count+1 {
+		t.Errorf("of %d suspects and one neighbour, it told %v", count, told)
+	}
+}
+
+func TestLossIsToldOnceTheOverloadIsOver(t *testing.T) {
+	w, _, told := withNeighbours()
+	probeWhile(w, func(byte) bool { return true })
+	probeWhile(w, func(member byte) bool { return member == 0 })
+	if told[0] != 1 || len(told) != 1 {
+		t.Errorf("it told %v; want the member that stays mute, once", told)
+	}
+}
+
+// The neighbours change every few minutes. One that is lost must not get requests again for that.
+func TestLostNeighbourStaysWatched(t *testing.T) {
+	w, _, _ := withNeighbours()
+	lost := crdt.MachineID{0}
+	matter := map[crdt.MachineID]bool{lost: true, {1}: true}
+
+	probeWhile(w, func(member byte) bool { return member == 0 })
+	if got := w.Suspects(matter); len(got) != 1 || got[0] != lost {
+		t.Errorf("while it is lost, the suspects are %v", got)
+	}
+	if got := w.Suspects(nil); len(got) != 0 {
+		t.Errorf("when membership has decided, the suspects are %v", got)
+	}
+	probeWhile(w, func(byte) bool { return false })
+	if got := w.Suspects(matter); len(got) != 0 {
+		t.Errorf("after its answer, the suspects are %v", got)
 	}
 }
