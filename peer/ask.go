@@ -61,6 +61,14 @@ func (d *Driver) Manage(ctx context.Context, do func(*identity.Log, time.Time) e
 	return nil
 }
 
+// requested is the event of a request whose sender waits for the answer.
+type requested struct {
+	event Event
+	id    uint64
+}
+
+func (requested) Event() {}
+
 func (d *Driver) request(ctx context.Context, event func(id uint64) Event) (Answer, error) {
 	ch := make(chan Answer, 1) // buffered, so that the answer never blocks the driver
 	d.mu.Lock()
@@ -74,7 +82,7 @@ func (d *Driver) request(ctx context.Context, event func(id uint64) Event) (Answ
 	d.mu.Unlock()
 	ctx, cancel := d.unlessStalled(ctx)
 	defer cancel()
-	d.Post(ctx, event(id))
+	d.Post(ctx, requested{event(id), id})
 	select {
 	case a := <-ch:
 		return a, nil

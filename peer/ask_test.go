@@ -42,3 +42,33 @@ func TestCanceledQueryWaitsForItsFunction(t *testing.T) {
 		}
 	})
 }
+
+// A write that is queued while the core is rebuilt gets an error, upon which the server erases its secrets. So the next core must
+// not carry it out.
+func TestFailedWriteStaysUndone(t *testing.T) {
+	c := newCluster(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		d := &Driver{events: make(chan any, queueLimit), waiting: map[uint64]chan Answer{}, ended: make(chan struct{})}
+		s, begun := &session{d: d, core: c.cores[0].core}, 0
+		write := func() {
+			a, err := d.Write(t.Context(), Write{Author: "user:alice", Look: func(*Core) bool { begun++; return false }})
+			if err != nil || a.Err == nil {
+				t.Errorf("the answer is %+v, %v; want that of the rebuild", a, err)
+			}
+		}
+
+		go write()
+		synctest.Wait()
+		d.fail(asError(errRebuild))
+		if s.take(<-d.events); begun != 0 {
+			t.Error("the next core began a write that had failed")
+		}
+
+		go write()
+		if s.take(<-d.events); begun != 1 {
+			t.Error("it did not begin a later write")
+		}
+		d.fail(asError(errRebuild))
+		synctest.Wait()
+	})
+}

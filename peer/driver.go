@@ -76,6 +76,8 @@ type Driver struct {
 	kept    []Event       // for the next core; only Run's goroutine uses it
 	stalls  stallWatch
 
+	lastFailed uint64 // the last request that fail has answered; only Run's goroutine uses it
+
 	mu      sync.Mutex // guards the fields below
 	waiting map[uint64]chan Answer
 	lastID  uint64
@@ -160,10 +162,11 @@ func (d *Driver) wakeWatchers() {
 	d.turned = make(chan struct{})
 }
 
-// fail answers all pending requests with an error.
+// fail answers all pending requests with an error. Those that are still queued never take effect.
 func (d *Driver) fail(err *api.Error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.lastFailed = d.lastID
 	for id, ch := range d.waiting {
 		ch <- Answer{Request: id, Err: err}
 		delete(d.waiting, id)
@@ -244,6 +247,10 @@ func (s *session) take(e any) {
 	switch e := e.(type) {
 	case query:
 		s.queries = append(s.queries, e)
+	case requested:
+		if e.id > s.d.lastFailed {
+			s.step(e.event)
+		}
 	case Event:
 		switch e := e.(type) {
 		case engine.ActionDone:

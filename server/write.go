@@ -167,12 +167,9 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	for i, p := range out.Objects {
 		p.Concerns = append(p.Concerns, s.describeMoves(ctx, plans[i].Moves)...)
 	}
-	warnings, err := s.warnings(ctx, edits, func(look func(*peer.Core) bool) error {
+	warnings, _ := s.warnings(ctx, edits, func(look func(*peer.Core) bool) error { // the plan is of use without them
 		return s.cfg.Driver.Query(ctx, func(c *peer.Core) { look(c) })
 	})
-	if err != nil {
-		return nil, wire(err)
-	}
 	out.Warnings = slices.Concat(warnings, prepared.Notes)
 	return out, nil
 }
