@@ -22,6 +22,7 @@ func Pure() []string {
 func Impure() []string {
 	return []string{
 		"peer/driver.go",   // drives the core with one goroutine, a clock and queues
+		"peer/session.go",  // is the part of the driver that runs one core
 		"peer/reopen.go",   // does the same while the disk can't be written
 		"peer/stall.go",    // notices, for the driver, a disk that hangs
 		"peer/ask.go",      // lets other goroutines query the core
