@@ -24,10 +24,10 @@ type Needed = imagestore.Needed
 
 // ListenOverflows returns one of the container's TCP counters.
 //
-// Deprecated: use [Running.TCPCounters].
+// Deprecated: Use [Running.TCPCounters].
 func (c Running) ListenOverflows() uint64 { return c.TCPCounters().ListenOverflows }
 
 // RepeatedSYNs returns one of the container's TCP counters.
 //
-// Deprecated: use [Running.TCPCounters].
+// Deprecated: Use [Running.TCPCounters].
 func (c Running) RepeatedSYNs() uint64 { return c.TCPCounters().RepeatedSYNs }

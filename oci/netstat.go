@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// TCPCounters are events in a network namespace, since that was created.
+// TCPCounters counts events since a network namespace was created.
 type TCPCounters struct {
 	// ListenOverflows counts the connections that found a full accept queue.
 	ListenOverflows uint64

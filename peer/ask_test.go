@@ -43,7 +43,7 @@ func TestCanceledQueryWaitsForItsFunction(t *testing.T) {
 	})
 }
 
-// A write that is queued while the core is rebuilt gets an error, upon which the server erases its secrets. So the next core must
+// A write that is queued while the core is rebuilt gets an error, and the server then erases its secrets. So the next core must
 // not carry it out.
 func TestFailedWriteStaysUndone(t *testing.T) {
 	c := newCluster(t, 1)

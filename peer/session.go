@@ -184,8 +184,8 @@ func (s *session) send(e wire.Envelope) {
 	}
 }
 
-// stop cancels the running actions and waits for them. The next core checks what they may have
-// made, since that is on disk.
+// stop cancels the running actions and waits for them. Their starts are on disk, so the next core
+// checks whether they took effect.
 func (s *session) stop() {
 	for _, cancel := range s.cancels {
 		cancel()

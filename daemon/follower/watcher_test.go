@@ -149,7 +149,7 @@ func probeWhile(w *watcher, mute func(member byte) bool) {
 	}
 }
 
-// A rack fails. Only its own neighbours say whether a machine is overloaded.
+// When a rack fails, a machine hears of many losses. They are no sign that it is overloaded, so it passes them on.
 func TestManyLossesArePassedOn(t *testing.T) {
 	const first, count = 100, 3 * fewOverdue
 	w, paces, told := withNeighbours()
