@@ -21,7 +21,10 @@ const (
 	steadyMachines = 5
 	// churnEvery is the pause between two changes, and sampleEvery that between two samples.
 	churnEvery  = time.Second
-	sampleEvery = 30 * time.Second
+	sampleEvery = time.Minute
+	// quietTime is the pause before a sample. The guard of a deleted pod ends some seconds later, so without the pause the
+	// number of processes would follow the rate of changes.
+	quietTime = 15 * time.Second
 	// batch is the number of pods that a change replaces. A peer's bounded caches take about a thousand pods to fill, and
 	// must be full when the second quarter is measured.
 	batch = 4
@@ -62,6 +65,7 @@ func Steady(ctx context.Context, o Options) (rows []report.Row, err error) {
 		wake.After(ctx, churnEvery)
 		if time.Since(sampled) >= sampleEvery {
 			sampled = time.Now()
+			wake.After(ctx, quietTime)
 			if err := sample(ctx, s, found); err != nil {
 				return nil, err
 			}

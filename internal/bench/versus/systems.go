@@ -114,6 +114,8 @@ func (d *docker) stop(ctx context.Context) (err error) {
 		_ = d.daemons[i].Process.Signal(syscall.SIGTERM) // it may have ended
 		_ = d.daemons[i].Wait()                          // its exit code says nothing
 	}
+	d.daemons = nil // the next round starts its own
+
 	for line := range strings.Lines(read("/proc/mounts")) {
 		if at := strings.Fields(line)[1]; strings.HasPrefix(at, d.dir+"/") {
 			_ = syscall.Unmount(at, syscall.MNT_DETACH) // it may have gone with its parent
