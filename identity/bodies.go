@@ -23,9 +23,15 @@ const (
 	KindRename
 )
 
+// The kinds of a cluster with users.
+const (
+	KindLock Kind = iota + KindRename + 1
+	KindUser
+)
+
 // String returns the word used in output.
 func (k Kind) String() string {
-	names := [...]string{"", "", "admit", "grant", "voters", "remove", "replace", "rename"}
+	names := [...]string{"", "", "admit", "grant", "voters", "remove", "replace", "rename", "lock", "user"}
 	if k < KindAdmit || int(k) >= len(names) {
 		return fmt.Sprintf("kind-%d", uint8(k))
 	}
@@ -127,6 +133,10 @@ func decodeBody(kind Kind, raw []byte) (Body, error) {
 		body = Replace{Admit: d.admit(), Remove: d.remove()}
 	case KindRename:
 		body = Rename{Machine: d.machine(), Name: d.name()}
+	case KindLock:
+		body = d.lock()
+	case KindUser:
+		body = d.userChange()
 	case 0:
 		return nil, errors.New("a record has no kind")
 	default:

@@ -4,7 +4,7 @@
 //
 // A cluster begins with a [Genesis] record, whose hash is the [ClusterID]. A machine is identified
 // by its Ed25519 key. The authorisation log ([Log]) is a small graph of signed records (admissions,
-// token grants, removals, voter sets). Each record names the records that its issuer had seen. The
+// token grants, removals, voter sets, users). Each record names the records that its issuer had seen. The
 // log replicates beside the objects and is never mixed with them.
 //
 // The law of the log: the verdict on a record depends only on the set of records. A record is valid
@@ -14,7 +14,7 @@
 //
 // Read in this order: record.go and bodies.go (the records), log.go (how they are kept), judge.go
 // (which are valid), snapshot.go and permits.go (what readers see), token.go, redeem.go and
-// exchange.go (how a machine joins), tls.go.
+// exchange.go (how a machine joins), lock.go and users.go (people), tls.go.
 //
 // The package is pure except for the key files in keys.go: it has no sockets, no clock, no random
 // source of its own and no goroutines. Only [Log] is mutable, and only one goroutine may use it.

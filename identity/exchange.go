@@ -32,17 +32,26 @@ const (
 // messageVersion is the first byte of each message.
 const messageVersion = 1
 
+// usersVersion begins the Hello of a cluster with users instead. A program that would ignore them then refuses to join.
+const usersVersion = 2
+
 // Hello proves that a server belongs to the cluster. It holds the genesis and the records that lead
 // from a root to the server's key, as returned by [Log.Chain].
 type Hello struct {
 	Genesis Genesis
 	Chain   [][]byte
+	// Users says that the cluster has a [Lock].
+	Users bool
 }
 
 // Bytes returns the encoded message.
 func (h Hello) Bytes() []byte {
 	e := &encoder{}
-	e.byte(messageVersion)
+	if h.Users {
+		e.byte(usersVersion)
+	} else {
+		e.byte(messageVersion)
+	}
 	e.bytes(h.Genesis.Bytes())
 	e.list(h.Chain)
 	return e.buf
@@ -50,12 +59,16 @@ func (h Hello) Bytes() []byte {
 
 // ParseHello decodes a Hello. It does not verify it; see [Hello.Verify].
 func ParseHello(b []byte) (Hello, error) {
-	d, err := openMessage(b, MaxHello)
+	version := byte(messageVersion)
+	if len(b) > 0 && b[0] == usersVersion {
+		version = usersVersion
+	}
+	d, err := openMessage(b, version, MaxHello)
 	if err != nil {
 		return Hello{}, fmt.Errorf("decode hello: %w", err)
 	}
 	raw := d.bytes(maxGenesis)
-	h := Hello{Chain: d.list(maxChain)}
+	h := Hello{Chain: d.list(maxChain), Users: version == usersVersion}
 	if err := d.end(); err != nil {
 		return Hello{}, fmt.Errorf("decode hello: %w", err)
 	}
@@ -93,7 +106,7 @@ func (r JoinRequest) Bytes() []byte {
 
 // ParseJoinRequest decodes a JoinRequest.
 func ParseJoinRequest(b []byte) (JoinRequest, error) {
-	d, err := openMessage(b, MaxJoinRequest)
+	d, err := openMessage(b, messageVersion, MaxJoinRequest)
 	if err != nil {
 		return JoinRequest{}, fmt.Errorf("decode join request: %w", err)
 	}
@@ -213,7 +226,7 @@ func (e *encoder) refusal(r Refusal) {
 
 // ParseJoinReply decodes a JoinReply.
 func ParseJoinReply(b []byte) (JoinReply, error) {
-	d, err := openMessage(b, MaxJoinReply)
+	d, err := openMessage(b, messageVersion, MaxJoinReply)
 	if err != nil {
 		return JoinReply{}, fmt.Errorf("decode join reply: %w", err)
 	}
@@ -254,13 +267,13 @@ func (d *decoder) refusal() *Refusal {
 // maxText bounds a message for people, in bytes.
 const maxText = 4096
 
-func openMessage(b []byte, limit int) (*decoder, error) {
+func openMessage(b []byte, version byte, limit int) (*decoder, error) {
 	if len(b) > limit {
 		return nil, fmt.Errorf("%d bytes are over the limit of %d", len(b), limit)
 	}
 	d := &decoder{rest: b}
-	if v := d.byte(); d.err == nil && v != messageVersion {
-		return nil, fmt.Errorf("it has version %d, this program knows %d; upgrade the older of the two machines", v, messageVersion)
+	if v := d.byte(); d.err == nil && v != version {
+		return nil, fmt.Errorf("it has version %d, this program knows %d; upgrade the older of the two machines", v, version)
 	}
 	return d, nil
 }

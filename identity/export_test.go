@@ -14,7 +14,7 @@ func (l *Log) RestoreMachine(root ed25519.PrivateKey, clock uint64, id crdt.Mach
 	if !ok {
 		return Record{}, api.Errorf(api.NotFound, "restore machine %s: no such machine", id)
 	}
-	if !l.genesis.isRoot(IDOf(publicOf(root))) {
+	if IDOf(publicOf(root)) != l.rootAfter(l.Snapshot().judge.limit) {
 		return Record{}, api.Errorf(api.Unauthorized, "restore machine %s: only a root key can restore machines", m.Name)
 	}
 	return l.issue(root, clock, Admit{PublicKey: m.PublicKey, Name: m.Claimed})

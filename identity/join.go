@@ -80,7 +80,7 @@ func (l *Log) Hello(server ed25519.PublicKey) (Hello, error) {
 	if _, ok := l.Snapshot().Admitted(server); !ok {
 		return Hello{}, api.Errorf(api.Unauthorized, "this machine is not a member of the cluster, so it can't let others join")
 	}
-	return Hello{Genesis: l.genesis, Chain: l.Chain(IDOf(server))}, nil
+	return Hello{Genesis: l.genesis, Chain: l.Chain(IDOf(server)), Users: l.lock != noLock}, nil
 }
 
 // Chain returns the records that lead from a root to a machine, causes first: its admission and

@@ -38,7 +38,7 @@ func TestHello(t *testing.T) {
 		t.Fatalf("a chain of %d records, of %d", len(hello.Chain), l.Len())
 	}
 	for i := range hello.Chain {
-		broken := Hello{hello.Genesis, slices.Delete(slices.Clone(hello.Chain), i, i+1)}
+		broken := Hello{Genesis: hello.Genesis, Chain: slices.Delete(slices.Clone(hello.Chain), i, i+1)}
 		if err := broken.Verify(l.Cluster().Prefix(), server); CodeOf(err) != api.WrongCluster {
 			t.Fatalf("without record %d of the chain: %v", i, err)
 		}
@@ -61,7 +61,8 @@ func TestHelloForged(t *testing.T) {
 	g.Root = publicOf(server)
 	own, err := SignRecord(g.ID(), server, nil, 0, Admit{PublicKey: publicOf(server), Name: "m"})
 	must(t, err)
-	if err := (Hello{g, [][]byte{own.Bytes()}}).Verify(l.Cluster().Prefix(), publicOf(server)); CodeOf(err) != api.WrongCluster {
+	forged := Hello{Genesis: g, Chain: [][]byte{own.Bytes()}}
+	if err := forged.Verify(l.Cluster().Prefix(), publicOf(server)); CodeOf(err) != api.WrongCluster {
 		t.Fatalf("a genesis of its own: %v", err)
 	}
 	chain := l.Chain(w.id(last))
@@ -73,7 +74,7 @@ func TestHelloForged(t *testing.T) {
 		must(t, err)
 		chain = append(chain, rec.Bytes())
 	}
-	if err := (Hello{l.Genesis(), chain}).Verify(l.Cluster().Prefix(), publicOf(server)); CodeOf(err) != api.WrongCluster {
+	if err := (Hello{Genesis: l.Genesis(), Chain: chain}).Verify(l.Cluster().Prefix(), publicOf(server)); CodeOf(err) != api.WrongCluster {
 		t.Fatalf("records of a stranger: %v", err)
 	}
 }

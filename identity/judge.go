@@ -10,7 +10,7 @@ import (
 
 // judge decides which records are valid. Its verdicts depend only on the set of records, by these rules:
 //
-//  1. A root may issue any record.
+//  1. A root may issue any record. A [Lock] changes the root key.
 //  2. A machine's record is valid if a valid admission in the record's past admitted the machine,
 //     if the machine may issue this kind of record, and if no valid cut of the machine blocks the
 //     record. A voter set that a majority of the previous voters signed is valid regardless of its issuer.
@@ -35,6 +35,9 @@ type judge struct {
 	sets   map[crdt.ID]VoterSet
 	// uses are the positions of the admissions that name a grant.
 	uses map[crdt.ID][]int
+	// lock is the position of the Lock, or noLock. userChanges are the positions of the other records about users.
+	lock        int
+	userChanges []int
 	// cutVerdicts caches the results of rule 4: "" for a valid cut, else the reason.
 	cutVerdicts map[int]string
 }
@@ -49,6 +52,7 @@ func newJudge(g Genesis, nodes []*node) *judge {
 		renames:     map[crdt.MachineID][]int{},
 		uses:        map[crdt.ID][]int{},
 		sets:        map[crdt.ID]VoterSet{},
+		lock:        noLock,
 		cutVerdicts: map[int]string{},
 	}
 	for i, nd := range nodes {
@@ -70,6 +74,10 @@ func (j *judge) file(i int, nd *node) {
 	switch b := nd.rec.Body.(type) {
 	case Rename:
 		j.renames[b.Machine] = append(j.renames[b.Machine], i)
+	case Lock:
+		j.lock = i
+	case UserChange:
+		j.userChanges = append(j.userChanges, i)
 	case Voters:
 		j.voters = append(j.voters, i)
 		j.sets[nd.voters] = b.VoterSet
@@ -86,7 +94,7 @@ func (j *judge) refuseCut(cut int) string {
 	v := j.view(nd.past)
 	why := v.refuseIssuer(cut, nd)
 	if why == "" {
-		why = v.refuseRemoval(r)
+		why = v.refuseRemoval(nd, r)
 	}
 	j.cutVerdicts[cut] = why
 	return why
@@ -147,8 +155,11 @@ func (v *view) refuse(i int) string {
 }
 
 func (v *view) judgeRecord(i int) string {
-	if _, ok := v.nodes[i].rec.Body.(Remove); ok {
+	switch v.nodes[i].rec.Body.(type) {
+	case Remove:
 		return v.refuseCut(i)
+	case Lock:
+		return "" // Log.attach has judged it
 	}
 	return v.refuseNode(i, v.nodes[i])
 }
@@ -199,11 +210,18 @@ func (v *view) refuseBody(nd *node) string {
 		if why := v.refuseAdmission(nd, b.Admit); why != "" {
 			return why
 		}
-		return v.refuseRemoval(b.Remove)
+		return v.refuseRemoval(nd, b.Remove)
 	case Remove:
-		return v.refuseRemoval(b)
+		return v.refuseRemoval(nd, b)
 	case Voters:
 		return v.refuseVoters(nd, b)
+	case Lock:
+		return v.refuseLock(nd, b)
+	case UserChange:
+		if v.lock == noLock || !nd.past.has(v.lock) {
+			return "users were not turned on"
+		}
+		return ""
 	case Rename, Grant:
 		return ""
 	}
@@ -212,7 +230,7 @@ func (v *view) refuseBody(nd *node) string {
 
 func (v *view) refuseAdmission(nd *node, a Admit) string {
 	subject := IDOf(a.PublicKey)
-	if v.genesis.isRoot(subject) {
+	if v.isRoot(subject, nd.past) {
 		return "a root key can't be a machine's"
 	}
 	if nd.root {
@@ -241,8 +259,8 @@ func (v *view) refuseGrant(nd *node, a Admit) string {
 	return ""
 }
 
-func (v *view) refuseRemoval(r Remove) string {
-	if v.genesis.isRoot(r.Machine) {
+func (v *view) refuseRemoval(nd *node, r Remove) string {
+	if v.isRoot(r.Machine, nd.past) {
 		return "a root key can't be removed"
 	}
 	return ""

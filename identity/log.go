@@ -22,6 +22,7 @@ type Log struct {
 	index   map[crdt.ID]int
 	heads   map[crdt.ID]struct{}
 	admits  map[crdt.MachineID][]int // by the admitted key, valid or not
+	lock    int                      // the position of the Lock, or noLock
 	waiting waiting
 	view    *Snapshot // nil if the log has grown since the last call of Snapshot
 	// verdicts caches results of Permits: why a machine had no authority at a place in this log, or
@@ -33,7 +34,7 @@ type Log struct {
 type node struct {
 	rec    Record
 	issuer crdt.MachineID
-	root   bool // issued by a root key
+	root   bool // issued by a root key that was not retired
 	past   past // all ancestors, without the record itself
 	stamp  uint64
 	voters crdt.ID // the voter set of a Voters record
@@ -51,6 +52,7 @@ func NewLog(g Genesis) (*Log, error) {
 		index:   map[crdt.ID]int{},
 		heads:   map[crdt.ID]struct{}{},
 		admits:  map[crdt.MachineID][]int{},
+		lock:    noLock,
 
 		verdicts: map[verdictKey]string{},
 	}, nil
@@ -138,8 +140,8 @@ func (l *Log) Since(n int) [][]byte {
 
 // Add adds a record from any source, and reports whether the log grew. It returns false and nil for
 // a known record, and for one that must wait for its parents. An attached record that is not valid
-// stays visible without effect. An error (ErrMalformed, ErrForged, ErrNonMember) means that no
-// replica will ever keep the record, and that its sender is faulty.
+// stays visible without effect. An error (ErrMalformed, ErrForged, ErrNonMember, ErrRivalLock)
+// means that no replica will ever keep the record, and that its sender is faulty.
 func (l *Log) Add(raw []byte) (grew bool, err error) {
 	rec, err := ParseRecord(raw)
 	if err != nil {
@@ -197,14 +199,20 @@ func (l *Log) attachWaiting(arrived crdt.ID) {
 // its past, so that all replicas keep the same records.
 func (l *Log) attach(rec Record) error {
 	nd := l.place(rec)
-	if !nd.root && !l.introduced(nd) {
+	byRoot := nd.issuer == l.rootAfter(nd.past) // also a retired one: other logs attached its record before the Lock
+	if !byRoot && !l.introduced(nd) {
 		return fmt.Errorf("%w: %s record %s by machine %s", ErrNonMember, rec.Kind, rec.id, nd.issuer)
 	}
-	if a, ok := admission(rec.Body); ok && !nd.root && !l.proven(a, nd.past) {
+	if a, ok := admission(rec.Body); ok && !byRoot && !l.proven(a, nd.past) {
 		return fmt.Errorf("%w: the proof in %s record %s fits no grant that its issuer had seen", ErrForged, rec.Kind, rec.id)
 	}
 	if b, ok := rec.Body.(Voters); ok && !l.signed(b, nd.past) {
 		return fmt.Errorf("%w: a vote in %s record %s is not signed by a machine that its issuer had seen", ErrForged, rec.Kind, rec.id)
+	}
+	if b, ok := rec.Body.(Lock); ok {
+		if err := l.admitLock(nd, b); err != nil {
+			return err
+		}
 	}
 	l.append(nd)
 	return nil
@@ -222,13 +230,15 @@ func (l *Log) append(nd *node) {
 		subject := IDOf(a.PublicKey)
 		l.admits[subject] = append(l.admits[subject], i)
 	}
+	if nd.rec.Kind == KindLock && l.lock == noLock {
+		l.lock, l.nodes = i, retireRoot(l.nodes, nd.past)
+	}
 	l.view = nil
 	clear(l.verdicts)
 }
 
 func (l *Log) place(rec Record) *node {
 	nd := &node{rec: rec, issuer: rec.IssuerID(), stamp: rec.Stamp}
-	nd.root = l.genesis.isRoot(nd.issuer)
 	var pasts []past
 	var points []int
 	for _, p := range rec.Parents {
@@ -241,6 +251,7 @@ func (l *Log) place(rec Record) *node {
 		nd.voters = b.ID()
 	}
 	nd.past = union(pasts, points)
+	nd.root = nd.issuer == l.rootAfter(nd.past) && (l.lock == noLock || nd.past.has(l.lock))
 	return nd
 }
 

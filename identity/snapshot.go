@@ -41,6 +41,7 @@ type Snapshot struct {
 	voters   VoterSet
 	// chosen are the voter sets that a majority of the previous voters signed.
 	chosen map[crdt.ID]bool
+	users  *Users // nil without a Lock
 }
 
 // Snapshot returns the log's current state. The first call after the log has grown computes it.
@@ -71,6 +72,7 @@ func newSnapshot(l *Log) *Snapshot {
 	}
 	s.findVoters()
 	s.findMachines()
+	s.users = s.judge.findUsers()
 	return s
 }
 

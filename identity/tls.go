@@ -13,13 +13,17 @@ import (
 )
 
 // The protocols that peers speak over TLS (RFC 7301). A server accepts non-members only on ALPNJoin,
-// and must serve them only the join exchange.
+// where it must serve only the join exchange, and on ALPNUser, where it must find out who they are.
 const (
 	ALPNFrames = "starling/1"
 	ALPNJoin   = "starling-join/1"
 	ALPNAPI    = "h2"
 	ALPNGossip = "starling-gossip/1"
+	ALPNUser   = "starling-user/1"
 )
+
+// isOpen reports whether the handshake of a protocol accepts any key.
+func isOpen(protocol string) bool { return protocol == ALPNJoin || protocol == ALPNUser }
 
 // Trust decides which keys belong to the cluster now. It is called at every handshake, from many goroutines.
 type Trust interface {
@@ -50,7 +54,7 @@ func InstanceCertificate(key ed25519.PrivateKey, instance uint64) (tls.Certifica
 }
 
 // ServerConfig returns the TLS configuration of a peer's listener for the given protocols. A client
-// must show a member's key, except on ALPNJoin, which accepts any key.
+// must show a member's key, except on ALPNJoin and ALPNUser, which accept any key.
 func ServerConfig(key ed25519.PrivateKey, trust Trust, protocols ...string) (*tls.Config, error) {
 	config, err := baseConfig(key, protocols)
 	if err != nil {
@@ -66,13 +70,18 @@ func ServerConfig(key ed25519.PrivateKey, trust Trust, protocols ...string) (*tl
 // ClientConfig returns the TLS configuration for connections to members. The server must show a
 // member's key. The caller checks with [PeerKey] that it is the intended member.
 func ClientConfig(key ed25519.PrivateKey, trust Trust, protocols ...string) (*tls.Config, error) {
-	return clientConfig(key, trust, slices.DeleteFunc(slices.Clone(protocols), func(p string) bool { return p == ALPNJoin }))
+	return clientConfig(key, trust, slices.DeleteFunc(slices.Clone(protocols), isOpen))
 }
 
 // JoinConfig returns the TLS configuration of a newcomer, which knows no member's key yet.
 // [Hello.Verify] proves the server's identity instead.
 func JoinConfig(key ed25519.PrivateKey) (*tls.Config, error) {
 	return clientConfig(key, nil, []string{ALPNJoin})
+}
+
+// UserConfig returns the TLS configuration of a user. It accepts any server, so the caller must check [PeerKey].
+func UserConfig(key ed25519.PrivateKey) (*tls.Config, error) {
+	return clientConfig(key, nil, []string{ALPNUser})
 }
 
 func clientConfig(key ed25519.PrivateKey, trust Trust, protocols []string) (*tls.Config, error) {
@@ -116,7 +125,7 @@ func verifyPeer(state tls.ConnectionState, trust Trust, protocols []string) erro
 	if !slices.Contains(protocols, state.NegotiatedProtocol) {
 		return fmt.Errorf("the peer supports none of the protocols %q", protocols)
 	}
-	if state.NegotiatedProtocol == ALPNJoin {
+	if isOpen(state.NegotiatedProtocol) {
 		return nil
 	}
 	if _, ok := trust.Admitted(pub); !ok {
