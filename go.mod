@@ -26,6 +26,7 @@ require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/serf v0.11.0
+	github.com/hiddeco/sshsig v0.2.0
 	github.com/johannesboyne/gofakes3 v1.0.0
 	github.com/klauspost/compress v1.20.0
 	github.com/letsencrypt/pebble/v2 v2.10.3

@@ -24,6 +24,7 @@ const (
 	DiskFull            = "DiskFull"
 	EntriesSpent        = "EntriesSpent"
 	FeedbackSpent       = "FeedbackSpent"
+	Forbidden           = "Forbidden"
 	HostTaken           = "HostTaken"
 	ImageNotFound       = "ImageNotFound"
 	ImagePlatform       = "ImagePlatform"
@@ -32,6 +33,7 @@ const (
 	LabelMissing        = "LabelMissing"
 	LinkMissing         = "LinkMissing"
 	LivenessFailed      = "LivenessFailed"
+	LoginRefused        = "LoginRefused"
 	LoopDetached        = "LoopDetached"
 	LoopRefused         = "LoopRefused"
 	MachineDrained      = "MachineDrained"
@@ -126,6 +128,7 @@ var codes = []Code{
 	{DiskFull, "A disk of the machine is full or nearly full.", "Free some space. The peer then resumes writing."},
 	{EntriesSpent, "A loop wrote too many log entries for an object, and is being slowed down.", "Find out with `peer analyze --churn` and `peer events` why its result keeps changing, and correct the spec or the loop."},
 	{FeedbackSpent, "Downstream steps keep invalidating a step, so that each new run is delayed longer.", "Find out with `peer events` how the steps affect each other, and resolve it with an edit."},
+	{Forbidden, "The user lacks a role.", "Ask one of the admins that the message names. `peer can` checks a right beforehand."},
 	{HostTaken, "Another site names the same host, and gets its requests. Of two sites, it is the one whose namespace and name sort first.", "Remove the host from one of the sites."},
 	{ImageNotFound, "The image is neither on the machine nor in its registry.", "Check the reference, or load the image with `peer image load`."},
 	{ImagePlatform, "The image was not built for the machine's architecture.", "Build it for that architecture, or set spec.require to a label that only suitable machines have."},
@@ -135,6 +138,7 @@ var codes = []Code{
 	{LabelMissing, "No machine has a label that the pod requires.", "Add the label to a machine, or change spec.require."},
 	{LinkMissing, "A network link of the machine, which an interface of the pod needs, is missing, is down, or has too small an MTU.", "Repair the link, or move the pod to another machine with spec.require. The pod then starts automatically."},
 	{LivenessFailed, "A container is restarted because its liveness probe failed.", "Read the container's output with `peer logs --previous`, and try the probe's port with `peer forward`."},
+	{LoginRefused, "A login or a token has expired, or its key belongs to no user.", "Run `peer login`, or ask an admin for a new token."},
 	{LoopDetached, "A custom loop's program is not attached to the machine's peer.", "Start the program there. The step then runs automatically."},
 	{LoopRefused, "A Step is not compatible with the lifecycle that it extends.", "Correct the error that the message describes: a field of another owner, a missing requirement, or a cycle."},
 	{MachineDrained, "The machine is drained and accepts no pods.", "Bring it back with `peer machine resume`."},

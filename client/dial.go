@@ -101,6 +101,9 @@ func (c *Client) Metrics(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read the metrics: %w", err)
 	}
+	if answer.StatusCode == http.StatusForbidden {
+		return "", errors.New(string(raw))
+	}
 	if answer.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("the peer has no metrics: %s: %s", answer.Status, raw)
 	}

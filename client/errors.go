@@ -46,6 +46,9 @@ func (e *NoPeerError) Unwrap() error { return e.Err }
 // AsError converts an error of a call for people. It returns an *api.Error for an error that the peer returned,
 // and a *NoPeerError if no peer could be reached. It returns other errors unchanged.
 func AsError(err error) error {
+	if none := (*NoPeerError)(nil); errors.As(err, &none) && api.CodeOf(none) != api.Internal {
+		return none.Err // a machine has refused the login
+	}
 	if known := (*api.Error)(nil); errors.As(err, &known) {
 		return err
 	}
@@ -67,6 +70,8 @@ func AsError(err error) error {
 		return &api.Error{Code: api.Internal, Message: said.Message(), Cause: err}
 	case said.Code() == connect.CodeUnavailable, errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return fmt.Errorf("the peer ended before it answered; ask again: %w", err)
+	case strings.Contains(said.Message(), "incomplete envelope"): // package connect keeps no cause
+		return errors.New("the connection was closed: the peer has stopped, or your rights have changed; run the command again")
 	}
 	return err // most likely due to our own context
 }

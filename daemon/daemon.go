@@ -258,7 +258,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Network: serverNetwork{d}, Members: d.mesh.transport, Ping: d.mesh.ping,
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
-		Warn: registryFaults,
+		Warn: registryFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
 	}
 }
 

@@ -11,11 +11,13 @@ import (
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/login"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/server"
 )
 
 // mesh connects this machine with the other members, and tells the core about them.
@@ -26,14 +28,18 @@ type mesh struct {
 	verifier *peer.Verifier
 	core     *peer.Driver
 	follower *follower.Follower
+	// refused logs that a user was turned away.
+	refused func(from string, err error)
 
 	// Set by build.
+	door       *login.Door
 	transport  *gossip.Transport
 	membership *gossip.Membership
 }
 
 func (d *Daemon) buildGossip(name string) error {
 	d.mesh = mesh{cfg: d.cfg, home: d.home, cluster: d.facts.cluster, verifier: d.verifier, core: d.core, follower: d.follower}
+	d.mesh.refused = func(from string, err error) { server.NoteRefusal(d.api, from, err) }
 	return d.mesh.build(name)
 }
 
@@ -46,6 +52,7 @@ func (g *mesh) build(name string) (err error) {
 		Peers: func(local netip.Addr) []identity.Peer { return g.membership.Peers(local) },
 		Where: func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
 	}
+	g.door = login.NewDoor(login.DoorConfig{Trust: g.verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.refused})
 	g.transport, err = gossip.NewTransport(gossip.TransportConfig{
 		Key: g.home.key, Trust: g.verifier, Bind: netip.AddrPortFrom(g.cfg.Bind, g.cfg.StreamPort),
 		Lookup:    func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
@@ -54,7 +61,7 @@ func (g *mesh) build(name string) (err error) {
 		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },
 		OnLoss:    func(id crdt.MachineID) { follower.Suspect(g.follower, id) },
 		OnReached: func(local, remote netip.Addr) { g.membership.Reached(local, remote) },
-		Join:      sponsor.Serve, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
+		Join:      sponsor.Serve, User: g.door.Serve, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
 	})
 	if err != nil {
 		return err
@@ -122,6 +129,7 @@ func (g *mesh) followTrust(ctx context.Context) error {
 			}
 			g.transport.Recheck()
 			g.membership.Recheck()
+			g.eraseRootKey()
 		}
 		select {
 		case <-turned:

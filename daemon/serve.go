@@ -11,19 +11,20 @@ import (
 	"path/filepath"
 
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/login"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
 )
 
-// buildServer creates the server of the API. It has two sockets: one for commands, and one for other members.
+// buildServer creates the server of the API. It serves root, users and other members.
 func (d *Daemon) buildServer(context.Context) (err error) {
 	d.api, err = server.New(d.serverConfig())
 	return err
 }
 
-// sockets serves the API, to commands and to other members.
+// sockets serves the API, to commands, to users and to other members.
 type sockets struct {
 	path       string       // of the socket for commands
 	ready      func() error // see [Config]
@@ -32,6 +33,7 @@ type sockets struct {
 	core       *peer.Driver
 	transport  *gossip.Transport
 	membership *gossip.Membership
+	door       *login.Door
 	// listening is closed once the socket for commands is open.
 	listening chan struct{}
 }
@@ -48,6 +50,11 @@ func (s *sockets) serveCommands(ctx context.Context) error {
 func (s *sockets) serveMembers(ctx context.Context) error {
 	handler := withRegistry(s.api.ForMembers().Handler(), s.images.ForMembers())
 	return server.Serve(peer.Impatient(ctx), s.transport.APIListener(), handler)
+}
+
+func (s *sockets) serveUsers(ctx context.Context) error {
+	handler := withRegistry(server.UserHandler(s.api), server.GuardRegistry(s.api, s.images.Registry()))
+	return server.Serve(peer.Impatient(ctx), s.door, handler)
 }
 
 func withRegistry(calls, registry http.Handler) http.Handler {

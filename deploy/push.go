@@ -17,6 +17,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"github.com/klauspost/compress/zstd"
 
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 )
 
@@ -47,6 +49,9 @@ func (s Session) push(ctx context.Context, tag reference.NamedTagged, image v1.I
 	raw, err := json.Marshal(manifest)
 	if err == nil {
 		_, err = r.call(ctx, http.MethodPut, "/manifests/"+tag.Tag(), bytes.NewReader(raw))
+	}
+	if api.CodeOf(err) == api.Forbidden { // the spec names the digest, so the tag is only a convenience
+		_, err = r.call(ctx, http.MethodPut, "/manifests/"+hash(raw).String()+"?copy", bytes.NewReader(raw))
 	}
 	return hash(raw), err
 }
@@ -113,6 +118,9 @@ func (r *repository) call(ctx context.Context, method, path string, body io.Read
 	}
 	var refusal struct{ Errors [1]struct{ Message string } }
 	_ = json.NewDecoder(answer.Body).Decode(&refusal) // the status will do
+	if code := answer.Header.Get(apiv1.CodeHeader); code != "" {
+		return 0, api.Errorf(code, "%s", refusal.Errors[0].Message)
+	}
 	return 0, errors.New(cmp.Or(refusal.Errors[0].Message, answer.Status))
 }
 

@@ -58,6 +58,13 @@ func (t *Transport) greet(ctx context.Context, g *guest) {
 		t.receive(ctx, secure)
 		return
 	}
+	if proto == identity.ALPNUser {
+		if t.cfg.User != nil {
+			t.cfg.User(ctx, secure, g.leave)
+		}
+		_ = secure.Close()
+		return
+	}
 	id, ok := t.admit(secure)
 	if !ok {
 		if proto == identity.ALPNFrames {

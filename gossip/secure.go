@@ -20,7 +20,8 @@ type secrets struct {
 }
 
 func newSecrets(cfg TransportConfig) (secrets, error) {
-	server, err := identity.ServerConfig(cfg.Key, greeted{cfg.Trust, cfg.Removed}, identity.ALPNFrames, identity.ALPNAPI, identity.ALPNGossip, identity.ALPNJoin)
+	server, err := identity.ServerConfig(cfg.Key, greeted{cfg.Trust, cfg.Removed},
+		identity.ALPNFrames, identity.ALPNAPI, identity.ALPNGossip, identity.ALPNJoin, identity.ALPNUser)
 	if err != nil {
 		return secrets{}, fmt.Errorf("configure the transport: %w", err)
 	}

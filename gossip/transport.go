@@ -56,6 +56,9 @@ type TransportConfig struct {
 	// Join handles a newcomer whose key has not been checked yet; see package join. The
 	// connection is closed when it returns. Optional: without it newcomers are refused.
 	Join func(context.Context, *tls.Conn)
+	// User serves a person whose key has not been checked yet, until the connection or the context ends. It calls known
+	// to lift the limits for strangers. Optional: without it people are refused.
+	User func(ctx context.Context, conn *tls.Conn, known func())
 	// Removed reports whether another machine was removed. RemovalProof returns the frame that
 	// proves it, for a machine that was away at the time. That machine receives it like any
 	// other frame from the member that it dialed. Optional, both or neither; called

@@ -96,8 +96,8 @@ func (in Installer) Add(ctx context.Context, all *Contexts, name string, peer *c
 		if err := in.join(ctx, h, peer); err != nil {
 			return err
 		}
-		if c, ok := all.Named[name]; ok && !slices.Contains(c.Hosts, h) {
-			all.Named[name] = Context{c.Cluster, append(c.Hosts, h)}
+		if c, ok := all.Named[name]; ok && c.Login == "" && !slices.Contains(c.Hosts, h) {
+			all.Named[name] = Context{Cluster: c.Cluster, Hosts: append(c.Hosts, h)}
 			if err := all.Save(); err != nil {
 				return err
 			}

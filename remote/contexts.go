@@ -26,6 +26,8 @@ type Context struct {
 	// Cluster is the cluster's ID. Hosts that belong to another one are skipped.
 	Cluster string `json:"cluster"`
 	Hosts   []Host `json:"hosts"`
+	// Login is the secret from `peer login`. A context that has one has no hosts.
+	Login string `json:"login,omitempty"`
 }
 
 // discover returns the context of the hosts' cluster. If there is only one host, it adds the other members, by
@@ -133,6 +135,9 @@ func (c *Contexts) Rows() [][]string {
 	rows := [][]string{{"CONTEXT", "MACHINES"}, {Local + mark[Local], "this one"}}
 	for _, name := range slices.Sorted(maps.Keys(c.Named)) {
 		hosts := fmt.Sprint(c.Named[name].Hosts)
+		if c.Named[name].Login != "" {
+			hosts = fmt.Sprint(loginOf(c.Named[name]).Addresses)
+		}
 		rows = append(rows, []string{name + mark[name], hosts[1 : len(hosts)-1]})
 	}
 	return rows

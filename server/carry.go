@@ -80,7 +80,7 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 		}
 		key, first = pod, &apiv1.ForwardData{Key: keyTo(pod), Port: uint32(port), Close: first.GetClose()}
 	}
-	p, err := s.locate(ctx, key, anyContainer)
+	p, err := s.enter(ctx, key, anyContainer)
 	if err != nil || first.GetClose() {
 		return err
 	}

@@ -22,7 +22,7 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	if start.GetPath() == "" {
 		return wire(api.Errorf(api.SpecInvalid, "name the files: peer cp OBJ:PATH PATH"))
 	}
-	p, err := s.locate(ctx, keyOf(start.GetKey()), start.GetContainer())
+	p, err := s.enter(ctx, keyOf(start.GetKey()), start.GetContainer())
 	if err != nil {
 		return err
 	}

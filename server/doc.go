@@ -3,8 +3,8 @@
 // only that machine can do: logs, exec, forward. It decides nothing itself: the core accepts or refuses each
 // change.
 //
-// Commands use a Unix socket. Other members use the same service over mutual TLS, where calls that change the
-// cluster or this machine are refused. Start reading at [Server].
+// Root uses a Unix socket. Users and other members use the same service over mutual TLS. Package access says who may
+// make which call. Start reading at [Server].
 //
 // Answers about single objects are cached until the next event of the core. A read then takes
 // 16 us of CPU time instead of 24. A version per object would miss other things that an answer depends on:

@@ -66,6 +66,9 @@ func (s *Server) Health(ctx context.Context, _ *apiv1.HealthRequest) (*apiv1.Hea
 		able, need := c.Quorum()
 		check("quorum", able >= need, "too few voters are reachable")
 		check("log", peer.SyncedOrAlone(c), "no other machine has the same entries")
+		if c.Trust().Users() != nil {
+			check(apiv1.UsersCheck, true, "")
+		}
 		return nil
 	})
 }

@@ -14,8 +14,8 @@ import (
 // MetricsPath is the path of a peer's metrics on its local socket.
 const MetricsPath = "/metrics"
 
-// metrics writes this peer's metrics in Prometheus' text format 0.0.4. Only the local socket serves them; the
-// machine's collector reads them there.
+// metrics writes this peer's metrics in Prometheus' text format 0.0.4. The machine's collector reads them on the
+// local socket. Other machines can't.
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 	var text strings.Builder
 	err := s.read(r.Context(), func(c *peer.Core) *api.Error {

@@ -20,6 +20,12 @@ const (
 	maxAnswer  = 32 << 20
 )
 
+// The limits of one message from a user. A change set may have 16 MiB of files, and a secret's value grows when it is encoded.
+const (
+	maxReadersRequest = 64 << 10
+	maxWritersRequest = 64 << 20
+)
+
 // NewMemberClient returns a client for another machine's API. Its connection errors name the machine.
 func NewMemberClient(h *http.Client, machine string) apiv1connect.StarlingClient {
 	return apiv1connect.NewStarlingClient(h, "https://"+machine, connect.WithInterceptors(reach(machine)), connect.WithReadMaxBytes(maxAnswer))

@@ -100,7 +100,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 	}
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View = view(c)
-		list, e := selected(c, key.Kind, key.Namespace, key.Name), s.explainer(c)
+		list, e := selected(c, key.Kind, key.Namespace, key.Name), s.explainer(ctx, c)
 		e.Know(list)
 		for _, seen := range list {
 			state, found := stateTo(seen), e.Findings(seen.Object.Key)

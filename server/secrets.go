@@ -127,13 +127,18 @@ func (s *Server) ExportSecret(_ context.Context, req *apiv1.ExportSecretRequest)
 // Reveal returns the current value of a secret, and logs who asked.
 func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.RevealResponse, error) {
 	key := keyOf(req.GetKey())
+	who, _ := s.callers.authorOf(ctx, req.GetAuthor()) // a malformed name only leaves the line in the log without one
+	if err := checkReach(ctx, s, keyTo(key)); err != nil {
+		return nil, err
+	}
+
 	refs, err := s.cfg.Vault.Refs(ctx, key)
 	ref, ok := refs.Current[req.GetName()]
 	if !ok {
 		_, missing := s.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name})
 		return nil, cmp.Or(wire(err), missing, wire(api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())))
 	}
-	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", req.GetAuthor())
+	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", strings.TrimPrefix(who, personAuthor))
 	item, err := s.cfg.Vault.Read(ctx, key, ref)
 	return &apiv1.RevealResponse{Value: item.Value()}, wire(err)
 }

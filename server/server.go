@@ -63,7 +63,7 @@ type Members interface {
 	HTTPClient(id crdt.MachineID) *http.Client
 }
 
-// Config configures a server. All fields but Programs, Checks, Ping and Warn are required.
+// Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping and Warn are required.
 type Config struct {
 	Driver   *peer.Driver
 	Runtime  Runtime
@@ -78,6 +78,10 @@ type Config struct {
 	Key ed25519.PrivateKey
 	// Addresses returns where newcomers can reach this machine, as "host:port", best first.
 	Addresses func(context.Context) ([]string, error)
+	// Entrances is like Addresses, for users and for all machines. Trust returns the current state of the authorisation log.
+	// Without them, the server can't manage users.
+	Entrances func(context.Context) ([]string, error)
+	Trust     func() *identity.Snapshot
 	Logger    *slog.Logger
 	// Programs holds the attached custom loops. Without it, no loop can attach.
 	Programs *Programs
@@ -95,23 +99,25 @@ type Server struct {
 	cfg     Config
 	answers *answers
 	board   *observe.Board
-	// member says that the callers are other members, not people on this machine.
+	callers callers
+	// member says that the callers are other members, not people.
 	member bool
 }
 
-// New returns the server for the local socket.
+// New returns the server for people: root on the local socket, and users on the connections of a [login.Door].
 func New(cfg Config) (*Server, error) {
 	if cfg.Driver == nil || cfg.Runtime == nil || cfg.Network == nil || cfg.Members == nil || cfg.Addresses == nil || cfg.Logger == nil {
 		return nil, errors.New("configure server: every field is required")
 	}
 	s := &Server{cfg: cfg, answers: &answers{}}
+	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now)}
 	s.board = newBoard(s)
 	return s, nil
 }
 
 // ForMembers returns the server for other members.
 func (s *Server) ForMembers() *Server {
-	return &Server{cfg: s.cfg, answers: s.answers, board: s.board, member: true}
+	return &Server{cfg: s.cfg, answers: s.answers, board: s.board, callers: s.callers, member: true}
 }
 
 // Keys of a call's context, for its *http.Request and its net.Conn.
@@ -137,14 +143,39 @@ func callerID(ctx context.Context) (crdt.MachineID, error) {
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	if s.member {
-		gate := connect.WithInterceptors(access.Gate{Caller: access.Member, Refuse: wire})
+		gate := connect.WithInterceptors(s.callers.gate(access.Member))
 		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest)))
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
 		})
 	}
-	mux.Handle(apiv1connect.NewStarlingHandler(s, connect.WithInterceptors(access.Gate{Caller: access.Person, Refuse: wire})))
-	mux.HandleFunc("GET "+MetricsPath, s.metrics)
+	return peopleHandler(s, s.callers.gate(access.Person))
+}
+
+// UserHandler returns the handler for the connections of a [login.Door]. A request is decoded before its rights can be checked, so
+// none is compressed, and only those who may change something can send large ones.
+func UserHandler(s *Server) http.Handler {
+	gate, plain := s.callers.gate(access.User), connect.WithCompression("gzip", nil, nil)
+	small := peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxReadersRequest))
+	large := peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxWritersRequest))
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		caller, err := gate.Identify(r.Context())
+		if err == nil && caller.Has(access.Need{Right: access.Change, Namespace: access.AnyNamespace}) {
+			large.ServeHTTP(w, r)
+		} else {
+			small.ServeHTTP(w, r)
+		}
+	})
+}
+
+func peopleHandler(s *Server, gate access.Gate, options ...connect.HandlerOption) http.Handler {
+	readsAll := func(*http.Request) access.Need { return access.Need{Right: access.Read} }
+	forbid := func(w http.ResponseWriter, err error) { http.Error(w, err.Error(), http.StatusForbidden) }
+
+	mux := http.NewServeMux()
+	mux.Handle(apiv1connect.NewStarlingHandler(s, append(options, connect.WithInterceptors(gate))...))
+	mux.Handle("GET "+MetricsPath, gate.Guard(http.HandlerFunc(s.metrics), readsAll, forbid))
 	return mux
 }
 
@@ -226,7 +257,7 @@ func status(code string) connect.Code {
 		return connect.CodeInvalidArgument
 	case api.Conflict, api.SwitchRefused:
 		return connect.CodeAborted
-	case api.Unauthorized, api.TokenInvalid, api.TokenUsed, api.TokenExpired:
+	case api.Unauthorized, api.Forbidden, api.LoginRefused, api.TokenInvalid, api.TokenUsed, api.TokenExpired:
 		return connect.CodePermissionDenied
 	case api.TimedOut:
 		return connect.CodeDeadlineExceeded

@@ -55,6 +55,14 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 	return p, err
 }
 
+// enter is like locate, for a caller who gets access to the pod's processes, files or ports.
+func (s *Server) enter(ctx context.Context, key api.Key, container string) (place, error) {
+	if err := checkReach(ctx, s, keyTo(key)); err != nil {
+		return place{}, err
+	}
+	return s.locate(ctx, key, container)
+}
+
 // anyContainer selects the pod itself, and none of its containers.
 const anyContainer = "*"
 
@@ -152,7 +160,7 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	if start == nil || len(start.GetArgs()) == 0 {
 		return wire(api.Errorf(api.SpecInvalid, "name the command to run: peer exec OBJ -- COMMAND"))
 	}
-	p, err := s.locate(ctx, keyOf(start.GetKey()), start.GetContainer())
+	p, err := s.enter(ctx, keyOf(start.GetKey()), start.GetContainer())
 	if err != nil {
 		return err
 	}

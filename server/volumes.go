@@ -51,6 +51,9 @@ func (s *Server) SendVolume(ctx context.Context, stream *connect.BidiStream[apiv
 
 // Backups lists the backups of a volume, and verifies or fetches them on request.
 func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1.BackupsResponse, error) {
+	if err := checkReach(ctx, s, req.GetKey(), req.GetInto()); err != nil {
+		return nil, err
+	}
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
 		return nil, err
 	} else if other != nil {
@@ -63,6 +66,9 @@ func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1
 
 // DiscardData deletes data that was set aside.
 func (s *Server) DiscardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
+	if err := checkReach(ctx, s, req.GetKey()); err != nil {
+		return nil, err
+	}
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
 		return nil, err
 	} else if other != nil {

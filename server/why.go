@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/observe"
@@ -21,7 +22,7 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 	var silent []peer.MemberInfo
 	isMachine := false
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
-		scope.Machines, scope.All = s.explainer(c).Machines(key)
+		scope.Machines, scope.All = s.explainer(ctx, c).Machines(key)
 		isMachine = c.Catalog().Table(key.Kind).IsMachine
 		silent = slices.DeleteFunc(slices.Clone(c.Members()), func(m peer.MemberInfo) bool { return m.Alive })
 		return nil
@@ -51,7 +52,7 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 	more := append(tunnels, <-dead...)
 	var out *apiv1.WhyResponse
 	err = s.read(ctx, func(c *peer.Core) *api.Error {
-		a, ok := s.explainer(c, more...).Why(key)
+		a, ok := s.explainer(ctx, c, more...).Why(key)
 		if !ok {
 			return noSuch(c, key)
 		}
@@ -63,7 +64,7 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 }
 
 // explainer returns an explainer that has the machines' findings, and some more.
-func (s *Server) explainer(c *peer.Core, more ...finding.Finding) *explain.Explainer {
+func (s *Server) explainer(ctx context.Context, c *peer.Core, more ...finding.Finding) *explain.Explainer {
 	var broken []finding.Finding
 	for _, m := range c.Members() {
 		if m.Alive {
@@ -74,7 +75,11 @@ func (s *Server) explainer(c *peer.Core, more ...finding.Finding) *explain.Expla
 	}
 
 	observed := slices.Concat(s.board.All(c.Self().Name), more, broken)
-	return explain.New(c, explain.Input{Now: time.Now(), Observed: withoutExplainedDeaths(observed), Unsaved: s.cfg.Driver.Unsaved()})
+	caller := access.CallerOf(ctx)
+	return explain.New(c, explain.Input{
+		Now: time.Now(), Observed: withoutExplainedDeaths(observed), Unsaved: s.cfg.Driver.Unsaved(),
+		Hidden: func(key api.Key) bool { return !caller.Has(access.NeedFor(access.Read, key)) },
+	})
 }
 
 func answerTo(a explain.Answer) *apiv1.WhyResponse {

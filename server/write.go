@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -19,13 +20,16 @@ import (
 // authorLimit is the maximum length of an author's name, in bytes.
 const authorLimit = 64
 
+// personAuthor is the prefix of authors that are people.
+const personAuthor = "user:"
+
 // author returns the author for a person's name on the local socket. The default name is root.
 func author(name string) (string, *api.Error) {
 	name = cmp.Or(name, "root")
 	if len(name) > authorLimit || strings.ContainsFunc(name, foreignToAuthor) {
 		return "", api.Errorf(api.SpecInvalid, "author %q: use letters, digits, dots, dashes, underscores and @, at most %d", name, authorLimit)
 	}
-	return "user:" + name, nil
+	return personAuthor + name, nil
 }
 
 // foreignToAuthor reports whether a rune isn't allowed in an author's name.
@@ -48,8 +52,9 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 
 // write completes, seals and writes edits.
 func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edit, mode admit.Mode) (*apiv1.ApplyResponse, error) {
-	who, fault := author(by)
-	if fault != nil {
+	caller := access.CallerOf(ctx)
+	who, fault := s.callers.authorOf(ctx, by)
+	if fault = cmp.Or(fault, mayEdit(caller, edits)); fault != nil {
 		return nil, wire(fault)
 	}
 	if admit.Seals(edits) {
@@ -66,7 +71,15 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	}
 	var a peer.Answer
 	warnings, err := s.warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
-		a, err = s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Look: look})
+		var refusal *api.Error
+		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
+			refusal = mayWeaken(caller, c, p.Edits)
+			return refusal == nil && look(c)
+		}
+		a, err = s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Look: permitted})
+		if err == nil && refusal != nil {
+			a.Err = refusal
+		}
 		return err
 	})
 	if err != nil {
@@ -143,7 +156,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	if err != nil {
 		return nil, wire(err)
 	}
-	who, fault := author(req.GetAuthor())
+	who, fault := s.callers.authorOf(ctx, req.GetAuthor())
 	if fault != nil {
 		return nil, wire(fault)
 	}
@@ -154,6 +167,9 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	out, edits := &apiv1.PlanResponse{}, prepared.Edits
 	var plans []peer.ObjectPlan
 	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+		if fault = mayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
+			return fault
+		}
 		plans, fault = c.Plan(who, edits)
 		for _, p := range plans {
 			out.Objects = append(out.Objects, planTo(c, p))

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +35,8 @@ func worse(before, now *apiv1.HealthResponse) (final bool, err error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(before.GetChecks())) {
 		switch was, is := before.GetChecks()[name], now.GetChecks()[name]; {
+		case is == nil && name == apiv1.UsersCheck:
+			return true, errors.New("the cluster has users, and that release would ignore them")
 		case is == nil || is.GetSpec() != was.GetSpec(): // it was deleted, moved or edited
 		case is.GetFault() != "":
 			err = fmt.Errorf("%s: %s", name, is.GetFault())

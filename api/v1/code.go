@@ -8,6 +8,10 @@ const CodeHeader = "Starling-Code"
 // The namespace may be empty.
 const ObjectHeader = "Starling-Object"
 
+// UsersCheck is the check in a HealthResponse by which a peer shows that it enforces the cluster's users. An upgrade to a
+// release without it fails its trial.
+const UsersCheck = "users"
+
 // Self returns the machine that answered, or nil if it does not list itself.
 func (m *MachinesResponse) Self() *MachineInfo {
 	for _, i := range m.GetMachines() {

@@ -16,6 +16,20 @@ const (
 	Person Callers = 1 << iota
 	// Member is another machine of the cluster, as mutual TLS has shown.
 	Member
+	// User is a person who has logged in, or a token.
+	User
+)
+
+// scope says where a user needs the right of a call.
+type scope uint8
+
+const (
+	// named means at each object that the request names.
+	named scope = iota
+	// anywhere is like named, but one namespace is enough if the request names no object. The server then checks the rest.
+	anywhere
+	// everywhere means in the whole cluster.
+	everywhere
 )
 
 // rule is one row of the table.
@@ -23,77 +37,91 @@ type rule struct {
 	callers Callers
 	// action names the call in a refusal. It is empty if everybody may make it.
 	action string
+	// A user needs the right in the scope.
+	right Right
+	scope scope
 }
 
-var anyone = rule{callers: Person | Member}
-
-func people(action string) rule  { return rule{Person, action} }
-func members(action string) rule { return rule{Member, action} }
+func anyone(r Right, s scope) rule                { return rule{Person | Member | User, "", r, s} }
+func people(action string, r Right, s scope) rule { return rule{Person | User, action, r, s} }
+func members(action string) rule                  { return rule{callers: Member, action: action} }
 
 // table has a row for each call, by its name. Members make the calls that a peer passes on to the machine of a pod or a volume,
 // or that it asks all machines.
 var table = map[string]rule{
 	// Changes.
-	"Apply":    people("changing the cluster"),
-	"Rollback": people("changing the cluster"),
-	"Plan":     people("planning a change"),
+	"Apply":    people("changing the cluster", Change, anywhere),
+	"Rollback": people("changing the cluster", Change, anywhere),
+	"Plan":     people("planning a change", Change, anywhere),
 
 	// The replicated state, of which each member has its own copy.
-	"Get":      people("reading objects"),
-	"Why":      people("explaining objects"),
-	"History":  people("reading the history"),
-	"Events":   people("reading events"),
-	"Watch":    people("watching objects"),
-	"Machines": people("listing the machines"),
-	"Analyze":  people("analyzing steps"),
-	"Verify":   people("verifying lifecycles"),
-	"Explain":  people("explaining fields"),
-	"Debug":    people("reading a peer's figures"),
+	"Get":      people("reading objects", Read, named),
+	"Why":      people("explaining objects", Read, named),
+	"History":  people("reading the history", Read, named),
+	"Events":   people("reading events", Read, named),
+	"Watch":    people("watching objects", Read, named),
+	"Machines": people("listing the machines", Read, anywhere),
+	"Analyze":  people("analyzing steps", Read, everywhere),
+	"Verify":   people("verifying lifecycles", Read, anywhere),
+	"Explain":  people("explaining fields", Read, anywhere),
+	"Debug":    people("reading a peer's figures", Read, everywhere),
 
 	// Containers, and a machine's own state.
-	"Status":     anyone,
-	"Logs":       anyone,
-	"Exec":       anyone,
-	"Copy":       anyone,
-	"Forward":    anyone,
-	"Top":        anyone,
-	"Tunnels":    anyone,
-	"RoundTrips": anyone,
-	"Doctor":     anyone,
-	"Health":     anyone,
+	"Status":     anyone(Read, named),
+	"Logs":       anyone(Read, named),
+	"Exec":       anyone(Enter, named),
+	"Copy":       anyone(Enter, named),
+	"Forward":    anyone(Enter, named),
+	"Top":        anyone(Read, anywhere),
+	"Tunnels":    anyone(Read, everywhere),
+	"RoundTrips": anyone(Read, everywhere),
+	"Doctor":     anyone(Read, everywhere),
+	"Health":     anyone(Read, everywhere),
 	"Observe":    members("exchange findings"),
 
 	// Membership.
-	"Invite":        people("inviting a machine"),
-	"RemoveMachine": people("removing a machine"),
-	"ResetQuorum":   people("resetting the quorum"),
+	"Invite":        people("inviting a machine", Manage, everywhere),
+	"RemoveMachine": people("removing a machine", Manage, everywhere),
+	"ResetQuorum":   people("resetting the quorum", Manage, everywhere),
+
+	// Users. A member passes the first one on to the oldest machine.
+	"EnableUsers": anyone(Manage, everywhere),
+	"ChangeUser":  people("changing a user", Grant, anywhere),
+	"Users":       people("listing the users", Read, anywhere),
+	"Can":         people("checking a right", Read, anywhere),
 
 	// Images and releases.
-	"Images":        anyone,
-	"ExportImage":   anyone,
-	"LoadImage":     people("loading an image"),
-	"RemoveImages":  people("removing an image"),
-	"LoadRelease":   people("loading a release"),
-	"ExportRelease": anyone,
+	"Images":        anyone(Read, anywhere),
+	"ExportImage":   anyone(Change, anywhere),
+	"LoadImage":     people("loading an image", Privileged, everywhere),
+	"RemoveImages":  people("removing an image", Privileged, everywhere),
+	"LoadRelease":   people("loading a release", Manage, everywhere),
+	"ExportRelease": anyone(Manage, everywhere),
 
-	// Custom loops.
-	"Attach": people("attaching a loop"),
-	"Finish": people("answering for a loop"),
+	// Custom loops. One that is attached decides about the objects of all namespaces.
+	"Attach": people("attaching a loop", Privileged, everywhere),
+	"Finish": people("answering for a loop", Privileged, everywhere),
 
 	// Secrets and data.
-	"Backup":       people("making a backup"),
-	"Reveal":       people("revealing a secret"),
-	"CheckSecret":  anyone,
+	"Backup":       people("making a backup", Manage, everywhere),
+	"Reveal":       people("revealing a secret", Reveal, named),
+	"CheckSecret":  anyone(Read, named),
 	"ExportSecret": members("fetch values"),
-	"Volumes":      anyone,
+	"Volumes":      anyone(Read, anywhere),
 	"SendVolume":   members("send a volume"),
-	"Backups":      anyone,
-	"DiscardData":  anyone,
+	"Backups":      anyone(Change, named),
+	"DiscardData":  anyone(Change, named),
 }
 
-// Check returns an error with the code Unauthorized unless a caller may call a procedure, such as /starling.v1.Starling/Get.
-func Check(caller Callers, procedure string) error {
+func ruleOf(procedure string) (rule, bool) {
 	r, known := table[strings.TrimPrefix(procedure, "/"+apiv1connect.StarlingName+"/")]
+	return r, known
+}
+
+// Check returns an error with the code Unauthorized unless a kind of caller may call a procedure, such as /starling.v1.Starling/Get.
+// A user also needs the call's right.
+func Check(caller Callers, procedure string) error {
+	r, known := ruleOf(procedure)
 	switch {
 	case !known:
 		return api.Errorf(api.Unauthorized, "nobody may call %s", procedure)

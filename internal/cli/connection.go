@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/login"
 	"starling.dev/starling/remote"
 )
 
@@ -29,8 +31,8 @@ func (c *connection) addFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.StringVar(&c.socket, "socket", "", "the peer's socket (default "+client.DefaultSocket+", or $"+client.SocketEnv+")")
 	f.StringVar(&c.lab, "lab", "", "connect to machine `N` of the lab on this computer, or to NAME/N of another lab")
-	f.StringVar(&c.on, "on", "", "connect over SSH, to ssh://USER@HOST or to the context of this `NAME` (default: the current context)")
-	f.StringVar(&c.as, "as", "", "the author of changes (default: the user who is logged in)")
+	f.StringVar(&c.on, "on", "", "connect to ssh://USER@HOST, or to the context of this `NAME` (default: the current context)")
+	f.StringVar(&c.as, "as", "", "the author of changes in a cluster without users (default: your name on this computer)")
 }
 
 // socketPath returns the socket of the peer that the flags name. It fails if they contradict each other.
@@ -44,10 +46,16 @@ func (c *connection) socketPath() (string, error) {
 // onEnv is the environment variable for --on.
 const onEnv = "PEER_ON"
 
+// tokenEnv is the environment variable for a token. It takes precedence over the current context.
+const tokenEnv = "PEER_TOKEN"
+
 // context returns the context that commands use, and its name. The name is empty if a socket was chosen instead.
 func (c *connection) context() (name string, on remote.Context, err error) {
 	if c.on == "" && c.socket+c.lab+c.env(client.SocketEnv) != "" {
 		return "", on, nil
+	}
+	if token := c.env(tokenEnv); token != "" && c.on+c.env(onEnv) == "" {
+		return "$" + tokenEnv, remote.Context{Login: token}, nil
 	}
 	all, err := remote.Load(c.env)
 	if err != nil {
@@ -63,7 +71,10 @@ func (c *connection) peer() *client.Client {
 	if c.client != nil {
 		return c.client
 	}
-	switch _, on, err := c.context(); {
+	_, on, err := c.context()
+	switch {
+	case on.Login != "":
+		c.client = client.NewRemote(c.dialAsUser)
 	case err != nil:
 		c.client = client.NewRemote(func(context.Context) (net.Conn, error) { return nil, &client.NoPeerError{Err: err} })
 	case len(on.Hosts) > 0:
@@ -73,6 +84,33 @@ func (c *connection) peer() *client.Client {
 		c.client = client.New(path)
 	}
 	return c.client
+}
+
+// credential returns the login or the token that commands use, or nil.
+func (c *connection) credential() (*login.Credential, error) {
+	name, on, err := c.context()
+	if on.Login == "" {
+		return nil, err
+	}
+	credential, err := login.Parse(on.Login)
+	if err != nil {
+		return nil, api.Errorf(api.TokenInvalid, "%s: %w", name, err)
+	}
+	return &credential, nil
+}
+
+func (c *connection) dialAsUser(ctx context.Context) (conn net.Conn, err error) {
+	credential, err := c.credential()
+	switch {
+	case c.as != "":
+		err = errors.New("--as: the author of your changes is the user that you are logged in as; leave it out")
+	case credential != nil:
+		conn, err = credential.Dial(ctx)
+	}
+	if conn == nil {
+		return nil, &client.NoPeerError{Err: cmp.Or(err, errors.New("the login was removed; run `peer login HOST`"))}
+	}
+	return conn, nil
 }
 
 // author returns the author of a change. People use sudo to work as root, so the name of the user who called

@@ -14,8 +14,9 @@ import (
 
 func contextCommand(c *cli) *cobra.Command {
 	cmd := group(&cobra.Command{
-		Use: "context", Short: "Keep names for clusters that you reach over SSH",
-		Long: "A context is a name for some machines of a cluster. Commands go to the first one that answers, over SSH.\n" +
+		Use: "context", Short: "Keep names for the clusters that you use",
+		Long: "A context is a name for some machines of a cluster. Commands go to the first one that answers.\n" +
+			"`peer login` adds a context for a user, and `peer context add` one that works as root over SSH.\n" +
 			"They use the current context, unless --on or $" + onEnv + " names another. The context `local` is this machine.",
 	})
 	edit := func(use, short, example string, least int, do func(context.Context, *remote.Contexts, []string) error) {

@@ -24,7 +24,7 @@ func doctorCommand(c *cli) *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
-			if _, on, _ := c.conn.context(); fix && (c.conn.lab != "" || len(on.Hosts) > 0) {
+			if _, on, _ := c.conn.context(); fix && (c.conn.lab != "" || len(on.Hosts) > 0 || on.Login != "") {
 				return errors.New("--fix changes the computer on which it runs; log in to the machine, and run `peer doctor --fix` there")
 			}
 			got, err := examine(ctx, c)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,7 +24,12 @@ func (d duration) String() string {
 	return api.FormatDuration(*d.to)
 }
 
+// Set also accepts whole days, as in 90d.
 func (d duration) Set(s string) (err error) {
+	number, inDays := strings.CutSuffix(s, "d")
+	if days, wrong := strconv.ParseUint(number, 10, 16); inDays && wrong == nil {
+		s = fmt.Sprint(24*days, "h")
+	}
 	*d.to, err = api.ParseDuration(s)
 	return err
 }

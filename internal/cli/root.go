@@ -48,6 +48,7 @@ func addCommands(c *cli, root *cobra.Command) {
 		historyCommand(c), eventsCommand(c), analyzeCommand(c), metricsCommand(c), explainCommand(c), verifyCommand(c), debugCommand(c))
 	addGroup(root, "Cluster",
 		machineCommand(c), inviteCommand(c), contextCommand(c), doctorCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)))
+	addGroup(root, "People", loginCommand(c), userCommand(c), canCommand(c))
 	c.computer.addCommands(c, root)
 
 	const other = "Other"

@@ -38,7 +38,7 @@ func (e *Explainer) chainOf(seen engine.Seen) (chain []Link) {
 			return chain
 		}
 		next, ok := e.see(child)
-		if !ok {
+		if !ok || e.hidden(child) {
 			return chain
 		}
 		seen = next
@@ -82,7 +82,7 @@ func (e *Explainer) causeOf(seen engine.Seen, chain []Link, depth int) finding.F
 
 // continued adds to a finding the explanation of the object that is at fault. It also returns that explanation's sentence, or "".
 func (e *Explainer) continued(f finding.Finding, depth int) (finding.Finding, string) {
-	if f.Because.Name == "" || depth == 0 {
+	if f.Because.Name == "" || depth == 0 || e.hidden(f.Because) {
 		return f, ""
 	}
 	next, ok := e.fault(f.Because, depth-1)

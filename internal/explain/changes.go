@@ -128,7 +128,7 @@ func (e *Explainer) related(key api.Key) (list []engine.Seen) {
 	visited := map[api.Key]bool{}
 	for todo := []api.Key{key}; len(todo) > 0; todo = todo[1:] {
 		s, ok := e.see(todo[0])
-		if !ok || visited[todo[0]] {
+		if !ok || visited[todo[0]] || e.hidden(todo[0]) {
 			continue
 		}
 

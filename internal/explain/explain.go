@@ -23,6 +23,8 @@ type Input struct {
 	Observed []finding.Finding
 	// Unsaved is the reason why this machine can't write to its disk, or nil.
 	Unsaved error
+	// Hidden reports whether the reader may not read an object. An explanation names such an object, and says no more. It may be nil.
+	Hidden func(api.Key) bool
 }
 
 // Explainer explains the objects of one core at one moment. It caches its lookups, so it is valid until the core's
@@ -31,6 +33,7 @@ type Explainer struct {
 	core     *peer.Core
 	scene    *lifecycle.Scene
 	unsaved  error
+	hidden   func(api.Key) bool
 	observed map[api.Key][]finding.Finding
 	affects  []func(*lifecycle.Scene, lifecycle.Subject) []finding.Finding
 
@@ -50,9 +53,15 @@ func New(c *peer.Core, in Input) *Explainer {
 		core: c, unsaved: in.Unsaved, observed: map[api.Key][]finding.Finding{}, revs: map[api.Key][]crdt.Rev{},
 		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]*finding.Finding{},
 		seen: map[api.Key]*engine.Seen{}, lists: map[string]map[string][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
-		pending: map[api.Key]bool{},
+		pending: map[api.Key]bool{}, hidden: in.Hidden,
+	}
+	if e.hidden == nil {
+		e.hidden = func(api.Key) bool { return false }
 	}
 	for _, f := range in.Observed {
+		if e.hidden(f.Object) {
+			continue // it may quote the object's output
+		}
 		e.observed[f.Object] = append(e.observed[f.Object], f)
 		if other := machineKey(f.Figures[finding.FigureOtherEnd]); other.Name != "" && f.Code == finding.MachineCheck {
 			f.Severity = min(f.Severity, finding.Warning) // it is another machine's word

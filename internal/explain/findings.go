@@ -26,7 +26,7 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 	defer delete(e.pending, key)
 
 	s, ok := e.see(key)
-	if !ok {
+	if !ok || e.hidden(key) {
 		return nil
 	}
 

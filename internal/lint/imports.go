@@ -134,13 +134,20 @@ func programRules() []Rule {
 		// A running peer, and its clients.
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/access", "internal/admit", "internal/explain", "internal/finding",
-			"internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle", "oci", "oci/imagestore",
-			"peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
+			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
+			"oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
 		}},
-		{Of: "internal/admit", Own: []string{"api", "kinds", "kinds/legacy", "kinds/secret", "lifecycle", "peer", "vault"}},
+		{Of: "internal/admit", Own: []string{
+			"api", "crdt", "kinds", "kinds/features", "kinds/legacy", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle",
+			"peer", "peer/engine", "vault",
+		}},
 		{Of: "internal/metrics", Own: []string{"kinds/volume", "lifecycle", "peer", "peer/replica"}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
-		{Of: "internal/access", Own: []string{"api", "api/v1/..."}, Libraries: wire},
+		{Of: "internal/access", Own: []string{"api", "api/v1/...", "identity", "kinds"}, Libraries: wire},
+		{
+			Of: "internal/login", Own: []string{"api", "crdt", "identity"},
+			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
+		},
 		{
 			Of: "internal/machine/observe", Own: []string{"api", "api/v1", "internal/finding", "internal/wake", "kinds"},
 			Libraries: append([]string{"golang.org/x/sync/errgroup"}, wire...),
@@ -158,8 +165,8 @@ func programRules() []Rule {
 		}},
 		{Of: "daemon", Libraries: system, Own: []string{
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
-			"internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/machine/...", "internal/wake",
-			"kinds", "kinds/config", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle", "netstack/...",
+			"internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login", "internal/machine/...",
+			"internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle", "netstack/...",
 			"oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "peer/registry", "peer/replica", "peer/turn",
 			"peer/voters", "peer/wire", "server", "store", "upgrade", "vault", "volumes",
 		}},
@@ -169,7 +176,10 @@ func programRules() []Rule {
 		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci", "oci/datadir", "volumes"}, Libraries: system},
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/wake", "release"}, Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
-		{Of: "remote", Own: []string{"api", "api/v1", "client", "internal/fsync"}, Libraries: []string{"google.golang.org/protobuf"}},
+		{
+			Of: "remote", Own: []string{"api", "api/v1", "client", "internal/fsync", "internal/login"},
+			Libraries: []string{"google.golang.org/protobuf"},
+		},
 		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
 		{Of: "release/...", Own: []string{"release"}, Libraries: []string{"aead.dev/minisign"}},
 		{Of: "internal/fsync"},

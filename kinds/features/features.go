@@ -14,8 +14,10 @@ import (
 const (
 	// Docker adds the fields that make a Compose file behave as in Docker.
 	Docker = 1
+	// Users adds users and their roles.
+	Users = 2
 	// Current is the level of this program.
-	Current = Docker
+	Current = Users
 )
 
 // Field has the feature level in the status of a machine.

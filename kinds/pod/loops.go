@@ -27,7 +27,7 @@ func Kind() lifecycle.Kind {
 
 		Exclusive: Published, Sharing: Sharing,
 		Explainer: explainer(),
-		Admission: lifecycle.Admission{Warn: warn},
+		Admission: lifecycle.Admission{Warn: warn, Privilege: foreignPorts},
 	}
 }
 

@@ -55,10 +55,16 @@ func ClusterUser(port int) string {
 	return ""
 }
 
+const allPorts = 1<<16 - 1
+
 // rangePorts returns each port of a spec's ranges, except the cluster's default ports. They have no names.
 func rangePorts(f api.Fields) (list []host.HostPort) {
 	for _, s := range f.Strings(FieldPortRanges) {
-		r, _ := parsePortRange(s) // the spec has been validated
+		// Rights are checked before validation, so overlapping ranges must not grow the list.
+		if len(list) > allPorts {
+			break
+		}
+		r, _ := parsePortRange(s) // validation reports the error
 		for i := range r.count {
 			if ClusterUser(r.host+i) == "" {
 				list = append(list, host.HostPort{Host: uint16(r.host + i), Pod: uint16(r.pod + i)})
@@ -70,7 +76,6 @@ func rangePorts(f api.Fields) (list []host.HostPort) {
 
 // portRangeRules checks the ranges, and that they share no host port with each other or with a container.
 func portRangeRules(f api.Fields, add api.Report) {
-	const allPorts = 1<<16 - 1
 	total := 0
 	for _, s := range f.Strings(FieldPortRanges) {
 		r, err := parsePortRange(s)

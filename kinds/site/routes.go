@@ -29,7 +29,7 @@ func Kind() lifecycle.Kind {
 		Sharing:   "give each site its own spec.hosts, as in hosts: [shop.example.com], or add a path to spec.routes of that site",
 		Derive:    derive,
 		Explainer: explainer(),
-		Admission: lifecycle.Admission{CheckValue: checkPEM},
+		Admission: lifecycle.Admission{CheckValue: checkPEM, Privilege: privilege},
 		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
 			if source == secret.Key(source.Namespace, f.String("spec.tls.secret")) && changed("pem") {
 				return []string{"new connections get the new certificate"}

@@ -17,7 +17,19 @@ func admission() lifecycle.Admission {
 			return slices.Concat(emptyVolumes(d, r), shrunkVolumes(d, r), changedBackups(r), rotatedBackups(d, r))
 		},
 		Passwords: backupPasswords,
+		Privilege: backupToDirectory,
 	}
+}
+
+// backupToDirectory reports backups that would newly be written to a directory of the machines.
+func backupToDirectory(_ *lifecycle.Draft, r lifecycle.Edited) string {
+	for _, path := range r.After.Paths() {
+		isTarget := (Is(r.Key) && path == "spec.backup.to") || api.Match("spec.volumes.*.backup.to", path)
+		if isTarget && strings.HasPrefix(r.After.String(path), "/") && r.After[path] != r.Before[path] {
+			return fmt.Sprintf("%s writes backups to the directory %s of the machines", r.Key, r.After.String(path))
+		}
+	}
+	return ""
 }
 
 // backupPasswords returns the passwords of the backups that the fields of a volume or of a pod's volumes name.

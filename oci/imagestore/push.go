@@ -181,11 +181,17 @@ func (r request) putManifest() error {
 	if ref.digest != "" {
 		// Collect removes this name like that of a pulled image.
 		err = r.store.name(ctx, ref, version{target, time.Now()}, false)
-	} else if err = r.store.accept(r.Context(), ref.name, target); err == nil && !r.store.secondCopy(r.Context(), ref, target.Digest) {
-		r.w.Header().Set("Warning", `299 - "the image is on one machine only, because no other could take a copy"`)
+	} else {
+		err = r.store.accept(r.Context(), ref.name, target)
 	}
 	if err != nil {
 		return err
+	}
+
+	// Tools push the parts of an index by digest. These need no copy of their own, so a whole image has to ask for one.
+	whole := ref.digest == "" || r.URL.Query().Has("copy")
+	if whole && !r.store.secondCopy(r.Context(), ref, target.Digest) {
+		r.w.Header().Set("Warning", `299 - "the image is on one machine only, because no other could take a copy"`)
 	}
 	for d := range parts { // their name keeps them now
 		_ = r.store.client.LeasesService().DeleteResource(ctx, lease, leases.Resource{ID: d.String(), Type: "content"})

@@ -1,0 +1,48 @@
+package text
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	apiv1 "starling.dev/starling/api/v1"
+)
+
+// Users returns the table of users and tokens. The caller is marked with a star.
+func Users(list []*apiv1.UserInfo, wide bool, now time.Time) string {
+	rows := [][]string{{"USER", "ROLES", "KEYS", "EXPIRES", "ADDED BY"}}
+	for _, u := range list {
+		name, keys, expires := u.GetName(), fmt.Sprint(len(u.GetKeys())), "never"
+		if u.GetSelf() {
+			name += " *"
+		}
+
+		if u.GetToken() {
+			keys = "token"
+		} else if wide {
+			keys = strings.Join(u.GetKeys(), ",")
+		}
+
+		if left := time.UnixMilli(u.GetExpiresMs()).Sub(now); u.GetExpiresMs() != 0 && left <= 0 {
+			expires = "expired"
+		} else if u.GetExpiresMs() != 0 {
+			expires = "in " + Age(left)
+		}
+		rows = append(rows, []string{name, Roles(u.GetRoles()), keys, expires, u.GetCreator()})
+	}
+	return Table(rows)
+}
+
+// Roles returns a user's roles in words.
+func Roles(list []*apiv1.UserRole) string {
+	var words []string
+	for _, r := range list {
+		if r.GetNamespace() == "" {
+			words = append(words, r.GetRole()+" in the cluster")
+		} else {
+			words = append(words, r.GetRole()+" in "+r.GetNamespace())
+		}
+	}
+	return cmp.Or(strings.Join(words, ", "), "none")
+}

@@ -1,0 +1,77 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/identity"
+)
+
+// Caller is the one who makes a call. Only users are limited by roles. The zero value is the peer itself.
+type Caller struct {
+	Kind Callers
+	// User is the caller, and Users are all users at the time of the call. Both are set only for the kind User.
+	User  identity.User
+	Users *identity.Users
+	// From is the caller's network address, or empty.
+	From string
+}
+
+type callerKey struct{}
+
+// CallerOf returns the caller that the gate has admitted.
+func CallerOf(ctx context.Context) Caller {
+	c, _ := ctx.Value(callerKey{}).(Caller)
+	return c
+}
+
+// Has reports whether the caller meets a need.
+func (c Caller) Has(n Need) bool {
+	_, holds := n.Holder(c.User)
+	return holds || c.Kind != User
+}
+
+// May returns an error with the code Forbidden for the first need that the caller does not meet.
+func (c Caller) May(needs ...Need) *api.Error {
+	for _, n := range needs {
+		if !c.Has(n) {
+			return n.Refusal(c.User, c.Users)
+		}
+	}
+	return nil
+}
+
+// delegatedRecords bounds the records about users. Beyond it, only the cluster's admins may grant anything. The log never shrinks,
+// and each connection of a user verifies all of it.
+const delegatedRecords = 2000
+
+// MayChange returns an error unless the caller may make a change of a user. old is that user, if there is one.
+//
+// The admin of a namespace grants and revokes roles in it, and creates and removes tokens for it. Only the cluster's admins decide
+// about people and their keys, since a key can act with all the roles of its user.
+func (c Caller) MayChange(old identity.User, change identity.UserChange) *api.Error {
+	roles := slices.Concat(change.AddRoles, change.DropRoles)
+	if change.Remove {
+		roles = old.Roles
+	}
+
+	newToken := change.Create && identity.User{Keys: change.AddKeys}.IsToken()
+	ofToken := newToken || (change.Remove && old.IsToken())
+	ofPerson := change.Create || change.Remove || len(change.AddKeys)+len(change.DropKeys) > 0
+	if len(roles) == 0 || (ofPerson && !ofToken) {
+		return c.May(Need{Right: Manage})
+	}
+
+	if c.Kind == User && c.Users.Records >= delegatedRecords && len(change.AddRoles) > 0 {
+		return c.May(Need{Right: Manage, Because: fmt.Sprintf("the users have been changed %d times", c.Users.Records)})
+	}
+
+	for _, role := range roles {
+		if err := c.May(Need{Right: Grant, Namespace: role.Namespace}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

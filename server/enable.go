@@ -1,0 +1,86 @@
+package server
+
+import (
+	"context"
+	"crypto/ed25519"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/peer"
+)
+
+// EnableUsers adds the first user. A log keeps only one Lock, and two would split the cluster permanently. So the oldest machine
+// issues it, and only while it is in touch with all the others.
+func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest) (*apiv1.ChangeUserResponse, error) {
+	lock, err := lockOf(req)
+	if err != nil {
+		return nil, wire(err)
+	}
+
+	var oldest identity.Machine
+	err = s.read(ctx, func(c *peer.Core) *api.Error {
+		if c.Trust().Users() != nil {
+			return api.Errorf(api.AlreadyExists, "the cluster has users already; run the command again to add another")
+		}
+
+		oldest = c.Trust().Members()[0]
+		lock.Admin.By = rootOn(c.Trust(), s.self())
+		if id, err := callerID(ctx); err == nil {
+			lock.Admin.By = rootOn(c.Trust(), id)
+		}
+		return admit.ReadyForUsers(c)
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case oldest.ID != s.self() && s.member:
+		return nil, wire(api.Errorf(api.MachineUnreachable, "the machines don't agree on the cluster's members yet; try again"))
+	case oldest.ID != s.self():
+		out, err := s.memberClient(oldest.ID, oldest.Name).EnableUsers(ctx, req)
+		if err == nil {
+			awaitUsers(ctx, s)
+		}
+		return out, wire(err)
+	}
+
+	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
+		_, err := log.Lock(s.cfg.Key, identity.ClockAt(now), lock)
+		return err
+	})
+	if err != nil {
+		return nil, wire(err)
+	}
+	return changedUser(ctx, s, req.GetName())
+}
+
+func lockOf(req *apiv1.EnableUsersRequest) (identity.Lock, error) {
+	if err := identity.CheckUserName(req.GetName()); err != nil {
+		return identity.Lock{}, err
+	}
+	keys, err := keysOf(req.GetKeys())
+	if err != nil {
+		return identity.Lock{}, err
+	}
+	if len(keys) == 0 || len(req.GetRecoveryKey()) != ed25519.PublicKeySize {
+		return identity.Lock{}, api.Errorf(api.Invalid, "the first user needs a public SSH key, and the cluster a recovery key")
+	}
+
+	admin := identity.UserChange{Name: req.GetName(), Create: true, AddKeys: keys, AddRoles: []identity.Role{{Name: identity.AdminRole}}}
+	return identity.Lock{Recovery: req.GetRecoveryKey(), Level: admit.UsersLevel, Admin: admin}, nil
+}
+
+// awaitUsers waits a moment for the Lock to reach this machine, so that the caller's next command finds it here.
+func awaitUsers(ctx context.Context, s *Server) {
+	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+	defer cancel()
+	for {
+		turned := s.cfg.Driver.Turned()
+		if s.cfg.Trust().Users() != nil || !wake.On(ctx, turned) {
+			return
+		}
+	}
+}
