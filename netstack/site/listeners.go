@@ -77,15 +77,20 @@ func receive(conn *net.UnixConn) (net.Listener, error) {
 	return net.FileListener(file)
 }
 
-// offer waits for a successor at socket, and returns errReplaced when it has sent the listeners.
-func (l listeners) offer(ctx context.Context, socket string) error {
+// openDoor listens at socket for a successor.
+func openDoor(socket string) (*net.UnixListener, error) {
 	_ = os.MkdirAll(filepath.Dir(socket), 0o755) // listening reports the problem
 	_ = os.Remove(socket)
 	door, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
 	if err != nil {
-		return fmt.Errorf("listen for the next process that serves sites: %w", err)
+		return nil, fmt.Errorf("listen for the next process that serves sites: %w", err)
 	}
 	door.SetUnlinkOnClose(false) // the name may be the successor's by then
+	return door, nil
+}
+
+// offer waits for a successor at a door, and returns errReplaced when it has sent the listeners. It closes the door.
+func (l listeners) offer(ctx context.Context, door *net.UnixListener) error {
 	defer door.Close()
 	defer context.AfterFunc(ctx, func() { door.Close() })()
 	for {

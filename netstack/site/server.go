@@ -146,6 +146,13 @@ func (s *Server) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Before the first request, since a peer can stop or replace this server only through the door.
+	door, err := openDoor(s.cfg.Socket)
+	if err != nil {
+		ports.close()
+		return err
+	}
+
 	s.fail(nil)
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
@@ -162,7 +169,7 @@ func (s *Server) serve(ctx context.Context) error {
 	serving, stop := context.WithCancel(serving)
 	g.Go(func() error { return ignoreClosed(server.Serve(s.conns.Listen(ports[0]))) })
 	g.Go(func() error { return ignoreClosed(server.ServeTLS(s.conns.Listen(ports[1]), "", "")) })
-	g.Go(func() error { return ports.offer(serving, s.cfg.Socket) })
+	g.Go(func() error { return ports.offer(serving, door) })
 	s.untilIdle(serving)
 	stop()
 	ports.close()
