@@ -24,7 +24,7 @@ const noLock = -1
 type Lock struct {
 	// Recovery is the root key of all records that have the Lock in their past. It is also the key of the token [RecoveryUser].
 	Recovery ed25519.PublicKey
-	// Level is the lowest feature level that the cluster's machines may have.
+	// Level is the feature level that all machines had reported. The log only records it.
 	Level uint64
 	// Admin creates the first user.
 	Admin UserChange

@@ -30,8 +30,6 @@ func (u User) IsToken() bool {
 
 // Users holds the users of a cluster at one time. It is immutable.
 type Users struct {
-	// Level is the lowest feature level that the cluster's machines may have.
-	Level uint64
 	// Records is the number of records about users, valid or not.
 	Records int
 	byName  map[string]User
@@ -81,7 +79,7 @@ func (v *view) findUsers() *Users {
 		changes[c.Name] = append(changes[c.Name], placedChange{c, i})
 	}
 
-	users := &Users{Level: lock.Level, Records: len(v.userChanges), byName: map[string]User{}, byKey: map[string]string{}}
+	users := &Users{Records: len(v.userChanges), byName: map[string]User{}, byKey: map[string]string{}}
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(changes))) {
 		if user, exists := v.foldUser(changes[name]); exists {
 			users.byName[name] = user
