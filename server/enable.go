@@ -16,6 +16,9 @@ import (
 // EnableUsers adds the first user. A log keeps only one Lock, and two would split the cluster permanently. So the oldest machine
 // issues it, and only while it is in touch with all the others.
 func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest) (*apiv1.ChangeUserResponse, error) {
+	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
+		return nil, wire(api.Errorf(api.Invalid, "this peer accepts no users"))
+	}
 	lock, err := lockOf(req)
 	if err != nil {
 		return nil, wire(err)

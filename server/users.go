@@ -54,6 +54,9 @@ func userTo(ctx context.Context, user identity.User) *apiv1.UserInfo {
 
 // ChangeUser creates, changes or removes a user or a token.
 func (s *Server) ChangeUser(ctx context.Context, req *apiv1.ChangeUserRequest) (*apiv1.ChangeUserResponse, error) {
+	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
+		return nil, wire(api.Errorf(api.Invalid, "this peer accepts no users"))
+	}
 	by, fault := s.callers.authorOf(ctx, "")
 	if fault != nil {
 		return nil, wire(fault)
