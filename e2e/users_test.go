@@ -73,7 +73,7 @@ func (l *laptop) run(t *testing.T, input, line string) (a answer) {
 	return a
 }
 
-// works runs a command that has to succeed and to say some parts, and returns what it printed.
+// works runs a command that has to succeed and to say some parts, and returns its output.
 func (l *laptop) works(t *testing.T, input, line string, parts ...string) answer {
 	t.Helper()
 	a := l.run(t, input, line)

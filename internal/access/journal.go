@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// At most this many refusals are logged in a period, so that nobody can fill the machine's disk with them.
+// At most this many refusals are logged in a period, so that they can't fill the machine's disk.
 const (
 	journalLines  = 20
 	journalPeriod = time.Minute

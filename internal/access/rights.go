@@ -34,7 +34,7 @@ const (
 	admin      = identity.AdminRole
 )
 
-// rights describes each right: what it permits, in the words of a refusal, and the roles that have it, the weakest first.
+// rights has each right's wording in a refusal, and the roles that include it, the weakest first.
 var rights = map[Right]struct {
 	permits string
 	roles   []string

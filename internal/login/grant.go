@@ -48,7 +48,7 @@ func keyText(key ssh.PublicKey) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
 
-// ParseKey returns a line of authorized_keys as the authorisation log holds it. It refuses weak keys, and what it could not enforce.
+// ParseKey returns a line of authorized_keys as the authorisation log holds it. It refuses weak keys, options and certificates.
 func ParseKey(line string) (string, error) {
 	if strings.Contains(line, "PRIVATE KEY") {
 		return "", api.Errorf(api.Invalid, "this is a private key; give the public one, whose file name ends in .pub")

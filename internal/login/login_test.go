@@ -236,7 +236,7 @@ func FuzzHello(f *testing.F) {
 		}
 		_ = checkClock(h, time.Now())
 		if _, err := visitorOf(h, nil, key, time.Now()); err == nil && h.Grant != nil {
-			t.Fatalf("%q has a valid grant for a key that nobody has seen", raw)
+			t.Fatalf("%q has a valid grant for a fresh key", raw)
 		}
 	})
 }
