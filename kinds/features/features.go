@@ -16,8 +16,10 @@ const (
 	Docker = 1
 	// Users adds users and their roles.
 	Users = 2
+	// Teams adds the limits that a team needs: on outgoing traffic, on namespaces, and on machines.
+	Teams = 3
 	// Current is the level of this program.
-	Current = Users
+	Current = Teams
 )
 
 // Field has the feature level in the status of a machine.
