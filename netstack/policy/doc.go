@@ -6,6 +6,9 @@
 // namespaces needs an Allow in each. The machine of each pod enforces its end. So a machine with an
 // outdated view can't open a connection that the other end refuses.
 //
+// An Allow with [Outside] guards no namespace. The pods that it selects are limited: beyond pods and services, they
+// can connect only to what such Allows name, and to their name servers. [MakeLimits] computes that part of a plan.
+//
 // [Make] converts Allows and pods to the [Plan] of one machine. A plan prints one line per object.
 // Package netstack/linux/policies applies it to the kernel.
 package policy

@@ -34,11 +34,13 @@ type Port struct {
 	Port     uint16
 }
 
-// Allow allows pods to open connections to other pods.
+// Allow allows pods to open connections to other pods, or to the outside.
 type Allow struct {
 	api.Key
 	From, To Side
 	Ports    []Port // empty allows all ports
+	// Outside, if set, takes the place of To. Such an Allow limits the pods of From, and does not guard its namespace.
+	Outside *Outside
 }
 
 // Rule is an Allow with the addresses of the current pods.
@@ -73,6 +75,8 @@ type Plan struct {
 	Closed []Entrance
 	// Machines lists the addresses of all machines, sorted. Pods can't reach the peers there.
 	Machines []netip.Addr
+	// Limits is for the pods whose connections to the outside are limited.
+	Limits Limits
 }
 
 // Entrance is an IPv4 address with a port.
@@ -81,11 +85,13 @@ type Entrance struct {
 	Port
 }
 
-// Make returns the plan for the pods of one machine.
+// Make returns the plan for the pods of one machine, without the limits of [MakeLimits].
 func Make(machine string, pods []service.Pod, allows []Allow) Plan {
 	guarded := map[string][]Allow{}
 	for _, a := range allows {
-		guarded[a.Namespace] = append(guarded[a.Namespace], a)
+		if a.Outside == nil {
+			guarded[a.Namespace] = append(guarded[a.Namespace], a)
+		}
 	}
 	var p Plan
 	here := map[string]bool{}
@@ -164,7 +170,9 @@ func (p Port) Compare(q Port) int {
 }
 
 // Empty reports whether the plan has nothing to enforce.
-func (p Plan) Empty() bool { return len(p.Pods) == 0 && len(p.Machines) == 0 }
+func (p Plan) Empty() bool {
+	return len(p.Pods) == 0 && len(p.Machines) == 0 && len(p.Limits.Pods) == 0
+}
 
 // String prints the plan, one line per object.
 func (p Plan) String() string {
@@ -185,19 +193,19 @@ func (p Plan) String() string {
 			if r.Anyone {
 				from = "anyone"
 			}
-			fmt.Fprintf(&b, "  %s: from %s to %s%s\n", r.Name, from, join(r.To), r.ports())
+			fmt.Fprintf(&b, "  %s: from %s to %s%s\n", r.Name, from, join(r.To), portsText(r.Ports))
 		}
 		b.WriteString("  refuse the rest\n")
 	}
 	for _, e := range p.Closed {
 		fmt.Fprintf(&b, "closed to IPv4: %s . %s . %d\n", e.Address, e.Protocol, e.Port.Port)
 	}
-	return b.String()
+	return b.String() + p.Limits.String()
 }
 
-func (r Rule) ports() string {
+func portsText(ports []Port) string {
 	var list []string
-	for rest := r.Ports; len(rest) > 0; {
+	for rest := ports; len(rest) > 0; {
 		first, n := rest[0], 1
 		for n < len(rest) && rest[n] == (Port{first.Protocol, first.Port + uint16(n)}) {
 			n++
@@ -215,7 +223,7 @@ func (r Rule) ports() string {
 	return " at " + strings.Join(list, ", ")
 }
 
-func join(list []netip.Addr) string {
+func join[T fmt.Stringer](list []T) string {
 	words := make([]string, len(list))
 	for i, a := range list {
 		words[i] = a.String()

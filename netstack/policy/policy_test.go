@@ -16,6 +16,10 @@ func pod(namespace, name, machine, address string) service.Pod {
 	return p
 }
 
+func key(namespace, name string) api.Key {
+	return api.Key{Kind: "Allow", Namespace: namespace, Name: name}
+}
+
 // TestPlan shows that only local pods are guarded, while Allows select from all pods.
 func TestPlan(t *testing.T) {
 	pods := []service.Pod{
@@ -23,11 +27,12 @@ func TestPlan(t *testing.T) {
 		pod("shop", "new", "m1", ""), pod("lab", "probe", "m2", "fd00::9"), pod("open", "x", "m1", "fd00::8"),
 	}
 	allows := []Allow{
-		{api.Key{Kind: "Allow", Namespace: "shop", Name: "b"}, Side{Namespace: "*"}, Side{"shop", map[string]string{"app": "web"}},
-			[]Port{{"udp", 53}, {"tcp", 81}, {"tcp", 443}, {"tcp", 80}}},
-		{api.Key{Kind: "Allow", Namespace: "shop", Name: "a"}, Side{"shop", nil}, Side{"shop", map[string]string{"app": "db"}}, nil},
-		{api.Key{Kind: "Allow", Namespace: "shop", Name: "nobody"}, Side{"shop", map[string]string{"app": "none"}}, Side{"shop", nil}, nil},
-		{api.Key{Kind: "Allow", Namespace: "lab", Name: "a"}, Side{"lab", nil}, Side{"lab", nil}, nil},
+		{Key: key("shop", "b"), From: Side{Namespace: "*"}, To: Side{"shop", map[string]string{"app": "web"}},
+			Ports: []Port{{"udp", 53}, {"tcp", 81}, {"tcp", 443}, {"tcp", 80}}},
+		{Key: key("shop", "a"), From: Side{"shop", nil}, To: Side{"shop", map[string]string{"app": "db"}}},
+		{Key: key("shop", "nobody"), From: Side{"shop", map[string]string{"app": "none"}}, To: Side{"shop", nil}},
+		{Key: key("lab", "a"), From: Side{"lab", nil}, To: Side{"lab", nil}},
+		{Key: key("open", "outside"), From: Side{"open", nil}, To: Side{"open", nil}, Outside: &Outside{}},
 	}
 	want := `pod fd00::1 namespace shop
 pod fd00::2 namespace shop

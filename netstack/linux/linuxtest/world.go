@@ -91,6 +91,14 @@ func (w *World) addPod(i int) {
 	w.Pods = append(w.Pods, Pod{name, path, address, w.network.PodIPv4(name)})
 }
 
+// SetIPv4 changes how a pod reaches IPv4, to a mode such as [host.IPv4None].
+func (w *World) SetIPv4(i int, mode string) {
+	p := w.Pods[i]
+	_, err := w.network.Attach(w.T.Context(), host.PodNetwork{ID: p.Name, Name: p.Name, Address: p.Address, IPv4: mode})
+	Check(w.T, err)
+	w.Pods[i].IPv4 = w.network.PodIPv4(p.Name)
+}
+
 // MachineAlias is the IPv4 alias of the machine.
 var MachineAlias = netip.MustParseAddr("172.16.0.1")
 

@@ -1,6 +1,7 @@
 package nft
 
 import (
+	"net"
 	"net/netip"
 
 	"github.com/google/nftables/binaryutil"
@@ -11,7 +12,7 @@ import (
 // Offsets of addresses in the IPv6 and IPv4 headers, and of the destination port in the TCP and UDP headers.
 const (
 	Source6, Destination6 = 8, 24
-	Destination4          = 16
+	Source4, Destination4 = 12, 16
 	Port                  = 2
 )
 
@@ -53,8 +54,18 @@ func Family(number byte) []expr.Any { return Meta(expr.MetaKeyNFPROTO, expr.CmpO
 // Protocol matches packets of a protocol, such as unix.IPPROTO_TCP.
 func Protocol(number byte) []expr.Any { return Meta(expr.MetaKeyL4PROTO, expr.CmpOpEq, number) }
 
-// Prefix compares the address at an offset with a prefix of whole bytes.
+// Prefix compares the address at an offset with a prefix of at least one bit.
 func Prefix(offset uint32, op expr.CmpOp, p netip.Prefix) []expr.Any {
+	if p.Bits()%8 != 0 {
+		first := p.Masked().Addr().AsSlice()
+		size, mask := uint32(len(first)), net.CIDRMask(p.Bits(), p.Addr().BitLen())
+		return []expr.Any{
+			Load(First, offset, size),
+			&expr.Bitwise{SourceRegister: First, DestRegister: First, Len: size, Mask: mask, Xor: make([]byte, size)},
+			&expr.Cmp{Op: op, Register: First, Data: first},
+		}
+	}
+
 	size := uint32(p.Bits() / 8)
 	return []expr.Any{Load(First, offset, size), &expr.Cmp{Op: op, Register: First, Data: p.Masked().Addr().AsSlice()[:size]}}
 }

@@ -35,11 +35,21 @@ func compile(cfg Config, p policy.Plan, hash string) *compiled {
 	}
 	c.addResets(cfg, len(p.Beyond) > 0)
 	c.addBase("forward", nftables.ChainHookForward, beforeOthers)
-	c.addRule("forward", "open connections stay ("+hash+")",
-		nft.Tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpNeq), verdict(expr.VerdictAccept, ""))
-	c.addPeers(cfg, p)
+	c.addRule("forward", "open connections stay ("+hash+")", isOpen(), verdict(expr.VerdictAccept, ""))
+	c.addMachines(p)
+	c.addPeers(cfg)
 	c.addPods(p)
+	c.addLimits(cfg, p)
 	return c
+}
+
+// isOpen matches the packets of an open connection, and errors about one.
+func isOpen() []expr.Any {
+	return nft.Tracked(expr.CtKeySTATE, expr.CtStateBitESTABLISHED|expr.CtStateBitRELATED, expr.CmpOpNeq)
+}
+
+func (c *compiled) addChain(name string) {
+	c.Chains = append(c.Chains, &nftables.Chain{Name: name, Table: ourTable()})
 }
 
 func (c *compiled) addSet(name string, key nftables.SetDatatype, elements []nftables.SetElement) {
@@ -56,7 +66,7 @@ func chainOf(namespace string) string { return "ns/" + namespace }
 // outside of the cluster, and refuses the rest.
 func (c *compiled) addNamespace(cfg Config, n policy.Namespace, beyond bool) {
 	chain := chainOf(n.Name)
-	c.Chains = append(c.Chains, &nftables.Chain{Name: chain, Table: ourTable()})
+	c.addChain(chain)
 	back := verdict(expr.VerdictReturn, "")
 	c.addRule(chain, "to outside of the cluster", ipv6(), outside(nft.Destination6, cfg.Cluster, beyond), back)
 	for _, r := range n.Rules {
@@ -93,9 +103,19 @@ func (c *compiled) addBase(name string, hook *nftables.ChainHook, priority nftab
 	})
 }
 
+// addMachines adds the sets of the machines' addresses.
+func (c *compiled) addMachines(p policy.Plan) {
+	first6 := slices.IndexFunc(p.Machines, netip.Addr.Is6)
+	if first6 < 0 {
+		first6 = len(p.Machines)
+	}
+	c.addSet("machines4", nftables.TypeIPAddr, addressElements(p.Machines[:first6]))
+	c.addSet("machines6", nftables.TypeIP6Addr, addressElements(p.Machines[first6:]))
+}
+
 // addPeers keeps pods from the peers' ports on all machines. Pods can also reach them over IPv4,
 // through the NAT64.
-func (c *compiled) addPeers(cfg Config, p policy.Plan) {
+func (c *compiled) addPeers(cfg Config) {
 	if len(cfg.Peer) == 0 {
 		return
 	}
@@ -105,12 +125,6 @@ func (c *compiled) addPeers(cfg Config, p policy.Plan) {
 		ports = append(ports, policy.Port{Protocol: "tcp", Port: port}, policy.Port{Protocol: "udp", Port: port})
 	}
 	c.addSet("peer", portType(), portElements(ports))
-	first6 := slices.IndexFunc(p.Machines, netip.Addr.Is6)
-	if first6 < 0 {
-		first6 = len(p.Machines)
-	}
-	c.addSet("machines4", nftables.TypeIPAddr, addressElements(p.Machines[:first6]))
-	c.addSet("machines6", nftables.TypeIP6Addr, addressElements(p.Machines[first6:]))
 	c.addBase("input", nftables.ChainHookInput, beforeOthers)
 	for _, link := range []string{netstack.PodLinkPrefix, netstack.TranslatorLink} {
 		c.refuse("input", why, comesBy(link), portIn("peer"))

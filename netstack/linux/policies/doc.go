@@ -16,6 +16,14 @@
 //	chain refused   records the connections of pods that are about to be refused
 //	sets refused/once, refused/again      source . destination . protocol . port: these connections
 //	chains postrouting, resets, and their two sets     the same, for any reset in answer to a local pod
+//	chain outgoing  accepts open connections; sends the packets of a limited pod to its chain
+//	chain pod/LINK  tries chain inside, the pod's name servers, and its Allows; then chain limited
+//	chain inside    accepts packets to pods, services and the machine's DNS server
+//	chain outside/N/A      accepts what the Allow A of namespace N permits outside
+//	chain limited   records a connection in the sets limited4/… or limited6/…, and refuses it
+//
+// Chain outgoing knows a pod by its link. What the NAT64 has translated, in the kernel or behind the TUN
+// link, arrives on the NAT64's link instead, and is known by its IPv4 source.
 //
 // Pods don't use IPv4 among themselves. IPv4 packets from outside, to a host port or through the
 // NAT64, are checked before the NAT64 translates them, because most of them bypass the chains for

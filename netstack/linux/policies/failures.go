@@ -3,6 +3,7 @@ package policies
 import (
 	"encoding/binary"
 	"errors"
+	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -16,23 +17,36 @@ import (
 	"starling.dev/starling/netstack/policy"
 )
 
-// A record of failed connections is a chain and two sets. The set NAME/once has each connection, and NAME/again those that
+// A record of failed connections is two sets, which a chain fills. The set NAME/once has each connection, and NAME/again those that
 // failed more than once. A full set takes no more, which has no effect on the packet.
 const (
 	refusals = "refused"
 	resets   = "resets"
+	limited6 = "limited6"
+	limited4 = "limited4"
 
 	recordSize = 1024
 	recordAge  = 2 * time.Minute
-	// keySize is that of source . destination . protocol . port, in bytes. Each part takes whole words.
-	keySize = 16 + 16 + 4 + 4
+	// portSize is the size in bytes of protocol . port, which follow the source and the destination in a key. Each takes a word.
+	portSize = 4 + 4
+)
+
+// family is the IP version of a record.
+type family struct {
+	number  byte
+	address nftables.SetDatatype
+}
+
+var (
+	familyIPv6 = family{unix.NFPROTO_IPV6, nftables.TypeIP6Addr}
+	familyIPv4 = family{unix.NFPROTO_IPV4, nftables.TypeIPAddr}
 )
 
 // addRefusals adds the record of the connections that Allows refuse. It leaves out clients outside the cluster, which could fill it.
 func (c *compiled) addRefusals(cfg Config, beyond bool) {
-	c.Chains = append(c.Chains, &nftables.Chain{Name: refusals, Table: ourTable()})
+	c.addChain(refusals)
 	c.addRule(refusals, "from outside of the cluster", ipv6(), outside(nft.Source6, cfg.Cluster, beyond), verdict(expr.VerdictReturn, ""))
-	c.addRecord(refusals, loadKey(nft.Source6, nft.Destination6, nft.Port))
+	c.addRecord(refusals, refusals, familyIPv6, loadKey(nft.Source6, nft.Destination6, nft.Port))
 }
 
 // addResets adds the record of the TCP connections that the machine's pods open within the cluster, and that get a reset in place
@@ -50,9 +64,9 @@ func (c *compiled) addResets(cfg Config, beyond bool) {
 		}
 	}
 
-	c.Chains = append(c.Chains, &nftables.Chain{Name: resets, Table: ourTable()})
+	c.addChain(resets)
 	c.addRule(resets, "from outside of the cluster", ipv6(), outside(nft.Source6, cfg.Cluster, beyond), verdict(expr.VerdictReturn, ""))
-	c.addRecord(resets, loadKey(nft.Destination6, nft.Source6, sourcePort))
+	c.addRecord(resets, resets, familyIPv6, loadKey(nft.Destination6, nft.Source6, sourcePort))
 
 	c.addBase("postrouting", nftables.ChainHookPostrouting, afterNAT)
 	c.addRule("postrouting", "a reset that answers a pod's first packet",
@@ -60,21 +74,22 @@ func (c *compiled) addResets(cfg Config, beyond bool) {
 		nft.Meta(expr.MetaKeyOIFNAME, expr.CmpOpEq, []byte(netstack.PodLinkPrefix)...), verdict(expr.VerdictJump, resets))
 }
 
-// addRecord adds the sets of a record, and the rules that fill them to its chain.
-func (c *compiled) addRecord(name string, key []expr.Any) {
+// addRecord adds the sets of a record, and the rules that fill them to a chain.
+func (c *compiled) addRecord(chain, name string, f family, key []expr.Any) {
 	once, again := name+"/once", name+"/again"
 	for _, set := range []string{once, again} {
 		c.Sets = append(c.Sets, nft.Set{Set: &nftables.Set{
 			Table: ourTable(), Name: set, Dynamic: true, HasTimeout: true, Timeout: recordAge, Size: recordSize,
-			KeyType: nftables.MustConcatSetType(nftables.TypeIP6Addr, nftables.TypeIP6Addr, nftables.TypeInetProto, nftables.TypeInetService),
+			KeyType: nftables.MustConcatSetType(f.address, f.address, nftables.TypeInetProto, nftables.TypeInetService),
 		}})
 	}
 
 	update := func(set string) []expr.Any {
 		return append(slices.Clone(key), &expr.Dynset{SrcRegKey: nft.First, SetName: set, Operation: unix.NFT_DYNSET_OP_UPDATE})
 	}
-	c.addRule(name, "a repeated failure", ipv6(), key, []expr.Any{&expr.Lookup{SourceRegister: nft.First, SetName: once}}, update(again))
-	c.addRule(name, "any failure", ipv6(), update(once))
+	known := []expr.Any{&expr.Lookup{SourceRegister: nft.First, SetName: once}}
+	c.addRule(chain, "a repeated failure", nft.Family(f.number), key, known, update(again))
+	c.addRule(chain, "any failure", nft.Family(f.number), update(once))
 }
 
 // loadKey loads the key of a record. The arguments are offsets in the packet's headers.
@@ -87,12 +102,31 @@ func loadKey(client, server, port uint32) []expr.Any {
 	}
 }
 
+// loadKey4 loads the key of a record for IPv4, from a client's packet.
+func loadKey4() []expr.Any {
+	addresses := []expr.Any{nft.Load(nft.Word1, nft.Source4, 4), nft.Load(nft.Word2, nft.Destination4, 4)}
+	return append(addresses, nft.LoadPort(nft.Word2+1)...)
+}
+
 // Refused returns the TCP and UDP connections from within the cluster that the Allows have refused in the last two minutes,
 // in no order. A new plan starts with none.
 func (t *Table) Refused() ([]policy.Attempt, error) { return t.attempts(refusals) }
 
 // Reset is like Refused, for the TCP connections of this machine's pods that anything in the cluster has refused.
 func (t *Table) Reset() ([]policy.Attempt, error) { return t.attempts(resets) }
+
+// RefusedOutside is like Refused, for the connections of limited pods to the outside. The source of an IPv4 connection is the
+// pod's address behind this machine.
+func (t *Table) RefusedOutside() ([]policy.Attempt, error) {
+	list6, err6 := t.attempts(limited6)
+	list4, err4 := t.attempts(limited4)
+
+	list := slices.Concat(list6, list4)
+	for i := range list {
+		list[i].Outside = true
+	}
+	return list, errors.Join(err6, err4)
+}
 
 func (t *Table) attempts(record string) (list []policy.Attempt, err error) {
 	repeated := map[string]bool{}
@@ -113,12 +147,16 @@ func (t *Table) attempts(record string) (list []policy.Attempt, err error) {
 }
 
 func parseAttempt(key []byte) (a policy.Attempt, ok bool) {
-	if len(key) != keySize {
+	if len(key) != 2*net.IPv6len+portSize && len(key) != 2*net.IPv4len+portSize {
 		return a, false
 	}
 
-	a.From, a.To = netip.AddrFrom16([16]byte(key)), netip.AddrFrom16([16]byte(key[16:]))
-	a.Port.Port = binary.BigEndian.Uint16(key[36:])
-	a.Port.Protocol, ok = map[byte]string{unix.IPPROTO_TCP: netstack.ProtocolTCP, unix.IPPROTO_UDP: netstack.ProtocolUDP}[key[32]]
+	size := (len(key) - portSize) / 2
+	a.From, _ = netip.AddrFromSlice(key[:size])
+	a.To, _ = netip.AddrFromSlice(key[size : 2*size])
+
+	port := key[2*size:]
+	a.Port.Port = binary.BigEndian.Uint16(port[4:])
+	a.Port.Protocol, ok = map[byte]string{unix.IPPROTO_TCP: netstack.ProtocolTCP, unix.IPPROTO_UDP: netstack.ProtocolUDP}[port[0]]
 	return a, ok
 }

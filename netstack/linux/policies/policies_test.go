@@ -48,7 +48,9 @@ func newWorld(t *testing.T) *world {
 }
 
 func (w *world) open() {
-	table, err := policies.New(policies.Config{Machine: w.Machine, Cluster: w.Cluster, Peer: []uint16{7946, 7947}})
+	table, err := policies.New(policies.Config{
+		Machine: w.Machine, Cluster: w.Cluster, Peer: []uint16{7946, 7947}, Resolver: netstack.MachineAddress(w.Own),
+	})
 	check(w.T, err)
 	w.T.Cleanup(func() { check(w.T, table.Close()) })
 	w.table = table

@@ -20,10 +20,12 @@ const TableName = "starling-policy"
 type Config struct {
 	// Machine is the path of the network namespace to work in; the process's own if empty.
 	Machine string
-	// Cluster is the cluster's prefix. Pods may connect to all addresses outside it. Required.
+	// Cluster is the cluster's prefix. Required.
 	Cluster netip.Prefix
 	// Peer lists the ports of machines that pods must not reach, over TCP and UDP.
 	Peer []uint16
+	// Resolver is the machine's address in the cluster. Limited pods may always send their DNS queries there.
+	Resolver netip.Addr
 }
 
 // Table is the machine's table of policies. Its methods may be called concurrently.
