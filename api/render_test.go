@@ -193,8 +193,24 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 		for _, path := range []string{"spec.from.namespace", "spec.to.namespace"} {
 			f[path] = api.Str(rapid.SampledFrom([]string{"shop", allow.AnyNamespace}).Draw(t, path))
 		}
+		fitOutside(f)
 	}
 	return f
+}
+
+// fitOutside makes an Allow lead either to pods or to the outside.
+func fitOutside(f api.Fields) {
+	if !f.Has("spec.to.outside") {
+		delete(f, "spec.to.except")
+		return
+	}
+
+	for path := range f {
+		if api.Below(path, "spec.to") || path == "spec.from.namespace" {
+			delete(f, path)
+		}
+	}
+	f["spec.to.outside"], f["spec.to.except"] = api.List("0.0.0.0/0", "::/0"), api.List("192.0.2.7")
 }
 
 // fitSite makes the fields that were drawn for a site consistent.

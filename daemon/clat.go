@@ -134,6 +134,10 @@ func (n podNetwork) Attach(ctx context.Context, pod host.PodNetwork) (string, er
 	if err := n.translator.Add(clat.Pod{ID: pod.ID, Space: path, Address: pod.Address}); err != nil {
 		return "", err
 	}
+	// The policies know a translated pod by its addresses in the NAT64, which it has only now.
+	if err := n.follower.Guard(ctx); err != nil {
+		return "", fmt.Errorf("guard pod %s: %w", pod.Name, err)
+	}
 	if len(pod.HostPorts) > 0 {
 		n.follower.Relead()
 	}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -37,6 +38,8 @@ func (d *Daemon) followerConfig() follower.Config {
 		},
 		Turned: func() <-chan struct{} { return d.core.Turned() },
 		Probe:  d.mesh.probe, PodIPv4: d.nat64.podIPv4, LeadIPv4: d.nat64.leadIPv4,
+		Scope:       d.cfg.Namespace,
+		PodNAT64:    func(podID string) []netip.Addr { return d.nat64.translator.Addresses(podID) },
 		Heard:       func(id crdt.MachineID) uint64 { return d.mesh.transport.Heard(id) },
 		Linked:      func(id crdt.MachineID) bool { return d.mesh.transport.Wanted(id) },
 		OnLost:      d.mesh.lost,

@@ -33,6 +33,23 @@ func TestBothEndsLearnOfARefusedConnection(t *testing.T) {
 	says(t, s.why(m, "allow/a"), "AllowUnused", "!nearest")
 }
 
+func TestWhyOfLimitsOnOutgoingTraffic(t *testing.T) {
+	checkAnswers(t, map[string]whyCase{
+		"a limit hides no pods": {web + webSite + "{kind: Allow, name: out, spec: {to: {outside: []}}}", "site/shop", []string{"!NotAllowed"}},
+		"a limit hides no dependency": {web + webClient +
+			"{kind: Allow, name: out, spec: {from: {labels: {app: web}}, to: {outside: [192.0.2.7]}, ports: {p: {port: 443}}}}", "deployment/client",
+			[]string{"!warning"}},
+		"a limit has no wrong port": {web + "{kind: Allow, name: out, spec: {to: {outside: [192.0.2.7]}, ports: {p: {port: 443}}}}", "allow/out",
+			[]string{"!warning"}},
+		"a limit opens no dependency": {web + webClient + "{kind: Allow, name: out, spec: {to: {outside: []}}}\n---\n" +
+			"{kind: Allow, name: inner, spec: {from: {labels: {app: web}}}}", "deployment/client", []string{"warning NotAllowed", "!allow/out"}},
+		"a limit for nobody": {web + "{kind: Allow, name: out, spec: {from: {labels: {app: wev}}, to: {outside: []}}}", "allow/out",
+			[]string{"warning AllowUnused", "limits nothing"}},
+		"a limit for a pod in its machine's network": {"{kind: Pod, name: p, spec: {host: [network], " + plain + "}}\n---\n" +
+			"{kind: Allow, name: out, spec: {to: {outside: []}}}", "allow/out", []string{"warning AllowBypassed", "pod/p", "its machine's network"}},
+	})
+}
+
 func TestWhyNamesAPoolThatNoMachineAnswersFor(t *testing.T) {
 	s := newScenario(t, 3, web+`{kind: Pool, name: typo, spec: {prefixes: [192.0.2.16/28], require: {zone: edge}}}
 ---

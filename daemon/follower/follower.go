@@ -333,6 +333,10 @@ type Config struct {
 	OnLost func(crdt.MachineID)
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.
 	PodIPv4 func(podID, mode string) (a netip.Addr, own bool)
+	// Scope is the scope of the names of the pods' links; see netstack.HostLink.
+	Scope string
+	// PodNAT64 returns the IPv4 addresses from which the NAT64 sends a pod's packets, or nil if it does not serve the pod. Optional.
+	PodNAT64 func(podID string) []netip.Addr
 	// LeadIPv4 makes the NAT64 forward IPv4 to these targets and no others. It returns the IPv4 address of each.
 	LeadIPv4 func([]netip.Addr) (map[netip.Addr]netip.Addr, error)
 	// SetAliases receives the second address of each IPv4 alias, and the range of new aliases. Optional.

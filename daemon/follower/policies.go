@@ -16,12 +16,17 @@ func (f *Follower) planLocked() policy.Plan {
 	if len(f.allows) == 0 {
 		return machines
 	}
-	pods := withSeconds(f.directory, f.directory.Pods())
-	plan := policy.Make(f.cfg.Self, pods, sorted(f.allows))
-	plan.Machines = machines.Machines
+	allows, pods := sorted(f.allows), f.directory.Pods()
+	limits := policy.MakeLimits(f.cfg.Self, pods, allows, f.cfg.source)
+
+	pods = withSeconds(f.directory, pods)
+	plan := policy.Make(f.cfg.Self, pods, allows)
+	plan.Machines, plan.Limits = machines.Machines, limits
 	plan.Close(f.host.entrances.Ports)
+
+	enforces := len(plan.Pods) > 0 || len(limits.Pods) > 0
 	for _, p := range pods {
-		if len(plan.Pods) > 0 && p.Address.IsValid() && !f.cfg.Cluster.Contains(p.Address) {
+		if enforces && p.Address.IsValid() && !f.cfg.Cluster.Contains(p.Address) {
 			plan.Beyond = append(plan.Beyond, p.Address)
 		}
 	}
@@ -72,8 +77,10 @@ func (f *Follower) Guard(ctx context.Context) error {
 func (f *Follower) FailedConnections() (refused, reset []policy.Attempt, allows []policy.Allow, err error) {
 	refused, noRefused := f.policies.Refused()
 	reset, noReset := f.policies.Reset()
+	outside, noOutside := f.policies.RefusedOutside()
+	f.cfg.identify(outside, f.directory)
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return refused, reset, sorted(f.allows), errors.Join(noRefused, noReset)
+	return append(refused, outside...), reset, sorted(f.allows), errors.Join(noRefused, noReset, noOutside)
 }

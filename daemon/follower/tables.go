@@ -23,7 +23,7 @@ func openTables(cfg Config) (t tables, err error) {
 	if err != nil {
 		return t, err
 	}
-	t.policies, err = policies.New(policies.Config{Cluster: cfg.Cluster, Peer: []uint16{cfg.GossipPort, cfg.StreamPort}})
+	t.policies, err = policies.New(policies.Config{Cluster: cfg.Cluster, Peer: []uint16{cfg.GossipPort, cfg.StreamPort}, Resolver: source})
 	if err != nil {
 		return t, errors.Join(err, t.table.Close())
 	}

@@ -31,7 +31,8 @@ var table = api.Table{
 	Doc: "An Allow permits connections between pods. As soon as a namespace has one, its pods can only open and accept connections " +
 		"that an Allow of the namespace permits. A connection between two such namespaces needs an Allow in each. " +
 		"This includes clients outside the cluster, even through a host port, a Site or a Pool: only `from: {namespace: \"*\"}` admits them. " +
-		"Pods can always use DNS and connect to addresses outside the cluster, and their own machine can connect to them.",
+		"Pods can always use DNS, and their own machine can connect to them. " +
+		"An Allow with `to.outside` is different: it limits where its pods can connect outside the cluster, and closes nothing else.",
 	Fields: []api.Field{
 		{Path: "spec.from.labels.*", Type: api.TypeString,
 			Doc: "The value that this label must have on the connecting pod."},
@@ -41,8 +42,13 @@ var table = api.Table{
 			Doc: "The value that this label must have on the destination pod."},
 		{Path: "spec.to.namespace", Type: api.TypeString, Computed: "the namespace of the Allow",
 			Doc: "The namespace of the destination pods, or * for all."},
+		{Path: fieldOutside, Type: api.TypeStrings, Since: features.Teams,
+			Doc: "Addresses and ranges outside the cluster, in place of pods, as in [203.0.113.0/24, \"2001:db8::/32\"], or [] for none. " +
+				"The connecting pods then reach only what such Allows name. The machines and their LAN are outside, too."},
+		{Path: fieldExcept, Type: api.TypeStrings, Since: features.Teams,
+			Doc: "Addresses and ranges within outside that this Allow does not permit."},
 		{Path: "spec.ports.*.port", Type: api.TypePort, Required: true,
-			Doc: "The port that the destination pod listens on."},
+			Doc: "The port that the destination listens on."},
 		{Path: "spec.ports.*.lastPort", Type: api.TypePort, Computed: "the same as port", Since: features.Docker,
 			Doc: "The last port of a range that begins at port."},
 		{Path: "spec.ports.*.protocol", Type: api.TypeString, Default: `"tcp"`, Enum: []string{netstack.ProtocolTCP, netstack.ProtocolUDP},
@@ -56,7 +62,7 @@ var table = api.Table{
 		{Path: "spec.from", Doc: "The connecting pods. By default, all pods of the namespace."},
 		{Path: "spec.from.labels", Doc: "Labels that a pod must have. All of them must match."},
 		{Path: "spec.from.labels.*", Key: api.KeyLabel},
-		{Path: "spec.to", Doc: "The destination pods. By default, all pods of the namespace."},
+		{Path: "spec.to", Doc: "The destination: pods, or addresses outside the cluster. By default, all pods of the namespace."},
 		{Path: "spec.to.labels", Doc: "Labels that a pod must have. All of them must match."},
 		{Path: "spec.to.labels.*", Key: api.KeyLabel},
 		{Path: "spec.ports", Doc: "The open ports, by name. By default, all ports and protocols."},
@@ -73,6 +79,7 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 			}
 		}
 	}
+	outsideRules(f, add)
 	service.UniquePorts(f, f.Keys("spec.ports"), add)
 
 	for _, name := range f.Keys("spec.ports") {
@@ -85,7 +92,7 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 
 // Entry returns an Allow in the form that machines enforce.
 func Entry(o *lifecycle.Object) policy.Allow {
-	a := policy.Allow{Key: o.Key, From: allowSide(o, "spec.from"), To: allowSide(o, "spec.to")}
+	a := policy.Allow{Key: o.Key, From: allowSide(o, "spec.from"), To: allowSide(o, "spec.to"), Outside: outsideOf(o)}
 	for _, name := range o.Fields.Keys("spec.ports") {
 		at := api.Child("spec.ports", name)
 		protocol, first := o.Fields.String(at+".protocol"), o.Fields.Int(at+".port")

@@ -21,18 +21,21 @@ const NotAllowed = "NotAllowed"
 const (
 	allowUnused    = "AllowUnused"
 	allowWrongPort = "AllowWrongPort"
+	allowBypassed  = "AllowBypassed"
 )
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
-			{Code: allowUnused, Means: "No pod has the labels of one end of the Allow, so it permits nothing."},
+			{Code: allowUnused, Means: "No pod has the labels of one end of the Allow, so it permits or limits nothing."},
 			{Code: allowWrongPort, Means: "The pods that the Allow leads to declare ports, but none of those that it permits."},
+			{Code: allowBypassed, Means: "A pod that the Allow limits has its machine's network or additional interfaces, which no Allow covers."},
 			{Code: NotAllowed, Means: "No Allow permits the connections of a site, of a host port, or to a required object."},
-			{Code: ConnectionRefused, Means: "The Allows have refused a connection between two pods in the last 2 minutes. Both have the finding."},
+			{Code: ConnectionRefused, Means: "The Allows have refused a pod's connection in the last 2 minutes. Both ends have the finding, " +
+				"if both are pods."},
 		},
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-			return append(unused(s, of), wrongPorts(s, of.Object)...)
+			return slices.Concat(unused(s, of), wrongPorts(s, of.Object), bypasses(s, of.Object))
 		},
 		Affects: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			return slices.Concat(refusedConnections(s, of), refusedElsewhere(s, of), refusedBeforeExit(s, of))
@@ -41,6 +44,11 @@ func explainer() lifecycle.Explainer {
 }
 
 func unused(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
+	effect := "permits"
+	if isOutside(of.Object) {
+		effect = "limits"
+	}
+
 	for _, ends := range [][2]string{{"from", "to"}, {"to", "from"}} {
 		end := ends[0]
 		side, other := allowSide(of.Object, "spec."+end), allowSide(of.Object, "spec."+ends[1])
@@ -54,7 +62,7 @@ func unused(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 		}
 		list = append(list, finding.Finding{
 			Code: allowUnused, Severity: finding.Warning,
-			Sentence: fmt.Sprintf("%s permits nothing: no pod of namespace %s has the labels %s of its spec.%s%s", of.Object.Key,
+			Sentence: fmt.Sprintf("%s %s nothing: no pod of namespace %s has the labels %s of its spec.%s%s", of.Object.Key, effect,
 				side.Namespace, strings.Join(backend.Pairs(side.Labels), ", "), end, backend.Nearest(s, side.Namespace, side.Labels, taken...)),
 			Remedy: finding.Advise("Correct spec.%s.labels, or the labels of the pods.", end),
 		})
@@ -73,7 +81,7 @@ func hasWorkload(s *lifecycle.Scene, side policy.Side) bool {
 // for a range of host ports, which no pod declares.
 func wrongPorts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	a := Entry(o)
-	if len(a.Ports) == 0 || a.From.Namespace == AnyNamespace || a.To.Namespace == AnyNamespace {
+	if len(a.Ports) == 0 || a.Outside != nil || a.From.Namespace == AnyNamespace || a.To.Namespace == AnyNamespace {
 		return nil
 	}
 
@@ -106,7 +114,7 @@ func wrongPorts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 // Hides returns the Allows of a pod's namespace, by name, if they keep clients outside of the cluster from one of its ports.
 // The sites of other machines are such clients.
 func Hides(s *lifecycle.Scene, o *lifecycle.Object, port uint16) string {
-	allows := s.In(table.Name, o.Key.Namespace)
+	allows := guards(s, o.Key.Namespace)
 	if slices.ContainsFunc(allows, func(a *lifecycle.Object) bool {
 		e := Entry(a)
 		return e.From.Namespace == AnyNamespace && len(e.From.Labels) == 0 && selects(e.To, o) &&
@@ -128,12 +136,20 @@ func selects(side policy.Side, o *lifecycle.Object) bool {
 
 // names lists the first few Allows.
 func names(allows []*lifecycle.Object) string {
+	var keys []api.Key
+	for _, a := range allows {
+		keys = append(keys, a.Key)
+	}
+	return firstKeys(keys)
+}
+
+func firstKeys(keys []api.Key) string {
 	const most = 3
 	var list []string
-	for _, a := range allows[:min(len(allows), most)] {
-		list = append(list, a.Key.String())
+	for _, key := range keys[:min(len(keys), most)] {
+		list = append(list, key.String())
 	}
-	if len(allows) > most {
+	if len(keys) > most {
 		list = append(list, "and others")
 	}
 	return strings.Join(list, ", ")
@@ -157,7 +173,7 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 		}
 	}
 
-	for _, a := range s.In(table.Name, o.Key.Namespace) {
+	for _, a := range guards(s, o.Key.Namespace) {
 		if a.Fields.Has("spec.from.namespace") || len(a.Fields.Keys("spec.from.labels")) == 0 || !selects(allowSide(a, "spec.from"), o) {
 			continue
 		}
@@ -211,7 +227,7 @@ func refusedBeforeExit(s *lifecycle.Scene, of lifecycle.Subject) (list []finding
 // parts returns the Allows of a namespace that permits no connection from one pod to another, or "".
 func parts(s *lifecycle.Scene, from, to *lifecycle.Object) string {
 	for _, namespace := range []string{from.Key.Namespace, to.Key.Namespace} {
-		allows := s.In(table.Name, namespace)
+		allows := guards(s, namespace)
 		permits := func(a *lifecycle.Object) bool {
 			return selects(allowSide(a, "spec.from"), from) && selects(allowSide(a, "spec.to"), to)
 		}

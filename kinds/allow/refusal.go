@@ -97,7 +97,7 @@ func mirrored(s *lifecycle.Scene) (list []finding.Finding) {
 
 	for _, o := range s.Cluster.Objects("Pod") {
 		for _, seen := range s.Observed(o.Key) {
-			if seen.Code != ConnectionRefused {
+			if seen.Code != ConnectionRefused || seen.Figures["to"] == "" { // a connection to the outside has no other pod
 				continue
 			}
 			from, noFrom := s.Parse(seen.Figures["from"])

@@ -43,6 +43,7 @@ func (c Connections) Check(refused, reset []policy.Attempt) (found []*apiv1.Find
 
 	type failure struct {
 		from, to api.Key
+		outside  netip.Addr // in place of to
 		port     policy.Port
 	}
 	owner, told, count := owners(c.Directory), map[failure]bool{}, map[api.Key]int{}
@@ -53,7 +54,11 @@ func (c Connections) Check(refused, reset []policy.Attempt) (found []*apiv1.Find
 		}
 
 		f, to := c.explain(a, *from, owner(a.To), slices.Contains(reset, a))
-		if id := (failure{from.Key, to, a.Port}); f.Code != "" && !told[id] {
+		id := failure{from: from.Key, to: to, port: a.Port}
+		if a.Outside {
+			id.outside = a.To
+		}
+		if f.Code != "" && !told[id] {
 			told[id] = true
 			count[from.Key]++
 			found = append(found, observe.ForDoctor(f))
@@ -88,6 +93,11 @@ func owners(directory *service.Directory) func(netip.Addr) service.Owner {
 // explain returns the finding for an attempt, and its destination. The finding has no code if the cause is unknown or has ended.
 func (c Connections) explain(a policy.Attempt, from service.Pod, to service.Owner, wasReset bool) (finding.Finding, api.Key) {
 	switch {
+	case a.Outside:
+		if limiting := policy.Limiting(c.Allows, from, a.To, a.Port); len(limiting) > 0 {
+			return allow.OutsideRefusal{From: from, To: a.To, Port: a.Port, Limiting: limiting, Repeated: a.Repeated}.Finding(), api.Key{}
+		}
+
 	case to.Pod != nil:
 		if namespaces := policy.Refusing(c.Allows, from, *to.Pod, a.Port); len(namespaces) > 0 && from.Key != to.Pod.Key {
 			r := allow.Refusal{From: from, To: *to.Pod, Port: a.Port, Namespaces: namespaces, Repeated: a.Repeated}

@@ -80,3 +80,33 @@ func TestWordsForFailedConnections(t *testing.T) {
 		t.Errorf("a port scan gives %d findings", len(found))
 	}
 }
+
+func TestWordsForRefusedConnectionsToTheOutside(t *testing.T) {
+	client, other := netip.MustParseAddr("fd00::1"), netip.MustParseAddr("fd00::2")
+	directory := service.NewDirectory()
+	directory.Update(service.Change{Pods: []service.Pod{
+		{Key: api.Key{Kind: "Pod", Namespace: "a", Name: "app"}, Machine: "m1", Address: client},
+		{Key: api.Key{Kind: "Pod", Namespace: "b", Name: "db"}, Machine: "m1", Address: other},
+	}})
+	https := policy.Port{Protocol: "tcp", Port: 443}
+	refused := []policy.Attempt{
+		{From: client, To: netip.MustParseAddr("192.0.2.7"), Port: https, Outside: true, Repeated: true},
+		{From: client, To: netip.MustParseAddr("2001:db8::7"), Port: https, Outside: true},
+		{From: client, To: other, Port: https}, // a limit is never the cause of this one
+	}
+	const cause = " are refused: its connections to the outside are limited by allow/a/out"
+	const ipv4, ipv6 = "warning: its connections to TCP port 443 of 192.0.2.7", "notice: its connections to TCP port 443 of 2001:db8::7"
+
+	for permitted, want := range map[string][]string{"198.51.100.0/24": {ipv4 + cause, ipv6 + cause}, "192.0.2.0/24": {ipv6 + cause}} {
+		outside := &policy.Outside{Ranges: []netip.Prefix{netip.MustParsePrefix(permitted)}}
+		allows := []policy.Allow{{Key: api.Key{Kind: "Allow", Namespace: "a", Name: "out"}, Outside: outside}}
+
+		var got []string
+		for _, f := range (Connections{Directory: directory, Self: "m1", Allows: allows}).Check(refused, nil) {
+			got = append(got, f.GetSeverity()+": "+f.GetRule())
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with %s:\ngot  %q\nwant %q", permitted, got, want)
+		}
+	}
+}
