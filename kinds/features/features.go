@@ -16,10 +16,12 @@ const (
 	Docker = 1
 	// Users adds users and their roles.
 	Users = 2
-	// Teams adds the limits that a team needs: on outgoing traffic, on namespaces, and on machines.
+	// Teams adds limits on outgoing traffic.
 	Teams = 3
+	// Access adds the roles of pods, and the audit trail.
+	Access = 4
 	// Current is the level of this program.
-	Current = Teams
+	Current = Access
 )
 
 // Field has the feature level in the status of a machine.
