@@ -145,8 +145,19 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		t.Error("m1 runs another program after a restart")
 	}
 	c.awaitSample(t)
+	c.addFirstUser(t)
 	if after := c.processes(t); len(before) != 10 || !maps.Equal(before, after) {
 		t.Errorf("the containers were %v, and are %v", before, after)
+	}
+}
+
+// addFirstUser turns users on, and waits until all machines have that.
+func (c *cluster) addFirstUser(t *testing.T) {
+	t.Helper()
+	key := c.laptop(t, "ed25519").publicKey()
+	until(t, "all machines are up, and accept users", func() bool { return c.ask(t, 3, "", "user", "add", "alice", "--key", key).code == 0 })
+	for n := 1; n <= c.lab.Nodes(); n++ {
+		until(t, "the machine knows the user", func() bool { return strings.Contains(c.ask(t, n, "", "user", "ls").out, "alice") })
 	}
 }
 

@@ -110,6 +110,7 @@ func TestUsers(t *testing.T) {
 	alice := c.laptop(t, "ed25519")
 	first := c.lab.Address(1).String()
 	refuses(t, alice.run(t, "", "login "+first), "the cluster has no users")
+	refuses(t, c.ask(t, 2, "", "history", "--audit"), "keeps no audit trail")
 	refuses(t, c.ask(t, 2, "", "user", "add", "alice", "--key", strings.TrimSuffix(alice.publicKey(), ".pub")), "this is a private key")
 	refuses(t, c.ask(t, 2, "", "user", "add", "alice", "--key", alice.publicKey(), "--role", "viewer"), "the first user is the admin")
 
@@ -133,6 +134,7 @@ func TestUsers(t *testing.T) {
 	t.Run("why stops at another namespace", func(t *testing.T) { whyStopsAtANamespace(t, alice, bob) })
 	t.Run("an operator deploys", func(t *testing.T) { operatorDeploys(t, alice) })
 	t.Run("the admin of a namespace", func(t *testing.T) { adminOfANamespace(t, alice) })
+	t.Run("the audit trail", func(t *testing.T) { auditShowsWhoDidWhat(t, alice, bob) })
 	t.Run("rights end", func(t *testing.T) { rightsEnd(t, alice, bob) })
 
 	c.ask(t, 1, "", "user", "remove", "alice")

@@ -40,6 +40,9 @@ type Write struct {
 	Author  string // "user:alice"
 	Message string
 	Edits   []Edit
+	// Audit, if set, is an encoded record for the audit trail. It is written with the edits if they change something, or alone if
+	// there are none.
+	Audit string `json:",omitempty"`
 	// Look, if set, sees the state that the edits will be applied to, without the cost of a query's own turn. It runs inside the
 	// core and must not change it. If it returns false, nothing is written, and the answer is empty.
 	Look func(*Core) bool `json:"-"`

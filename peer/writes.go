@@ -86,7 +86,7 @@ func (w *writes) begin(req Write) *api.Error {
 		w.c.engine.Record(ch)
 		answer.Set = hex.EncodeToString(set[:6])
 	}
-	w.commit(set, changes, answer)
+	w.commit(req, set, changes, answer)
 	return nil
 }
 
@@ -99,7 +99,7 @@ func (w *writes) newSet(req Write) (set [16]byte) {
 }
 
 // commit writes the changes. The answer then waits for a second disk.
-func (w *writes) commit(set [16]byte, changes []crdt.Change, answer Answer) {
+func (w *writes) commit(req Write, set [16]byte, changes []crdt.Change, answer Answer) {
 	for i, ch := range changes {
 		o := &answer.Objects[i]
 		if len(ch.Ops) > 0 {
@@ -109,6 +109,10 @@ func (w *writes) commit(set [16]byte, changes []crdt.Change, answer Answer) {
 		if obj, ok := w.c.replica.State().Object(ch.Object); ok {
 			o.show(obj)
 		}
+	}
+	if req.Audit != "" && (answer.Set != "" || len(req.Edits) == 0) {
+		answer.Set = hex.EncodeToString(set[:6])
+		recordAudit(w.c, req, set)
 	}
 	if answer.Set == "" {
 		w.c.answers = append(w.c.answers, answer)

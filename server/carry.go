@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/peer"
 )
 
@@ -82,6 +84,9 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	}
 	p, err := s.enter(ctx, key, anyContainer)
 	if err != nil || first.GetClose() {
+		return err
+	}
+	if err := s.trail.beforeFrequent(ctx, audit.Of("forward", key, fmt.Sprint("port ", first.GetPort()))); err != nil {
 		return err
 	}
 	if p.other != nil {

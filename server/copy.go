@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/audit"
 )
 
 // Copy carries files into or out of a running container.
@@ -24,6 +25,13 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	}
 	p, err := s.enter(ctx, keyOf(start.GetKey()), start.GetContainer())
 	if err != nil {
+		return err
+	}
+	verb := "reads "
+	if start.GetWrite() {
+		verb = "writes "
+	}
+	if err := s.trail.before(ctx, audit.Of("cp", keyOf(start.GetKey()), verb+p.container+":"+start.GetPath())); err != nil {
 		return err
 	}
 	if p.other != nil {

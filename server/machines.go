@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -68,6 +69,9 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 	if err != nil {
 		return nil, wire(err)
 	}
+	if err := s.trail.before(ctx, audit.Record{Action: "invite", Detail: req.GetNote()}); err != nil {
+		return nil, err
+	}
 	var token identity.Token
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) (err error) {
 		token, _, err = log.Invite(s.cfg.Key, identity.Invitation{
@@ -91,10 +95,9 @@ func (s *Server) self() crdt.MachineID {
 // RemoveMachine removes a machine from the cluster. With self, it removes this one.
 func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error) {
 	out := &apiv1.RemoveMachineResponse{}
-	remove := identity.Remove{Reason: req.GetReason()}
+	remove, name := identity.Remove{Reason: req.GetReason()}, req.GetName()
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View = view(c)
-		name := req.GetName()
 		if req.GetSelf() {
 			name = c.Self().Name
 		}
@@ -103,11 +106,18 @@ func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequ
 			return api.Errorf(api.NotFound, "this cluster has no machine %q; list them with `peer machine ls`", name)
 		}
 		remove.Machine = id
-		remove.Cut = c.CutOf(id)
 		return nil
 	})
 	if err != nil {
 		return nil, err
+	}
+	if err := s.trail.before(ctx, audit.Of("machine remove", api.Key{Kind: "Machine", Name: name}, req.GetReason())); err != nil {
+		return nil, err
+	}
+
+	// The audit record may have waited for a second disk, and the cut must include the entries of that time.
+	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { remove.Cut = c.CutOf(remove.Machine) }); err != nil {
+		return nil, wire(err)
 	}
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
 		_, err := log.RemoveMachine(s.cfg.Key, identity.ClockAt(now), remove)
@@ -129,6 +139,9 @@ func (s *Server) ResetQuorum(ctx context.Context, _ *apiv1.ResetQuorumRequest) (
 		return nil
 	})
 	if err != nil {
+		return nil, err
+	}
+	if err := s.trail.before(ctx, audit.Record{Action: "machine reset-quorum"}); err != nil {
 		return nil, err
 	}
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {

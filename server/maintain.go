@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -39,6 +40,9 @@ func (s *Server) ExportRelease(_ context.Context, req *apiv1.Release, out *conne
 
 // Backup sends the cluster's state, with this machine's keys.
 func (s *Server) Backup(ctx context.Context, _ *apiv1.BackupRequest, out *connect.ServerStream[apiv1.Chunk]) error {
+	if err := s.trail.before(ctx, audit.Record{Action: "backup"}); err != nil {
+		return err
+	}
 	return wire(apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Backup(ctx, w) }))
 }
 

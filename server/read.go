@@ -147,7 +147,13 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 		return nil, err
 	}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View, out.Audit = view(c), req.GetAudit()
+		if out.Audit {
+			if fault := mayAudit(ctx, c, key); fault != nil {
+				return fault
+			}
+		}
+
 		keys := []api.Key{key}
 		if key.Name == "" {
 			keys = c.Keys()
@@ -159,7 +165,10 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 				out.Entries = append(out.Entries, entriesOf(k, o, req, authors)...)
 			}
 		}
-		if key.Name != "" && incarnations == 0 {
+		if out.Audit {
+			out.Entries = audited(ctx, c, req, out.Entries)
+		}
+		if key.Name != "" && incarnations == 0 && len(out.Entries) == 0 {
 			return noSuch(c, key)
 		}
 		slices.SortStableFunc(out.Entries, func(a, b *apiv1.HistoryEntry) int { return int(a.TimeMs - b.TimeMs) })

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
@@ -137,6 +138,9 @@ func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.R
 	if !ok {
 		_, missing := s.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name})
 		return nil, cmp.Or(wire(err), missing, wire(api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())))
+	}
+	if err := s.trail.before(ctx, audit.Of("reveal", key, req.GetName())); err != nil {
+		return nil, err
 	}
 	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", strings.TrimPrefix(who, personAuthor))
 	item, err := s.cfg.Vault.Read(ctx, key, ref)

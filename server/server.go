@@ -100,6 +100,7 @@ type Server struct {
 	answers *answers
 	board   *observe.Board
 	callers callers
+	trail   *trail
 	// member says that the callers are other members, not people.
 	member bool
 }
@@ -111,13 +112,14 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, answers: &answers{}}
 	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now)}
+	s.trail = newTrail(cfg, s.callers)
 	s.board = newBoard(s)
 	return s, nil
 }
 
 // ForMembers returns the server for other members.
 func (s *Server) ForMembers() *Server {
-	return &Server{cfg: s.cfg, answers: s.answers, board: s.board, callers: s.callers, member: true}
+	return &Server{cfg: s.cfg, answers: s.answers, board: s.board, callers: s.callers, trail: s.trail, member: true}
 }
 
 // Keys of a call's context, for its *http.Request and its net.Conn.

@@ -15,6 +15,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
@@ -164,6 +165,11 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	if err != nil {
 		return err
 	}
+	// The arguments may hold passwords.
+	detail := start.GetArgs()[0] + " in container " + p.container
+	if err := s.trail.before(ctx, audit.Of("exec", keyOf(start.GetKey()), detail)); err != nil {
+		return err
+	}
 	if p.other != nil {
 		other, err := p.other.Exec(ctx)
 		return relay(stream, other, err, first)
@@ -251,6 +257,9 @@ func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.C
 	list, err := s.cfg.Runtime.Import(ctx, apiv1.ReadChunks(in))
 	if err != nil {
 		return nil, wire(err)
+	}
+	for _, image := range list {
+		s.trail.after(ctx, audit.Record{Action: "image load", Detail: image.Ref + " " + image.Digest})
 	}
 	out := &apiv1.ImagesResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {

@@ -90,6 +90,7 @@ func (s *Server) ChangeUser(ctx context.Context, req *apiv1.ChangeUserRequest) (
 	if err != nil {
 		return nil, wire(err)
 	}
+	s.trail.after(ctx, userRecord(req))
 	return changedUser(ctx, s, req.GetName())
 }
 

@@ -11,6 +11,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/machine/backups"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
@@ -67,6 +68,9 @@ func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1
 // DiscardData deletes data that was set aside.
 func (s *Server) DiscardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
 	if err := checkReach(ctx, s, req.GetKey()); err != nil {
+		return nil, err
+	}
+	if err := s.trail.before(ctx, audit.Of("volume discard", keyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
 		return nil, err
 	}
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {

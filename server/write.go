@@ -70,13 +70,17 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 		return nil, wire(err)
 	}
 	var a peer.Answer
+	var origin string
+	if len(p.Edits) > 0 {
+		origin = s.trail.origin(ctx)
+	}
 	warnings, err := s.warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
 			refusal = mayWeaken(caller, c, p.Edits)
 			return refusal == nil && look(c)
 		}
-		a, err = s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Look: permitted})
+		a, err = s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Audit: origin, Look: permitted})
 		if err == nil && refusal != nil {
 			a.Err = refusal
 		}

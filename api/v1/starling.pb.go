@@ -2702,6 +2702,7 @@ type HistoryRequest struct {
 	NotBy         []string               `protobuf:"bytes,3,rep,name=not_by,json=notBy,proto3" json:"not_by,omitempty"`
 	SinceMs       int64                  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
 	Diff          bool                   `protobuf:"varint,5,opt,name=diff,proto3" json:"diff,omitempty"`
+	Audit         bool                   `protobuf:"varint,6,opt,name=audit,proto3" json:"audit,omitempty"` // list what people did: their changes, and their other actions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2771,19 +2772,30 @@ func (x *HistoryRequest) GetDiff() bool {
 	return false
 }
 
+func (x *HistoryRequest) GetAudit() bool {
+	if x != nil {
+		return x.Audit
+	}
+	return false
+}
+
 type HistoryEntry struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Rev           string                 `protobuf:"bytes,2,opt,name=rev,proto3" json:"rev,omitempty"`
-	Change        string                 `protobuf:"bytes,3,opt,name=change,proto3" json:"change,omitempty"`
-	ChangeSet     string                 `protobuf:"bytes,4,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`
-	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
-	TimeMs        int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	Message       string                 `protobuf:"bytes,7,opt,name=message,proto3" json:"message,omitempty"`
-	Refused       string                 `protobuf:"bytes,8,opt,name=refused,proto3" json:"refused,omitempty"`
-	Deletes       bool                   `protobuf:"varint,9,opt,name=deletes,proto3" json:"deletes,omitempty"`
-	Diff          []*FieldDiff           `protobuf:"bytes,10,rep,name=diff,proto3" json:"diff,omitempty"`
-	Current       bool                   `protobuf:"varint,11,opt,name=current,proto3" json:"current,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Key       *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Rev       string                 `protobuf:"bytes,2,opt,name=rev,proto3" json:"rev,omitempty"`
+	Change    string                 `protobuf:"bytes,3,opt,name=change,proto3" json:"change,omitempty"`
+	ChangeSet string                 `protobuf:"bytes,4,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"`
+	Author    string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	TimeMs    int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Message   string                 `protobuf:"bytes,7,opt,name=message,proto3" json:"message,omitempty"`
+	Refused   string                 `protobuf:"bytes,8,opt,name=refused,proto3" json:"refused,omitempty"`
+	Deletes   bool                   `protobuf:"varint,9,opt,name=deletes,proto3" json:"deletes,omitempty"`
+	Diff      []*FieldDiff           `protobuf:"bytes,10,rep,name=diff,proto3" json:"diff,omitempty"`
+	Current   bool                   `protobuf:"varint,11,opt,name=current,proto3" json:"current,omitempty"`
+	// Only in the audit trail. For other actions than "change", message has the details, and key may be absent.
+	Action        string `protobuf:"bytes,12,opt,name=action,proto3" json:"action,omitempty"` // change, exec, cp, forward, reveal, ...
+	From          string `protobuf:"bytes,13,opt,name=from,proto3" json:"from,omitempty"`     // the caller's network address; empty for a socket on the machine
+	Via           string `protobuf:"bytes,14,opt,name=via,proto3" json:"via,omitempty"`       // the machine that took the call; empty for root's changes, whose author names it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2895,10 +2907,32 @@ func (x *HistoryEntry) GetCurrent() bool {
 	return false
 }
 
+func (x *HistoryEntry) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *HistoryEntry) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *HistoryEntry) GetVia() string {
+	if x != nil {
+		return x.Via
+	}
+	return ""
+}
+
 type HistoryResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Entries       []*HistoryEntry        `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"` // oldest first
 	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	Audit         bool                   `protobuf:"varint,3,opt,name=audit,proto3" json:"audit,omitempty"` // the entries are the audit trail; older peers ignore the request for it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2945,6 +2979,13 @@ func (x *HistoryResponse) GetView() *View {
 		return x.View
 	}
 	return nil
+}
+
+func (x *HistoryResponse) GetAudit() bool {
+	if x != nil {
+		return x.Audit
+	}
+	return false
 }
 
 type EventsRequest struct {
@@ -8122,13 +8163,14 @@ const file_starling_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x0e\n" +
 	"\x02ms\x18\x03 \x01(\x01R\x02ms\x12\x1c\n" +
-	"\testimated\x18\x04 \x01(\bR\testimated\"\x8a\x01\n" +
+	"\testimated\x18\x04 \x01(\bR\testimated\"\xa0\x01\n" +
 	"\x0eHistoryRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02by\x18\x02 \x03(\tR\x02by\x12\x15\n" +
 	"\x06not_by\x18\x03 \x03(\tR\x05notBy\x12\x19\n" +
 	"\bsince_ms\x18\x04 \x01(\x03R\asinceMs\x12\x12\n" +
-	"\x04diff\x18\x05 \x01(\bR\x04diff\"\xc0\x02\n" +
+	"\x04diff\x18\x05 \x01(\bR\x04diff\x12\x14\n" +
+	"\x05audit\x18\x06 \x01(\bR\x05audit\"\xfe\x02\n" +
 	"\fHistoryEntry\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\tR\x03rev\x12\x16\n" +
@@ -8142,10 +8184,14 @@ const file_starling_proto_rawDesc = "" +
 	"\adeletes\x18\t \x01(\bR\adeletes\x12*\n" +
 	"\x04diff\x18\n" +
 	" \x03(\v2\x16.starling.v1.FieldDiffR\x04diff\x12\x18\n" +
-	"\acurrent\x18\v \x01(\bR\acurrent\"m\n" +
+	"\acurrent\x18\v \x01(\bR\acurrent\x12\x16\n" +
+	"\x06action\x18\f \x01(\tR\x06action\x12\x12\n" +
+	"\x04from\x18\r \x01(\tR\x04from\x12\x10\n" +
+	"\x03via\x18\x0e \x01(\tR\x03via\"\x83\x01\n" +
 	"\x0fHistoryResponse\x123\n" +
 	"\aentries\x18\x01 \x03(\v2\x19.starling.v1.HistoryEntryR\aentries\x12%\n" +
-	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xa1\x01\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x14\n" +
+	"\x05audit\x18\x03 \x01(\bR\x05audit\"\xa1\x01\n" +
 	"\rEventsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x16\n" +
 	"\x06follow\x18\x02 \x01(\bR\x06follow\x12\x12\n" +

@@ -34,7 +34,13 @@ func (s Style) historyRow(e *apiv1.HistoryEntry) []string {
 	if e.GetCurrent() {
 		rev += " *"
 	}
-	var notes []string
+	return []string{
+		s.ago(e.GetTimeMs()), client.KeyOf(e.GetKey()).String(), rev, e.GetAuthor(), orNone(e.GetChangeSet()),
+		strings.Join(historyNotes(e), "; "),
+	}
+}
+
+func historyNotes(e *apiv1.HistoryEntry) (notes []string) {
 	if e.GetMessage() != "" {
 		notes = append(notes, oneLine(e.GetMessage()))
 	}
@@ -44,10 +50,7 @@ func (s Style) historyRow(e *apiv1.HistoryEntry) []string {
 	if e.GetRefused() != "" {
 		notes = append(notes, "(refused: "+e.GetRefused()+")")
 	}
-	return []string{
-		s.ago(e.GetTimeMs()), client.KeyOf(e.GetKey()).String(), rev, e.GetAuthor(), orNone(e.GetChangeSet()),
-		strings.Join(notes, "; "),
-	}
+	return notes
 }
 
 // oneLine shortens a text to its first and last line. Quoted output usually ends with the cause.

@@ -21,6 +21,7 @@ const (
 	Enter  Right = "enter"
 	Reveal Right = "reveal"
 	Grant  Right = "grant"
+	Audit  Right = "audit"
 	// Privileged covers everything that equals root on a machine. Like Manage, it exists only for the whole cluster.
 	Privileged Right = "privileged"
 	Manage     Right = "manage"
@@ -44,6 +45,7 @@ var rights = map[Right]struct {
 	Enter:      {"enter containers", []string{operator, admin}},
 	Reveal:     {"reveal secrets", []string{operator, admin}},
 	Grant:      {"grant roles", []string{admin}},
+	Audit:      {"read the audit trail", []string{admin}},
 	Privileged: {"act on machines or across namespaces, which equals root", []string{privileged, admin}},
 	Manage:     {"manage machines and users", []string{admin}},
 }

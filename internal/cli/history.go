@@ -5,16 +5,17 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/text"
 )
 
 func historyCommand(c *cli) *cobra.Command {
 	var authors api.Authors
 	var since, output string
-	var diff bool
+	var diff, audit bool
 	cmd := &cobra.Command{
 		Use: "history [OBJ]", Short: "List changes and their authors",
 		Long:              "List all changes with their authors, latest first, for one object or the whole cluster. The current revision is\nmarked *.",
-		Example:           "  peer history web --diff\n  peer history --by 'user:*' --since 1h",
+		Example:           "  peer history web --diff\n  peer history --by 'user:*' --since 1h\n  peer history --audit",
 		Args:              objectArgs(0, 1),
 		ValidArgsFunction: c.complete.object,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -31,17 +32,25 @@ func historyCommand(c *cli) *cobra.Command {
 				return err
 			}
 			got, err := c.conn.peer().History(cmd.Context(), &apiv1.HistoryRequest{
-				Key: key, By: authors.By, NotBy: authors.NotBy, SinceMs: from, Diff: diff,
+				Key: key, By: authors.By, NotBy: authors.NotBy, SinceMs: from, Diff: diff, Audit: audit,
 			})
 			if err != nil {
 				return c.keys.withSuggestion(cmd.Context(), key, err)
 			}
-			return c.term.show(got, output, c.term.style().History(got.GetEntries(), diff))
+			switch {
+			case !audit:
+				return c.term.show(got, output, c.term.style().History(got.GetEntries(), diff))
+			case !got.GetAudit():
+				return api.Errorf(api.Invalid, "the peer of %s is too old for --audit; run `peer upgrade`", got.GetView().GetMachine())
+			}
+			return c.term.show(got, output, text.Audit(got.GetEntries()))
 		},
 	}
 	byAuthors(cmd, &authors)
 	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 1h, or since a time as in 2006-01-02T15:04:05Z")
 	cmd.Flags().BoolVar(&diff, "diff", false, "show the changed fields")
+	cmd.Flags().BoolVar(&audit, "audit", false, "list what people did, and from where: also exec, cp, forward and reveal")
+	cmd.MarkFlagsMutuallyExclusive("diff", "audit")
 	outputFlag(cmd, &output)
 	return cmd
 }

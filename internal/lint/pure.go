@@ -13,7 +13,7 @@ import (
 func Pure() []string {
 	return []string{
 		"api", "host", "kinds/...", "crdt/...", "identity/...", "lifecycle/...", "sched/...", "quorum/...", "rules/...", "peer/...",
-		"internal/admit", "internal/explain", "internal/finding", "internal/queue", "volumes/record", "volumes/volumetest",
+		"internal/admit", "internal/audit", "internal/explain", "internal/finding", "internal/queue", "volumes/record", "volumes/volumetest",
 		"netstack", "netstack/xlat", "netstack/dns64",
 	}
 }

@@ -1,0 +1,114 @@
+// Package audit defines the records of the audit trail, and their place in the log.
+//
+// A record is the message of a change, so it is signed, replicated and backed up like any other. Its author and time are those of
+// the change. The changes belong to objects of the kind [Kind], which no catalog has: no loop sees them, and no request can edit them.
+package audit
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+)
+
+// Kind is the kind of the objects that hold the trail. A custom kind can't have this name, since it begins in lower case.
+const Kind = "audit"
+
+// Change is the action of a record that says where a change set came from. The set's own changes say what it did.
+const Change = "change"
+
+// maxText bounds each text of a record, in bytes. JSON's escapes at most double that, so a record fits into the message of a change.
+const maxText = 256
+
+// Record says what a person did, and from where. Logs store its JSON form, so the keys must not change.
+type Record struct {
+	// Action is the command's name, such as "exec" or "machine remove".
+	Action string `json:"action"`
+	// Kind, Namespace and Name are those of the object, if the action has one.
+	Kind      string `json:"kind,omitempty"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"`
+	// Detail must hold no secret, because records are kept forever.
+	Detail string `json:"detail,omitempty"`
+	// From is the caller's network address, or empty for a socket on the machine. Via is the machine that took the call.
+	From string `json:"from,omitempty"`
+	Via  string `json:"via"`
+}
+
+// Of returns the record of an action on an object.
+func Of(action string, key api.Key, detail string) Record {
+	return Record{Action: action, Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Detail: detail}
+}
+
+// Key returns the object of the action, or the zero key.
+func (r Record) Key() api.Key { return api.Key{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name} }
+
+// Encode returns the record as the message of a change. It shortens long texts, and replaces unprintable characters.
+func (r Record) Encode() string {
+	for _, text := range []*string{&r.Action, &r.Kind, &r.Namespace, &r.Name, &r.Detail, &r.From, &r.Via} {
+		*text = strings.Map(printable, *text)
+		if len(*text) > maxText {
+			const cut = "..."
+			*text = strings.ToValidUTF8((*text)[:maxText-len(cut)], "") + cut
+		}
+	}
+
+	var message strings.Builder
+	encoder := json.NewEncoder(&message)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(r) // a struct of strings always encodes
+	return strings.TrimSpace(message.String())
+}
+
+func printable(r rune) rune {
+	if unicode.IsPrint(r) {
+		return r
+	}
+	return '?'
+}
+
+// Decode returns the record in a message, and whether there is one.
+func Decode(message string) (r Record, ok bool) {
+	err := json.Unmarshal([]byte(message), &r)
+	return r, err == nil && r.Action != ""
+}
+
+// Append returns a change that adds to a machine's trail. The caller sets its author and message. Each machine begins a new object
+// every hour, so that no two machines edit one, and old ones can stay packed.
+func Append(state *crdt.State, machine crdt.MachineID, now time.Time) crdt.Change {
+	ref := crdt.Ref{Kind: Kind, Name: fmt.Sprintf("%s-%s", now.UTC().Format("2006010215"), machine)}
+	trail, exists := state.Object(ref)
+	if !exists || trail.Deleted() {
+		return crdt.Change{Object: ref, Ops: []crdt.Op{{Kind: crdt.OpCreate}}}
+	}
+
+	// The fold refuses a change without operations.
+	count := crdt.Op{Kind: crdt.OpSet, Path: "spec.records", Value: strconv.FormatUint(trail.Number()+1, 10)}
+	return crdt.Change{Object: ref, Incarnation: trail.ID(), Parents: trail.Heads(), Ops: []crdt.Op{count}}
+}
+
+// Entry is a record with its change.
+type Entry struct {
+	Record
+	Rev crdt.Rev
+}
+
+// Read returns the entries of all machines, in no order. It includes those of a machine that began an hour twice, as after the
+// return of an old disk.
+func Read(state *crdt.State) (entries []Entry) {
+	for _, hour := range state.Objects(Kind) {
+		for _, incarnation := range state.Incarnations(hour.Ref()) {
+			for _, rev := range incarnation.Revs() {
+				if record, ok := Decode(rev.Message); ok {
+					entries = append(entries, Entry{record, rev})
+				}
+			}
+		}
+	}
+	return entries
+}

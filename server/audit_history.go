@@ -1,0 +1,105 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/login"
+	"starling.dev/starling/peer"
+)
+
+// mayAudit returns an error unless there is a trail, and the caller may read some of it.
+func mayAudit(ctx context.Context, c *peer.Core, key api.Key) *api.Error {
+	if c.Trust().Users() == nil {
+		return api.Errorf(api.Invalid, "this cluster has no users, so it keeps no audit trail; add the first one with `peer user add`")
+	}
+
+	need := access.Need{Right: access.Audit, Namespace: key.Namespace}
+	if key.Name == "" {
+		need.Namespace = cmp.Or(key.Namespace, access.AnyNamespace)
+	}
+	return access.CallerOf(ctx).May(need)
+}
+
+// audited returns people's changes with their origin, and their other actions, as far as the caller may audit them.
+func audited(ctx context.Context, c *peer.Core, req *apiv1.HistoryRequest, changes []*apiv1.HistoryEntry) []*apiv1.HistoryEntry {
+	key, authors := keyOf(req.GetKey()), api.Authors{By: req.GetBy(), NotBy: req.GetNotBy()}
+	origins := map[string]audit.Record{} // by change set
+	var entries []*apiv1.HistoryEntry
+	for _, e := range peer.AuditTrail(c) {
+		ms := crdt.Millis(e.Rev.HLC)
+		switch {
+		case e.Action == audit.Change:
+			origins[setName(e.Rev.Set)] = e.Record
+		case ms >= req.GetSinceMs() && authors.Has(e.Rev.Author) && (key.Name == "" || key == e.Key()):
+			entries = append(entries, actionTo(e))
+		}
+	}
+
+	for _, e := range changes {
+		if strings.HasPrefix(e.GetAuthor(), personAuthor) {
+			origin := origins[e.GetChangeSet()]
+			e.Action, e.From, e.Via = audit.Change, origin.From, origin.Via
+			entries = append(entries, e)
+		}
+	}
+
+	return slices.DeleteFunc(entries, func(e *apiv1.HistoryEntry) bool {
+		return !access.CallerOf(ctx).Has(access.Need{Right: access.Audit, Namespace: e.GetKey().GetNamespace()})
+	})
+}
+
+func actionTo(e audit.Entry) *apiv1.HistoryEntry {
+	out := &apiv1.HistoryEntry{
+		Change: hex.EncodeToString(e.Rev.Change[:]), Author: e.Rev.Author, TimeMs: crdt.Millis(e.Rev.HLC),
+		Message: e.Detail, Action: e.Action, From: e.From, Via: e.Via,
+	}
+	if e.Name != "" {
+		out.Key = keyTo(e.Key())
+	}
+	return out
+}
+
+// userRecord returns the record of a change of a user.
+func userRecord(req *apiv1.ChangeUserRequest) audit.Record {
+	action := "user change"
+	switch {
+	case len(req.GetTokenKey()) > 0:
+		action = "user token"
+	case req.GetCreate():
+		action = "user add"
+	case req.GetRemove():
+		action = "user remove"
+	}
+
+	var parts []string
+	for _, role := range req.GetAddRoles() {
+		parts = append(parts, "grants "+roleText(role))
+	}
+	for _, role := range req.GetDropRoles() {
+		parts = append(parts, "revokes "+roleText(role))
+	}
+	for _, line := range req.GetAddKeys() {
+		key, _ := login.ParseKey(line) // the change has succeeded, so the key is valid
+		parts = append(parts, "adds key "+login.Fingerprint(key))
+	}
+	if len(req.GetDropKeys()) > 0 {
+		parts = append(parts, "removes keys")
+	}
+	return audit.Of(action, api.Key{Kind: "User", Name: req.GetName()}, strings.Join(parts, ", "))
+}
+
+func roleText(role *apiv1.UserRole) string {
+	if role.GetNamespace() == "" {
+		return role.GetRole()
+	}
+	return role.GetRole() + " in " + role.GetNamespace()
+}
