@@ -2,6 +2,7 @@ package login
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/base64"
@@ -40,6 +41,8 @@ type Credential struct {
 	Seed []byte `json:"k,omitempty"`
 	// Grant is nil for a token.
 	Grant *Grant `json:"g,omitempty"`
+	// Dialer, if set, opens the TCP connections, for example from another network namespace.
+	Dialer func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
 }
 
 // Invitation returns the credential that identifies a cluster whose log has a record.

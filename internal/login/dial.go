@@ -117,7 +117,11 @@ func (c Credential) connect(ctx context.Context, s *session, h hello) error {
 
 	ctx, cancel := context.WithTimeout(ctx, connectWithin)
 	defer cancel()
-	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", s.address)
+	dial := c.Dialer
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	raw, err := dial(ctx, "tcp", s.address)
 	if err != nil {
 		return fmt.Errorf("%w; is the peer running, and is its port open?", err)
 	}

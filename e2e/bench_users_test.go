@@ -1,0 +1,72 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/client"
+	"starling.dev/starling/internal/login"
+)
+
+// BenchmarkUserWrites compares the median time of a write by an operator, over TLS and with its audit record, with that of root's on
+// the socket. Both write through the same machine of three, in turns, over open connections.
+func BenchmarkUserWrites(b *testing.B) {
+	c, _ := need(b).another(b, shared.peer, 3)
+	c.boot(b)
+	key := filepath.Join(b.TempDir(), "id")
+	if a := finish(b, exec.CommandContext(b.Context(), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)); a.code != 0 {
+		b.Fatal(a)
+	}
+	until(b, "users are on", func() bool { return c.ask(b, 1, "", "user", "add", "alice", "--key", key+".pub").code == 0 })
+
+	token, err := login.Parse(c.must(b, 1, "user", "token", "ci", "--role", "operator", "--namespace", "shop"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	token.Addresses = []string{net.JoinHostPort(c.lab.Address(1).String(), "7947")}
+	token.Dialer = func(ctx context.Context, network, address string) (conn net.Conn, err error) {
+		err = c.lab.Within(2, func() error {
+			conn, err = new(net.Dialer).DialContext(ctx, network, address)
+			return err
+		})
+		return conn, err
+	}
+
+	const writes = 2000
+	root, user := c.lab.Client(1), client.NewRemote(token.Dial)
+	var byRoot, byUser []float64
+	for i := range writes {
+		byRoot = append(byRoot, writeConfig(b, root, fmt.Sprint("root-", i)))
+		byUser = append(byUser, writeConfig(b, user, fmt.Sprint("user-", i)))
+	}
+	slices.Sort(byRoot)
+	slices.Sort(byUser)
+
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(byUser[writes/2], "ms")
+	b.ReportMetric(byRoot[writes/2], "baseline-ms")
+	b.ReportMetric(byUser[writes/2]/byRoot[writes/2], "ratio(target:1.15)")
+}
+
+// writeConfig creates a small config, and returns the milliseconds until a second machine has it.
+func writeConfig(b *testing.B, peer apiv1connect.StarlingClient, name string) float64 {
+	edit := &apiv1.Edit{
+		Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: &apiv1.Key{Kind: "Config", Namespace: "shop", Name: name},
+		Fields: api.Fields{"spec.values.a": api.Str(name)},
+	}
+
+	began := time.Now()
+	if got, err := peer.Apply(b.Context(), &apiv1.ApplyRequest{Edits: []*apiv1.Edit{edit}}); err != nil || got.GetHeldBy() == "" {
+		b.Fatal(got, err)
+	}
+	return time.Since(began).Seconds() * 1000
+}
