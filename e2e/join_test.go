@@ -86,7 +86,8 @@ func TestMachineJoinsRunsPodsAndIsRemoved(t *testing.T) {
 	says(t, c.must(t, 3, "exec", "native", "--", "/bin/hello", "--get", settler.url(t)), "hello from settler")
 
 	// After its removal, the machine's pods are gone, and it can't return as it is.
-	c.must(t, 2, "machine", "remove", g.name, "--reason", "its disk died")
+	c.must(t, 2, "--as", "alice", "machine", "remove", g.name, "--reason", "its disk died")
+	says(t, c.must(t, 2, "history", "machine/"+g.name), "user:alice", "removed from the cluster: its disk died")
 	c.awaitMachines(t, machines)
 	refuses(t, c.ask(t, 1, "", "delete", "machine/m1"), "machine/m1 is a member of the cluster", "peer machine drain m1", "peer machine remove m1")
 	refuses(t, c.ask(t, 1, "", "switch", "machine/m1", "deleted"), "machine/m1 is a member of the cluster")

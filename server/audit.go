@@ -20,8 +20,8 @@ const repeatAfter = 10 * time.Minute
 // trail writes the audit trail of a cluster with users. The machine that takes a call records it, not one that it is passed on to.
 type trail struct {
 	callers callers
-	// machine returns the name of this machine, or "" while the cluster has no users.
-	machine func() string
+	// machine returns the name of this machine, and whether the cluster has users.
+	machine func() (name string, users bool)
 	write   func(context.Context, peer.Write) (peer.Answer, error)
 	log     *slog.Logger
 	now     func() time.Time
@@ -37,12 +37,12 @@ type repetition struct {
 }
 
 func newTrail(cfg Config, c callers) *trail {
-	machine := func() string {
-		if c.trust == nil || c.trust().Users() == nil {
-			return ""
+	machine := func() (string, bool) {
+		if c.trust == nil {
+			return "", false
 		}
 		self, _ := c.trust().ByID(c.self())
-		return self.Name
+		return self.Name, c.trust().Users() != nil
 	}
 	return &trail{callers: c, machine: machine, write: cfg.Driver.Write, log: cfg.Logger, now: time.Now, recorded: map[repetition]time.Time{}}
 }
@@ -50,10 +50,11 @@ func newTrail(cfg Config, c callers) *trail {
 // message completes a record with the origin of a call, and encodes it. It returns "" if the call gets no record.
 func (t *trail) message(ctx context.Context, r audit.Record) string {
 	caller := access.CallerOf(ctx)
-	r.From, r.Via = caller.From, t.machine()
-	if r.Via == "" || caller.Kind == access.Member {
+	machine, users := t.machine()
+	if caller.Kind == access.Member || (!users && r.Action != audit.Removal) {
 		return ""
 	}
+	r.From, r.Via = caller.From, machine
 	return r.Encode()
 }
 
@@ -67,8 +68,14 @@ func (t *trail) origin(ctx context.Context) string {
 
 // before records an action that is about to happen. If that fails, a user's action must not. Root's may, because root must be able
 // to repair a machine whose disk is full, and could bypass the peer anyway.
-func (t *trail) before(ctx context.Context, r audit.Record) error {
-	err := t.add(ctx, r)
+func (t *trail) before(ctx context.Context, r audit.Record) error { return t.beforeAs(ctx, "", r) }
+
+// beforeAs is like before. claimed is the author's name in the request, which counts only while there are no users.
+func (t *trail) beforeAs(ctx context.Context, claimed string, r audit.Record) error {
+	if _, fault := t.callers.authorOf(ctx, claimed); fault != nil {
+		return wire(fault)
+	}
+	err := t.add(ctx, claimed, r)
 	if err == nil || access.CallerOf(ctx).Kind != access.User {
 		return nil
 	}
@@ -77,7 +84,7 @@ func (t *trail) before(ctx context.Context, r audit.Record) error {
 
 // after records an action that has happened, even if the caller has left.
 func (t *trail) after(ctx context.Context, r audit.Record) {
-	_ = t.add(context.WithoutCancel(ctx), r) // logged, and too late to refuse
+	_ = t.add(context.WithoutCancel(ctx), "", r) // logged, and too late to refuse
 }
 
 // beforeFrequent is like before, but skips a record that the same person caused from the same host within repeatAfter.
@@ -107,12 +114,12 @@ func (t *trail) beforeFrequent(ctx context.Context, r audit.Record) error {
 }
 
 // add writes a record. If that fails, the machine's journal gets it.
-func (t *trail) add(ctx context.Context, r audit.Record) error {
+func (t *trail) add(ctx context.Context, claimed string, r audit.Record) error {
 	message := t.message(ctx, r)
 	if message == "" {
 		return nil
 	}
-	who, _ := t.callers.authorOf(ctx, "") // only a claimed name can be malformed
+	who, _ := t.callers.authorOf(ctx, claimed) // beforeAs has checked the name
 
 	a, err := t.write(ctx, peer.Write{Author: who, Audit: message})
 	if err == nil && a.Err != nil {

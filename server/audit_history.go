@@ -31,15 +31,13 @@ func mayAudit(ctx context.Context, c *peer.Core, key api.Key) *api.Error {
 
 // audited returns people's changes with their origin, and their other actions, as far as the caller may audit them.
 func audited(ctx context.Context, c *peer.Core, req *apiv1.HistoryRequest, changes []*apiv1.HistoryEntry) []*apiv1.HistoryEntry {
-	key, authors := keyOf(req.GetKey()), api.Authors{By: req.GetBy(), NotBy: req.GetNotBy()}
 	origins := map[string]audit.Record{} // by change set
 	var entries []*apiv1.HistoryEntry
 	for _, e := range peer.AuditTrail(c) {
-		ms := crdt.Millis(e.Rev.HLC)
 		switch {
 		case e.Action == audit.Change:
 			origins[setName(e.Rev.Set)] = e.Record
-		case ms >= req.GetSinceMs() && authors.Has(e.Rev.Author) && (key.Name == "" || key == e.Key()):
+		case selects(req, e):
 			entries = append(entries, actionTo(e))
 		}
 	}
@@ -55,6 +53,28 @@ func audited(ctx context.Context, c *peer.Core, req *apiv1.HistoryRequest, chang
 	return slices.DeleteFunc(entries, func(e *apiv1.HistoryEntry) bool {
 		return !access.CallerOf(ctx).Has(access.Need{Right: access.Audit, Namespace: e.GetKey().GetNamespace()})
 	})
+}
+
+func selects(req *apiv1.HistoryRequest, e audit.Entry) bool {
+	key, authors := keyOf(req.GetKey()), api.Authors{By: req.GetBy(), NotBy: req.GetNotBy()}
+	return crdt.Millis(e.Rev.HLC) >= req.GetSinceMs() && authors.Has(e.Rev.Author) && (key.Name == "" || key == e.Key())
+}
+
+// removals returns the removals of machines as entries of the plain history.
+func removals(c *peer.Core, req *apiv1.HistoryRequest) (entries []*apiv1.HistoryEntry) {
+	if key := req.GetKey(); key.GetName() != "" && !c.Catalog().Table(key.GetKind()).IsMachine {
+		return nil
+	}
+
+	for _, e := range peer.AuditTrail(c) {
+		if e.Action == audit.Removal && selects(req, e) {
+			entry := actionTo(e)
+			entry.Action, entry.From, entry.Via = "", "", ""
+			entry.Message = strings.TrimSuffix("removed from the cluster: "+e.Detail, ": ")
+			entries = append(entries, entry)
+		}
+	}
+	return entries
 }
 
 func actionTo(e audit.Entry) *apiv1.HistoryEntry {

@@ -51,7 +51,7 @@ type testTrail struct {
 func newTestTrail() *testTrail {
 	t := &testTrail{}
 	t.trail = &trail{
-		machine: func() string { return "m1" }, now: func() time.Time { return t.clock },
+		machine: func() (string, bool) { return "m1", true }, now: func() time.Time { return t.clock },
 		log: slog.New(slog.NewTextHandler(&t.journal, nil)), recorded: map[repetition]time.Time{},
 		write: func(context.Context, peer.Write) (peer.Answer, error) {
 			if t.full {

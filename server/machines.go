@@ -111,7 +111,8 @@ func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequ
 	if err != nil {
 		return nil, err
 	}
-	if err := s.trail.before(ctx, audit.Of("machine remove", api.Key{Kind: "Machine", Name: name}, req.GetReason())); err != nil {
+	record := audit.Of(audit.Removal, api.Key{Kind: "Machine", Name: name}, req.GetReason())
+	if err := s.trail.beforeAs(ctx, req.GetAuthor(), record); err != nil {
 		return nil, err
 	}
 

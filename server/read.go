@@ -167,6 +167,8 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 		}
 		if out.Audit {
 			out.Entries = audited(ctx, c, req, out.Entries)
+		} else {
+			out.Entries = append(out.Entries, removals(c, req)...)
 		}
 		if key.Name != "" && incarnations == 0 && len(out.Entries) == 0 {
 			return noSuch(c, key)

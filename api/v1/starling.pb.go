@@ -4270,6 +4270,7 @@ type RemoveMachineRequest struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	Self          bool                   `protobuf:"varint,3,opt,name=self,proto3" json:"self,omitempty"` // leave
+	Author        string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4323,6 +4324,13 @@ func (x *RemoveMachineRequest) GetSelf() bool {
 		return x.Self
 	}
 	return false
+}
+
+func (x *RemoveMachineRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
 }
 
 type RemoveMachineResponse struct {
@@ -8300,11 +8308,12 @@ const file_starling_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1b\n" +
 	"\tjoin_line\x18\x02 \x01(\tR\bjoinLine\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\x03 \x01(\x03R\texpiresMs\"V\n" +
+	"expires_ms\x18\x03 \x01(\x03R\texpiresMs\"n\n" +
 	"\x14RemoveMachineRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04self\x18\x03 \x01(\bR\x04self\">\n" +
+	"\x04self\x18\x03 \x01(\bR\x04self\x12\x16\n" +
+	"\x06author\x18\x04 \x01(\tR\x06author\">\n" +
 	"\x15RemoveMachineResponse\x12%\n" +
 	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x14\n" +
 	"\x12ResetQuorumRequest\"<\n" +

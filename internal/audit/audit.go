@@ -22,6 +22,9 @@ const Kind = "audit"
 // Change is the action of a record that says where a change set came from. The set's own changes say what it did.
 const Change = "change"
 
+// Removal is the action that removes a machine. It is recorded in a cluster without users too, and the plain history shows it.
+const Removal = "machine remove"
+
 // maxText bounds each text of a record, in bytes. JSON's escapes at most double that, so a record fits into the message of a change.
 const maxText = 256
 

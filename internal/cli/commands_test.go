@@ -349,6 +349,11 @@ func TestInviteAndRemove(t *testing.T) {
 	}
 	o.wantErr(t, exitOK, "once, within 30m.")
 	f.run(t, "machine", "remove", "m3", "--reason", "dead").wantOut(t, "machine/m3 removed\n")
+
+	f.get = func(r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+		return &apiv1.GetResponse{Objects: []*apiv1.Object{{Key: &apiv1.Key{Kind: r.GetKind(), Namespace: "shop", Name: "db"}}}}, nil
+	}
+	f.run(t, "machine", "remove", "m3", "--reason", "dead").wantErr(t, exitOK, "change them:\n  secret/shop/db\n")
 }
 
 func TestDoctorFindsByItsExitCode(t *testing.T) {

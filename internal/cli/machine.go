@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -9,7 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client/volumes"
 )
 
 func machineCommand(c *cli) *cobra.Command {
@@ -142,38 +140,6 @@ func labelEdit(edit *apiv1.Edit, labels []string) error {
 		}
 	}
 	return nil
-}
-
-func machineRemoveCommand(c *cli) *cobra.Command {
-	var reason string
-	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a machine permanently",
-		Long: "Revoke a machine's key. The cluster ignores the machine from now on, and its pods run elsewhere. Pods that have\n" +
-			"volumes there wait for their data. To come back, the machine must join again. If it still runs, drain it first.\n" +
-			"A new machine with the same name gets its labels and settings, unless you run `peer delete machine/NAME`.",
-		Example:           "  peer machine remove m3 --reason 'its disk died'",
-		Args:              exactArgs(1, "one machine"),
-		ValidArgsFunction: c.complete.machine,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			name := strings.TrimPrefix(args[0], "machine/")
-			if name == "" {
-				return errors.New("the machine's name is empty")
-			}
-			homes, _ := volumes.HomesOn(cmd.Context(), c.conn.peer(), name) // only for the warnings
-			done, err := c.conn.peer().RemoveMachine(cmd.Context(), &apiv1.RemoveMachineRequest{Name: name, Reason: reason})
-			if err != nil {
-				return err
-			}
-			c.term.print("machine/" + name + " removed\n")
-			for _, key := range homes {
-				c.term.say("warning: the data of %s is on %s; see `peer why %[1]s`", key, name)
-			}
-			c.term.view(done.GetView())
-			return nil
-		},
-	}
-	cmd.Flags().StringVar(&reason, "reason", "", "the reason, which the machine's log and peer why show")
-	return cmd
 }
 
 func machineResetCommand(c *cli) *cobra.Command {
