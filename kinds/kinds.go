@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/legacy"
 	"starling.dev/starling/kinds/machine"
+	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
 	"starling.dev/starling/kinds/secret"
@@ -29,6 +30,7 @@ var All = func() []lifecycle.Kind {
 		deployment.Kind(),
 		job.Kind(),
 		machine.Kind(),
+		namespace.Kind(),
 		pod.Kind(),
 		pool.Kind(),
 		secret.Kind(),
@@ -52,8 +54,7 @@ func NewCatalog() *api.Catalog {
 
 // missing says what to use instead of kinds that only other systems have.
 var missing = map[string]string{
-	"namespace":               "a namespace is not an object, and need not be created: use it in the name of an object, as in pod/shop/web",
-	"ns":                      "a namespace is not an object, and need not be created: use it in the name of an object, as in pod/shop/web",
+	"ns":                      "write namespace. It need not be created: use it in the name of an object, as in pod/shop/web",
 	"daemonset":               "use a Deployment with perMachine: true",
 	"ds":                      "use a Deployment with perMachine: true",
 	"statefulset":             "use a Deployment: each of its pods keeps its name, its address and its volumes",

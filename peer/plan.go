@@ -26,7 +26,7 @@ type ObjectPlan struct {
 
 // Plan returns the effects that an author's change set would have, without writing it.
 func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
-	edits, err := c.writes.withVolumes(c.writes.expand(edits))
+	edits, err := c.writes.withVolumes(withDefaults(c.writes, c.writes.expand(edits)))
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +46,9 @@ func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
 		after := changes[i].after
 		after.Deleted = edit.Kind == EditDelete
 		together[edit.Key] = &after
+	}
+	if err := checkQuotas(c.writes, edits); err != nil {
+		return nil, err
 	}
 	for i, edit := range edits {
 		p, ch := &plans[i], &changes[i]

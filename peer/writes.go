@@ -51,7 +51,7 @@ func (w *writes) begin(req Write) *api.Error {
 		return api.Errorf(api.TooLarge, "%d writes are already waiting for confirmation by another machine; try again when the other machines can be reached", len(w.pending))
 	}
 	set := w.newSet(req)
-	edits, fault := w.withVolumes(w.expand(req.Edits))
+	edits, fault := w.withVolumes(withDefaults(w, w.expand(req.Edits)))
 	if fault != nil {
 		return fault
 	}
@@ -76,6 +76,9 @@ func (w *writes) begin(req Write) *api.Error {
 			}
 		}
 		answer.Objects = append(answer.Objects, outcome)
+	}
+	if fault := checkQuotas(w, edits); fault != nil {
+		return fault
 	}
 	for _, ch := range slices.Concat(losers, changes) {
 		if fault := replica.Legible(&ch); fault != nil {

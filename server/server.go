@@ -265,7 +265,7 @@ func status(code string) connect.Code {
 		return connect.CodeDeadlineExceeded
 	case api.MachineUnreachable, api.MachineSilent, api.RuntimeUnavailable:
 		return connect.CodeUnavailable
-	case api.DiskFull:
+	case api.DiskFull, api.QuotaExceeded:
 		return connect.CodeResourceExhausted
 	}
 	return connect.CodeInternal

@@ -79,7 +79,7 @@ func TestGetOfKindsOfOtherSystems(t *testing.T) {
 	f.run(t, "get", "nodes", "-o", "name").wantOut(t, "machine/x")
 	f.run(t, "get", "deploy", "-o", "name").wantOut(t, "pod/x")
 	f.run(t, "get", "svc", "-o", "name").wantOut(t, "service/x")
-	f.run(t, "get", "ns").wantErr(t, exitError, "a namespace is not an object")
+	f.run(t, "get", "ns").wantErr(t, exitError, "It need not be created")
 	f.run(t, "get", "gone").wantErr(t, exitError, "pod/gone does not exist")
 }
 

@@ -18,7 +18,7 @@ const (
 	Users = 2
 	// Teams adds limits on outgoing traffic.
 	Teams = 3
-	// Access adds the roles of pods.
+	// Access adds the roles of pods, and the limits of namespaces.
 	Access = 4
 	// Current is the level of this program.
 	Current = Access

@@ -95,7 +95,7 @@ func containerRules(f api.Fields, at string, add api.Report) {
 			add(api.Child(at+".probes", name), "a failed %s probe restarts the container, but spec.restart is never", name)
 		}
 	}
-	resourceRules(f, at+".resources", add)
+	CheckResources(f, at+".resources", add)
 	useRules(f, at, add)
 	isolationRules(f, at, add)
 	mountRules(f, at+".mounts", add)
@@ -143,7 +143,8 @@ func ParseHTTPProbe(s string) (port uint16, path string, err error) {
 	return uint16(n), "/" + path, nil
 }
 
-func resourceRules(f api.Fields, at string, add api.Report) {
+// CheckResources reports the invalid limits of a container, which are below a path.
+func CheckResources(f api.Fields, at string, add api.Report) {
 	add.IntRange(f, at+".processes", 1, maxProcesses)
 	if f.Has(at+".disk") && f.Bytes(at+".disk") < minDisk {
 		add(at+".disk", "the minimum is %s", api.FormatBytes(minDisk))

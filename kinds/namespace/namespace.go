@@ -1,0 +1,77 @@
+package namespace
+
+import (
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+// Kind returns the kind Namespace. It has no steps.
+func Kind() lifecycle.Kind {
+	return lifecycle.Kind{
+		Table:     table,
+		Targets:   []lifecycle.Target{{Name: api.TargetReady, Goal: true, Doc: "The limits apply."}},
+		Explainer: explainer(),
+	}
+}
+
+const kindName = "Namespace"
+
+// Key returns the key of a namespace's object.
+func Key(name string) api.Key { return api.Key{Kind: kindName, Name: name} }
+
+var table = api.Table{
+	Name: kindName, Plural: "namespaces", Level: 2, Rules: rules,
+	Columns: []string{"spec.quota.cpu", "spec.quota.memory", "spec.quota.disk", "spec.quota.pods"},
+	Doc: "A Namespace sets limits for the objects in the namespace of its name. A namespace exists without one, as soon as an " +
+		"object names it. Deleting a Namespace removes only the limits.",
+	Fields: []api.Field{
+		{Path: "spec.quota.cpu", Type: api.TypeCPU, Since: features.Access,
+			Doc: "The cores that all pods together may reserve. Each container then needs resources.cpu."},
+		{Path: "spec.quota.memory", Type: api.TypeBytes, Since: features.Access,
+			Doc: "The memory that all pods together may reserve. Each container then needs resources.memory."},
+		{Path: "spec.quota.disk", Type: api.TypeBytes, Since: features.Access,
+			Doc: "The total size of the volumes and their copies. Each volume then needs a size."},
+		{Path: "spec.quota.pods", Type: api.TypeInt, Since: features.Access,
+			Doc: "The number of pods."},
+		{Path: "spec.defaults.cpu", Type: api.TypeCPU, Since: features.Access,
+			Doc: "The resources.cpu of a container that is applied without one."},
+		{Path: "spec.defaults.memory", Type: api.TypeBytes, Since: features.Access,
+			Doc: "The resources.memory of a container that is applied without one."},
+
+		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
+			Doc: "The namespace's target."},
+	},
+	Groups: []api.Group{
+		{Path: "spec", Doc: "The desired state, which people write."},
+		{Path: "spec.quota", Doc: "The most that the namespace's specs may ask for. A change that would exceed it is refused."},
+		{Path: "spec.defaults", Doc: "Limits that are written into a container's spec when it is applied."},
+		{Path: "lifecycle", Doc: "The point of its lifecycle that the namespace should reach."},
+	},
+}
+
+func rules(_ *api.Catalog, f api.Fields, add api.Report) {
+	if f.Int("spec.quota.pods") < 0 {
+		add("spec.quota.pods", "the minimum is 0")
+	}
+	pod.CheckResources(f, "spec.defaults", add)
+}
+
+// WithDefaults returns a workload's fields with the namespace's defaults for the containers that lack a limit. It changes neither
+// argument.
+func WithDefaults(namespace, workload api.Fields) api.Fields {
+	workload = workload.Clone()
+	for _, container := range workload.Keys("spec.containers") {
+		for name, value := range namespace.Sub("spec.defaults") {
+			if path := resourcesOf(container) + name; !workload.Has(path) {
+				workload[path] = value
+			}
+		}
+	}
+	return workload
+}
+
+func resourcesOf(container string) string {
+	return api.Child("spec.containers", container) + ".resources."
+}

@@ -1,0 +1,157 @@
+package namespace
+
+import (
+	"math"
+	"strconv"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/pool"
+	"starling.dev/starling/lifecycle"
+)
+
+// Resources, as indexes of a usage.
+const (
+	cpu = iota
+	memory
+	disk
+	pods
+)
+
+// resource is something that a quota limits.
+type resource struct {
+	name   string
+	read   func(f api.Fields, path string) int64
+	format func(int64) string
+}
+
+var resources = [...]resource{
+	cpu:    {"cpu", api.Fields.CPU, api.FormatCPU},
+	memory: {"memory", api.Fields.Bytes, api.FormatBytes},
+	disk:   {"disk", api.Fields.Bytes, api.FormatBytes},
+	pods:   {"pods", api.Fields.Int, func(n int64) string { return strconv.FormatInt(n, 10) }},
+}
+
+// quota returns the resource's quota in the fields of a Namespace, and whether there is one.
+func (r resource) quota(namespace api.Fields) (float64, bool) {
+	path := "spec.quota." + r.name
+	return float64(r.read(namespace, path)), namespace.Has(path)
+}
+
+func (r resource) text(amount float64) string { return r.format(int64(min(amount, math.MaxInt64/2))) }
+
+// usage is what objects count against a quota. Its numbers are whole; as floats, absurd specs can't make them overflow.
+type usage [len(resources)]struct {
+	amount float64
+	// unlimited is the number of containers or volumes without a limit for the resource.
+	unlimited float64
+}
+
+func (u usage) plus(other usage, times float64) usage {
+	for i := range u {
+		u[i].amount += other[i].amount * times
+		u[i].unlimited += other[i].unlimited * times
+	}
+	return u
+}
+
+// counted are the kinds that have a usage.
+var counted = []string{"Deployment", "Job", "Pod", "Volume"}
+
+// ledger computes the usage of a namespace's objects.
+type ledger struct {
+	cluster lifecycle.Cluster
+	// objects are the live objects that count by themselves. pods are the others, by their parent.
+	objects []*lifecycle.Object
+	pods    map[string][]*lifecycle.Object
+}
+
+func newLedger(c lifecycle.Cluster, namespace string) ledger {
+	l := ledger{cluster: c, pods: map[string][]*lifecycle.Object{}}
+	parents := map[string]bool{}
+	for _, kind := range counted { // parents come before pods
+		for _, o := range c.Objects(kind) {
+			if o.Key.Namespace != namespace {
+				continue
+			}
+
+			parents[o.Key.String()] = true
+			switch parent := o.Fields.String("spec.parent.object"); {
+			case o.Deleted:
+			case kind == "Pod" && parents[parent]:
+				l.pods[parent] = append(l.pods[parent], o)
+			default:
+				l.objects = append(l.objects, o)
+			}
+		}
+	}
+	return l
+}
+
+func (l ledger) total() (sum usage) {
+	for _, o := range l.objects {
+		sum = sum.plus(l.usage(o.Key, o.Fields), 1)
+	}
+	return sum
+}
+
+// usage returns the usage of an object with the given fields, which include their defaults. Nil fields have none.
+func (l ledger) usage(key api.Key, f api.Fields) (u usage) {
+	switch {
+	case f == nil:
+		return u
+	case key.Kind == "Volume" && !f.Has("spec.size"):
+		u[disk].unlimited = 1
+		return u
+	case key.Kind == "Volume":
+		u[disk].amount = float64(f.Bytes("spec.size")) * float64(1+f.Int("spec.copies"))
+		return u
+	}
+
+	each := onePod(f)
+	for _, child := range l.pods[key.String()] { // pods of an earlier revision keep their reservation until they are replaced
+		reserved := pod.Reservation(child.Fields)
+		each[cpu].amount = max(each[cpu].amount, float64(reserved.CPU))
+		each[memory].amount = max(each[memory].amount, float64(reserved.Memory))
+	}
+	return u.plus(each, float64(l.count(key, f)))
+}
+
+func onePod(f api.Fields) (u usage) {
+	u[pods].amount = 1
+	for _, container := range f.Keys("spec.containers") {
+		for _, i := range []int{cpu, memory} {
+			path := resourcesOf(container) + resources[i].name
+			u[i].amount += float64(resources[i].read(f, path))
+			if !f.Has(path) {
+				u[i].unlimited++
+			}
+		}
+	}
+	return u
+}
+
+// count returns the number of pods that an object runs at once.
+func (l ledger) count(key api.Key, f api.Fields) (n int64) {
+	switch {
+	case key.Kind == "Pod":
+		return 1
+	case key.Kind == "Job":
+		return min(f.Int("spec.parallel"), f.Int("spec.completions"))
+	case key.Kind != "Deployment":
+		return 0
+	case f.Bool("spec.perMachine"):
+		for _, m := range l.cluster.Objects("Machine") {
+			if l.cluster.Belongs(m.Key.Name) && pool.Mismatch(f, m) == "" {
+				n++
+			}
+		}
+		return n
+	}
+
+	if o, exists := l.cluster.Object(key); exists && f.Has("spec.scaling") {
+		path := api.LoopStatus(f.String("spec.scaling")) + ".replicas"
+		n = o.Select(path).Int(path)
+	}
+	return max(n, f.Int("spec.replicas"))
+}
