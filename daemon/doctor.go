@@ -19,6 +19,7 @@ import (
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
+	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/netstack/wireguard"
 )
 
@@ -58,6 +59,19 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 		out = append(out, found)
 	}
 	return out
+}
+
+// siteFindings reports a process for sites that has kept privileges.
+func siteFindings(r site.Report) []*apiv1.Finding {
+	if r.Unconfined == "" {
+		return nil
+	}
+	return []*apiv1.Finding{{
+		What: "site process", Severity: finding.Notice.String(),
+		Rule: "the process that serves sites keeps privileges: " + r.Unconfined,
+		Remedy: "the peer needs CAP_SETUID, CAP_SETGID and CAP_SYS_CHROOT. If `systemctl cat starling` shows a sandbox without them, add " +
+			"`CapabilityBoundingSet=CAP_SETUID CAP_SETGID` below `[Service]` with `systemctl edit starling`, and restart the service",
+	}}
 }
 
 func tooOld(kernel string) bool {

@@ -79,6 +79,9 @@ func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 		}
 	}
 
+	_, sites := n.d.follower.Health()
+	out = append(out, siteFindings(sites)...)
+
 	found, critical := n.d.facts.faults(), finding.Critical.String()
 	if found.Runtime != "" {
 		restart := "systemctl restart containerd"

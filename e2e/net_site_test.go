@@ -2,12 +2,19 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
+
+	"starling.dev/starling/lab"
 )
 
 // Every machine serves a site over IPv6 and IPv4 to clients outside of the cluster, even while the pods are
@@ -34,6 +41,7 @@ func TestSite(t *testing.T) {
 				t.Errorf("m%d serves a host of no site", n)
 			}
 		}
+		c.checkSiteProcess(t, n)
 	}
 	at := netip.AddrPortFrom(c.lab.Address(1), 80)
 	load := startLoadBy(clientAt(func(f func() error) error { return l.Within(guestNumber, f) }, at), "http://shop.example.com/")
@@ -50,6 +58,35 @@ func TestSite(t *testing.T) {
 	c.awaitWhy(t, 3, "front", `schedule: no machine fits: m1 port 80 is in use on the host by the cluster's sites`)
 	c.must(t, 1, "delete", "site/shop")
 	c.awaitReady(t, 1, "front")
+}
+
+// checkSiteProcess checks that the process that serves a machine's sites is not root, and can't reach the peer's files.
+func (c *cluster) checkSiteProcess(t *testing.T, n int) {
+	t.Helper()
+	children, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", c.lab.PID(n)))
+	found := false
+	for _, file := range children {
+		pids, _ := os.ReadFile(file)
+		for _, pid := range strings.Fields(string(pids)) {
+			dir := "/proc/" + pid
+			if command, _ := os.ReadFile(dir + "/cmdline"); !strings.Contains(string(command), "serve-sites") {
+				continue
+			}
+			found = true
+
+			if status, _ := os.ReadFile(dir + "/status"); !strings.Contains(string(status), "Uid:\t65521\t65521\t65521\t65521") {
+				t.Errorf("the process that serves the sites of m%d has no user of its own:\n%s", n, status)
+			}
+			for _, name := range []string{c.lab.Socket(n), lab.DataDir} {
+				if _, err := os.Stat(dir + "/root" + name); !errors.Is(err, fs.ErrNotExist) {
+					t.Errorf("%s is reachable from the process that serves the sites of m%d: %v", name, n, err)
+				}
+			}
+		}
+	}
+	if !found {
+		t.Errorf("the peer of m%d has no process that serves sites", n)
+	}
 }
 
 // clientAt returns an HTTP client that always connects to one address.

@@ -7,8 +7,8 @@
 // proxy repeats a failed request with another pod only if that can't do anything twice.
 //
 // The peer runs the server in a separate process: process.go is the peer's end, and serve.go the
-// other. listeners.go passes the ports from one process to the next. limits.go limits
-// the resources that clients can use.
+// other. listeners.go passes the ports from one process to the next. privileges.go confines the
+// process, and limits.go limits the resources that clients can use.
 //
 // Start reading at types.go, then server.go (the ports), handler.go (from a request to a route),
 // pods.go (from a route to a pod) and certificates.go.

@@ -90,7 +90,8 @@ func openDoor(socket string) (*net.UnixListener, error) {
 }
 
 // offer waits for a successor at a door, and returns errReplaced when it has sent the listeners. It closes the door.
-func (l listeners) offer(ctx context.Context, door *net.UnixListener) error {
+// Only a process of the user owner gets them.
+func (l listeners) offer(ctx context.Context, door *net.UnixListener, owner int) error {
 	defer door.Close()
 	defer context.AfterFunc(ctx, func() { door.Close() })()
 	for {
@@ -99,7 +100,7 @@ func (l listeners) offer(ctx context.Context, door *net.UnixListener) error {
 			return ignoreClosed(err)
 		}
 		other, err := credentials(conn)
-		sent := err == nil && int(other.Uid) == os.Geteuid() && send(conn, l[0]) == nil && send(conn, l[1]) == nil
+		sent := err == nil && int(other.Uid) == owner && send(conn, l[0]) == nil && send(conn, l[1]) == nil
 		conn.Close()
 		if sent {
 			return errReplaced

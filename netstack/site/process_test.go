@@ -2,7 +2,6 @@ package site
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -11,10 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -60,7 +57,6 @@ func TestProcess(t *testing.T) {
 	set("first")
 	first := <-started
 	w.await("first")
-	checkCapabilities(t, first.Process.Pid)
 	set("second")
 	w.await("second")
 	if err := first.Process.Kill(); err != nil {
@@ -179,19 +175,6 @@ func TestUnfinishedRequestsGiveWay(t *testing.T) {
 		}
 		if c, r := w.server.conns.Len(), w.server.requests.Len(); c > conns || r > requests {
 			t.Fatalf("%d connections and %d requests are held, want %d and %d at most", c, r, conns, requests)
-		}
-	}
-}
-
-func checkCapabilities(t *testing.T, pid int) {
-	t.Helper()
-	if _, _, err := syscall.AllThreadsSyscall(syscall.SYS_GETPID, 0, 0, 0); err != 0 {
-		return // built with cgo
-	}
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
-	for _, file := range threads {
-		if status, _ := os.ReadFile(file); !regexp.MustCompile(`(?s)CapPrm:\t0+(402)?\n.*NoNewPrivs:\t1`).Match(status) {
-			t.Fatalf("a thread has kept privileges:\n%s", status)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"reflect"
 	"runtime/debug"
 	"sync/atomic"
@@ -28,13 +29,12 @@ type Settings struct {
 // Serve is the main function of the process that a [Process] runs. It reads states from in and
 // writes reports to out. When in ends, the peer is gone, and Serve continues with the last
 // state. It returns after a state without sites, or when another process has replaced it.
+//
+// Serve confines the calling process once it has the ports, before it accepts a connection: see privileges.go.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) error {
 	// The peer is protected from the kernel's OOM killer. This process should not be.
 	if err := os.WriteFile("/proc/self/oom_score_adj", []byte("0"), 0); err != nil {
 		log.Debug("the process keeps the peer's protection", "error", err)
-	}
-	if err := dropCapabilities(); err != nil {
-		log.Warn("the process keeps the peer's capabilities", "error", err)
 	}
 	debug.SetGCPercent(50)         // less garbage during a flood
 	signal.Ignore(syscall.SIGPIPE) // the readers of its output may end before it
@@ -55,6 +55,8 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 	if err != nil {
 		return err
 	}
+	s.confine = func() error { return confine(filepath.Dir(cfg.Socket)) }
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	// These two can block on the peer's pipes. They end with the process.
@@ -91,6 +93,9 @@ func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{
 		s.addTraffic(&now, time.Now())
 		if err := s.Failed(); err != nil {
 			now.Failed = err.Error()
+		}
+		if err := s.keptPrivileges(); err != nil {
+			now.Unconfined = err.Error()
 		}
 		if !reflect.DeepEqual(last, now) && reports.Encode(now) != nil {
 			return

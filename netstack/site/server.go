@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"sync"
 	"time"
 
@@ -45,11 +46,16 @@ type Server struct {
 	nudged  chan struct{} // holds one signal: the sites have changed
 	// conns and requests limit all clients together.
 	conns, requests *lobby.Lobby
+	// confine gives up the privileges of the process. It is nil if the server shares its process with others.
+	confine func() error
+	// confined says that confine was called, so the ports can't be opened again. Only Run uses it.
+	confined bool
 
 	mu     sync.Mutex // guards the fields below
 	sites  []Site
 	given  given
 	failed error // why the ports are not served
+	kept   error // the result of confine
 }
 
 // New returns a Server. It starts nothing.
@@ -118,6 +124,9 @@ func (s *Server) Run(ctx context.Context) error {
 			if ctx.Err() != nil || errors.Is(err, errReplaced) {
 				return nil
 			}
+			if s.confined {
+				return err // the peer starts a new process
+			}
 			s.fail(err)
 			if err != nil {
 				s.cfg.Log.Warn("sites are not served on this machine", "error", err, "again", listenAgain)
@@ -140,6 +149,31 @@ func (s *Server) fail(err error) {
 	s.cfg.Changed()
 }
 
+// dropPrivileges confines the process, if the server has one of its own. If that fails in part, the sites are served
+// nevertheless, and the report says so.
+func (s *Server) dropPrivileges() {
+	if s.confine == nil {
+		return
+	}
+
+	err := s.confine()
+	s.confined = true
+	if err != nil {
+		s.cfg.Log.Warn("the process that serves sites keeps privileges; run `peer doctor`", "error", err)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.kept = err
+}
+
+// keptPrivileges returns why the process has privileges left, or nil.
+func (s *Server) keptPrivileges() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.kept
+}
+
 // serve serves the ports until the context ends or there are no sites.
 func (s *Server) serve(ctx context.Context) error {
 	ports, err := listen(s.cfg)
@@ -152,6 +186,9 @@ func (s *Server) serve(ctx context.Context) error {
 		ports.close()
 		return err
 	}
+
+	owner := os.Geteuid() // a successor begins as this user too
+	s.dropPrivileges()
 
 	s.fail(nil)
 	protocols := new(http.Protocols)
@@ -169,7 +206,7 @@ func (s *Server) serve(ctx context.Context) error {
 	serving, stop := context.WithCancel(serving)
 	g.Go(func() error { return ignoreClosed(server.Serve(s.conns.Listen(ports[0]))) })
 	g.Go(func() error { return ignoreClosed(server.ServeTLS(s.conns.Listen(ports[1]), "", "")) })
-	g.Go(func() error { return ports.offer(serving, door) })
+	g.Go(func() error { return ports.offer(serving, door, owner) })
 	s.untilIdle(serving)
 	stop()
 	ports.close()

@@ -47,4 +47,6 @@ type Report struct {
 	Rejecting []RejectingRoute `json:",omitempty"`
 	// UnknownHosts lists the hosts that visitors keep asking for, and that no site had at the time, sorted.
 	UnknownHosts []string `json:",omitempty"`
+	// Unconfined says which privileges the process could not give up. It is empty if it has none left.
+	Unconfined string `json:",omitempty"`
 }
