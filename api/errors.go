@@ -164,7 +164,7 @@ var codes = []Code{
 	{PoolExhausted, "A pool has no free address for a service.", "Add a prefix to the pool, or delete a service that uses one of its addresses."},
 	{PortInUse, "Another program on the machine already listens on a host port of the pod.", "Stop that program, or choose another port in spec.containers.*.hostPorts. The pod then starts automatically."},
 	{QuotaExceeded, "The change would take its namespace beyond a quota, or lacks a limit that the quota needs.",
-		"`peer why namespace/NAME` shows the usage. Delete or reduce something, or have an admin raise the quota."},
+		"Set the missing limit, or make room: delete or reduce something, or have an admin of the cluster raise the quota."},
 	{RateLimited, "A registry or a certificate authority refuses requests for a while, because it got too many.",
 		"Wait: the step is retried when the server allows it. For images, a login or a mirror takes effect at once."},
 	{ReadinessFailed, "A container is running, but its readiness probe fails.", "Read the container's output with `peer logs`, and try the probe's port with `peer forward`."},

@@ -183,6 +183,7 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 		fitSite(t, f)
 	case "Namespace":
 		f["spec.quota.pods"], f["spec.defaults.cpu"], f["spec.defaults.memory"] = api.Int(3), api.CPU(250), api.Bytes(64<<20)
+		f["spec.quota.cpu"], f["spec.quota.memory"] = api.CPU(2000), api.Bytes(1<<30)
 	case "Pool":
 		f["spec.prefixes"] = api.List("192.0.2.16/28", "2001:db8::10/124")
 	case "Allow":

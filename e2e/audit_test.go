@@ -69,6 +69,8 @@ func TestRestoreKeepsUsersAndTheirTrail(t *testing.T) {
 	bob.works(t, "", "secret generate shop/db password")
 	password := bob.works(t, "", "secret reveal shop/db password").out
 
+	refuses(t, alice.run(t, "", "machine remove m1"), "the cluster's last machine")
+
 	file := filepath.Join(t.TempDir(), "cluster.backup")
 	refuses(t, bob.run(t, "", "backup "+file+" --to "+alice.publicKey()), "bob may not")
 	alice.works(t, "", "backup "+file+" --to "+alice.publicKey())

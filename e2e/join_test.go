@@ -86,8 +86,13 @@ func TestMachineJoinsRunsPodsAndIsRemoved(t *testing.T) {
 	says(t, c.must(t, 3, "exec", "native", "--", "/bin/hello", "--get", settler.url(t)), "hello from settler")
 
 	// After its removal, the machine's pods are gone, and it can't return as it is.
+	refuses(t, c.ask(t, 2, "", "--as", "bob", "machine", "remove", g.name, "--reason", strings.Repeat("x", 600)), "the limit is 512")
 	c.must(t, 2, "--as", "alice", "machine", "remove", g.name, "--reason", "its disk died")
-	says(t, c.must(t, 2, "history", "machine/"+g.name), "user:alice", "removed from the cluster: its disk died")
+	history := c.must(t, 2, "history", "machine/"+g.name)
+	says(t, history, "user:alice", "removed from the cluster: its disk died")
+	if strings.Contains(history, "user:bob") {
+		t.Errorf("the history has the removal that failed:\n%s", history)
+	}
 	c.awaitMachines(t, machines)
 	refuses(t, c.ask(t, 1, "", "delete", "machine/m1"), "machine/m1 is a member of the cluster", "peer machine drain m1", "peer machine remove m1")
 	refuses(t, c.ask(t, 1, "", "switch", "machine/m1", "deleted"), "machine/m1 is a member of the cluster")

@@ -135,6 +135,7 @@ func TestUsers(t *testing.T) {
 	t.Run("an operator deploys", func(t *testing.T) { operatorDeploys(t, alice) })
 	t.Run("the admin of a namespace", func(t *testing.T) { adminOfANamespace(t, alice) })
 	t.Run("the audit trail", func(t *testing.T) { auditShowsWhoDidWhat(t, alice, bob) })
+	t.Run("a quota is full", func(t *testing.T) { quotaIsFull(t, alice, bob) })
 	t.Run("rights end", func(t *testing.T) { rightsEnd(t, alice, bob) })
 
 	c.ask(t, 1, "", "user", "remove", "alice")
@@ -289,6 +290,20 @@ func adminOfANamespace(t *testing.T, alice *laptop) {
 		refuses(t, carol.run(t, "", line), "carol may not")
 	}
 	alice.works(t, "", "user remove carol", "carol created the token nightly")
+}
+
+func quotaIsFull(t *testing.T, alice, bob *laptop) {
+	const limits = "---\n{kind: Namespace, name: %s, spec: {quota: {pods: 1}}}\n"
+	alice.works(t, fmt.Sprintf(limits, "shop")+fmt.Sprintf(limits, "bank"), "apply -f -")
+	refuses(t, bob.run(t, shopPod("more", "args: [x]"), "apply -f -"), "namespace/shop: the quota for pods is 1", "nothing was changed")
+	refuses(t, bob.run(t, "", "get pod/shop/more"), "does not exist")
+	refuses(t, bob.run(t, "", "delete namespace/shop"), "only the whole cluster's admins")
+
+	bob.works(t, "", "why namespace/shop", " of 1")
+	refuses(t, bob.run(t, "", "why namespace/bank"), "bob may not read")
+	if a := bob.works(t, "", "get namespaces", "shop"); strings.Contains(a.out, "bank") {
+		t.Errorf("the list has another namespace: %v", a)
+	}
 }
 
 func rightsEnd(t *testing.T, alice, bob *laptop) {

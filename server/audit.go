@@ -68,14 +68,8 @@ func (t *trail) origin(ctx context.Context) string {
 
 // before records an action that is about to happen. If that fails, a user's action must not. Root's may, because root must be able
 // to repair a machine whose disk is full, and could bypass the peer anyway.
-func (t *trail) before(ctx context.Context, r audit.Record) error { return t.beforeAs(ctx, "", r) }
-
-// beforeAs is like before. claimed is the author's name in the request, which counts only while there are no users.
-func (t *trail) beforeAs(ctx context.Context, claimed string, r audit.Record) error {
-	if _, fault := t.callers.authorOf(ctx, claimed); fault != nil {
-		return wire(fault)
-	}
-	err := t.add(ctx, claimed, r)
+func (t *trail) before(ctx context.Context, r audit.Record) error {
+	err := t.add(ctx, "", r)
 	if err == nil || access.CallerOf(ctx).Kind != access.User {
 		return nil
 	}
@@ -83,8 +77,11 @@ func (t *trail) beforeAs(ctx context.Context, claimed string, r audit.Record) er
 }
 
 // after records an action that has happened, even if the caller has left.
-func (t *trail) after(ctx context.Context, r audit.Record) {
-	_ = t.add(context.WithoutCancel(ctx), "", r) // logged, and too late to refuse
+func (t *trail) after(ctx context.Context, r audit.Record) { t.afterAs(ctx, "", r) }
+
+// afterAs is like after. claimed is the valid name of an author, which counts only while there are no users.
+func (t *trail) afterAs(ctx context.Context, claimed string, r audit.Record) {
+	_ = t.add(context.WithoutCancel(ctx), claimed, r) // logged, and too late to refuse
 }
 
 // beforeFrequent is like before, but skips a record that the same person caused from the same host within repeatAfter.
@@ -119,7 +116,7 @@ func (t *trail) add(ctx context.Context, claimed string, r audit.Record) error {
 	if message == "" {
 		return nil
 	}
-	who, _ := t.callers.authorOf(ctx, claimed) // beforeAs has checked the name
+	who, _ := t.callers.authorOf(ctx, claimed) // the name is valid
 
 	a, err := t.write(ctx, peer.Write{Author: who, Audit: message})
 	if err == nil && a.Err != nil {

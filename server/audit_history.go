@@ -22,7 +22,7 @@ func mayAudit(ctx context.Context, c *peer.Core, key api.Key) *api.Error {
 		return api.Errorf(api.Invalid, "this cluster has no users, so it keeps no audit trail; add the first one with `peer user add`")
 	}
 
-	need := access.Need{Right: access.Audit, Namespace: key.Namespace}
+	need := access.NeedFor(access.Audit, key)
 	if key.Name == "" {
 		need.Namespace = cmp.Or(key.Namespace, access.AnyNamespace)
 	}
@@ -51,7 +51,7 @@ func audited(ctx context.Context, c *peer.Core, req *apiv1.HistoryRequest, chang
 	}
 
 	return slices.DeleteFunc(entries, func(e *apiv1.HistoryEntry) bool {
-		return !access.CallerOf(ctx).Has(access.Need{Right: access.Audit, Namespace: e.GetKey().GetNamespace()})
+		return !access.CallerOf(ctx).Has(access.NeedFor(access.Audit, keyOf(e.GetKey())))
 	})
 }
 
@@ -86,6 +86,15 @@ func actionTo(e audit.Entry) *apiv1.HistoryEntry {
 		out.Key = keyTo(e.Key())
 	}
 	return out
+}
+
+// programOf returns the program in the first argument of a command. The rest may hold passwords, and so may that argument, if a
+// whole command line was quoted by mistake.
+func programOf(args []string) string {
+	if end := strings.IndexAny(args[0], " \t\n="); end >= 0 {
+		return args[0][:end] + "..."
+	}
+	return args[0]
 }
 
 // userRecord returns the record of a change of a user.

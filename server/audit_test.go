@@ -104,3 +104,13 @@ func TestConnectionsOfOneForwardShareARecord(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPartOfACommandLineReachesTheTrail(t *testing.T) {
+	for first, want := range map[string]string{
+		"/bin/psql": "/bin/psql", "PGPASSWORD=hunter2 psql": "PGPASSWORD...", "mysql -phunter2": "mysql...",
+	} {
+		if got := programOf([]string{first, "hunter2"}); got != want {
+			t.Errorf("%q is recorded as %q", first, got)
+		}
+	}
+}

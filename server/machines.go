@@ -92,39 +92,66 @@ func (s *Server) self() crdt.MachineID {
 	return identity.IDOf(s.cfg.Key.Public().(ed25519.PublicKey))
 }
 
+// maxReason is the length of a reason that a removal can hold, in bytes.
+const maxReason = 512
+
 // RemoveMachine removes a machine from the cluster. With self, it removes this one.
 func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error) {
-	out := &apiv1.RemoveMachineResponse{}
-	remove, name := identity.Remove{Reason: req.GetReason()}, req.GetName()
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
-		if req.GetSelf() {
-			name = c.Self().Name
-		}
-		id, ok := c.IDOf(name)
-		if !ok {
-			return api.Errorf(api.NotFound, "this cluster has no machine %q; list them with `peer machine ls`", name)
-		}
-		remove.Machine = id
-		return nil
-	})
-	if err != nil {
-		return nil, err
+	if _, fault := s.callers.authorOf(ctx, req.GetAuthor()); fault != nil {
+		return nil, wire(fault)
 	}
-	record := audit.Of(audit.Removal, api.Key{Kind: "Machine", Name: name}, req.GetReason())
-	if err := s.trail.beforeAs(ctx, req.GetAuthor(), record); err != nil {
+	if n := len(req.GetReason()); n > maxReason {
+		return nil, wire(api.Errorf(api.TooLarge, "the reason has %d bytes, and the limit is %d; nothing was changed", n, maxReason))
+	}
+
+	out := &apiv1.RemoveMachineResponse{}
+	remove := identity.Remove{Reason: req.GetReason()}
+	var record audit.Record
+	prepare := func(c *peer.Core) (fault *api.Error) {
+		out.View = view(c)
+		if remove.Machine, fault = machineToRemove(c, req); fault == nil {
+			remove.Cut = c.CutOf(remove.Machine)
+			record = audit.Of(audit.Removal, api.Key{Kind: "Machine", Name: c.NameOf(remove.Machine)}, remove.Reason)
+		}
+		return fault
+	}
+	if err := s.read(ctx, prepare); err != nil {
 		return nil, err
 	}
 
-	// The audit record may have waited for a second disk, and the cut must include the entries of that time.
-	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { remove.Cut = c.CutOf(remove.Machine) }); err != nil {
-		return nil, wire(err)
+	// A removed machine can't write, so it records its own removal first. That may take a while, and the cut must be recent.
+	self := remove.Machine == s.self()
+	if self {
+		s.trail.afterAs(ctx, req.GetAuthor(), record)
+		if err := s.read(ctx, prepare); err != nil {
+			return nil, err
+		}
 	}
-	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
+
+	err := s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
 		_, err := log.RemoveMachine(s.cfg.Key, identity.ClockAt(now), remove)
 		return err
 	})
+	if err == nil && !self {
+		s.trail.afterAs(ctx, req.GetAuthor(), record)
+	}
 	return out, wire(err)
+}
+
+func machineToRemove(c *peer.Core, req *apiv1.RemoveMachineRequest) (crdt.MachineID, *api.Error) {
+	name := req.GetName()
+	if req.GetSelf() {
+		name = c.Self().Name
+	}
+
+	id, ok := c.IDOf(name)
+	switch {
+	case !ok:
+		return id, api.Errorf(api.NotFound, "this cluster has no machine %q; list them with `peer machine ls`", name)
+	case len(c.Members()) == 1 && !req.GetSelf():
+		return id, api.Errorf(api.Invalid, "%s is the cluster's last machine; to end the cluster, run `peer leave` there", name)
+	}
+	return id, nil
 }
 
 // ResetQuorum makes this machine the only voter. Other machines become voters again one by one.

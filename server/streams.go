@@ -165,8 +165,7 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	if err != nil {
 		return err
 	}
-	// The arguments may hold passwords.
-	detail := start.GetArgs()[0] + " in container " + p.container
+	detail := programOf(start.GetArgs()) + " in container " + p.container
 	if err := s.trail.before(ctx, audit.Of("exec", keyOf(start.GetKey()), detail)); err != nil {
 		return err
 	}
@@ -273,6 +272,9 @@ func (s *Server) RemoveImages(ctx context.Context, req *apiv1.RemoveImagesReques
 	gone, err := s.removeImages(ctx, req.GetRefs())
 	if err != nil {
 		return nil, wire(err)
+	}
+	for _, image := range gone {
+		s.trail.after(ctx, audit.Record{Action: "image rm", Detail: image.Ref + " " + image.Digest})
 	}
 	out := &apiv1.ImagesResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {

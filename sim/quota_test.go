@@ -125,3 +125,37 @@ func TestPodsOfAnEarlierRevisionKeepTheirShareOfTheQuota(t *testing.T) {
 
 	says(t, s.refusal(inShop("Pod", "b", "", "memory: 64Mi")), "memory is 512Mi, of which 512Mi is used")
 }
+
+func TestPartialRolloutCountsTheEarlierRevision(t *testing.T) {
+	for earlier, want := range map[string]string{"memory: 512Mi": "needs 2Gi more", "": "needs resources.memory"} {
+		s := newScenario(t, 3, shopLimits+inShop("Deployment", "a", "replicas: 0,", earlier))
+		smaller := inShop("Deployment", "a", "replicas: 4,", "memory: 64Mi")
+		says(t, s.refusal(strings.Replace(smaller, "spec:", "lifecycle: {percent: 0}, spec:", 1)), want)
+		if got := s.refusal(smaller); got != "" {
+			t.Error(got)
+		}
+
+		back := peer.Edit{Kind: peer.EditPatch, Key: api.Key{Kind: "Deployment", Namespace: "shop", Name: "a"}}
+		back.Fields = api.Fields{"lifecycle.percent": "0"}
+		says(t, s.refusal("", back), "namespace/shop")
+	}
+}
+
+func TestRunningJobKeepsItsShareOfTheQuota(t *testing.T) {
+	s := newScenario(t, 3, shopLimits+inShop("Job", "a", "parallel: 4, completions: 4, manual: true,", "memory: 64Mi"))
+	job := api.Key{Kind: "Job", Namespace: "shop", Name: "a"}
+	s.write(s.machines[0], peer.Edit{Kind: peer.EditPatch, Key: job, Fields: api.Fields{"lifecycle.run": "1"}})
+	s.write(s.machines[0], peer.Edit{Kind: peer.EditPatch, Key: job, Fields: api.Fields{"spec.parallel": "1"}})
+
+	says(t, s.refusal(inShop("Pod", "b", "", "memory: 64Mi")), "pods is 4, of which 4 is used")
+}
+
+func TestFirstLimitIsAcceptedOverTheQuota(t *testing.T) {
+	s := newScenario(t, 3, inShop("Deployment", "a", "replicas: 2,", "memory: 300Mi")+inShop("Pod", "b", "", ""))
+	s.apply(s.machines[0], shopLimits)
+	says(t, s.why(s.machines[0], "namespace/shop"), "memory 600Mi of 512Mi (containers without a limit: 1)")
+
+	if got := s.refusal(inShop("Pod", "b", "", "memory: 64Mi")); got != "" {
+		t.Error(got)
+	}
+}

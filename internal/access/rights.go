@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/namespace"
 )
 
 // Right is something that a role permits.
@@ -93,6 +94,10 @@ func NeedFor(right Right, key api.Key) Need {
 	case right == Privileged || right == Manage || key.Namespace == AnyNamespace:
 	case key.Namespace != "":
 		return Need{Right: right, Namespace: key.Namespace}
+	case right == Change && namespace.Of(key) != "":
+		return Need{Right: Privileged, Because: "only the whole cluster's admins set the limits of a namespace"}
+	case (right == Read || right == Audit) && namespace.Of(key) != "":
+		return Need{Right: right, Namespace: key.Name}
 	case right == Read: // every user sees the objects outside of namespaces, and lists are filtered
 		return Need{Right: Read, Namespace: AnyNamespace}
 	case right == Change && kinds.Catalog().Table(key.Kind).IsMachine:

@@ -24,7 +24,7 @@ func Check(c lifecycle.Cluster, name string, limits api.Fields, after map[api.Ke
 	var sum usage
 	for key, fields := range after {
 		if !fields.Has("spec.parent.object") { // people can't change the spec of a child
-			growth[key] = l.usage(key, fields).plus(l.usage(key, liveFields(c, key)), -1)
+			growth[key] = l.growth(key, fields)
 			sum = sum.plus(growth[key], 1)
 		}
 	}
@@ -37,12 +37,23 @@ func Check(c lifecycle.Cluster, name string, limits api.Fields, after map[api.Ke
 		case sum[i].unlimited > 0:
 			return unlimited(name, i, growth)
 		case sum[i].amount > 0 && used[i].amount+sum[i].amount > quota:
-			return api.Errorf(api.QuotaExceeded, "%s: the quota for %s is %s, of which %s is used, and this needs %s more; nothing was "+
-				"changed. Delete or reduce something, or have an admin raise the quota: peer edit %[1]s",
+			return api.Errorf(api.QuotaExceeded,
+				"%s: the quota for %s is %s, of which %s is used, and this needs %s more; nothing was changed",
 				Key(name), r.name, r.text(quota), r.text(used[i].amount), r.text(sum[i].amount))
 		}
 	}
 	return nil
+}
+
+// growth returns what an object would use more with new fields. A first limit is no growth, since any amount could be used before.
+func (l ledger) growth(key api.Key, fields api.Fields) usage {
+	u := l.usage(key, fields).plus(l.usage(key, liveFields(l.cluster, key)), -1)
+	for i := range u {
+		if u[i].unlimited < 0 && u[pods].amount <= 0 {
+			u[i].amount = min(u[i].amount, 0)
+		}
+	}
+	return u
 }
 
 func liveFields(c lifecycle.Cluster, key api.Key) api.Fields {
@@ -62,9 +73,9 @@ func unlimited(name string, resource int, growth map[api.Key]usage) *api.Error {
 	}
 	first := slices.MinFunc(keys, api.Key.Compare)
 
-	needs := "resources." + resources[resource].name + " in each container"
+	needs := "resources." + resources[resource].name + " in each container of each revision that runs"
 	if resource == disk {
-		needs = "a size"
+		needs = "a size (for a Compose file, apply such a Volume first)"
 	}
 	return api.Errorf(api.QuotaExceeded, "%s needs %s, because %s has a quota for %s; nothing was changed",
 		first, needs, Key(name), resources[resource].name)

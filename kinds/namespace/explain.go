@@ -17,7 +17,7 @@ func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			{Code: quotaUsed, Means: "How much of its quota the namespace uses."},
-			{Code: overQuota, Means: "The namespace uses more than its quota. Everything keeps running, but nothing can grow."},
+			{Code: overQuota, Means: "The namespace uses more than its quota, or has workloads without a limit. They keep running."},
 		},
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding { return usageOf(s.Cluster, of.Object) },
 	}
@@ -40,7 +40,7 @@ func usageOf(c lifecycle.Cluster, o *lifecycle.Object) []finding.Finding {
 		f.Figures[r.name] = r.text(used[i].amount)
 		part := fmt.Sprintf("%s %s of %s", r.name, r.text(used[i].amount), r.text(quota))
 		if used[i].unlimited > 0 {
-			part += fmt.Sprintf(" (and %.0f without a limit)", used[i].unlimited)
+			part += fmt.Sprintf(" (%s without a limit: %.0f)", r.holders, used[i].unlimited)
 		}
 		parts = append(parts, part)
 		if used[i].amount > quota || used[i].unlimited > 0 {

@@ -18,6 +18,14 @@ func Kind() lifecycle.Kind {
 
 const kindName = "Namespace"
 
+// Of returns the namespace that an object is in, or that a Namespace is for.
+func Of(key api.Key) string {
+	if key.Kind == kindName {
+		return key.Name
+	}
+	return key.Namespace
+}
+
 // Key returns the key of a namespace's object.
 func Key(name string) api.Key { return api.Key{Kind: kindName, Name: name} }
 
@@ -56,6 +64,13 @@ func rules(_ *api.Catalog, f api.Fields, add api.Report) {
 		add("spec.quota.pods", "the minimum is 0")
 	}
 	pod.CheckResources(f, "spec.defaults", add)
+
+	for _, r := range resources {
+		path := "spec.defaults." + r.name
+		if quota, limited := r.quota(f); limited && quota > 0 && float64(r.read(f, path)) > quota {
+			add(path, "it is more than the whole quota of %s", r.text(quota))
+		}
+	}
 }
 
 // WithDefaults returns a workload's fields with the namespace's defaults for the containers that lack a limit. It changes neither

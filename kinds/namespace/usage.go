@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
 	"starling.dev/starling/lifecycle"
@@ -20,16 +21,18 @@ const (
 
 // resource is something that a quota limits.
 type resource struct {
-	name   string
-	read   func(f api.Fields, path string) int64
-	format func(int64) string
+	name string
+	// holders are the things that have a limit for it.
+	holders string
+	read    func(f api.Fields, path string) int64
+	format  func(int64) string
 }
 
 var resources = [...]resource{
-	cpu:    {"cpu", api.Fields.CPU, api.FormatCPU},
-	memory: {"memory", api.Fields.Bytes, api.FormatBytes},
-	disk:   {"disk", api.Fields.Bytes, api.FormatBytes},
-	pods:   {"pods", api.Fields.Int, func(n int64) string { return strconv.FormatInt(n, 10) }},
+	cpu:    {"cpu", "containers", api.Fields.CPU, api.FormatCPU},
+	memory: {"memory", "containers", api.Fields.Bytes, api.FormatBytes},
+	disk:   {"disk", "volumes", api.Fields.Bytes, api.FormatBytes},
+	pods:   {"pods", "", api.Fields.Int, func(n int64) string { return strconv.FormatInt(n, 10) }},
 }
 
 // quota returns the resource's quota in the fields of a Namespace, and whether there is one.
@@ -55,13 +58,20 @@ func (u usage) plus(other usage, times float64) usage {
 	return u
 }
 
+func (u usage) max(other usage) usage {
+	for i := range u {
+		u[i].amount, u[i].unlimited = max(u[i].amount, other[i].amount), max(u[i].unlimited, other[i].unlimited)
+	}
+	return u
+}
+
 // counted are the kinds that have a usage.
 var counted = []string{"Deployment", "Job", "Pod", "Volume"}
 
 // ledger computes the usage of a namespace's objects.
 type ledger struct {
 	cluster lifecycle.Cluster
-	// objects are the live objects that count by themselves. pods are the others, by their parent.
+	// objects are the live objects that count by themselves. pods are the unfinished pods of those, by their parent.
 	objects []*lifecycle.Object
 	pods    map[string][]*lifecycle.Object
 }
@@ -78,10 +88,10 @@ func newLedger(c lifecycle.Cluster, namespace string) ledger {
 			parents[o.Key.String()] = true
 			switch parent := o.Fields.String("spec.parent.object"); {
 			case o.Deleted:
-			case kind == "Pod" && parents[parent]:
-				l.pods[parent] = append(l.pods[parent], o)
-			default:
+			case kind != "Pod" || !parents[parent]:
 				l.objects = append(l.objects, o)
+			case !pod.Finished(o, c):
+				l.pods[parent] = append(l.pods[parent], o)
 			}
 		}
 	}
@@ -114,7 +124,28 @@ func (l ledger) usage(key api.Key, f api.Fields) (u usage) {
 		each[cpu].amount = max(each[cpu].amount, float64(reserved.CPU))
 		each[memory].amount = max(each[memory].amount, float64(reserved.Memory))
 	}
+	for _, spec := range l.earlierSpecs(key, f) {
+		each = each.max(onePod(spec))
+	}
 	return u.plus(each, float64(l.count(key, f)))
+}
+
+// earlierSpecs returns the specs from which a deployment that is rolled out only in part may make pods.
+func (l ledger) earlierSpecs(key api.Key, f api.Fields) []api.Fields {
+	o, exists := l.cluster.Object(key)
+	whole := f.Int(deployment.FieldPercent) == 100 && !f.Bool(deployment.FieldPaused)
+	if !exists || o.Deleted || key.Kind != "Deployment" || whole {
+		return nil
+	}
+
+	specs := []api.Fields{o.Fields, o.Revisions.Before}
+	fallback := o.Select("status.previous").Int("status.previous")
+	for _, r := range o.Revisions.Older {
+		if int64(r.Number) == fallback {
+			specs = append(specs, r.Fields)
+		}
+	}
+	return specs
 }
 
 func onePod(f api.Fields) (u usage) {
@@ -136,8 +167,8 @@ func (l ledger) count(key api.Key, f api.Fields) (n int64) {
 	switch {
 	case key.Kind == "Pod":
 		return 1
-	case key.Kind == "Job":
-		return min(f.Int("spec.parallel"), f.Int("spec.completions"))
+	case key.Kind == "Job": // a run keeps the pods that it began with
+		return max(min(f.Int("spec.parallel"), f.Int("spec.completions")), int64(len(l.pods[key.String()])))
 	case key.Kind != "Deployment":
 		return 0
 	case f.Bool("spec.perMachine"):
