@@ -8,7 +8,7 @@ import (
 )
 
 // Authors selects changes by their author. The patterns are those of path.Match, such as
-// "user:alice", "user:*" or "loop:deployment". The zero value selects everybody.
+// "user:alice", "user:*" or "loop:deployment", but * also matches slashes. The zero value selects everybody.
 type Authors struct {
 	By, NotBy []string
 }
@@ -26,11 +26,14 @@ func (a Authors) Any() bool { return len(a.By)+len(a.NotBy) == 0 }
 // matches.
 func (a Authors) Has(author string) bool {
 	matches := func(pattern string) bool {
-		ok, err := path.Match(pattern, author)
+		ok, err := path.Match(withoutSlashes(pattern), withoutSlashes(author))
 		return err == nil && ok
 	}
 	return (len(a.By) == 0 || slices.ContainsFunc(a.By, matches)) && !slices.ContainsFunc(a.NotBy, matches)
 }
+
+// withoutSlashes replaces the slashes of an author or a pattern, at which a * would stop. So "user:*" matches "user:pod/shop/web".
+func withoutSlashes(text string) string { return strings.ReplaceAll(text, "/", "\x00") }
 
 // String describes the selected authors in words.
 func (a Authors) String() string {

@@ -24,6 +24,8 @@ func TestAuthorsSelect(t *testing.T) {
 		{Authors{}, "user:alice loop:image", ""},
 		{Authors{By: []string{"user:*"}}, "user:alice", "loop:image"},
 		{Authors{NotBy: []string{"loop:*"}}, "user:alice", "loop:image"},
+		{Authors{By: []string{"user:*"}}, "user:pod/shop/web", "loop:image"},
+		{Authors{By: []string{"user:pod/shop/*"}}, "user:pod/shop/web", "user:pod/blog/web user:alice"},
 		{Authors{By: []string{"user:*", "loop:i*"}, NotBy: []string{"user:bob"}}, "user:alice loop:image", "user:bob loop:probe"},
 	} {
 		for _, author := range strings.Fields(c.in) {

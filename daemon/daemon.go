@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/internal/machine/pressure"
+	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/dns"
 	"starling.dev/starling/netstack/linux"
@@ -47,6 +48,7 @@ type Daemon struct {
 	tunnels    *wireguard.Device
 	follower   *follower.Follower
 	runtime    *oci.Runtime
+	podSockets *podsocket.Sockets
 	containerd *oci.Supervisor // this peer's own containerd; nil if the system's is used
 	leases     *oci.Leases
 	data       *datadir.Watched

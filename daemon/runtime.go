@@ -34,9 +34,10 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	d.podSockets = newPodSockets(d)
 	d.runtime, err = oci.New(oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
-		LoggerPath: self,
+		LoggerPath: self, APISockets: d.podSockets,
 		Sources: imagestore.Sources{
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.login, Settings: d.puller.registrySettings,
 			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers,

@@ -24,7 +24,7 @@ func (d *Daemon) buildServer(context.Context) (err error) {
 	return err
 }
 
-// sockets serves the API, to commands, to users and to other members.
+// sockets serves the API, to commands, to users, to pods and to other members.
 type sockets struct {
 	path       string       // of the socket for commands
 	ready      func() error // see [Config]
@@ -34,6 +34,7 @@ type sockets struct {
 	transport  *gossip.Transport
 	membership *gossip.Membership
 	door       *login.Door
+	pods       net.Listener
 	// listening is closed once the socket for commands is open.
 	listening chan struct{}
 }
@@ -52,9 +53,14 @@ func (s *sockets) serveMembers(ctx context.Context) error {
 	return server.Serve(peer.Impatient(ctx), s.transport.APIListener(), handler)
 }
 
-func (s *sockets) serveUsers(ctx context.Context) error {
+func (s *sockets) serveUsers(ctx context.Context) error { return s.serveWithRoles(ctx, s.door) }
+
+func (s *sockets) servePods(ctx context.Context) error { return s.serveWithRoles(ctx, s.pods) }
+
+// serveWithRoles serves callers whose roles limit them.
+func (s *sockets) serveWithRoles(ctx context.Context, l net.Listener) error {
 	handler := withRegistry(server.UserHandler(s.api), server.GuardRegistry(s.api, s.images.Registry()))
-	return server.Serve(peer.Impatient(ctx), s.door, handler)
+	return server.Serve(peer.Impatient(ctx), l, handler)
 }
 
 func withRegistry(calls, registry http.Handler) http.Handler {

@@ -94,13 +94,16 @@ func (d *Daemon) networkTasks() []Task {
 func (d *Daemon) apiTasks() []Task {
 	s := &sockets{
 		path: d.cfg.Socket, ready: d.cfg.Ready, api: d.api, images: d.runtime.Images(), core: d.core,
-		transport: d.mesh.transport, membership: d.mesh.membership, door: d.mesh.door, listening: make(chan struct{}),
+		transport: d.mesh.transport, membership: d.mesh.membership, door: d.mesh.door, pods: d.podSockets,
+		listening: make(chan struct{}),
 	}
 
 	return []Task{
 		named("local API", s.serveCommands),
 		named("members' API", s.serveMembers),
 		named("users' API", s.serveUsers),
+		named("pods' sockets", d.podSockets.Run),
+		named("pods' API", s.servePods),
 		named("readiness", s.reportReady),
 		named("checks", d.api.RunChecks),
 		named("upgrade", d.upgrader.Run),

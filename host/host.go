@@ -76,9 +76,14 @@ type PodSandbox struct {
 	Alias string
 	// Rerun changes when a person asks for a restart. A change restarts the containers.
 	Rerun string
+	// Access is the role of the API socket that the containers have in [APIDir], or "" for none. A change restarts them.
+	Access string
 	// Awaits reports whether a sidecar keeps the containers after it from starting. Optional.
 	Awaits func(ContainerStatus) bool
 }
+
+// APIDir is the directory in which the containers of a pod with access find their socket.
+const APIDir = "/run/starling"
 
 // StopSpec says how to stop a container.
 type StopSpec struct {

@@ -33,6 +33,8 @@ type Config struct {
 	// BeforeStop is called before a running container of a pod is asked to stop, and the
 	// stop waits for it. It can remove the pod from services that send it work. Optional.
 	BeforeStop func(ctx context.Context, podID string) error
+	// APISockets is required only for pods with access to the API.
+	APISockets APISockets
 	// Memory limits the memory of all pods together, in bytes. The default is no limit.
 	Memory int64
 	// NoMemoryCgroup says that the kernel can neither limit nor measure memory. Containers with a limit are refused then.

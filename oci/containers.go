@@ -37,6 +37,10 @@ func (c *Containers) Ensure(ctx context.Context, pod host.PodSandbox, specs []ho
 	if err := c.writePodFiles(pod); err != nil {
 		return nil, err
 	}
+	specs, err = withAPISocket(c.cfg.APISockets, pod, specs)
+	if err != nil {
+		return nil, err
+	}
 	have, err := c.podRecords(ctx, pod.ID)
 	if err != nil {
 		return nil, c.explain(err)
@@ -215,6 +219,9 @@ func (c *Containers) Remove(ctx context.Context, podID string) error {
 	}
 	if err := c.retire(ctx, have); err != nil {
 		return c.explain(err)
+	}
+	if err := removeAPISockets(c.cfg.APISockets, podID); err != nil {
+		return err // the pod's directory stays, so that a sweep finds the pod
 	}
 	return errors.Join(endGuard(c.cfg.Namespace, podID), removePodCgroups(ctx, c.cfg.Namespace, podID), c.removePodFiles(podID))
 }

@@ -22,7 +22,8 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 		return wire(api.Errorf(api.SpecInvalid, "attach loop: %w", err))
 	}
 	if len(req.GetSteps()) > 0 {
-		if _, err := s.write(ctx, "loop-"+req.GetLoop(), "declared by loop "+req.GetLoop(), stepEdits(req), admit.Apply); err != nil {
+		declaring, message := declaration(ctx, req.GetLoop())
+		if _, err := s.write(declaring, "loop-"+req.GetLoop(), message, stepEdits(req), admit.Apply); err != nil {
 			return err
 		}
 	}

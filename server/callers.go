@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/peer"
 )
 
@@ -28,6 +29,9 @@ type callers struct {
 // gate returns the gate before a handler. kind is that of the callers who are no users.
 func (c callers) gate(kind access.Callers) access.Gate {
 	identify := func(ctx context.Context) (caller access.Caller, err error) {
+		if conn, isPod := ctx.Value(connKey{}).(*podsocket.Conn); isPod {
+			return c.identifyPod(ctx, conn)
+		}
 		conn, isUser := ctx.Value(connKey{}).(*login.Conn)
 		if !isUser {
 			return access.Caller{Kind: kind}, nil
@@ -69,7 +73,7 @@ func NoteRefusal(s *Server, from string, err error) {
 
 // authorOf returns the author of a caller's changes. claimed is the name in the request, which counts only while there are no users.
 func (c callers) authorOf(ctx context.Context, claimed string) (string, *api.Error) {
-	if caller := access.CallerOf(ctx); caller.Kind == access.User {
+	if caller := access.CallerOf(ctx); caller.Kind == access.User && ctx.Value(declaringKey{}) == nil {
 		return personAuthor + caller.User.Name, nil
 	}
 

@@ -154,8 +154,8 @@ func (s *Server) Handler() http.Handler {
 	return peopleHandler(s, s.callers.gate(access.Person))
 }
 
-// UserHandler returns the handler for the connections of a [login.Door]. A request is decoded before its rights can be checked, so
-// none is compressed, and only those who may change something can send large ones.
+// UserHandler returns the handler for the connections of a [login.Door], and for those of pods. A request is decoded before its
+// rights can be checked, so none is compressed, and only those who may change something can send large ones.
 func UserHandler(s *Server) http.Handler {
 	gate, plain := s.callers.gate(access.User), connect.WithCompression("gzip", nil, nil)
 	small := peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxReadersRequest))

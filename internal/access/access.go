@@ -16,7 +16,7 @@ const (
 	Person Callers = 1 << iota
 	// Member is another machine of the cluster, as mutual TLS has shown.
 	Member
-	// User is a person who has logged in, or a token.
+	// User is a person who has logged in, a token, or a pod with access.
 	User
 )
 

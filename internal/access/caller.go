@@ -13,6 +13,7 @@ import (
 type Caller struct {
 	Kind Callers
 	// User is the caller, and Users are all users at the time of the call. Both are set only for the kind User.
+	// Users is nil if a pod calls in a cluster without users.
 	User  identity.User
 	Users *identity.Users
 	// From is the caller's network address, or empty.
@@ -64,7 +65,7 @@ func (c Caller) MayChange(old identity.User, change identity.UserChange) *api.Er
 		return c.May(Need{Right: Manage})
 	}
 
-	if c.Kind == User && c.Users.Records >= delegatedRecords && len(change.AddRoles) > 0 {
+	if c.Kind == User && c.Users != nil && c.Users.Records >= delegatedRecords && len(change.AddRoles) > 0 {
 		return c.May(Need{Right: Manage, Because: fmt.Sprintf("the users have been changed %d times", c.Users.Records)})
 	}
 

@@ -139,6 +139,10 @@ func (n Need) Refusal(user identity.User, all *identity.Users) *api.Error {
 		text += ", only in " + strings.Join(own, ", ")
 	}
 
+	if IsPod(user) {
+		return api.Errorf(api.Forbidden, "%s. %s", text, n.podRemedy(user))
+	}
+
 	remedy := fmt.Sprintf("can grant the missing role: peer user grant %s %s%s", user.Name, role, flag)
 	if user.IsToken() {
 		remedy = fmt.Sprintf("can create a token with the missing role: peer user token NAME --role %s%s", role, flag)

@@ -135,7 +135,8 @@ func programRules() []Rule {
 	return []Rule{
 		// A running peer, and its clients.
 		{Of: "server", Libraries: wire, Own: []string{
-			"api", "api/v1/...", "crdt", "host", "identity", "internal/access", "internal/admit", "internal/explain", "internal/finding",
+			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket",
+			"internal/access", "internal/admit", "internal/explain", "internal/finding",
 			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
 		}},
@@ -143,9 +144,10 @@ func programRules() []Rule {
 			"api", "crdt", "kinds", "kinds/features", "kinds/legacy", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle",
 			"peer", "peer/engine", "vault",
 		}},
+		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/metrics", Own: []string{"kinds/volume", "lifecycle", "peer", "peer/replica"}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
-		{Of: "internal/access", Own: []string{"api", "api/v1/...", "identity", "kinds", "kinds/namespace"}, Libraries: wire},
+		{Of: "internal/access", Own: []string{"api", "api/v1/...", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
 		{
 			Of: "internal/login", Own: []string{"api", "crdt", "identity"},
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
@@ -168,7 +170,7 @@ func programRules() []Rule {
 		{Of: "daemon", Libraries: system, Own: []string{
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
 			"internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login", "internal/machine/...",
-			"internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle", "netstack/...",
+			"internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle", "netstack/...",
 			"oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "peer/registry", "peer/replica", "peer/turn",
 			"peer/voters", "peer/wire", "server", "store", "upgrade", "vault", "volumes",
 		}},

@@ -33,7 +33,7 @@ func container() lifecycle.Loop {
 				"spec.containers.*.security", "spec.containers.*.groups", "spec.containers.*.devices", "spec.containers.*.ulimits",
 				"spec.containers.*.role", "spec.containers.*.reaper", "spec.containers.*.stdin", "spec.host", "spec.sysctls", "spec.hostname", "spec.extraHosts",
 				"spec.containers.*.probes.startup", "spec.containers.*.probes.liveness", // whose failure makes the step fail
-				fieldDefaults, fieldImagePort, "spec.containers.*.skipEntrypoint", alias.Field, FieldMachineNames,
+				fieldDefaults, fieldImagePort, "spec.containers.*.skipEntrypoint", alias.Field, FieldMachineNames, FieldAccess,
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
 			},
@@ -165,11 +165,12 @@ func sandbox(h host.Host, in lifecycle.Inputs) host.PodSandbox {
 	f, machine := in.Fields, netstack.MachineAddress(h.Facts().OwnPrefix())
 	s := host.PodSandbox{
 		ID: in.ID, Namespace: in.Key.Namespace, Name: in.Key.Name, Hostname: cmp.Or(f.String("spec.hostname"), in.Key.Name),
-		Hosts: hostsFile(f, in.Key.Name, machine),
-		Alias: f.String(alias.Field),
-		NetNS: f.String("status.network.namespace"),
-		Stop:  host.StopSpec{Signal: f.String("spec.stop.signal"), Grace: f.Duration("spec.stop.grace")},
-		Rerun: f["lifecycle.restart"],
+		Hosts:  hostsFile(f, in.Key.Name, machine),
+		Alias:  f.String(alias.Field),
+		NetNS:  f.String("status.network.namespace"),
+		Stop:   host.StopSpec{Signal: f.String("spec.stop.signal"), Grace: f.Duration("spec.stop.grace")},
+		Rerun:  f["lifecycle.restart"],
+		Access: f.String(FieldAccess),
 		// The pod uses its own machine as its name server.
 		Resolv: netstack.Resolv(machine, in.Key.Namespace),
 	}

@@ -250,7 +250,7 @@ func ownNames(f api.Fields) string {
 func Weakened(f api.Fields) (list []string) {
 	patterns := []string{"security.add", "security.setuid", "security.anySyscall", "security.privileged", "devices", "mounts.*.machine", "ulimits.rtprio"}
 	for _, at := range f.Paths() {
-		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) ||
+		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) || (at == FieldAccess && hasClusterAccess(f)) ||
 			slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
 		if weak && f[at] != "false" && f[at] != "[]" {
 			list = append(list, at+": "+f[at])

@@ -48,6 +48,7 @@ func CheckSpec(f api.Fields, add api.Report) {
 	portRules(f, containers, add)
 	networkRules(f, add)
 	hostRules(f, add)
+	accessRules(f, add)
 	roleRules(f, containers, add)
 	if s := f.String("spec.stop.signal"); s != "" && !signals[s] {
 		add("spec.stop.signal", "%q is not a signal; write its name, as in SIGTERM or SIGINT", s)
