@@ -19,6 +19,7 @@ type hashed struct {
 	Hostname  string            `json:"hostname,omitempty"`
 	Alias     string            `json:"alias,omitempty"`
 	Rerun     string            `json:"rerun,omitempty"`
+	Access    string            `json:"access,omitempty"`
 	Image     string            `json:"image,omitempty"` // digest, else reference
 	Command   []string          `json:"command,omitempty"`
 	Args      []string          `json:"args,omitempty"`
@@ -50,7 +51,7 @@ type hashedMount struct {
 // specHash returns the hash that identifies a container's spec within its pod.
 func specHash(pod host.PodSandbox, spec host.ContainerSpec) string {
 	h := hashed{
-		NetNS: pod.NetNS, Hostname: pod.Hostname, Alias: pod.Alias, Rerun: pod.Rerun,
+		NetNS: pod.NetNS, Hostname: pod.Hostname, Alias: pod.Alias, Rerun: pod.Rerun, Access: pod.Access,
 		Image: spec.Digest, Command: spec.Command, Args: spec.Args, Env: spec.Env, EnvFile: spec.EnvFile,
 		WorkDir: spec.WorkDir, User: spec.User, CPU: spec.CPU, Memory: spec.Memory, Disk: spec.Disk,
 		Procs: spec.Processes, Runtime: spec.Runtime, Logs: spec.Logs, Isolation: spec.Isolation,
