@@ -62,6 +62,17 @@ func TestSettingsThatIsolateAreRefusedWithoutACounterpart(t *testing.T) {
 	}
 }
 
+func TestUnconfinedIsLeftOutUnlessPrivilegesImplyIt(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"cap_add: [NET_ADMIN]": true, "cap_add: [CAP_SYS_ADMIN]": false, "privileged: true": false, "pid: host": false,
+	} {
+		p := converts(t, `a: {image: a, security_opt: ["apparmor=unconfined"], `+settings+`}`, nil)
+		if got := strings.Contains(strings.Join(p.Omitted, "\n"), "apparmor=unconfined has no counterpart"); got != want {
+			t.Errorf("with %s, left out: %q", settings, p.Omitted)
+		}
+	}
+}
+
 const vpn = `vpn: {image: vpn, ports: ["80:8080"], volumes: [/cache]}, `
 
 func TestServiceJoinsThePodWhoseNetworkItShares(t *testing.T) {

@@ -135,6 +135,13 @@ func (s *service) program() {
 	}
 }
 
+// exemptFromAppArmor reports whether the privileges in a service's fields, or its `pid`, spare it the AppArmor profile.
+func exemptFromAppArmor(f api.Fields, pid string) bool {
+	added := f.Strings(app + "security.add")
+	mounts := slices.Contains(added, "SYS_ADMIN") || slices.Contains(added, "ALL")
+	return mounts || f.Bool(app+"security.privileged") || pid == "host"
+}
+
 func (s *service) isolation() {
 	in := &s.in
 	s.set(app+"security.add", strings.ReplaceAll(strings.ToUpper(api.List(take(&in.CapAdd)...)), "CAP_", ""))
@@ -143,11 +150,15 @@ func (s *service) isolation() {
 	s.set(app+"security.readonly", api.Bool(take(&in.ReadOnly)))
 	for _, option := range take(&in.SecurityOpt) {
 		switch strings.Replace(option, "=", ":", 1) {
-		case "no-new-privileges", "no-new-privileges:true", "apparmor:unconfined", "label:disable": // the defaults
+		case "no-new-privileges", "no-new-privileges:true", "label:disable": // the defaults
 		case "no-new-privileges:false":
 			s.set(app+"security.setuid", "true")
 		case "seccomp:unconfined":
 			s.set(app+"security.anySyscall", "true")
+		case "apparmor:unconfined":
+			if !exemptFromAppArmor(s.out, in.Pid) {
+				s.omit("security_opt", "%s has no counterpart; only `privileged`, SYS_ADMIN and `pid: host` turn AppArmor off", option)
+			}
 		case "systempaths:unconfined", "writable-cgroups:true":
 			s.omit("security_opt", "%s has no counterpart", option)
 		default:

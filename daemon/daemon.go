@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
+	"starling.dev/starling/internal/apparmor"
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/netstack"
@@ -49,6 +50,7 @@ type Daemon struct {
 	follower   *follower.Follower
 	runtime    *oci.Runtime
 	podSockets *podsocket.Sockets
+	apparmor   *apparmor.Loader
 	containerd *oci.Supervisor // this peer's own containerd; nil if the system's is used
 	leases     *oci.Leases
 	data       *datadir.Watched

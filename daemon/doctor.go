@@ -74,6 +74,19 @@ func siteFindings(r site.Report) []*apiv1.Finding {
 	}}
 }
 
+// appArmorFindings reports a machine that has AppArmor, but could not load the profile of containers.
+func appArmorFindings(failed error) []*apiv1.Finding {
+	if failed == nil {
+		return nil
+	}
+	return []*apiv1.Finding{{
+		What: "AppArmor", Severity: finding.Notice.String(),
+		Rule: "new containers get no AppArmor profile: " + failed.Error(),
+		Remedy: "the peer needs CAP_MAC_ADMIN. If `systemctl cat starling` shows a sandbox without it, add " +
+			"`CapabilityBoundingSet=CAP_MAC_ADMIN` below `[Service]` with `systemctl edit starling`, and restart the service",
+	}}
+}
+
 func tooOld(kernel string) bool {
 	var major, minor int
 	_, err := fmt.Sscanf(kernel, "%d.%d", &major, &minor)

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/apparmor"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/netstack/linux"
@@ -34,10 +35,14 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	d.apparmor = apparmor.NewLoader(log)
+	d.apparmor.Profile() // so that the log and `peer doctor` know of a failure before the first container
+
 	d.podSockets = newPodSockets(d)
 	d.runtime, err = oci.New(oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
-		LoggerPath: self, APISockets: d.podSockets,
+		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile,
 		Sources: imagestore.Sources{
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.login, Settings: d.puller.registrySettings,
 			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers,
@@ -82,6 +87,7 @@ func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 
 	_, sites := n.d.follower.Health()
 	out = append(out, siteFindings(sites)...)
+	out = append(out, appArmorFindings(n.d.apparmor.Failed())...)
 
 	found, critical := n.d.facts.faults(), finding.Critical.String()
 	if found.Runtime != "" {

@@ -39,6 +39,9 @@ type Config struct {
 	Memory int64
 	// NoMemoryCgroup says that the kernel can neither limit nor measure memory. Containers with a limit are refused then.
 	NoMemoryCgroup bool
+	// AppArmorProfile returns the name of a loaded AppArmor profile for a new container, or "" for none. Optional.
+	// The profile is no part of a container's spec, so running containers stay as they are.
+	AppArmorProfile func() string
 	// Log limits each container's log. The zero value means 4 segments of 1 MiB.
 	Log LogLimits
 }

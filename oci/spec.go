@@ -58,7 +58,7 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if pod.NetNS != "" || spec.Isolation.NoNetwork {
 		options = append(options, withNetwork(pod.NetNS))
 	}
-	return append(options, confine.With(spec.Isolation))
+	return append(options, confine.With(spec.Isolation), confine.WithAppArmor(spec.Isolation, r.cfg.AppArmorProfile))
 }
 
 // withPath adds the usual PATH if neither the image nor the spec sets one.

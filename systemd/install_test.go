@@ -50,12 +50,13 @@ func TestServiceWaitsForTheDiskOfItsData(t *testing.T) {
 	}
 }
 
-// The limit is the unit's score of 5.2. Of that, 0.2 is for the right to change users, without which sites are served by root.
+// The limit is the unit's score of 5.3. Of that, 0.3 is for the rights with which the peer confines sites and containers:
+// to change users, and to load an AppArmor profile.
 func TestExposureDoesNotGrow(t *testing.T) {
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
 		t.Skip("systemd-analyze is not installed (Debian: systemd)")
 	}
-	out, err := exec.Command("systemd-analyze", "security", "--offline=true", "--threshold=52", "./"+service).CombinedOutput()
+	out, err := exec.Command("systemd-analyze", "security", "--offline=true", "--threshold=53", "./"+service).CombinedOutput()
 	if err != nil || strings.Contains(string(out), "ignoring") {
 		t.Errorf("%v\n%s", err, out)
 	}

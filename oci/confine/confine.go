@@ -1,4 +1,3 @@
-// Package confine applies a container's isolation to its OCI spec.
 package confine
 
 import (

@@ -1,0 +1,65 @@
+// Package apparmor loads the AppArmor profile of containers into the kernel.
+//
+// The profile is containerd's default, which is also Docker's. A machine that can't load it runs its containers without it.
+package apparmor
+
+import (
+	"log/slog"
+	"sync"
+
+	"github.com/containerd/containerd/v2/contrib/apparmor"
+	kernel "github.com/containerd/containerd/v2/pkg/apparmor"
+)
+
+// Name is the profile's name in the kernel.
+const Name = "starling-default"
+
+// Loader keeps the profile loaded. Its methods may be called concurrently.
+type Loader struct {
+	log *slog.Logger
+
+	mu     sync.Mutex // guards the fields below, and serialises loading
+	tried  bool       // whether Profile was called before
+	failed error      // of the last attempt
+}
+
+// NewLoader returns a Loader. It loads nothing yet.
+func NewLoader(log *slog.Logger) *Loader { return &Loader{log: log} }
+
+// Profile returns the name of the profile for a new container, or "" if the machine can't provide it. It loads the profile
+// unless the kernel has it, so one that was unloaded comes back. It logs the first outcome, and each change.
+func (l *Loader) Profile() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first := !l.tried
+	l.tried = true
+
+	if !kernel.HostSupports() {
+		if first {
+			l.log.Info("containers get no AppArmor profile, because this machine lacks AppArmor or apparmor_parser")
+		}
+		return ""
+	}
+
+	err := apparmor.LoadDefaultProfile(Name)
+	changed := first || (err == nil) != (l.failed == nil)
+	l.failed = err
+	if err != nil {
+		if changed {
+			l.log.Warn("containers get no AppArmor profile; run `peer doctor`", "error", err)
+		}
+		return ""
+	}
+
+	if changed {
+		l.log.Info("new containers get an AppArmor profile", "profile", Name)
+	}
+	return Name
+}
+
+// Failed returns why the profile could not be loaded last time. It returns nil on a machine without AppArmor.
+func (l *Loader) Failed() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failed
+}
