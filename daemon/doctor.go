@@ -61,29 +61,34 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 	return out
 }
 
-// siteFindings reports a process for sites that has kept privileges.
+// permitted reports whether the peer's sandbox leaves it a capability. The unit withholds those for confining others, unless an
+// administrator adds them, so their lack is no fault.
+func permitted(capability uintptr) bool {
+	has, err := unix.PrctlRetInt(unix.PR_CAPBSET_READ, capability, 0, 0, 0)
+	return err == nil && has == 1
+}
+
+// siteFindings reports a process for sites that has kept privileges, although it was permitted to change its user.
 func siteFindings(r site.Report) []*apiv1.Finding {
-	if r.Unconfined == "" {
+	if r.Unconfined == "" || !permitted(unix.CAP_SETUID) {
 		return nil
 	}
 	return []*apiv1.Finding{{
 		What: "site process", Severity: finding.Notice.String(),
-		Rule: "the process that serves sites keeps privileges: " + r.Unconfined,
-		Remedy: "the peer needs CAP_SETUID, CAP_SETGID and CAP_SYS_CHROOT. If `systemctl cat starling` shows a sandbox without them, add " +
-			"`CapabilityBoundingSet=CAP_SETUID CAP_SETGID` below `[Service]` with `systemctl edit starling`, and restart the service",
+		Rule:   "the process that serves sites keeps privileges: " + r.Unconfined,
+		Remedy: "the peer also needs CAP_SETGID and CAP_SYS_CHROOT; check its sandbox with `systemctl cat starling`",
 	}}
 }
 
-// appArmorFindings reports a machine that has AppArmor, but could not load the profile of containers.
+// appArmorFindings reports a machine that has AppArmor and may load profiles, but could not load that of containers.
 func appArmorFindings(failed error) []*apiv1.Finding {
-	if failed == nil {
+	if failed == nil || !permitted(unix.CAP_MAC_ADMIN) {
 		return nil
 	}
 	return []*apiv1.Finding{{
 		What: "AppArmor", Severity: finding.Notice.String(),
-		Rule: "new containers get no AppArmor profile: " + failed.Error(),
-		Remedy: "the peer needs CAP_MAC_ADMIN. If `systemctl cat starling` shows a sandbox without it, add " +
-			"`CapabilityBoundingSet=CAP_MAC_ADMIN` below `[Service]` with `systemctl edit starling`, and restart the service",
+		Rule:   "new containers get no AppArmor profile: " + failed.Error(),
+		Remedy: "check AppArmor with `aa-status`, and restart the peer",
 	}}
 }
 

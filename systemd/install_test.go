@@ -50,13 +50,11 @@ func TestServiceWaitsForTheDiskOfItsData(t *testing.T) {
 	}
 }
 
-// The limit is the unit's score of 5.3. Of that, 0.3 is for the rights with which the peer confines sites and containers:
-// to change users, and to load an AppArmor profile.
-func TestExposureDoesNotGrow(t *testing.T) {
+func TestExposureIsAtMostFive(t *testing.T) {
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
 		t.Skip("systemd-analyze is not installed (Debian: systemd)")
 	}
-	out, err := exec.Command("systemd-analyze", "security", "--offline=true", "--threshold=53", "./"+service).CombinedOutput()
+	out, err := exec.Command("systemd-analyze", "security", "--offline=true", "--threshold=50", "./"+service).CombinedOutput()
 	if err != nil || strings.Contains(string(out), "ignoring") {
 		t.Errorf("%v\n%s", err, out)
 	}

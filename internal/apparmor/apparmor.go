@@ -46,7 +46,7 @@ func (l *Loader) Profile() string {
 	l.failed = err
 	if err != nil {
 		if changed {
-			l.log.Warn("containers get no AppArmor profile; run `peer doctor`", "error", err)
+			l.log.Warn("containers get no AppArmor profile; loading it takes CAP_MAC_ADMIN", "error", err)
 		}
 		return ""
 	}

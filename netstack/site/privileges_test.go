@@ -38,7 +38,7 @@ func TestProcessHasItsOwnUserAndNoFiles(t *testing.T) {
 	checkNoFiles(t, pid, dir)
 }
 
-// `peer upgrade` leaves the unit of an earlier release in place, which does not let the peer change users.
+// By default, the systemd unit does not let the peer change users.
 func TestProcessThatMustStayRootHasNoFilesAndSaysSo(t *testing.T) {
 	needConfinement(t)
 	w := &world{t: t, http: freePort(t), https: freePort(t)}

@@ -159,7 +159,7 @@ func (s *Server) dropPrivileges() {
 	err := s.confine()
 	s.confined = true
 	if err != nil {
-		s.cfg.Log.Warn("the process that serves sites keeps privileges; run `peer doctor`", "error", err)
+		s.cfg.Log.Warn("the process that serves sites keeps privileges", "error", err)
 	}
 
 	s.mu.Lock()
