@@ -154,6 +154,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 // addFirstUser turns users on, and waits until all machines have that.
 func (c *cluster) addFirstUser(t *testing.T) {
 	t.Helper()
+	c.peer = shared.peer // the previous release has no such command
 	key := c.laptop(t, "ed25519").publicKey()
 	until(t, "all machines are up, and accept users", func() bool { return c.ask(t, 3, "", "user", "add", "alice", "--key", key).code == 0 })
 	for n := 1; n <= c.lab.Nodes(); n++ {
