@@ -2702,7 +2702,7 @@ type HistoryRequest struct {
 	NotBy         []string               `protobuf:"bytes,3,rep,name=not_by,json=notBy,proto3" json:"not_by,omitempty"`
 	SinceMs       int64                  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
 	Diff          bool                   `protobuf:"varint,5,opt,name=diff,proto3" json:"diff,omitempty"`
-	Audit         bool                   `protobuf:"varint,6,opt,name=audit,proto3" json:"audit,omitempty"` // list what people did: their changes, and their other actions
+	Audit         bool                   `protobuf:"varint,6,opt,name=audit,proto3" json:"audit,omitempty"` // list the audit trail: people's changes and other actions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

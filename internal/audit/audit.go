@@ -19,7 +19,7 @@ import (
 // Kind is the kind of the objects that hold the trail. A custom kind can't have this name, since it begins in lower case.
 const Kind = "audit"
 
-// Change is the action of a record that says where a change set came from. The set's own changes say what it did.
+// Change is the action of a record that holds only the origin of a change set. The edits are in the set's other changes.
 const Change = "change"
 
 // Removal is the action that removes a machine. It is recorded in a cluster without users too, and the plain history shows it.
@@ -28,7 +28,7 @@ const Removal = "machine remove"
 // maxText bounds each text of a record, in bytes. JSON's escapes at most double that, so a record fits into the message of a change.
 const maxText = 256
 
-// Record says what a person did, and from where. Logs store its JSON form, so the keys must not change.
+// Record is one action of a person, with its origin. Logs store its JSON form, so the keys must not change.
 type Record struct {
 	// Action is the command's name, such as "exec" or "machine remove".
 	Action string `json:"action"`

@@ -49,7 +49,7 @@ func historyCommand(c *cli) *cobra.Command {
 	byAuthors(cmd, &authors)
 	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 1h, or since a time as in 2006-01-02T15:04:05Z")
 	cmd.Flags().BoolVar(&diff, "diff", false, "show the changed fields")
-	cmd.Flags().BoolVar(&audit, "audit", false, "list what people did, and from where: also exec, cp, forward and reveal")
+	cmd.Flags().BoolVar(&audit, "audit", false, "list the audit trail: people's changes, exec, cp, forward and reveal, with their origin")
 	cmd.MarkFlagsMutuallyExclusive("diff", "audit")
 	outputFlag(cmd, &output)
 	return cmd

@@ -72,7 +72,7 @@ func rotationAdvice(ctx context.Context, c *cli, machine string) string {
 	return fmt.Sprintf("%s has the values of these secrets. If its disk may be in other hands, change them:\n%s", machine, &list)
 }
 
-// askToRemove says what a removal affects, and returns an error unless the person agrees.
+// askToRemove lists the machine's volumes and secrets, and returns an error unless the person agrees.
 func askToRemove(ctx context.Context, c *cli, machine string, homes []api.Key, secrets string) error {
 	all, err := c.conn.peer().Machines(ctx, &apiv1.MachinesRequest{})
 	if err != nil || !slices.ContainsFunc(all.GetMachines(), func(m *apiv1.MachineInfo) bool { return m.GetName() == machine }) {

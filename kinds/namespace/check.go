@@ -45,7 +45,7 @@ func Check(c lifecycle.Cluster, name string, limits api.Fields, after map[api.Ke
 	return nil
 }
 
-// growth returns what an object would use more with new fields. A first limit is no growth, since any amount could be used before.
+// growth returns the increase of an object's usage with new fields. A first limit is no increase, since the use was unbounded.
 func (l ledger) growth(key api.Key, fields api.Fields) usage {
 	u := l.usage(key, fields).plus(l.usage(key, liveFields(l.cluster, key)), -1)
 	for i := range u {

@@ -22,7 +22,7 @@ const (
 // resource is something that a quota limits.
 type resource struct {
 	name string
-	// holders are the things that have a limit for it.
+	// holders names the objects that set a limit for it, in messages.
 	holders string
 	read    func(f api.Fields, path string) int64
 	format  func(int64) string
@@ -43,7 +43,7 @@ func (r resource) quota(namespace api.Fields) (float64, bool) {
 
 func (r resource) text(amount float64) string { return r.format(int64(min(amount, math.MaxInt64/2))) }
 
-// usage is what objects count against a quota. Its numbers are whole; as floats, absurd specs can't make them overflow.
+// usage is the amount of each resource that counts against a quota. The numbers are floats, so that no spec can overflow them.
 type usage [len(resources)]struct {
 	amount float64
 	// unlimited is the number of containers or volumes without a limit for the resource.
