@@ -45,6 +45,8 @@ const (
 	// MaxCut bounds the number of logs in a cut: one for each boot of the machine.
 	MaxCut  = 1024
 	maxNote = 512
+	// MaxReason bounds the reason of a removal, in bytes.
+	MaxReason = maxNote
 )
 
 // Body is the content of a record: one of the types below.
@@ -206,7 +208,7 @@ func (b Remove) encode(e *encoder) {
 }
 
 func (d *decoder) remove() Remove {
-	b := Remove{Machine: d.machine(), Reason: d.text(maxNote), Distrust: d.flag(), Cut: crdt.Heads{}}
+	b := Remove{Machine: d.machine(), Reason: d.text(MaxReason), Distrust: d.flag(), Cut: crdt.Heads{}}
 	var actors []crdt.ActorID
 	for range d.count(MaxCut) {
 		var actor crdt.ActorID

@@ -92,16 +92,13 @@ func (s *Server) self() crdt.MachineID {
 	return identity.IDOf(s.cfg.Key.Public().(ed25519.PublicKey))
 }
 
-// maxReason is the length of a reason that a removal can hold, in bytes.
-const maxReason = 512
-
 // RemoveMachine removes a machine from the cluster. With self, it removes this one.
 func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error) {
 	if _, fault := s.callers.authorOf(ctx, req.GetAuthor()); fault != nil {
 		return nil, wire(fault)
 	}
-	if n := len(req.GetReason()); n > maxReason {
-		return nil, wire(api.Errorf(api.TooLarge, "the reason has %d bytes, and the limit is %d; nothing was changed", n, maxReason))
+	if n, limit := len(req.GetReason()), identity.MaxReason; n > limit {
+		return nil, wire(api.Errorf(api.TooLarge, "the reason has %d bytes, and the limit is %d; nothing was changed", n, limit))
 	}
 
 	out := &apiv1.RemoveMachineResponse{}
