@@ -46,6 +46,7 @@ func auditShowsWhoDidWhat(t *testing.T, alice, bob *laptop) {
 		}
 	}
 
+	refuses(t, alice.run(t, "", "history --audit --diff"), "leave out --diff")
 	refuses(t, bob.run(t, "", "history --audit"), "bob may not read the audit trail", "peer user grant bob admin")
 	erin := alice.add(t, "erin", "--role admin --namespace shop")
 	alice.works(t, "", "user grant erin viewer")

@@ -19,6 +19,10 @@ func historyCommand(c *cli) *cobra.Command {
 		Args:              objectArgs(0, 1),
 		ValidArgsFunction: c.complete.object,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if diff && audit {
+				return api.Errorf(api.Invalid, "--audit shows no fields; leave out --diff, or use it without --audit")
+			}
+
 			resolve := c.keys.pastObject
 			if len(args) == 0 {
 				resolve = c.keys.anyObject
@@ -50,7 +54,6 @@ func historyCommand(c *cli) *cobra.Command {
 	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 1h, or since a time as in 2006-01-02T15:04:05Z")
 	cmd.Flags().BoolVar(&diff, "diff", false, "show the changed fields")
 	cmd.Flags().BoolVar(&audit, "audit", false, "list the audit trail: people's changes, exec, cp, forward and reveal, with their origin")
-	cmd.MarkFlagsMutuallyExclusive("diff", "audit")
 	outputFlag(cmd, &output)
 	return cmd
 }
