@@ -11,7 +11,7 @@ import (
 
 // Reload saves the ruleset of the calling thread's namespace and loads it in place of the original,
 // as a boot does after `nft list ruleset > /etc/nftables.conf`. It fails unless the copy is listed
-// like the original.
+// like the original, apart from elements that packets have added since.
 func Reload() error {
 	saved, err := nft("", "list", "ruleset")
 	if err != nil {
@@ -27,11 +27,19 @@ func Reload() error {
 	if err != nil {
 		return err
 	}
-	if before, after := lines(saved), lines(loaded); !slices.Equal(before, after) {
+	if before, after := lines(withoutRecorded(saved)), lines(withoutRecorded(loaded)); !slices.Equal(before, after) {
 		return fmt.Errorf("nft saved\n%s\nand loaded\n%s", missing(before, after), missing(after, before))
+	}
+	if lost := missing(lines(saved), lines(loaded)); lost != "" {
+		return fmt.Errorf("nft saved, but did not load\n%s", lost)
 	}
 	return nil
 }
+
+// recorded matches the elements of a set that packets fill. Any packet between two listings may add one.
+var recorded = regexp.MustCompile(`\n\s*elements = \{[^}]* expires [^}]*\}`)
+
+func withoutRecorded(listing string) string { return recorded.ReplaceAllString(listing, "") }
 
 // expiry matches the time that an element has left, which differs between two listings.
 var expiry = regexp.MustCompile(` expires \w+`)
