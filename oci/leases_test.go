@@ -32,7 +32,14 @@ func newTestLeases(t *testing.T) *Leases {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := os.RemoveAll(LeaseDir(l.cfg.Namespace)); err != nil {
+		// A guard that is starting or killing may add one more file before it notices that its deadline is gone.
+		err := os.RemoveAll(LeaseDir(l.cfg.Namespace))
+		for range 3 {
+			if errors.Is(err, syscall.ENOTEMPTY) {
+				err = os.RemoveAll(LeaseDir(l.cfg.Namespace))
+			}
+		}
+		if err != nil {
 			t.Error(err)
 		}
 	})
