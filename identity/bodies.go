@@ -29,9 +29,15 @@ const (
 	KindUser
 )
 
+// The kinds of a cluster with ranks.
+const (
+	KindMemberGrant Kind = iota + KindUser + 1
+	KindDemote
+)
+
 // String returns the word used in output.
 func (k Kind) String() string {
-	names := [...]string{"", "", "admit", "grant", "voters", "remove", "replace", "rename", "lock", "user"}
+	names := [...]string{"", "", "admit", "grant", "voters", "remove", "replace", "rename", "lock", "user", "member grant", "demote"}
 	if k < KindAdmit || int(k) >= len(names) {
 		return fmt.Sprintf("kind-%d", uint8(k))
 	}
@@ -78,6 +84,8 @@ type Grant struct {
 	// when it redeems the token. Readers of the log never do.
 	ExpiresUnixMillis uint64
 	Note              string
+	// Member gives the newcomer the rank member. Such a grant has a kind of its own.
+	Member bool
 }
 
 // Remove revokes a machine's authority beyond the cut.
@@ -112,12 +120,18 @@ type Unknown struct {
 }
 
 func (Admit) kind() Kind     { return KindAdmit }
-func (Grant) kind() Kind     { return KindGrant }
 func (Voters) kind() Kind    { return KindVoters }
 func (Remove) kind() Kind    { return KindRemove }
 func (Replace) kind() Kind   { return KindReplace }
 func (Rename) kind() Kind    { return KindRename }
 func (u Unknown) kind() Kind { return u.Kind }
+
+func (b Grant) kind() Kind {
+	if b.Member {
+		return KindMemberGrant
+	}
+	return KindGrant
+}
 
 func decodeBody(kind Kind, raw []byte) (Body, error) {
 	d := &decoder{rest: raw}
@@ -125,8 +139,8 @@ func decodeBody(kind Kind, raw []byte) (Body, error) {
 	switch kind {
 	case KindAdmit:
 		body = d.admit()
-	case KindGrant:
-		body = d.grant()
+	case KindGrant, KindMemberGrant:
+		body = d.grant(kind)
 	case KindVoters:
 		body = d.voters()
 	case KindRemove:
@@ -139,6 +153,8 @@ func decodeBody(kind Kind, raw []byte) (Body, error) {
 		body = d.lock()
 	case KindUser:
 		body = d.userChange()
+	case KindDemote:
+		body = Demote{Cut: d.cut()}
 	case 0:
 		return nil, errors.New("a record has no kind")
 	default:
@@ -185,12 +201,13 @@ func (b Grant) encode(e *encoder) {
 	e.text(b.Note)
 }
 
-func (d *decoder) grant() Grant {
+func (d *decoder) grant(kind Kind) Grant {
 	return Grant{
 		TokenKey:          d.key(),
 		Sponsor:           d.machine(),
 		ExpiresUnixMillis: d.uint(maxMillis),
 		Note:              d.text(maxNote),
+		Member:            kind == KindMemberGrant,
 	}
 }
 
@@ -198,9 +215,13 @@ func (b Remove) encode(e *encoder) {
 	e.fixed(b.Machine[:])
 	e.text(b.Reason)
 	e.flag(b.Distrust)
-	e.uint(uint64(len(b.Cut)))
-	for _, actor := range slices.SortedFunc(maps.Keys(b.Cut), crdt.ActorID.Compare) {
-		head := b.Cut[actor]
+	e.cut(b.Cut)
+}
+
+func (e *encoder) cut(cut crdt.Heads) {
+	e.uint(uint64(len(cut)))
+	for _, actor := range slices.SortedFunc(maps.Keys(cut), crdt.ActorID.Compare) {
+		head := cut[actor]
 		e.fixed(actor[:])
 		e.uint(head.Seq)
 		e.fixed(head.Hash[:])
@@ -208,7 +229,11 @@ func (b Remove) encode(e *encoder) {
 }
 
 func (d *decoder) remove() Remove {
-	b := Remove{Machine: d.machine(), Reason: d.text(MaxReason), Distrust: d.flag(), Cut: crdt.Heads{}}
+	return Remove{Machine: d.machine(), Reason: d.text(MaxReason), Distrust: d.flag(), Cut: d.cut()}
+}
+
+func (d *decoder) cut() crdt.Heads {
+	cut := crdt.Heads{}
 	var actors []crdt.ActorID
 	for range d.count(MaxCut) {
 		var actor crdt.ActorID
@@ -217,12 +242,12 @@ func (d *decoder) remove() Remove {
 		head.Seq = d.uint(maxStamp)
 		d.fixed(head.Hash[:])
 		actors = append(actors, actor)
-		b.Cut[actor] = head
+		cut[actor] = head
 	}
 	if !ascending(actors, crdt.ActorID.Compare) {
 		d.fail("the actors of a cut are repeated or out of order")
 	}
-	return b
+	return cut
 }
 
 func (d *decoder) machine() crdt.MachineID {

@@ -14,7 +14,7 @@
 //
 // Read in this order: record.go and bodies.go (the records), log.go (how they are kept), judge.go
 // (which are valid), snapshot.go and permits.go (what readers see), token.go, redeem.go and
-// exchange.go (how a machine joins), lock.go and users.go (people), tls.go.
+// exchange.go (how a machine joins), lock.go and users.go (people), ranks.go, tls.go.
 //
 // The package is pure except for the key files in keys.go: it has no sockets, no clock, no random
 // source of its own and no goroutines. Only [Log] is mutable, and only one goroutine may use it.

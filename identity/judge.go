@@ -19,6 +19,7 @@ import (
 //  4. A root's cut is valid. A machine's cut is valid if rule 2 holds for it, considering only the
 //     cut's own past and the roots' cuts. So two machines of equal rank that remove each other are
 //     both removed, and only a root can resolve that.
+//  5. A member's record is valid only if it removes that member. A [Demote] is always valid.
 //
 // Rule 4 keeps the rules from being circular: the validity of a cut never depends on another
 // machine's cut that it had not seen.
@@ -38,6 +39,9 @@ type judge struct {
 	// lock is the position of the Lock, or noLock. userChanges are the positions of the other records about users.
 	lock        int
 	userChanges []int
+	// demotions holds the position of each machine's Demote. memberGrants is true if a grant, valid or not, is for a member.
+	demotions    map[crdt.MachineID]int
+	memberGrants bool
 	// cutVerdicts caches the results of rule 4: "" for a valid cut, else the reason.
 	cutVerdicts map[int]string
 }
@@ -53,6 +57,7 @@ func newJudge(g Genesis, nodes []*node) *judge {
 		uses:        map[crdt.ID][]int{},
 		sets:        map[crdt.ID]VoterSet{},
 		lock:        noLock,
+		demotions:   map[crdt.MachineID]int{},
 		cutVerdicts: map[int]string{},
 	}
 	for i, nd := range nodes {
@@ -76,6 +81,10 @@ func (j *judge) file(i int, nd *node) {
 		j.renames[b.Machine] = append(j.renames[b.Machine], i)
 	case Lock:
 		j.lock = i
+	case Demote:
+		j.demotions[nd.issuer] = i
+	case Grant:
+		j.memberGrants = j.memberGrants || b.Member
 	case UserChange:
 		j.userChanges = append(j.userChanges, i)
 	case Voters:
@@ -158,7 +167,7 @@ func (v *view) judgeRecord(i int) string {
 	switch v.nodes[i].rec.Body.(type) {
 	case Remove:
 		return v.refuseCut(i)
-	case Lock:
+	case Lock, Demote:
 		return "" // Log.attach has judged it
 	}
 	return v.refuseNode(i, v.nodes[i])
@@ -178,7 +187,7 @@ func (v *view) refuseNode(i int, nd *node) string {
 	return v.refuseBody(nd)
 }
 
-// refuseIssuer applies rules 1, 2 and 3, except for the kind of record.
+// refuseIssuer applies rules 1, 3 and 5, and rule 2 except for the kind of record.
 func (v *view) refuseIssuer(i int, nd *node) string {
 	if nd.root {
 		return ""
@@ -191,7 +200,7 @@ func (v *view) refuseIssuer(i int, nd *node) string {
 			return fmt.Sprintf("machine %s, which issued it, was removed by record %s", nd.issuer, v.nodes[c].rec.id)
 		}
 	}
-	return ""
+	return v.refuseRank(i, nd)
 }
 
 // admitted reports whether a past contains a valid admission of a machine.
@@ -222,7 +231,7 @@ func (v *view) refuseBody(nd *node) string {
 			return "users were not turned on"
 		}
 		return ""
-	case Rename, Grant:
+	case Rename, Grant, Demote:
 		return ""
 	}
 	return "its kind is unknown to this program"

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
@@ -70,7 +71,7 @@ func (v *view) refuseLock(nd *node, b Lock) string {
 	if v.genesis.isRoot(recovery) || slices.ContainsFunc(v.admits[recovery], nd.past.has) {
 		return "its recovery key is already in use"
 	}
-	return v.refuseSigner(nd.issuer, nd.past)
+	return cmp.Or(v.refuseSigner(nd.issuer, nd.past), v.refuseRank(len(v.nodes), nd))
 }
 
 // retireRoot returns a copy of the nodes in which the root's records outside a past have lost their rank. Snapshots share the originals.

@@ -46,6 +46,8 @@ type Invitation struct {
 	Now  time.Time
 	Life time.Duration
 	Note string
+	// Member gives the newcomer the rank member.
+	Member bool
 }
 
 // Invite grants one admission and returns the token for it. The log holds only the grant, so the
@@ -66,6 +68,7 @@ func (l *Log) Invite(key ed25519.PrivateKey, in Invitation, rnd io.Reader) (Toke
 		Sponsor:           in.Sponsor,
 		ExpiresUnixMillis: uint64(in.Now.Add(in.Life).UnixMilli()),
 		Note:              in.Note,
+		Member:            in.Member,
 	})
 	if err != nil {
 		return Token{}, Record{}, fmt.Errorf("invite: %w", err)
@@ -82,6 +85,9 @@ func (l *Log) RemoveMachine(key ed25519.PrivateKey, clock uint64, r Remove) ([]R
 	}
 	if m.Removed {
 		return nil, api.Errorf(api.MachineRemoved, "remove machine %s: it was already removed", m.Name)
+	}
+	if s := l.Snapshot(); !m.Member && len(s.Managers()) == 1 && len(s.Members()) > 1 {
+		return nil, api.Errorf(api.Invalid, "%s is the cluster's last manager; add another manager, or remove the members first", m.Name)
 	}
 	rec, err := l.issue(key, clock, r)
 	if err != nil {

@@ -54,7 +54,7 @@ func (l *Log) Permits(c crdt.Change) error {
 func (s *Snapshot) inside(c crdt.Change) error {
 	for _, cut := range s.judge.cutsOf(c.At.Machine) {
 		nd := s.judge.nodes[cut]
-		if r, _ := removal(nd.rec.Body); r.spares(c.Author, c.At) {
+		if s.spares(cut, c.Author, c.At) {
 			continue
 		}
 		seen, err := s.reach(c.Auth)
@@ -81,14 +81,16 @@ func (v *view) refuseSigner(m crdt.MachineID, seen past) string {
 	return ""
 }
 
-// spares reports whether a change stays valid despite the removal. It does if it lies inside the
-// cut, or if a person wrote it and the machine is not distrusted.
-func (r Remove) spares(author string, at crdt.Place) bool {
+// spares reports whether a change stays valid despite a removal. It does if it lies inside the
+// cut, or if a person wrote it and the machine is not distrusted. A member that leaves can't revoke
+// what it wrote as a manager.
+func (s *Snapshot) spares(cut int, author string, at crdt.Place) bool {
+	nd := s.judge.nodes[cut]
+	r, _ := removal(nd.rec.Body)
 	if !r.Distrust && strings.HasPrefix(author, personPrefix) {
 		return true
 	}
-	end, listed := r.Cut[at.Actor]
-	return listed && (at.Seq < end.Seq || at.Head == end)
+	return within(r.Cut, at) || (nd.issuer == at.Machine && within(s.members[at.Machine], at))
 }
 
 // reach returns the part of the log that a change's author had seen.
@@ -114,11 +116,11 @@ func (s *Snapshot) Revoked(before *Snapshot, at crdt.Place) (from uint64, ok boo
 	if slices.Equal(was, is) {
 		return at.Seq + 1, true
 	}
-	if slices.ContainsFunc(was, func(id crdt.ID) bool { return !slices.Contains(is, id) }) {
+	if slices.ContainsFunc(was, func(id crdt.ID) bool { return !slices.Contains(is, id) }) || s.ByMember(at) != before.ByMember(at) {
 		return 0, false
 	}
 	from = at.Seq + 1
-	for _, id := range is {
+	for _, id := range slices.DeleteFunc(is, crdt.ID.IsZero) {
 		r, removes := removal(s.judge.nodes[s.judge.index[id]].rec.Body)
 		switch removes = removes && r.Machine == at.Machine; {
 		case removes:
@@ -132,16 +134,20 @@ func (s *Snapshot) Revoked(before *Snapshot, at crdt.Place) (from uint64, ok boo
 
 // Standing returns the records that decide the verdicts on an actor's entries, up to and including
 // the one at a place: the valid admissions of its machine, and the cuts that leave some of the
-// entries out. While it stays the same, so do all verdicts of [Log.Permits] on these entries.
+// entries out. The zero ID is added if some are a member's. While the result stays the same, so do
+// all verdicts of [Log.Permits] and [Snapshot.ByMember] on these entries.
 func (s *Snapshot) Standing(at crdt.Place) []crdt.ID {
 	var out []crdt.ID
 	for _, i := range s.judge.counting(s.judge.admits[at.Machine]) {
 		out = append(out, s.judge.nodes[i].rec.id)
 	}
 	for _, i := range s.judge.cutsOf(at.Machine) {
-		if r, _ := removal(s.judge.nodes[i].rec.Body); !r.spares("", at) {
+		if !s.spares(i, "", at) {
 			out = append(out, s.judge.nodes[i].rec.id)
 		}
+	}
+	if s.ByMember(at) {
+		out = append(out, crdt.ID{})
 	}
 	slices.SortFunc(out, crdt.ID.Compare)
 	return out

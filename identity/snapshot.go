@@ -21,6 +21,8 @@ type Machine struct {
 	// Admitted is the stamp of the admission.
 	Admitted uint64
 	Voter    bool
+	// Member reports that the machine has the rank member. The others are managers.
+	Member bool
 	// Removed reports that the machine's key is no longer trusted. Removal is the record, Reason
 	// its text, and Remover the machine or root that issued it. A machine that left removed itself.
 	Removed bool
@@ -42,6 +44,8 @@ type Snapshot struct {
 	// chosen are the voter sets that a majority of the previous voters signed.
 	chosen map[crdt.ID]bool
 	users  *Users // nil without a Lock
+	// members maps each machine with the rank member to the ends of the logs that it wrote as a manager.
+	members map[crdt.MachineID]crdt.Heads
 }
 
 // Snapshot returns the log's current state. The first call after the log has grown computes it.
@@ -70,6 +74,7 @@ func newSnapshot(l *Log) *Snapshot {
 			s.judge.refuseCut(c)
 		}
 	}
+	s.findRanks()
 	s.findVoters()
 	s.findMachines()
 	s.users = s.judge.findUsers()
@@ -131,6 +136,7 @@ func (s *Snapshot) claim(id crdt.MachineID) (claim, bool) {
 		Admitted:  first.stamp,
 	}
 	_, m.Voter = s.voters.Seat(id)
+	_, m.Member = s.members[id]
 	named, _ := admission(s.judge.nodes[latest].rec.Body)
 	m.Claimed = named.Name
 	if renames := s.judge.counting(s.judge.renames[id]); len(renames) > 0 {

@@ -230,13 +230,13 @@ type succession struct {
 	set    VoterSet
 	record int  // the first record that states it
 	chosen bool // by a majority of the previous voters
-	// signers are the members that signed the set or one that follows from it.
+	// signers are the managers that signed the set or one that follows from it.
 	signers map[crdt.MachineID]bool
 }
 
 // findVoters follows the voter sets from the first to the last one. A set has several successors
 // only after a reset, or if a majority of the voters was dishonest. A chosen successor then wins
-// against a reset. Otherwise the one that more members signed wins.
+// against a reset. Otherwise the one that more managers signed wins.
 func (s *Snapshot) findVoters() {
 	found := s.successions()
 	after := map[crdt.ID][]*succession{}
@@ -289,7 +289,7 @@ func (s *Snapshot) successions() []*succession {
 		n.chosen = n.chosen || len(b.Votes) > 0
 		s.chosen[n.id] = n.chosen
 		for _, m := range signersOf(nd, b) {
-			if _, removed := s.openCut(m); !removed {
+			if _, removed := s.openCut(m); !removed && !s.ByMember(crdt.Place{Machine: m}) {
 				n.signers[m] = true
 			}
 		}

@@ -70,6 +70,7 @@ type Result struct {
 	Code, Message                    string
 	Failures                         int
 	RetryAt                          time.Time // zero: retry when something it consults changes. If pending: the end of its patience
+	Untrusted                        bool      // a machine with the rank member wrote it, and may lie
 }
 
 // Status merges the outputs of all steps into the object's fields below "status.". Each field

@@ -195,6 +195,8 @@ type Member struct {
 	Removed bool
 	// Voter is true if the machine is one of the voters.
 	Voter bool
+	// Untrusted is true if the machine has the rank member, and not manager.
+	Untrusted bool
 }
 
 // Error is a step's failure with details.

@@ -20,8 +20,10 @@ const (
 	Teams = 3
 	// Access adds the roles of pods, and the limits of namespaces.
 	Access = 4
+	// Ranks adds machines with the rank member, and the machines of namespaces.
+	Ranks = 5
 	// Current is the level of this program.
-	Current = Access
+	Current = Ranks
 )
 
 // Field has the feature level in the status of a machine.

@@ -14,7 +14,7 @@ type membership struct {
 	turn    *turn.Turn
 	silence *voters.Silence
 
-	// eligible are the members that may execute; nil if outdated. era is the number of times that
+	// eligible are the managers that may execute; nil if outdated. era is the number of times that
 	// the list was computed.
 	eligible []string
 	era      uint64
@@ -22,19 +22,19 @@ type membership struct {
 
 // member returns this peer's view of a machine.
 func (e *membership) member(name string) lifecycle.Member {
-	if name == e.turn.Self.Name {
-		return lifecycle.Member{Alive: true, Voter: e.silence.IsVoter(e.turn.Self.ID)}
+	if self := e.turn.Self; name == self.Name {
+		return lifecycle.Member{Alive: true, Voter: e.silence.IsVoter(self.ID), Untrusted: e.turn.Trust.Untrusted(self.ID)}
 	}
 	id, ok := e.turn.Trust.IDOf(name)
 	if !ok {
 		return lifecycle.Member{Since: e.turn.Now, Removed: true}
 	}
 	r := e.turn.Members.Get(id, e.turn.Now)
-	if r.Alive {
-		return lifecycle.Member{Alive: true, Since: r.Since, Voter: e.silence.IsVoter(id)}
+	m := lifecycle.Member{Alive: r.Alive, Since: r.Since, Voter: e.silence.IsVoter(id), Untrusted: e.turn.Trust.Untrusted(id)}
+	if !r.Alive {
+		m.Silent, _, _ = e.silence.Silent(id)
 	}
-	silent, _, _ := e.silence.Silent(id)
-	return lifecycle.Member{Since: r.Since, Silent: silent, Voter: e.silence.IsVoter(id)}
+	return m
 }
 
 func (e *membership) removed(machine string) bool {
@@ -44,11 +44,11 @@ func (e *membership) removed(machine string) bool {
 
 func (e *membership) selfRef() crdt.Ref { return crdt.Ref{Kind: "Machine", Name: e.turn.Self.Name} }
 
-// executor returns the eligible member that rendezvous hashing selects for the object.
+// executor returns the eligible manager that rendezvous hashing selects for the object, or "" if none is alive.
 func (e *membership) executor(t *tracked) string {
 	if e.eligible == nil {
 		e.eligible = []string{}
-		for _, m := range e.turn.Trust.List {
+		for _, m := range e.turn.Trust.Managers {
 			if e.turn.Members.Alive(m.ID) {
 				e.eligible = append(e.eligible, m.Name)
 			}

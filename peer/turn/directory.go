@@ -22,7 +22,9 @@ type Directory struct {
 	names map[crdt.MachineID]string
 	ids   map[string]crdt.MachineID
 	List  []Machine // sorted by name
-	// Others is set when the members or their names differ from those that the engine knows.
+	// Managers lists the machines with the rank manager, sorted by name.
+	Managers []Machine
+	// Others is set when the members, their names or their ranks differ from those that the engine knows.
 	Others bool
 }
 
@@ -44,10 +46,11 @@ func (d *Directory) Refresh() {
 		list[i] = Machine{ID: m.ID, Name: m.Name}
 	}
 	slices.SortFunc(list, func(a, b Machine) int { return strings.Compare(a.Name, b.Name) })
-	if d.names != nil && slices.Equal(list, d.List) {
+	managers := slices.DeleteFunc(slices.Clone(list), func(m Machine) bool { return !d.Known.IsManager(m.ID) })
+	if d.names != nil && slices.Equal(list, d.List) && slices.Equal(managers, d.Managers) {
 		return
 	}
-	d.Others = true
+	d.Others, d.Managers = true, managers
 	d.names, d.ids, d.List = map[crdt.MachineID]string{}, map[string]crdt.MachineID{}, list
 	for _, m := range list {
 		d.names[m.ID], d.ids[m.Name] = m.Name, m.ID
@@ -72,4 +75,9 @@ func (d *Directory) NameOf(id crdt.MachineID) string {
 func (d *Directory) IDOf(name string) (crdt.MachineID, bool) {
 	id, ok := d.ids[name]
 	return id, ok
+}
+
+// Untrusted reports whether a machine has the rank member, or had it when it was removed.
+func (d *Directory) Untrusted(id crdt.MachineID) bool {
+	return d.Known.ByMember(crdt.Place{Machine: id})
 }

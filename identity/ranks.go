@@ -1,0 +1,120 @@
+package identity
+
+import (
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+)
+
+// A machine has one of two ranks. A manager may issue every record and write every change. A member may only remove itself, and
+// write results, which the fold keeps apart. A machine is a member if a [Grant] with Member admitted it, or after its [Demote].
+// See docs/adr/0360.
+
+// ErrRivalDemotion means that a machine has signed a second [Demote]. A log keeps only the first.
+var ErrRivalDemotion = errors.New("the machine has been demoted already")
+
+// Demote makes its issuer a member, permanently. Its records outside this one's past, and its entries beyond the cut, are a member's.
+//
+// Only the machine itself can sign it, so it needs no other authority, and every view of the log sees it. Unlike a removed machine, a
+// demoted one therefore can't remove others by pretending not to know. As with a [Lock], the first one that a log attaches is final.
+// Otherwise the key could later sign an earlier one, and revoke all that the machine did as a manager.
+type Demote struct {
+	// Cut is the last entry of each log that the machine wrote as a manager.
+	Cut crdt.Heads
+}
+
+func (Demote) kind() Kind { return KindDemote }
+
+func (b Demote) encode(e *encoder) { e.cut(b.Cut) }
+
+// Demote makes the machine with this key a member. Another manager must be a voter, so that the seats can pass to it.
+func (l *Log) Demote(key ed25519.PrivateKey, clock uint64, cut crdt.Heads) (Record, error) {
+	s, self := l.Snapshot(), IDOf(publicOf(key))
+	m, _ := s.ByID(self)
+	isOtherManager := func(seat Seat) bool { return seat.Machine != self && s.IsManager(seat.Machine) }
+	switch {
+	case m.Member:
+		return Record{}, api.Errorf(api.AlreadyExists, "%s is a member already", m.Name)
+	case len(s.Managers()) == 1:
+		return Record{}, api.Errorf(api.Invalid, "%s is the cluster's last manager; add another machine first", m.Name)
+	case !slices.ContainsFunc(s.voters.Seats, isOtherManager):
+		return Record{}, api.Errorf(api.NoMajority, "no other manager is a voter yet; try again when `peer machine ls` shows one")
+	}
+	return l.issue(key, clock, Demote{Cut: cut})
+}
+
+// refuseRank applies rule 5.
+func (v *view) refuseRank(i int, nd *node) string {
+	r, removes := nd.rec.Body.(Remove)
+	leaves := removes && r.Machine == nd.issuer
+
+	isMember := !admittedAsManager(v, nd.issuer, nd.past)
+	if d, demoted := v.demotions[nd.issuer]; demoted && !v.nodes[d].past.has(i) {
+		isMember, leaves = true, leaves && nd.past.has(d)
+	}
+	if isMember && !leaves {
+		return fmt.Sprintf("machine %s, which issued it, is not a manager", nd.issuer)
+	}
+	return ""
+}
+
+// admittedAsManager reports whether a past contains a valid admission of a machine as a manager.
+func admittedAsManager(v *view, m crdt.MachineID, within past) bool {
+	return slices.ContainsFunc(v.admits[m], func(a int) bool { return within.has(a) && !v.admitsMember(a) && v.refuse(a) == "" })
+}
+
+// admitsMember reports whether an admission names a grant for a member.
+func (j *judge) admitsMember(admit int) bool {
+	a, _ := admission(j.nodes[admit].rec.Body)
+	g, known := j.index[a.Grant]
+	return known && j.nodes[admit].past.has(g) && j.nodes[g].rec.Kind == KindMemberGrant
+}
+
+// findRanks finds the members, including removed ones.
+func (s *Snapshot) findRanks() {
+	s.members = map[crdt.MachineID]crdt.Heads{}
+	for m, d := range s.judge.demotions {
+		s.members[m] = s.judge.nodes[d].rec.Body.(Demote).Cut
+	}
+	for m, admissions := range s.judge.admits {
+		if slices.ContainsFunc(admissions, s.judge.admitsMember) && !admittedAsManager(s.judge, m, s.judge.limit) {
+			s.members[m] = nil
+		}
+	}
+}
+
+// HasRanks reports whether the cluster has ever had a machine with the rank member, or a grant for one. Programs that know no ranks
+// must not belong to such a cluster.
+func (s *Snapshot) HasRanks() bool { return len(s.judge.demotions) > 0 || s.judge.memberGrants }
+
+// IsManager reports whether a machine belongs to the cluster, with the rank manager.
+func (s *Snapshot) IsManager(id crdt.MachineID) bool {
+	m, ok := s.ByID(id)
+	return ok && !m.Removed && !m.Member
+}
+
+// Managers returns the machines of [Snapshot.Members] that have the rank manager.
+func (s *Snapshot) Managers() []Machine {
+	return slices.DeleteFunc(s.Members(), func(m Machine) bool { return m.Member })
+}
+
+// FormerLogs returns the ends of the logs that a demoted machine wrote as a manager. It is empty for all other machines.
+func (s *Snapshot) FormerLogs(id crdt.MachineID) crdt.Heads { return maps.Clone(s.members[id]) }
+
+// ByMember reports whether an entry has only a member's authority. Like [Log.Permits], it depends only on the place and the set of
+// records, and [Snapshot.Standing] changes whenever it does.
+func (s *Snapshot) ByMember(at crdt.Place) bool {
+	cut, isMember := s.members[at.Machine]
+	return isMember && !within(cut, at)
+}
+
+// within reports whether a place lies inside a cut.
+func within(cut crdt.Heads, at crdt.Place) bool {
+	end, listed := cut[at.Actor]
+	return listed && (at.Seq < end.Seq || at.Head == end)
+}
