@@ -95,7 +95,7 @@ func TestConnectionsOfOneForwardShareARecord(t *testing.T) {
 		{"another host", userFrom("bob", "192.0.2.2:1"), "80", 0, 1},
 		{"another user", userFrom("eve", "192.0.2.1:1"), "80", 0, 1},
 		{"another port", userFrom("bob", "192.0.2.1:1"), "81", 0, 1},
-		{"passed on by a machine", admitted(access.Caller{Kind: access.Member}), "82", 0, 0},
+		{"passed on by a machine", admitted(access.Caller{Kind: access.Manager}), "82", 0, 0},
 		{"much later", userFrom("bob", "192.0.2.1:1"), "80", repeatAfter / 2, 1},
 	} {
 		trail.written, trail.clock = 0, trail.clock.Add(tt.later)

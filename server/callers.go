@@ -29,6 +29,9 @@ type callers struct {
 // gate returns the gate before a handler. kind is that of the callers who are no users.
 func (c callers) gate(kind access.Callers) access.Gate {
 	identify := func(ctx context.Context) (caller access.Caller, err error) {
+		if kind == access.Machines {
+			return c.identifyMachine(ctx)
+		}
 		if conn, isPod := ctx.Value(connKey{}).(*podsocket.Conn); isPod {
 			return c.identifyPod(ctx, conn)
 		}
@@ -41,6 +44,18 @@ func (c callers) gate(kind access.Callers) access.Gate {
 		return caller, err
 	}
 	return access.Gate{Identify: identify, Refuse: wire, Journal: c.journal}
+}
+
+// identifyMachine looks up the rank of a calling machine for each call, since a connection can outlive a demotion.
+func (c callers) identifyMachine(ctx context.Context) (access.Caller, error) {
+	id, err := callerID(ctx)
+	if c.trust == nil {
+		return access.Caller{Kind: access.Manager, Machine: id}, nil // such a server knows no ranks
+	}
+	if err != nil {
+		return access.Caller{}, err
+	}
+	return access.MachineCaller(c.trust(), id)
 }
 
 // GuardRegistry applies the rights of users to the handler of the image registry. All namespaces share the images, so an operator

@@ -101,7 +101,7 @@ type Server struct {
 	board   *observe.Board
 	callers callers
 	trail   *trail
-	// member says that the callers are other members, not people.
+	// member says that the callers are other machines, of either rank, not people.
 	member bool
 }
 
@@ -145,7 +145,7 @@ func callerID(ctx context.Context) (crdt.MachineID, error) {
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	if s.member {
-		gate := connect.WithInterceptors(s.callers.gate(access.Member))
+		gate := connect.WithInterceptors(s.callers.gate(access.Machines))
 		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest)))
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))

@@ -14,10 +14,15 @@ type Callers uint8
 const (
 	// Person is whoever can open the machine's own socket, which only root can.
 	Person Callers = 1 << iota
-	// Member is another machine of the cluster, as mutual TLS has shown.
+	// Manager is another machine of the cluster with the rank manager, as mutual TLS and the authorisation log have shown.
+	Manager
+	// Member is like Manager, for the rank member.
 	Member
 	// User is a person who has logged in, a token, or a pod with access.
 	User
+
+	// Machines are the other machines, of both ranks.
+	Machines = Manager | Member
 )
 
 // scope says where a user needs the right of a call.
@@ -35,26 +40,29 @@ const (
 // rule is one row of the table.
 type rule struct {
 	callers Callers
-	// action names the call in a refusal. It is empty if everybody may make it.
+	// action names the call in a refusal. It is empty if every kind of caller may make it.
 	action string
 	// A user needs the right in the scope.
 	right Right
 	scope scope
 }
 
-func anyone(r Right, s scope) rule                { return rule{Person | Member | User, "", r, s} }
+func anyone(r Right, s scope) rule { return rule{Person | Machines | User, "", r, s} }
+func trusted(action string, r Right, s scope) rule {
+	return rule{Person | Manager | User, action, r, s}
+}
 func people(action string, r Right, s scope) rule { return rule{Person | User, action, r, s} }
-func members(action string) rule                  { return rule{callers: Member, action: action} }
+func machines(action string) rule                 { return rule{callers: Machines, action: action} }
 
-// table has a row for each call, by its name. Members make the calls that a peer passes on to the machine of a pod or a volume,
-// or that it asks all machines.
+// table has a row for each call, by its name. Managers make the calls that a peer passes on to the machine of a pod or a volume,
+// or that it asks all machines. Members make only those that they need to run their own pods, and the handlers limit these further.
 var table = map[string]rule{
 	// Changes.
 	"Apply":    people("changing the cluster", Change, anywhere),
 	"Rollback": people("changing the cluster", Change, anywhere),
 	"Plan":     people("planning a change", Change, anywhere),
 
-	// The replicated state, of which each member has its own copy.
+	// The replicated state, of which each machine has its own copy.
 	"Get":      people("reading objects", Read, named),
 	"Why":      people("explaining objects", Read, named),
 	"History":  people("reading the history", Read, named),
@@ -67,32 +75,32 @@ var table = map[string]rule{
 	"Debug":    people("reading a peer's figures", Read, everywhere),
 
 	// Containers, and a machine's own state.
-	"Status":     anyone(Read, named),
-	"Logs":       anyone(Read, named),
-	"Exec":       anyone(Enter, named),
-	"Copy":       anyone(Enter, named),
-	"Forward":    anyone(Enter, named),
-	"Top":        anyone(Read, anywhere),
-	"Tunnels":    anyone(Read, everywhere),
-	"RoundTrips": anyone(Read, everywhere),
-	"Doctor":     anyone(Read, everywhere),
-	"Health":     anyone(Read, everywhere),
-	"Observe":    members("exchange findings"),
+	"Status":     trusted("reading another machine's status", Read, named),
+	"Logs":       trusted("reading logs on another machine", Read, named),
+	"Exec":       trusted("running a command on another machine", Enter, named),
+	"Copy":       trusted("copying files on another machine", Enter, named),
+	"Forward":    trusted("forwarding a port to another machine", Enter, named),
+	"Top":        trusted("reading another machine's usage", Read, anywhere),
+	"Tunnels":    trusted("reading another machine's tunnels", Read, everywhere),
+	"RoundTrips": trusted("reading another machine's round trips", Read, everywhere),
+	"Doctor":     trusted("checking another machine", Read, everywhere),
+	"Health":     trusted("reading another machine's health", Read, everywhere),
+	"Observe":    machines("exchange findings"),
 
 	// Membership.
 	"Invite":        people("inviting a machine", Manage, everywhere),
 	"RemoveMachine": people("removing a machine", Manage, everywhere),
 	"ResetQuorum":   people("resetting the quorum", Manage, everywhere),
 
-	// Users. A member passes the first one on to the oldest machine.
-	"EnableUsers": anyone(Manage, everywhere),
+	// Users. A manager passes the first one on to the oldest manager.
+	"EnableUsers": trusted("adding a user", Manage, everywhere),
 	"ChangeUser":  people("changing a user", Grant, anywhere),
 	"Users":       people("listing the users", Read, anywhere),
 	"Can":         people("checking a right", Read, anywhere),
 
 	// Images and releases.
 	"Images":        anyone(Read, anywhere),
-	"ExportImage":   anyone(Change, anywhere),
+	"ExportImage":   trusted("saving another machine's image", Change, anywhere),
 	"LoadImage":     people("loading an image", Privileged, everywhere),
 	"RemoveImages":  people("removing an image", Privileged, everywhere),
 	"LoadRelease":   people("loading a release", Manage, everywhere),
@@ -105,12 +113,12 @@ var table = map[string]rule{
 	// Secrets and data.
 	"Backup":       people("making a backup", Manage, everywhere),
 	"Reveal":       people("revealing a secret", Reveal, named),
-	"CheckSecret":  anyone(Read, named),
-	"ExportSecret": members("fetch values"),
-	"Volumes":      anyone(Read, anywhere),
-	"SendVolume":   members("send a volume"),
-	"Backups":      anyone(Change, named),
-	"DiscardData":  anyone(Change, named),
+	"CheckSecret":  trusted("checking a secret on other machines", Read, named),
+	"ExportSecret": machines("fetch values"),
+	"Volumes":      trusted("listing another machine's data", Read, anywhere),
+	"SendVolume":   machines("send a volume"),
+	"Backups":      trusted("reading backups on another machine", Change, named),
+	"DiscardData":  trusted("discarding data on another machine", Change, named),
 }
 
 func ruleOf(procedure string) (rule, bool) {
@@ -127,8 +135,10 @@ func Check(caller Callers, procedure string) error {
 		return api.Errorf(api.Unauthorized, "nobody may call %s", procedure)
 	case r.callers&caller != 0:
 		return nil
-	case r.callers == Member:
+	case r.callers == Machines:
 		return api.Errorf(api.Unauthorized, "only other machines can %s", r.action)
+	case r.callers&Manager != 0:
+		return api.Errorf(api.Unauthorized, "%s is only possible from a manager", r.action)
 	}
 	return api.Errorf(api.Unauthorized, "%s is only possible through the machine's own socket", r.action)
 }

@@ -24,9 +24,16 @@ func TestEachCallHasARow(t *testing.T) {
 }
 
 func TestACallWithoutARowIsRefused(t *testing.T) {
-	for _, caller := range []Callers{Person, Member} {
+	for _, caller := range []Callers{Person, Manager, Member} {
 		if err := Check(caller, "/"+apiv1connect.StarlingName+"/Later"); api.CodeOf(err) != api.Unauthorized {
 			t.Errorf("caller %d: %v", caller, err)
 		}
+	}
+}
+
+func TestAMemberMakesOnlyTheCallsThatItsPodsNeed(t *testing.T) {
+	allowed := slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(call string) bool { return Check(Member, call) != nil })
+	if want := []string{"ExportRelease", "ExportSecret", "Images", "Observe", "SendVolume"}; !slices.Equal(allowed, want) {
+		t.Errorf("a member may call %v", allowed)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 )
 
@@ -16,7 +17,9 @@ type Caller struct {
 	// Users is nil if a pod calls in a cluster without users.
 	User  identity.User
 	Users *identity.Users
-	// From is the caller's network address, or empty.
+	// Machine is the caller. It is set only for the kinds Manager and Member.
+	Machine crdt.MachineID
+	// From is the caller's network address, the name of a calling machine, or empty.
 	From string
 }
 
@@ -27,6 +30,21 @@ func CallerOf(ctx context.Context) Caller {
 	c, _ := ctx.Value(callerKey{}).(Caller)
 	return c
 }
+
+// MachineCaller returns a machine as a caller, with the rank that it has in a snapshot. It refuses one that is not in the cluster.
+func MachineCaller(trust *identity.Snapshot, id crdt.MachineID) (Caller, error) {
+	m, known := trust.ByID(id)
+	switch {
+	case !known || m.Removed:
+		return Caller{From: id.String()}, api.Errorf(api.Unauthorized, "machine %s does not belong to the cluster", id)
+	case m.Member:
+		return Caller{Kind: Member, Machine: id, From: m.Name}, nil
+	}
+	return Caller{Kind: Manager, Machine: id, From: m.Name}, nil
+}
+
+// IsMachine reports whether the caller is another machine, of either rank.
+func (c Caller) IsMachine() bool { return c.Kind&Machines != 0 }
 
 // Has reports whether the caller meets a need.
 func (c Caller) Has(n Need) bool {

@@ -66,7 +66,10 @@ func requestFor(t *testing.T, call protoreflect.MethodDescriptor, key api.Key) p
 
 // verdicts returns the callers that pass the gate with a request.
 func verdicts(call protoreflect.MethodDescriptor, request proto.Message) string {
-	callers := map[string]Caller{"root": {Kind: Person}, "machine": {Kind: Member}, "no-role": userWith(), privileged: userWith(privileged)}
+	callers := map[string]Caller{
+		"root": {Kind: Person}, "manager": {Kind: Manager}, "member": {Kind: Member},
+		"no-role": userWith(), privileged: userWith(privileged),
+	}
 	for _, role := range []string{viewer, operator, admin} {
 		for _, place := range []string{"", "/shop", "/other"} {
 			callers[role+place] = userWith(role + place)

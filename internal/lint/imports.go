@@ -148,7 +148,7 @@ func programRules() []Rule {
 		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/metrics", Own: []string{"kinds/volume", "lifecycle", "peer", "peer/replica"}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
-		{Of: "internal/access", Own: []string{"api", "api/v1/...", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
+		{Of: "internal/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
 		{
 			Of: "internal/login", Own: []string{"api", "crdt", "identity"},
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
