@@ -87,6 +87,12 @@ func (g *mesh) admitted(id crdt.MachineID) bool {
 	return known && !m.Removed
 }
 
+// isMember reports whether this machine has the rank member.
+func (g *mesh) isMember() bool {
+	m, _ := g.verifier.Snapshot().ByID(g.home.id())
+	return m.Member
+}
+
 // connection tells the core and the membership that a connection was made or lost.
 func (g *mesh) connection(id crdt.MachineID, up bool) {
 	g.post(peer.Connection{Machine: id, Up: up})
@@ -173,7 +179,7 @@ func (g *mesh) imageMembers(ctx context.Context) []imagestore.Member {
 	err := g.core.Query(ctx, func(c *peer.Core) {
 		for _, m := range c.Members() {
 			if m.ID != c.Self().ID && (m.Alive || m.Connected) {
-				list = append(list, imagestore.Member{Host: m.Name, Client: g.transport.HTTPClient(m.ID)})
+				list = append(list, imagestore.Member{Host: m.Name, Client: g.transport.HTTPClient(m.ID), Untrusted: !c.Trust().IsManager(m.ID)})
 			}
 		}
 	})

@@ -45,7 +45,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile,
 		Sources: imagestore.Sources{
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.login, Settings: d.puller.registrySettings,
-			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers,
+			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers, Untrusted: d.mesh.isMember,
 		},
 		BeforeStop: d.follower.Drain, Memory: memory, NoMemoryCgroup: !hasMemoryCgroup(os.DirFS(cgroupRoot)),
 	})

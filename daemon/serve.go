@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/login"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci/imagestore"
@@ -31,6 +32,7 @@ type sockets struct {
 	api        *server.Server
 	images     *imagestore.Store
 	core       *peer.Driver
+	trust      func() *identity.Snapshot
 	transport  *gossip.Transport
 	membership *gossip.Membership
 	door       *login.Door
@@ -49,8 +51,21 @@ func (s *sockets) serveCommands(ctx context.Context) error {
 }
 
 func (s *sockets) serveMembers(ctx context.Context) error {
-	handler := withRegistry(s.api.ForMembers().Handler(), s.images.ForMembers())
-	return server.Serve(peer.Impatient(ctx), s.transport.APIListener(), handler)
+	registry := byRank(s.trust, s.images.ForMembers(), imagestore.ForUntrusted(s.images))
+	return server.Serve(peer.Impatient(ctx), s.transport.APIListener(), withRegistry(s.api.ForMembers().Handler(), registry))
+}
+
+// byRank chooses the handler for each request of another machine. A demotion thus applies to open connections too.
+func byRank(trust func() *identity.Snapshot, managers, others http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handler := others
+		if r.TLS != nil {
+			if key, err := identity.PeerKey(*r.TLS); err == nil && trust().IsManager(identity.IDOf(key)) {
+				handler = managers
+			}
+		}
+		handler.ServeHTTP(w, r)
+	})
 }
 
 func (s *sockets) serveUsers(ctx context.Context) error { return s.serveWithRoles(ctx, s.door) }

@@ -95,7 +95,7 @@ func (d *Daemon) apiTasks() []Task {
 	s := &sockets{
 		path: d.cfg.Socket, ready: d.cfg.Ready, api: d.api, images: d.runtime.Images(), core: d.core,
 		transport: d.mesh.transport, membership: d.mesh.membership, door: d.mesh.door, pods: d.podSockets,
-		listening: make(chan struct{}),
+		trust: d.verifier.Snapshot, listening: make(chan struct{}),
 	}
 
 	return []Task{

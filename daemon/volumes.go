@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"path/filepath"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -51,6 +52,10 @@ func (v *volumePeers) knownVolume(ctx context.Context, key api.Key) volumes.Know
 		default:
 			k.Live = new(volume.Of(seen.Object))
 			k.Home, _ = c.IDOf(k.Live.Claim.Machine)
+			k.Untrusted = !c.Trust().IsManager(k.Home)
+			if k.Untrusted {
+				k.Images = specImages(pod.Pods{}.Users(c.Cluster(nil), key))
+			}
 			for _, id := range c.Trust().Successors() {
 				k.Restores += id.String() + " "
 			}
@@ -63,6 +68,17 @@ func (v *volumePeers) knownVolume(ctx context.Context, key api.Key) volumes.Know
 		return volumes.Known{}
 	}
 	return k
+}
+
+// specImages returns the images that the specs of pods name. It leaves out what their machines have reported.
+func specImages(users []volume.User) (list []string) {
+	for _, u := range users {
+		for _, name := range u.Pod.Fields.Keys("spec.containers") {
+			list = append(list, u.Pod.Fields.String(api.Child("spec.containers", name)+".image"))
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
 }
 
 func (v *volumePeers) companions(ctx context.Context, key api.Key) ([]volume.State, error) {

@@ -10,12 +10,12 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// secondCopy has another machine keep a pushed image. It reports false if there are others and none did.
+// secondCopy has another trusted machine keep a pushed image. It reports false if there are some and none did.
 // Without a digest, a later version will do.
 func (s *Store) secondCopy(ctx context.Context, ref imageRef, d digest.Digest) bool {
 	ctx, cancel := context.WithTimeout(ctx, copyWithin)
 	defer cancel()
-	members := s.cfg.Members(ctx)
+	members := trusted(s.cfg.Members(ctx))
 	for _, m := range members {
 		answer, err := m.call(ctx, http.MethodPost, ref, "/copies/"+ref.suffix(), 0)
 		if err == nil && answer.Body.Close() == nil && (d == "" || answer.Header.Get(digestHeader) == d.String()) {
@@ -49,20 +49,26 @@ func (r request) passImages() error {
 	return r.store.copyLoaded(r.Context(), func(imageRef) bool { return true })
 }
 
-// Replicate copies each needed image that was loaded or pushed to another machine, unless a reachable member has it.
+// Replicate copies each needed image that was loaded or pushed to another machine, unless a reachable, trusted one has it.
 func (s *Store) Replicate(ctx context.Context, needed Needed) error {
 	names := needed.names()
 	return s.copyLoaded(s.in(ctx), func(ref imageRef) bool {
 		if names[ref.name] == nil {
 			return false
 		}
-		_, found := s.swarm(ctx, ref).newest(ctx, true)
+		others := s.swarm(ctx, ref)
+		others.members = trusted(others.members)
+		_, found := others.newest(ctx, true)
 		return !found
 	})
 }
 
 // copyLoaded makes second copies of the selected images among those that were loaded or pushed.
 func (s *Store) copyLoaded(ctx context.Context, selected func(imageRef) bool) error {
+	if s.cfg.Untrusted() {
+		return nil // no machine would take them
+	}
+
 	held, err := s.client.ImageService().List(ctx)
 	loaded := map[string]bool{} // by repository
 	for _, image := range held {

@@ -40,6 +40,8 @@ type Sources struct {
 	Loaded func(ctx context.Context, name string)
 	// Members returns the other machines that are alive, in a stable order.
 	Members func(context.Context) []Member
+	// Untrusted reports whether the other machines list this one as [Member.Untrusted]. It then takes no loads or pushes.
+	Untrusted func() bool
 }
 
 // Config configures a [Store].
@@ -78,6 +80,9 @@ func New(client *containerd.Client, cfg Config) *Store {
 	if cfg.Loaded == nil {
 		cfg.Loaded = func(context.Context, string) {}
 	}
+	if cfg.Untrusted == nil {
+		cfg.Untrusted = func() bool { return false }
+	}
 	return &Store{cfg: cfg, client: client}
 }
 
@@ -88,7 +93,7 @@ func (s *Store) in(ctx context.Context) context.Context {
 
 // Ensure implements host.Images. It returns the digest that the reference points to. For an
 // image with several platforms that is the index, so that the digest is the same on every
-// machine. If any reachable machine has given the tag to another image since, Ensure uses
+// machine. If any reachable manager has given the tag to another image since, Ensure uses
 // that one.
 func (s *Store) Ensure(ctx context.Context, given string) (string, error) {
 	ref, err := parseRef(given)

@@ -91,6 +91,9 @@ func (s *Store) accept(ctx context.Context, name string, target ocispec.Descript
 	if err != nil {
 		return err
 	}
+	if s.cfg.Untrusted() {
+		return fault.New(api.Unauthorized, nil, "this machine is a member, and can't name an image; load or push %s on a manager", name)
+	}
 	if cancel, ok := s.pulls.Load(ref.name); ok {
 		cancel.(context.CancelCauseFunc)(errLoaded)
 	}

@@ -46,7 +46,7 @@ func (s *Store) Registry() http.Handler {
 	}}
 }
 
-// ForMembers serves this machine's own images to other machines.
+// ForMembers serves this machine's own images to other machines. They can also have it keep a copy, and tell it of new images.
 func (s *Store) ForMembers() http.Handler {
 	return router{s, map[string]func(request) error{
 		"GET manifests": request.manifest, "GET blobs": request.blob, "HEAD blobs": request.blob, "POST copies": request.keepCopy,
@@ -98,7 +98,7 @@ func classify(kind string, err error) (status int, code string) {
 		return http.StatusRequestedRangeNotSatisfiable, subject + "_INVALID"
 	case errdefs.IsFailedPrecondition(err):
 		return http.StatusBadRequest, "DIGEST_INVALID"
-	case ok && step.Code == api.ImagePlatform: // after MANIFEST_INVALID, clients would try other formats
+	case ok && (step.Code == api.ImagePlatform || step.Code == api.Unauthorized): // after MANIFEST_INVALID, clients would try other formats
 		return http.StatusForbidden, "DENIED"
 	case ok && step.Code == api.Invalid:
 		return http.StatusBadRequest, subject + "_INVALID"

@@ -39,6 +39,8 @@ const (
 type Member struct {
 	Host   string
 	Client *http.Client
+	// Untrusted means that the machine is no manager. It is asked only for content by digest, which is checked.
+	Untrusted bool
 }
 
 // call makes a request below the repository of an image. It fails unless the member reports success.
@@ -116,15 +118,20 @@ func (w *swarm) prompt(m Member) bool {
 	return !w.late[m]
 }
 
-// newest returns the latest version of the image that a member has.
+// newest returns the latest version of the image that a member has. For a tag, only trusted members count.
 func (w *swarm) newest(ctx context.Context, patient bool) (v version, found bool) {
-	list := ask(ctx, w, w.members, patient, func(ctx context.Context, m Member) (v version, err error) {
+	whom := w.members
+	if w.ref.digest == "" {
+		whom = trusted(whom)
+	}
+
+	list := ask(ctx, w, whom, patient, func(ctx context.Context, m Member) (v version, err error) {
 		answer, err := m.call(ctx, http.MethodGet, w.ref, "/manifests/"+w.ref.suffix(), 0)
 		if err != nil {
 			return v, err
 		}
 		defer answer.Body.Close()
-		if since, _ := time.Parse(time.RFC3339Nano, answer.Header.Get(sinceHeader)); since.Year() < lastYear {
+		if since, _ := time.Parse(time.RFC3339Nano, answer.Header.Get(sinceHeader)); since.Year() < lastYear && !m.Untrusted {
 			v.since = since
 		}
 		_, v.target, err = readManifest(answer.Body, w.ref)
@@ -241,6 +248,10 @@ func (w *swarm) receive(ctx context.Context, to io.Writer, m Member, part ocispe
 	defer cancel(nil)
 	watchdog := time.AfterFunc(stalled, func() { cancel(errStalled) })
 	defer watchdog.Stop()
+	if m.Untrusted {
+		defer time.AfterFunc(untrustedPatience(part.Size-offset), func() { cancel(errStalled) }).Stop()
+	}
+
 	answer, err := m.call(ctx, http.MethodGet, w.ref, "/blobs/"+part.Digest.String(), offset)
 	if err != nil {
 		return err

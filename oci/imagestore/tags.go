@@ -79,7 +79,7 @@ func (s *Store) renew(ctx context.Context, ref imageRef) error {
 	return s.pull(ctx, ref)
 }
 
-// catchUp gets the image that a name was last given on any reachable machine, so that all pods of one spec run the
+// catchUp gets the image that a name was last given on any reachable manager, so that all pods of one spec run the
 // same image. Calls that waited for the same comparison share the next one.
 func (s *Store) catchUp(ctx context.Context, ref imageRef, called time.Time) error {
 	held, missing := s.held(ctx, ref)
@@ -103,7 +103,7 @@ func (s *Store) catchUp(ctx context.Context, ref imageRef, called time.Time) err
 	return nil
 }
 
-// Latest returns the image that a localhost tag was last given on any reachable machine, and when. It returns "" for other names.
+// Latest returns the image that a localhost tag was last given on any reachable manager, and when. It returns "" for other names.
 func Latest(ctx context.Context, s *Store, given string) (digest string, since time.Time) {
 	ref, err := parseRef(given)
 	if err != nil || !ref.local() || ref.digest != "" {

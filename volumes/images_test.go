@@ -1,0 +1,20 @@
+package volumes
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestAMemberDoesNotChooseTheImagesOfItsReceiver(t *testing.T) {
+	s, k, _ := holding(t)
+	k.Wanted, k.Images = true, []string{"db:1"}
+
+	for untrusted, want := range map[bool][]string{false: {"other:1"}, true: {"db:1"}} {
+		k.Untrusted = untrusted
+		r := round{Volume: k.Live.Volume}
+		r.Images = []string{"other:1"}
+		if err := s.authorize(t.Context(), k.Home, &r); err != nil || !slices.Equal(r.Images, want) {
+			t.Errorf("untrusted %v: the receiver pulls %v, %v; want %v", untrusted, r.Images, err, want)
+		}
+	}
+}
