@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -46,6 +47,7 @@ func New(socket string) *Client {
 func NewRemote(dial func(context.Context) (net.Conn, error)) *Client {
 	c := New("")
 	c.http.streams.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }
+	c.http.streams.HTTP2 = &http.HTTP2Config{SendPingTimeout: time.Minute, PingTimeout: time.Minute} // a member ends idle connections
 	c.http.calls = c.http.streams
 	return c
 }

@@ -52,7 +52,7 @@ func (g *mesh) build(name string) (err error) {
 		Peers: func(local netip.Addr) []identity.Peer { return g.membership.Peers(local) },
 		Where: func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
 	}
-	g.door = login.NewDoor(login.DoorConfig{Trust: g.verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.refused})
+	g.door = login.NewDoor(login.DoorConfig{Self: g.home.id(), Trust: g.verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.refused})
 	g.transport, err = gossip.NewTransport(gossip.TransportConfig{
 		Key: g.home.key, Trust: g.verifier, Bind: netip.AddrPortFrom(g.cfg.Bind, g.cfg.StreamPort),
 		Lookup:    func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
@@ -61,7 +61,7 @@ func (g *mesh) build(name string) (err error) {
 		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },
 		OnLoss:    func(id crdt.MachineID) { follower.Suspect(g.follower, id) },
 		OnReached: func(local, remote netip.Addr) { g.membership.Reached(local, remote) },
-		Join:      sponsor.Serve, User: g.door.Serve, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
+		Join:      sponsor.Serve, User: g.door.Serve, Relay: g.relay, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
 	})
 	if err != nil {
 		return err

@@ -6,7 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/login"
 	"starling.dev/starling/peer"
 )
@@ -23,7 +25,8 @@ func (g *mesh) proof(ctx context.Context) (p login.Proof, err error) {
 	return p, err
 }
 
-// entrances returns where users can reach the cluster: one address of each machine, and then the others of this one.
+// entrances returns where users can reach the cluster: one address of each manager, the others of this machine, and then those of the
+// members, which pass connections on.
 func (g *mesh) entrances(ctx context.Context) ([]string, error) {
 	own, err := g.joinAddresses(ctx)
 	if err != nil {
@@ -32,12 +35,40 @@ func (g *mesh) entrances(ctx context.Context) ([]string, error) {
 
 	best := min(len(own), 1)
 	list := append([]string{}, own[:best]...)
+	var members []string
 	for _, m := range g.verifier.Snapshot().Members() {
-		if m.ID != g.home.id() {
+		switch {
+		case m.ID == g.home.id():
+		case m.Member:
+			members = append(members, g.membership.StreamAddrs(m.ID)...)
+		default:
 			list = append(list, g.membership.StreamAddrs(m.ID)...)
 		}
 	}
-	return append(list, own[best:]...), nil
+	return slices.Concat(list, own[best:], members), nil
+}
+
+// relay returns the managers to which a member passes people on, the living ones first. The order is stable, so that a person's
+// next command usually finds the changes of the last one.
+func (g *mesh) relay() (to []crdt.MachineID, on bool) {
+	if !g.isMember() {
+		return nil, false
+	}
+
+	alive := map[crdt.MachineID]bool{}
+	for _, m := range g.membership.Members() {
+		alive[m.ID] = m.Alive
+	}
+
+	var silent []crdt.MachineID
+	for _, m := range g.verifier.Snapshot().Managers() {
+		if alive[m.ID] {
+			to = append(to, m.ID)
+		} else {
+			silent = append(silent, m.ID)
+		}
+	}
+	return append(to, silent...), true
 }
 
 // eraseRootKey deletes the root key once users have retired it.

@@ -48,7 +48,11 @@ func (t *Transport) accept(ctx context.Context, tasks *sync.WaitGroup) error {
 // greet authenticates a connection and passes it to the handler of its protocol.
 func (t *Transport) greet(ctx context.Context, g *guest) {
 	defer g.leave()
-	secure, err := t.shake(ctx, g)
+	raw := t.relay.take(ctx, g)
+	if raw == nil {
+		return
+	}
+	secure, err := t.shake(ctx, raw)
 	if err != nil {
 		t.cfg.Log.Debug("refuse a connection", "from", g.RemoteAddr().String(), "err", err)
 		return

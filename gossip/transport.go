@@ -59,6 +59,9 @@ type TransportConfig struct {
 	// User serves a person whose key has not been checked yet, until the connection or the context ends. It calls known
 	// to lift the limits for strangers. Optional: without it people are refused.
 	User func(ctx context.Context, conn *tls.Conn, known func())
+	// Relay reports whether people's connections are passed on unread, and to which machines, the best first. If none of these
+	// answers, User gets the connection. Optional; called concurrently, must not block.
+	Relay func() (to []crdt.MachineID, on bool)
 	// Removed reports whether another machine was removed. RemovalProof returns the frame that
 	// proves it, for a machine that was away at the time. That machine receives it like any
 	// other frame from the member that it dialed. Optional, both or neither; called
@@ -123,6 +126,7 @@ type Transport struct {
 	ready   chan struct{} // closed once connections are accepted
 	news    *news
 	clones  *clones
+	relay   *relay
 	last    sync.Map // the last working address of each machine, a string by crdt.MachineID
 
 	mu       sync.Mutex
@@ -164,6 +168,7 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 	}
 	t.refuseGossipWhenWithdrawn(tls.server)
 	t.pings.waiting = map[uint64]chan struct{}{}
+	t.relay = &relay{t: t, places: lobby.New(maxRelayed), idle: relayIdle}
 	t.api, t.gossip = newListener(t), newListener(t)
 	return t, nil
 }

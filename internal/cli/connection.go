@@ -96,7 +96,23 @@ func (c *connection) credential() (*login.Credential, error) {
 	if err != nil {
 		return nil, api.Errorf(api.TokenInvalid, "%s: %w", name, err)
 	}
+	credential.Keep = func(pinned login.Credential) { c.replaceLogin(name, on.Login, pinned.String()) }
 	return &credential, nil
+}
+
+// replaceLogin changes the stored login of a context, unless another command has done so. A token in the environment stays as it is.
+func (c *connection) replaceLogin(name, old, text string) {
+	all, err := remote.Load(c.env)
+	if err != nil || all.Named[name].Login != old {
+		return
+	}
+
+	on := all.Named[name]
+	on.Login = text
+	all.Named[name] = on
+	if err := all.Save(); err != nil {
+		c.term.say("The context %s can't record that a manager was removed or demoted: %v", name, err)
+	}
 }
 
 func (c *connection) dialAsUser(ctx context.Context) (conn net.Conn, err error) {

@@ -79,6 +79,7 @@ func coreRules() []Rule {
 			"lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault", "volumes/record", "volumes/volumetest",
 		}},
 		{Of: "internal/queue"},
+		{Of: "internal/printable"},
 		{Of: "sim/random", Own: []string{"crdt", "quorum"}},
 		{Of: "sim/specs", Own: []string{"api", "host", "kinds/pod", "peer", "sim/random"}},
 		{Of: "sim/disk", Own: []string{"crdt"}},
@@ -150,7 +151,7 @@ func programRules() []Rule {
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
 		{Of: "internal/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
 		{
-			Of: "internal/login", Own: []string{"api", "crdt", "identity"},
+			Of: "internal/login", Own: []string{"api", "crdt", "identity", "internal/printable"},
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
 		},
 		{

@@ -33,7 +33,8 @@ const (
 type Credential struct {
 	// Cluster is the beginning of the cluster's ID. It is empty before the first login, which then pins it.
 	Cluster []byte `json:"c,omitempty"`
-	// Anchors are records that a machine's log must contain. A machine that was removed before them can't pose as a member.
+	// Anchors are records that a machine's log must contain. A machine that was removed or demoted before them can't pose as a
+	// manager.
 	Anchors [][]byte `json:"r,omitempty"`
 	// Addresses are those of some machines, as "host:port", the best first.
 	Addresses []string `json:"a"`
@@ -43,6 +44,8 @@ type Credential struct {
 	Grant *Grant `json:"g,omitempty"`
 	// Dialer, if set, opens the TCP connections, for example from another network namespace.
 	Dialer func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
+	// Keep, if set, stores the credential after Dial has learned of a manager's removal or demotion.
+	Keep func(Credential) `json:"-"`
 }
 
 // Invitation returns the credential that identifies a cluster whose log has a record.

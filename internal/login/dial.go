@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/printable"
 )
 
 const (
@@ -41,6 +43,9 @@ func (c Credential) Dial(ctx context.Context) (net.Conn, error) {
 	s, err := c.open(ctx, hello{Grant: c.Grant, Clock: time.Now().Unix()})
 	if err != nil {
 		return nil, err
+	}
+	if pinned, changed := c.pin(s.log); changed && c.Keep != nil {
+		c.Keep(pinned)
 	}
 	return struct{ net.Conn }{s.conn}, nil // an HTTP client would look for its own protocol in a *tls.Conn
 }
@@ -141,7 +146,7 @@ func (c Credential) connect(ctx context.Context, s *session, h hello) error {
 	case len(w.Cluster) != len(identity.ClusterID{}.Prefix()) || (c.Cluster != nil && !bytes.Equal(w.Cluster, c.Cluster)):
 		return errors.New("the machine belongs to another cluster; if you have replaced yours, forget the old one with `peer context rm`")
 	case w.Code != "":
-		return api.Errorf(w.Code, "%s", w.Message)
+		return api.Errorf(w.Code, "%.1000s", printable.Line(w.Message)) // anybody may have sent it
 	case len(h.Offer) > 0:
 		return nil
 	}
@@ -149,7 +154,7 @@ func (c Credential) connect(ctx context.Context, s *session, h hello) error {
 	return err
 }
 
-// verify checks that the other side is a machine of the credential's cluster, and returns its log.
+// verify checks that the other side is a manager of the credential's cluster, and returns its log.
 func (c Credential) verify(w welcome, state tls.ConnectionState) (*identity.Log, error) {
 	genesis, err := identity.ParseGenesis(w.Genesis)
 	if prefix := genesis.ID().Prefix(); err != nil || !bytes.Equal(prefix[:], c.Cluster) {
@@ -171,8 +176,23 @@ func (c Credential) verify(w welcome, state tls.ConnectionState) (*identity.Log,
 	if err != nil {
 		return nil, err
 	}
-	if _, member := log.Snapshot().Admitted(key); !member {
+	switch m, admitted := log.Snapshot().Admitted(key); {
+	case !admitted:
 		return nil, errors.New("the machine is no member of the cluster")
+	case m.Member:
+		return nil, errors.New("the machine is no manager, but has answered like one; an admin should check whether it was stolen")
 	}
 	return log, nil
+}
+
+// pin returns the credential with a log's revocations as its first anchors, and reports whether one of them is new.
+func (c Credential) pin(log *identity.Log) (_ Credential, changed bool) {
+	revocations := identity.Revocations(log)
+	for _, id := range slices.Backward(revocations[:min(len(revocations), maxAnchors)]) {
+		if !slices.ContainsFunc(c.Anchors, func(anchor []byte) bool { return crdt.ID(anchor) == id }) {
+			c.Anchors, changed = slices.Concat([][]byte{id[:]}, c.Anchors), true
+		}
+	}
+	c.Anchors = c.Anchors[:min(len(c.Anchors), maxPinned)]
+	return c, changed
 }

@@ -4,7 +4,9 @@
 // signed a grant. Two messages follow, and then the API in HTTP/2:
 //
 //	client -> machine  hello    the grant, if there is one
-//	machine -> client  welcome  a refusal, or the authorisation log, which proves that the machine belongs to the cluster
+//	machine -> client  welcome  a refusal, or the authorisation log, which proves that the machine is a manager of the cluster
+//
+// A member only passes the TCP stream on to a manager.
 //
 // A login leaves no trace in the log. Each machine checks the credential again at each call, by its own clock.
 //

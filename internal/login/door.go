@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 )
 
@@ -22,6 +23,8 @@ const (
 
 // DoorConfig configures a [Door]. All fields are required, and are called concurrently.
 type DoorConfig struct {
+	// Self is this machine. The door admits nobody unless it is a manager.
+	Self crdt.MachineID
 	// Trust returns the current state of the authorisation log.
 	Trust func() *identity.Snapshot
 	// Proof returns the whole log, and where the machines are. It fails if this machine can't serve anybody.
@@ -72,9 +75,18 @@ func (c *Conn) Close() error {
 
 // User returns the connection's user and all users as they are now, or the reason why the user is no longer admitted.
 func (c *Conn) User() (identity.User, *identity.Users, error) {
-	users := c.door.cfg.Trust().Users()
-	user, err := c.visitor.user(users, c.door.cfg.Now())
-	return user, users, err
+	trust := c.door.cfg.Trust()
+	user, err := c.visitor.user(trust.Users(), c.door.cfg.Now())
+	if err == nil && c.door.isMember(trust) {
+		err = api.Errorf(api.LoginRefused, "the machine is no manager any more; run the command again")
+	}
+	return user, trust.Users(), err
+}
+
+// isMember reports whether this machine has the rank member.
+func (d *Door) isMember(trust *identity.Snapshot) bool {
+	m, _ := trust.ByID(d.cfg.Self)
+	return m.Member
 }
 
 // Serve greets a client after the handshake, and returns when its connection has ended. It calls known once the client is admitted.
@@ -119,6 +131,8 @@ func (d *Door) greet(ctx context.Context, conn *Conn, state tls.ConnectionState,
 	switch {
 	case err != nil:
 		return answer, identity.User{}, err
+	case d.isMember(trust):
+		return answer, identity.User{}, api.Errorf(api.MachineUnreachable, "the machine is a member, and reaches no manager")
 	case trust.Users() == nil:
 		err = api.Errorf(api.LoginRefused, "the cluster has no users; on a machine, run `peer user add NAME --key FILE`")
 		return answer, identity.User{}, err
@@ -165,7 +179,8 @@ func (d *Door) count(user string, by int) int {
 	return n
 }
 
-// watch returns when the connection ends, or its user has lost a key or a role. A stream outlasts the expiry of its login.
+// watch returns when the connection ends, its user has lost a key or a role, or this machine is demoted. A stream outlasts the expiry
+// of its login.
 func (d *Door) watch(ctx context.Context, v visitor, user identity.User) {
 	tick := time.NewTicker(recheckEvery)
 	defer tick.Stop()
@@ -180,8 +195,9 @@ func (d *Door) watch(ctx context.Context, v visitor, user identity.User) {
 			return
 		}
 
-		users := d.cfg.Trust().Users()
-		lost = v.lost(user, users, d.cfg.Now())
+		trust := d.cfg.Trust()
+		users := trust.Users()
+		lost = d.isMember(trust) || v.lost(user, users, d.cfg.Now())
 		user, _ = users.ByKey(v.key) // a role that is granted now may be revoked later
 	}
 }

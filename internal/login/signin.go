@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// maxOffer bounds the keys in an offer, and maxAnchors the anchors of a login.
+// maxOffer bounds the keys in an offer, maxAnchors the anchors of one kind from one log, and maxPinned all anchors of a login.
 const (
 	maxOffer   = 64
 	maxAnchors = 8
+	maxPinned  = 32
 )
 
 // Signer is an SSH key of the person who logs in.
@@ -73,6 +74,7 @@ func resultOf(c Credential, s session) Result {
 	for _, head := range heads[:min(len(heads), maxAnchors)] {
 		c.Anchors = append(c.Anchors, head[:])
 	}
+	c, _ = c.pin(s.log)
 
 	// The address that was typed, or that has worked, may be the only one that is open. Older ones may be outdated.
 	c = c.At(slices.Concat([]string{s.address}, c.Addresses[:1], s.welcome.Addresses)...)

@@ -1,0 +1,200 @@
+package gossip
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/lobby"
+)
+
+// A machine that must not serve people passes their connections on. It copies the TCP stream from the first byte, so TLS runs between
+// the person and the other machine, and this one can't read it.
+
+const (
+	// maxRelayed bounds the connections that are passed on. Beyond it, the source that has the most loses a quiet one.
+	maxRelayed = 512
+	// relayIdle ends a connection on which nothing has passed in either direction. Clients ping each minute.
+	relayIdle = 10 * time.Minute
+	// relayWithin bounds the search for a machine that answers.
+	relayWithin = 3 * time.Second
+)
+
+// relay passes people's connections on.
+type relay struct {
+	t      *Transport
+	places *lobby.Lobby
+	idle   time.Duration
+}
+
+// take passes a connection on if it should, and returns nil when that has ended. Otherwise it returns a connection that this machine
+// must serve, which repeats the bytes that were read.
+func (r *relay) take(ctx context.Context, g *guest) net.Conn {
+	if r.t.cfg.Relay == nil {
+		return g
+	}
+	machines, on := r.t.cfg.Relay()
+	if !on {
+		return g
+	}
+
+	hello, protocols := peekHello(ctx, g, r.t.cfg.Timing.Dial)
+	if protocols == nil {
+		g.Close()
+		return nil
+	}
+	if !slices.Contains(protocols, identity.ALPNUser) {
+		return replay(g, hello)
+	}
+
+	far := r.find(ctx, machines, hello)
+	if far == nil {
+		return replay(g, hello)
+	}
+	g.leave()
+	r.splice(ctx, g, far)
+	return nil
+}
+
+// peekHello reads a ClientHello without answering. It returns the bytes read, and the offered protocols, or nil if there are none.
+func peekHello(ctx context.Context, c net.Conn, patience time.Duration) (raw []byte, protocols []string) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+
+	var read bytes.Buffer
+	config := &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		protocols = hello.SupportedProtos
+		return nil, errors.ErrUnsupported // ends the handshake
+	}}
+	_ = tls.Server(redirected{c, io.TeeReader(c, &read), io.Discard}, config).HandshakeContext(ctx)
+
+	return read.Bytes(), protocols
+}
+
+// redirected is a connection that reads and writes elsewhere.
+type redirected struct {
+	net.Conn
+	in  io.Reader
+	out io.Writer
+}
+
+func (c redirected) Read(b []byte) (int, error)  { return c.in.Read(b) }
+func (c redirected) Write(b []byte) (int, error) { return c.out.Write(b) }
+
+// replay returns a connection that delivers some bytes before those of c.
+func replay(c net.Conn, first []byte) net.Conn {
+	return redirected{c, io.MultiReader(bytes.NewReader(first), c), c}
+}
+
+// find sends a ClientHello to the machines in order, and overlaps slow attempts. It returns the first connection with an answer, or nil.
+func (r *relay) find(ctx context.Context, machines []crdt.MachineID, hello []byte) net.Conn {
+	ctx, cancel := context.WithTimeout(ctx, relayWithin)
+	defer cancel()
+	results := make(chan net.Conn)
+	attempt := func(id crdt.MachineID) {
+		c := r.offer(ctx, id, hello)
+		select {
+		case results <- c:
+		case <-ctx.Done():
+			if c != nil {
+				c.Close()
+			}
+		}
+	}
+
+	next := time.NewTimer(0)
+	defer next.Stop()
+	for begun, failed := 0, 0; failed < len(machines); {
+		select {
+		case <-next.C:
+			if begun < len(machines) {
+				go attempt(machines[begun])
+				begun++
+				next.Reset(headStart)
+			}
+		case c := <-results:
+			if c != nil {
+				return c
+			}
+			failed++
+			next.Reset(0)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return nil
+}
+
+// offer returns a connection on which a machine has begun to answer a ClientHello, or nil. Gossip can forge addresses, so it dials
+// only one at which mutual TLS has found the machine.
+func (r *relay) offer(ctx context.Context, id crdt.MachineID, hello []byte) net.Conn {
+	if last, known := r.t.last.Load(id); known {
+		if c := offerAt(ctx, last.(string), hello); c != nil {
+			return c
+		}
+	}
+
+	verified, err := r.t.DialGossip(ctx, id)
+	if err != nil {
+		return nil
+	}
+	verified.Close()
+	return offerAt(ctx, verified.RemoteAddr().String(), hello)
+}
+
+func offerAt(ctx context.Context, address string, hello []byte) net.Conn {
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil
+	}
+
+	stop := context.AfterFunc(ctx, func() { c.Close() })
+	first := make([]byte, 1)
+	if _, err = c.Write(hello); err == nil {
+		_, err = io.ReadFull(c, first)
+	}
+	if !stop() || err != nil {
+		c.Close()
+		return nil
+	}
+	return replay(c, first)
+}
+
+// splice copies in both directions until one ends, and closes both connections.
+func (r *relay) splice(ctx context.Context, near, far net.Conn) {
+	end := func() {
+		near.Close()
+		far.Close()
+	}
+	defer context.AfterFunc(ctx, end)()
+	place := r.places.Enter(addrOf(near.RemoteAddr()), end)
+	defer place.Leave()
+	watchdog := time.AfterFunc(r.idle, end)
+	defer watchdog.Stop()
+
+	pump := func(to, from net.Conn) {
+		defer end()
+		buffer := make([]byte, 32<<10)
+		for {
+			n, readErr := from.Read(buffer)
+			place.Touch()
+			watchdog.Reset(r.idle)
+			if _, err := to.Write(buffer[:n]); err != nil || readErr != nil {
+				return
+			}
+		}
+	}
+
+	var both sync.WaitGroup
+	both.Go(func() { pump(near, far) })
+	pump(far, near)
+	both.Wait()
+}

@@ -1,0 +1,2 @@
+// Package printable makes text from another computer safe to show on a terminal.
+package printable
