@@ -18,7 +18,7 @@ func newBoard(s *Server) *observe.Board {
 	machine := observe.Check{Name: "the machine", Every: time.Minute, Run: s.cfg.Network.Findings}
 	return observe.New(observe.Config{
 		Checks: slices.Concat([]observe.Check{machine}, s.cfg.Checks),
-		Now:    time.Now,
+		Now:    time.Now, Untrusted: func(machine string) bool { return s.callers.isUntrusted(machine) },
 		Machines: func(ctx context.Context) (self string, others []string, err error) {
 			err = s.read(ctx, func(c *peer.Core) *api.Error {
 				self = c.Self().Name

@@ -28,10 +28,17 @@ const (
 
 // NewMemberClient returns a client for another machine's API. Its connection errors name the machine.
 func NewMemberClient(h *http.Client, machine string) apiv1connect.StarlingClient {
-	return apiv1connect.NewStarlingClient(h, "https://"+machine, connect.WithInterceptors(reach(machine)), connect.WithReadMaxBytes(maxAnswer))
+	return clientWith(h, machine, reach(machine))
+}
+
+func clientWith(h *http.Client, machine string, with ...connect.Interceptor) apiv1connect.StarlingClient {
+	return apiv1connect.NewStarlingClient(h, "https://"+machine, connect.WithInterceptors(with...), connect.WithReadMaxBytes(maxAnswer))
 }
 
 func (s *Server) memberClient(id crdt.MachineID, machine string) apiv1connect.StarlingClient {
+	if s.callers.isUntrusted(machine) {
+		return clientWith(s.cfg.Members.HTTPClient(id), machine, confined(machine), reach(machine))
+	}
 	return NewMemberClient(s.cfg.Members.HTTPClient(id), machine)
 }
 

@@ -132,6 +132,10 @@ func (s *Server) withNet(ctx context.Context, req *apiv1.StatusRequest, out *api
 	}
 	if other != nil {
 		theirs, err := other.Status(ctx, req)
+		if err == nil && s.callers.isUntrusted(req.GetKey().GetName()) {
+			out.Net = theirs.GetNet()
+			return out, nil
+		}
 		return theirs, wire(err)
 	}
 	out.Net, err = s.cfg.Network.State(ctx)

@@ -36,6 +36,10 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	if err != nil {
 		return nil, wire(err)
 	}
+	out.Containers, err = withoutFalseClaims(ctx, s, out.Containers, func(*apiv1.ContainerUsage) bool { return true })
+	if err != nil {
+		return nil, err
+	}
 	for _, u := range here {
 		u.Machine = self
 	}

@@ -34,6 +34,9 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 		theirs, err := c.Volumes(ctx, req)
 		return func() { out.Data = append(out.Data, theirs.GetData()...) }, err
 	})()
+	if out.Data, err = withoutFalseClaims(ctx, s, out.Data, isHome); err != nil {
+		return nil, err
+	}
 	slices.SortStableFunc(out.Data, func(a, b *apiv1.VolumeData) int {
 		return cmp.Or(keyOf(a.GetKey()).Compare(keyOf(b.GetKey())), cmp.Compare(a.GetMachine(), b.GetMachine()))
 	})

@@ -74,7 +74,7 @@ func (s *Server) explainer(ctx context.Context, c *peer.Core, more ...finding.Fi
 		}
 	}
 
-	observed := slices.Concat(s.board.All(c.Self().Name), more, broken)
+	observed := slices.Concat(s.board.Credible(s.board.All(c.Self().Name), machineOf(c)), more, broken)
 	caller := access.CallerOf(ctx)
 	return explain.New(c, explain.Input{
 		Now: time.Now(), Observed: withoutExplainedDeaths(observed), Unsaved: s.cfg.Driver.Unsaved(),

@@ -79,7 +79,7 @@ func coreRules() []Rule {
 			"lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault", "volumes/record", "volumes/volumetest",
 		}},
 		{Of: "internal/queue"},
-		{Of: "internal/printable"},
+		{Of: "internal/printable", Libraries: wire},
 		{Of: "sim/random", Own: []string{"crdt", "quorum"}},
 		{Of: "sim/specs", Own: []string{"api", "host", "kinds/pod", "peer", "sim/random"}},
 		{Of: "sim/disk", Own: []string{"crdt"}},
@@ -137,7 +137,7 @@ func programRules() []Rule {
 	return []Rule{
 		// A running peer, and its clients.
 		{Of: "server", Libraries: wire, Own: []string{
-			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket",
+			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
 			"internal/access", "internal/admit", "internal/explain", "internal/finding",
 			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
@@ -155,7 +155,7 @@ func programRules() []Rule {
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
 		},
 		{
-			Of: "internal/machine/observe", Own: []string{"api", "api/v1", "internal/finding", "internal/wake", "kinds"},
+			Of: "internal/machine/observe", Own: []string{"api", "api/v1", "internal/finding", "internal/printable", "internal/wake", "kinds"},
 			Libraries: append([]string{"golang.org/x/sync/errgroup"}, wire...),
 		},
 		{Of: "internal/machine/...", Libraries: system, Own: []string{

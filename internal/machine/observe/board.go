@@ -16,7 +16,7 @@ import (
 	"starling.dev/starling/internal/wake"
 )
 
-// Config connects a board to its peer. All fields are required.
+// Config connects a board to its peer. All fields but Untrusted are required.
 type Config struct {
 	Checks []Check
 	// Machines returns this machine's name, and the names of the other members that can be called. They count as
@@ -25,6 +25,8 @@ type Config struct {
 	// Call makes the API call Observe at another member.
 	Call func(ctx context.Context, machine string, req *apiv1.ObserveRequest) (*apiv1.Observations, error)
 	Now  func() time.Time
+	// Untrusted reports whether a machine has the rank member. It must not block.
+	Untrusted func(machine string) bool
 }
 
 // Board holds the findings of this machine and of the connected ones. Its methods may be called concurrently.
@@ -70,6 +72,9 @@ const (
 
 // New returns an empty board. Run keeps it up to date.
 func New(cfg Config) *Board {
+	if cfg.Untrusted == nil {
+		cfg.Untrusted = func(string) bool { return false }
+	}
 	return &Board{
 		cfg: cfg, run: rand.Uint64(), local: newLocal(cfg.Checks), others: map[string]*member{}, stopped: map[string]*apiv1.Finding{},
 	}
@@ -224,7 +229,7 @@ func (b *Board) exchange(ctx context.Context, machines []string, fresh bool) {
 			limited, cancel := context.WithTimeout(ctx, patience)
 			defer cancel()
 
-			mine := b.report()
+			mine := b.report(name)
 			theirs, err := b.cfg.Call(limited, name, &apiv1.ObserveRequest{Mine: mine, Fresh: fresh})
 			if ctx.Err() == nil {
 				b.record(name, mine.Version, theirs, err)
@@ -241,9 +246,12 @@ func (b *Board) record(name string, told uint64, theirs *apiv1.Observations, err
 
 	m := b.memberLocked(name)
 	m.asked, m.failure = b.cfg.Now(), err
-	m.connected = theirs.GetConnected()[:min(len(theirs.GetConnected()), maxConnected)]
+	m.connected = nil
+	if !b.cfg.Untrusted(name) {
+		m.connected = theirs.GetConnected()[:min(len(theirs.GetConnected()), maxConnected)]
+	}
 	if err == nil {
-		m.take(name, theirs, m.asked)
+		m.take(name, theirs, m.asked, b.cfg.Untrusted(name))
 	}
 	if err == nil || isTooOld(err) {
 		m.told = told + 1
@@ -254,8 +262,11 @@ func (b *Board) record(name string, told uint64, theirs *apiv1.Observations, err
 func isTooOld(err error) bool { return connect.CodeOf(err) == connect.CodeUnimplemented }
 
 // report returns this machine's findings for another machine.
-func (b *Board) report() *apiv1.Observations {
+func (b *Board) report(to string) *apiv1.Observations {
 	found, version := b.local.current()
+	if b.cfg.Untrusted(to) {
+		found = aboutMachines(found)
+	}
 	slices.SortStableFunc(found, func(x, y *apiv1.Finding) int { // so that the limit drops the least severe ones
 		return cmp.Compare(finding.ParseSeverity(y.GetSeverity()), finding.ParseSeverity(x.GetSeverity()))
 	})
@@ -268,7 +279,7 @@ func (b *Board) report() *apiv1.Observations {
 func (b *Board) Serve(ctx context.Context, from string, req *apiv1.ObserveRequest) (*apiv1.Observations, error) {
 	if req.GetMine() != nil {
 		b.mu.Lock()
-		b.memberLocked(from).take(from, req.GetMine(), b.cfg.Now())
+		b.memberLocked(from).take(from, req.GetMine(), b.cfg.Now(), b.cfg.Untrusted(from))
 		b.mu.Unlock()
 	}
 
@@ -276,10 +287,10 @@ func (b *Board) Serve(ctx context.Context, from string, req *apiv1.ObserveReques
 	if err != nil {
 		return nil, err
 	}
-	if req.GetFresh() {
+	if req.GetFresh() && !b.cfg.Untrusted(from) { // it could keep the checks running
 		b.runChecks(ctx, self, true)
 	}
-	r := b.report()
+	r := b.report(from)
 	r.Findings, r.Connected = append(b.local.stuck(self, b.cfg.Now()), r.Findings...), others
 	return r, nil
 }

@@ -307,7 +307,7 @@ func TestNoticesDoNotDisplaceWorseFindings(t *testing.T) {
 	}
 	b := New(Config{Checks: []Check{{Name: "all", Run: many}}, Now: time.Now})
 	b.runChecks(t.Context(), "m1", true)
-	if first := b.report().Findings[0]; first.What != "disk" {
+	if first := b.report("m2").Findings[0]; first.What != "disk" {
 		t.Errorf("the report begins with %v", first)
 	}
 }

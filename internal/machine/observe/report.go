@@ -27,7 +27,7 @@ const (
 const maxSkew = 30 * time.Second
 
 // take stores a machine's report that arrived at a time, unless a later one is known. It converts the times to this machine's clock.
-func (m *member) take(name string, r *apiv1.Observations, at time.Time) {
+func (m *member) take(name string, r *apiv1.Observations, at time.Time, untrusted bool) {
 	m.ahead, m.timed = time.UnixMilli(r.GetTimeMs()).Sub(at), true
 	if m.report != nil && m.report.Run == r.GetRun() && m.report.Version > r.GetVersion() {
 		return
@@ -40,6 +40,9 @@ func (m *member) take(name string, r *apiv1.Observations, at time.Time) {
 		}
 		f = proto.CloneOf(f)
 		f.Machine = name // a member speaks only for itself
+		if untrusted {
+			confine(f)
+		}
 		if m.ahead.Abs() > maxSkew {
 			f.SinceMs, f.ObservedMs = f.SinceMs-m.ahead.Milliseconds(), f.ObservedMs-m.ahead.Milliseconds()
 		}
@@ -53,7 +56,8 @@ func mayReport(machine string, f *apiv1.Finding) bool {
 	if table.IsMachine {
 		return f.GetObject().GetName() == machine
 	}
-	return observable()[table.Name]
+	isAboutSilence := f.GetCode() == finding.PeerStopped || f.GetCode() == finding.PathBroken // an object can have a machine's name
+	return observable()[table.Name] && !isAboutSilence
 }
 
 // observable returns the names of the kinds about whose objects machines report.
@@ -79,6 +83,7 @@ func (b *Board) Own(self string) []*apiv1.Finding {
 // itself a finding.
 func (b *Board) All(self string) (list []finding.Finding) {
 	found := b.Own(self)
+	own := len(found)
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -95,8 +100,12 @@ func (b *Board) All(self string) (list []finding.Finding) {
 		found = append(found, b.stopped[name])
 	}
 
-	for _, f := range found {
-		list = append(list, Decode(f))
+	for i, f := range found {
+		if i >= own && b.cfg.Untrusted(f.GetMachine()) {
+			list = append(list, attributed(f))
+		} else {
+			list = append(list, Decode(f))
+		}
 	}
 	return list
 }
@@ -126,6 +135,7 @@ func unavailable(machine string, err error) finding.Finding {
 }
 
 // clocksLocked reports the machines whose clock is far from the median. Two machines have no majority, so both count.
+// Untrusted machines have no say in the median, unless no other is known.
 func (b *Board) clocksLocked(self string) (found []*apiv1.Finding) {
 	ahead := map[string]time.Duration{self: 0}
 	for name, m := range b.others {
@@ -134,7 +144,13 @@ func (b *Board) clocksLocked(self string) (found []*apiv1.Finding) {
 		}
 	}
 
-	all := slices.Sorted(maps.Values(ahead))
+	voting := maps.Clone(ahead)
+	maps.DeleteFunc(voting, func(name string, _ time.Duration) bool { return b.cfg.Untrusted(name) })
+	if len(voting) == 0 {
+		voting = ahead
+	}
+
+	all := slices.Sorted(maps.Values(voting))
 	low, high := all[(len(all)-1)/2], all[len(all)/2]
 	for _, name := range slices.Sorted(maps.Keys(ahead)) {
 		skew, way := ahead[name]-low, "ahead of"

@@ -1,0 +1,146 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"connectrpc.com/connect"
+	"google.golang.org/protobuf/proto"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes/record"
+)
+
+const (
+	// listWithin is how long a member may take for a list that all machines contribute to.
+	listWithin = 10 * time.Second
+	// maxTunnels bounds the tunnels that a member reports. Each costs a call to its other end.
+	maxTunnels = 1000
+)
+
+// isUntrusted reports whether a machine has the rank member.
+func (c callers) isUntrusted(machine string) bool {
+	if c.trust == nil {
+		return false
+	}
+	m, _ := c.trust().ByName(machine)
+	return m.Member
+}
+
+// confined returns the interceptor for calls to a member, which may be stolen. Its answers speak only for itself, and are safe to
+// show on a terminal. Streams carry the output of its own pods, and pass unchanged.
+func confined(machine string) connect.UnaryInterceptorFunc {
+	return func(next connect.UnaryFunc) connect.UnaryFunc {
+		return func(ctx context.Context, req connect.AnyRequest) (connect.AnyResponse, error) {
+			if limit := patienceFor(req.Any()); limit > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, limit)
+				defer cancel()
+			}
+
+			res, err := next(ctx, req)
+			if err != nil {
+				return nil, confineError(err)
+			}
+			confineAnswer(machine, res.Any().(proto.Message)) // the service has only such answers
+			return res, nil
+		}
+	}
+}
+
+// patienceFor returns how long a member may keep a command about all machines waiting, or 0 for other requests.
+func patienceFor(request any) time.Duration {
+	switch r := request.(type) {
+	case *apiv1.ImagesRequest, *apiv1.VolumesRequest:
+		return listWithin
+	case *apiv1.TopRequest:
+		return listWithin + min(time.Duration(max(r.GetWindowMs(), 0))*time.Millisecond, maxWindow)
+	}
+	return 0
+}
+
+func confineError(err error) error {
+	said, ok := errors.AsType[*connect.Error](err)
+	if !ok || !connect.IsWireError(said) {
+		return err
+	}
+
+	out := connect.NewWireError(said.Code(), fmt.Errorf("%.2000s", printable.Line(said.Message())))
+	for _, header := range []string{apiv1.CodeHeader, apiv1.ObjectHeader} {
+		if value := said.Meta().Get(header); value != "" {
+			out.Meta().Set(header, printable.Line(value))
+		}
+	}
+	return out
+}
+
+func confineAnswer(machine string, answer proto.Message) {
+	switch a := answer.(type) {
+	case *apiv1.StatusResponse:
+		a.Net = printable.Lines(a.GetNet()) // the only field that is used
+		return
+	case *apiv1.ImagesResponse:
+		for _, image := range a.GetImages() {
+			image.Machine = machine
+		}
+	case *apiv1.TopResponse:
+		for _, usage := range a.GetContainers() {
+			usage.Machine = machine
+		}
+	case *apiv1.VolumesResponse:
+		for _, data := range a.GetData() {
+			data.Machine = machine
+		}
+	case *apiv1.TunnelsResponse:
+		a.Tunnels = a.GetTunnels()[:min(len(a.GetTunnels()), maxTunnels)]
+	}
+	printable.Message(answer.ProtoReflect())
+}
+
+// machineOf returns a function that finds the machine on which an object is placed, or "".
+func machineOf(c *peer.Core) func(api.Key) string {
+	return func(key api.Key) string {
+		o, ok := c.Cluster(nil).Object(key)
+		if !ok {
+			return ""
+		}
+		return placedOn(o)
+	}
+}
+
+func placedOn(o *lifecycle.Object) string { return o.Status().String("status.machine") }
+
+// claim is a machine's statement about an object.
+type claim interface {
+	GetKey() *apiv1.Key
+	GetMachine() string
+}
+
+// withoutFalseClaims drops the statements by which members claim to host an object that is placed elsewhere. hosts selects those.
+func withoutFalseClaims[T claim](ctx context.Context, s *Server, list []T, hosts func(T) bool) ([]T, error) {
+	doubtful := func(item T) bool { return hosts(item) && s.callers.isUntrusted(item.GetMachine()) }
+	if s.member || !slices.ContainsFunc(list, doubtful) {
+		return list, nil
+	}
+
+	placed := map[api.Key]string{}
+	err := s.read(ctx, func(c *peer.Core) *api.Error {
+		for _, o := range slices.Concat(c.Cluster(nil).Objects("Pod"), c.Cluster(nil).Objects("Volume")) {
+			placed[o.Key] = placedOn(o)
+		}
+		return nil
+	})
+	return slices.DeleteFunc(list, func(item T) bool { return doubtful(item) && placed[keyOf(item.GetKey())] != item.GetMachine() }), err
+}
+
+// isHome reports whether data is a volume's current one, or is being sent as such.
+func isHome(d *apiv1.VolumeData) bool {
+	return d.GetRole() == string(record.Home) || d.GetSendingTo() != ""
+}
