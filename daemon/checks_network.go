@@ -59,7 +59,8 @@ func (n serverNetwork) checkLoss(context.Context) ([]*apiv1.Finding, error) {
 			probed++
 		}
 		if loss, known := n.d.mesh.membership.Loss(m.ID); known {
-			percent[m.Name] = loss
+			machine, _ := n.d.verifier.Snapshot().ByID(m.ID) // gossip can forge names
+			percent[machine.Name] = loss
 		}
 	}
 	return checks.Loss(percent), nil

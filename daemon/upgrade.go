@@ -12,6 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/server"
@@ -21,7 +22,9 @@ import (
 func (c Config) releases() upgrade.Releases { return upgrade.Releases{Data: c.Data, Key: c.ReleaseKey} }
 
 func (d *Daemon) buildUpgrader(context.Context) error {
-	peers := upgradePeers{self: d.home.id(), core: d.core, transport: d.mesh.transport, membership: d.mesh.membership}
+	peers := upgradePeers{
+		self: d.home.id(), core: d.core, trust: d.verifier.Snapshot, transport: d.mesh.transport, membership: d.mesh.membership,
+	}
 	d.upgrader = upgrade.New(upgrade.Config{
 		Releases: d.cfg.releases(), Process: d.cfg.Process, Self: d.home.selfKey().Name, Version: d.cfg.Version,
 		Machines: peers.upgrades, Turned: d.core.Turned, Sources: peers.releaseSources, Log: d.cfg.Logger.With("part", "upgrade"),
@@ -36,6 +39,7 @@ func (d *Daemon) buildUpgrader(context.Context) error {
 type upgradePeers struct {
 	self       crdt.MachineID
 	core       *peer.Driver
+	trust      func() *identity.Snapshot
 	transport  *gossip.Transport
 	membership *gossip.Membership
 }
@@ -65,12 +69,11 @@ func (u upgradePeers) upgrades(ctx context.Context) []upgrade.Machine {
 // releaseTime bounds the download of a release from one machine.
 const releaseTime = 5 * time.Minute
 
-// releaseSources asks the reachable members for a release, in random order. It skips those that don't have it.
+// releaseSources asks the reachable members for a release, in random order. It skips those that don't have it. Managers come
+// first: the signature protects the content, but any source can waste releaseTime.
 func (u upgradePeers) releaseSources(ctx context.Context, want *apiv1.Release) iter.Seq[io.Reader] {
 	return func(yield func(io.Reader) bool) {
-		members := u.membership.Members()
-		for _, i := range rand.Perm(len(members)) {
-			m := members[i]
+		for _, m := range managersFirst(u.membership.Members(), u.trust().IsManager) {
 			if !m.Alive || m.ID == u.self {
 				continue
 			}
@@ -83,6 +86,19 @@ func (u upgradePeers) releaseSources(ctx context.Context, want *apiv1.Release) i
 			}
 		}
 	}
+}
+
+// managersFirst returns the managers and then the other machines, each in random order.
+func managersFirst(machines []gossip.Member, isManager func(crdt.MachineID) bool) []gossip.Member {
+	var managers, others []gossip.Member
+	for _, i := range rand.Perm(len(machines)) {
+		if m := machines[i]; isManager(m.ID) {
+			managers = append(managers, m)
+		} else {
+			others = append(others, m)
+		}
+	}
+	return append(managers, others...)
 }
 
 // Health implements server.Network.
