@@ -41,6 +41,7 @@ const (
 	MachineSilent       = "MachineSilent"
 	MachineUnreachable  = "MachineUnreachable"
 	NameTaken           = "NameTaken"
+	NoMachineAllowed    = "NoMachineAllowed"
 	NoMachineFits       = "NoMachineFits"
 	NoMajority          = "NoMajority"
 	NoMemoryCgroup      = "NoMemoryCgroup"
@@ -147,6 +148,8 @@ var codes = []Code{
 	{MachineSilent, "A majority of the voters can't reach the machine.", "Check the machine. After their grace, its pods run on other machines, unless they have onLoss: wait."},
 	{MachineUnreachable, "The peer that received the command can't reach the machine.", "Check the network between the two, or ask another peer."},
 	{NameTaken, "Another machine of the cluster already has this name.", "Choose another name, or replace that machine with `peer join --replace`."},
+	{NoMachineAllowed, "The pod's namespace allows none of the machines that could run it, or its role needs a manager.",
+		"Label a machine as spec.machines of the Namespace requires, or change that field or the pod's spec.access."},
 	{NoMachineFits, "No machine meets the pod's requirements.", "Reduce the requirements, free some capacity, or add a machine."},
 	{NoMajority,
 		"The peer can't reach a majority of the voters, so it can't tell whether silent machines have failed or this side is cut off.",

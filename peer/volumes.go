@@ -6,8 +6,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/kinds"
 	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -31,6 +31,11 @@ func (w *writes) withVolumes(edits []Edit) ([]Edit, *api.Error) {
 	}
 	edits, fault := w.declare(slices.Clone(edits), list)
 	created := map[api.Key]*lifecycle.Object{} // the new volumes, and the users, so that those of one kin get different homes
+	for _, e := range edits {
+		if selector.Is(e.Key) {
+			created[e.Key] = &lifecycle.Object{Key: e.Key, Fields: fieldsAfter(w, e)}
+		}
+	}
 	for _, d := range list {
 		if _, exists := w.c.engine.Live(crdt.Ref(d.user.Key)); !exists {
 			created[d.user.Key] = d.user
@@ -145,10 +150,14 @@ type Move struct {
 
 // moves returns the moves that the edit of an object would cause.
 func (c *Core) moves(edited api.Key, together map[api.Key]*lifecycle.Object) (list []Move) {
-	if !volume.Is(edited) && !kinds.Catalog().Table(edited.Kind).IsMachine && !podkind.HasVolumes(together[edited].Fields) {
+	if !volume.Is(edited) && !affectsPlacement(edited) && !podkind.HasVolumes(together[edited].Fields) {
 		return nil
 	}
-	now, then := c.Cluster(nil), c.Cluster(map[api.Key]*lifecycle.Object{edited: together[edited]})
+	changed := map[api.Key]*lifecycle.Object{edited: together[edited]}
+	if selector.Is(edited) { // the change set may also label its machines
+		maps.Copy(changed, together)
+	}
+	now, then := c.Cluster(nil), c.Cluster(changed)
 	for _, o := range c.Objects(volume.Key("", "").Kind) {
 		next, _ := then.Object(o.Key)
 		before, blocked := volume.Target(now, podkind.Pods{}, o)

@@ -30,6 +30,8 @@ type Machine struct {
 	Standing string
 	// Fault is the reason why the machine takes no new pods; empty if it does. Its present pods stay.
 	Fault string
+	// Barred is the reason why a rule of the cluster keeps this pod off the machine; empty if none does.
+	Barred string
 }
 
 // Need is the demand of one pod.
@@ -72,6 +74,7 @@ type Code string
 // The codes of refusals.
 const (
 	RefusedData     Code = "data"     // the pod's volumes are on another machine
+	RefusedBarred   Code = "barred"   // a rule of the cluster keeps the pod off the machine
 	RefusedStanding Code = "standing" // the machine runs no pods
 	RefusedFault    Code = "fault"    // it takes no new ones
 	RefusedLabel    Code = "label"    // it lacks a required label, or has an excluded one
@@ -194,6 +197,9 @@ func share(need Need, m *Machine) int64 {
 func refuse(need Need, m *Machine) Refusal {
 	if need.Data != "" && need.Data != m.Name {
 		return Refusal{m.Name, "does not have the data of its volumes", RefusedData}
+	}
+	if m.Barred != "" {
+		return Refusal{m.Name, m.Barred, RefusedBarred}
 	}
 	if m.Standing != "ready" {
 		return Refusal{m.Name, m.Standing, RefusedStanding}

@@ -64,7 +64,7 @@ func coreRules() []Rule {
 		{Of: "volumes/volumetest", Own: []string{"api", "host", "kinds/volume", "lifecycle", "volumes/record"}},
 		{Of: "peer", Own: []string{
 			"api", "crdt", "host", "identity", "kinds", "kinds/custom", "kinds/features", "kinds/pod", "kinds/volume", "lifecycle", "peer/...",
-			"internal/audit", "kinds/namespace",
+			"internal/audit", "kinds/namespace", "kinds/selector",
 		}},
 		{Of: "internal/audit", Own: []string{"api", "crdt"}},
 		{Of: "peer/wire", Own: []string{"crdt", "quorum"}},

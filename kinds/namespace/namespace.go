@@ -4,6 +4,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -16,7 +17,7 @@ func Kind() lifecycle.Kind {
 	}
 }
 
-const kindName = "Namespace"
+const kindName = selector.NamespaceKind
 
 // Of returns the namespace that an object is in, or that a Namespace is for.
 func Of(key api.Key) string {
@@ -47,6 +48,10 @@ var table = api.Table{
 			Doc: "The resources.cpu of a container that is applied without one."},
 		{Path: "spec.defaults.memory", Type: api.TypeBytes, Since: features.Access,
 			Doc: "The resources.memory of a container that is applied without one."},
+		{Path: selector.FieldRequire + ".*", Type: api.TypeString, Since: features.Ranks,
+			Doc: "The value that this label of the machine must have."},
+		{Path: selector.FieldManagersOnly, Type: api.TypeBool, Since: features.Ranks,
+			Doc: "Rules out the machines with the rank member."},
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady},
 			Doc: "The namespace's target."},
@@ -55,6 +60,10 @@ var table = api.Table{
 		{Path: "spec", Doc: "The desired state, which people write."},
 		{Path: "spec.quota", Doc: "The most that the namespace's specs may ask for. A change that would exceed it is refused."},
 		{Path: "spec.defaults", Doc: "Limits that are written into a container's spec when it is applied."},
+		{Path: selector.Field, Doc: "The machines that may have the namespace's pods, volumes and copies. By default, all may. " +
+			"Members that it rules out don't get the namespace's secrets, and don't serve its sites."},
+		{Path: selector.FieldRequire, Doc: "Labels that a machine must have. The label node.hostname is a machine's name."},
+		{Path: selector.FieldRequire + ".*", Key: api.KeyLabel},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the namespace should reach."},
 	},
 }

@@ -173,7 +173,7 @@ func (l ledger) count(key api.Key, f api.Fields) (n int64) {
 		return 0
 	case f.Bool("spec.perMachine"):
 		for _, m := range l.cluster.Objects("Machine") {
-			if l.cluster.Belongs(m.Key.Name) && pool.Mismatch(f, m) == "" {
+			if l.cluster.Belongs(m.Key.Name) && pool.Mismatch(f, m) == "" && pod.Barred(l.cluster, key.Namespace, f, m.Key.Name) == "" {
 				n++
 			}
 		}

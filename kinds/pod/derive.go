@@ -15,6 +15,7 @@ import (
 const (
 	StandingGood    = "good"
 	StandingDrained = "drained"
+	StandingBarred  = "barred"
 	StandingSilent  = "silent"
 	StandingRemoved = "removed"
 )
@@ -30,7 +31,11 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	if !placed {
 		return fields
 	}
-	fields["machine.standing"] = api.Str(machineStanding(o, machine, v))
+	standing := machineStanding(o, machine, v)
+	if (standing == StandingGood || standing == StandingDrained) && MustLeave(o, v) {
+		standing = StandingBarred
+	}
+	fields["machine.standing"] = api.Str(standing)
 	if Finished(o, v) {
 		fields[lifecycle.FieldEnded] = "true"
 	}

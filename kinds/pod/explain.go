@@ -78,6 +78,8 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		} else if step.Code == api.NoMachineFits && o.Derived.Has("home.machine") {
 			f.Remedy = finding.Advise("%s.", crowdedRemedy)
 		}
+	case api.NoMachineAllowed:
+		f.Remedy = allowMachines(s.Cluster, o)
 	case api.ContainerExited, api.LivenessFailed:
 		f.Remedy = afterCrash(o, step.Code)
 	case api.StepFailed:
@@ -140,7 +142,10 @@ func besideVolumes(s *lifecycle.Scene, o *lifecycle.Object, general finding.Reme
 	if home := o.Derived.String("home.machine"); home == "" || !s.Cluster.Member(home).Alive {
 		return general
 	}
-	if refusals, fits := refusalsOf(s.Cluster, o); !fits {
+	switch refusals, fits := refusalsOf(s.Cluster, o); {
+	case onlyBarred(refusals):
+		return allowMachines(s.Cluster, o)
+	case !fits:
 		return makeRoom(refusals)
 	}
 	return finding.Run("Wait: the volumes move to a machine that fits all their pods, if there is one. %s shows the progress.",

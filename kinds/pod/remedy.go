@@ -42,6 +42,8 @@ func refusalsOf(v lifecycle.Cluster, o *lifecycle.Object) (list []sched.Refusal,
 // preciseCode tells apart the refusals that have one code in the scheduler, but different remedies.
 func preciseCode(code sched.Code, spec api.Fields, machine *lifecycle.Object, alive bool) sched.Code {
 	switch listeners := Listeners(spec, machine); {
+	case code == sched.RefusedBarred:
+		return code
 	case slices.ContainsFunc(listeners, host.IsCluster):
 		return refusedClusterPort
 	case code == sched.RefusedPort && len(listeners) > 0:
@@ -85,6 +87,7 @@ func makeRoom(refusals []sched.Refusal) (r finding.Remedy) {
 		{has(refusedMemoryCgroup), "remove the memory limit"},
 		{has(refusedMemoryCgroup), "turn the memory cgroup on as `peer doctor` on " + strings.Join(by[refusedMemoryCgroup], " or ") + " says"},
 		{has(sched.RefusedLabel), "label another machine with `peer machine label`"},
+		{has(sched.RefusedBarred), "allow it on " + strings.Join(by[sched.RefusedBarred], " or ")},
 		{!has(refusedClusterPort), "add a machine"},
 	} {
 		if way.applies {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -32,7 +33,7 @@ func scheduler() lifecycle.Loop {
 				fieldExclude, fieldApart, FieldPortRanges,
 			},
 			Feedback: []string{"status.refusals"},
-			Consults: []string{"Machine", "Pod", "members"},
+			Consults: []string{"Machine", "Pod", "members", selector.NamespaceKind},
 			Outputs:  []string{"status.machine", "status.refused"},
 			Timeout:  5 * time.Second,
 			Decide:   schedule,
@@ -82,6 +83,7 @@ func prepare(v lifecycle.View, in lifecycle.Inputs, need *sched.Need) []sched.Ma
 	ignoreStanding(need, machines, stays(in))
 	requireMemoryCgroup(v, need)
 	if o, known := peek(v, in.Key); known {
+		bar(v.Cluster(), o, machines)
 		countKin(v, o, need, machines)
 		keepApart(v, o, need)
 		avoidOldPeers(v, o.Fields, machines)
@@ -108,7 +110,7 @@ func ignoreStanding(need *sched.Need, machines []sched.Machine, previous string)
 }
 
 // stays returns the machine on which a pod that fits nowhere stays: its own, unless that machine is
-// silent or removed. On a drained machine it runs until another one has room.
+// silent or removed. On a drained or barred machine it runs until another one has room.
 func stays(in lifecycle.Inputs) string {
 	if s := in.Fields.String("machine.standing"); s == StandingSilent || s == StandingRemoved {
 		return ""
@@ -212,6 +214,9 @@ func verdict(need sched.Need, machines []sched.Machine, refusals []sched.Refusal
 	}
 	var why []string
 	code = api.NoMachineFits
+	if onlyBarred(refusals) {
+		code = api.NoMachineAllowed
+	}
 	for _, r := range refusals {
 		why = append(why, r.Machine+" "+r.Reason)
 		if r.Code == refusedMemoryCgroup {

@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -229,7 +230,7 @@ func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {
 
 func asUser(o *lifecycle.Object) volume.User {
 	u := volume.User{Pod: o, Stuck: startedOnce(o), Once: startedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
-	u.Require = o.Fields.Map("spec.require")
+	u.Require, u.NeedsManager = o.Fields.Map("spec.require"), needsManager(o.Fields)
 	u.Demand = fmt.Sprint(o.Deleted, Reservation(o.Fields), u.Require, o.Fields["spec.runtime"])
 	addExcluded(&u.Exclude, o.Fields)
 	if len(u.Exclude) > 0 {
@@ -275,7 +276,11 @@ func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (mach
 	}
 	machines := candidates(v, append(keys, api.Key{}), runtime, need.Ports)
 	requireMemoryCgroup(v, &need)
+	for i, m := range machines {
+		machines[i].Barred = Barred(v.Cluster(), w.Namespace, nil, m.Name)
+	}
 	for _, o := range pods {
+		bar(v.Cluster(), o, machines)
 		keepApart(v, o, &need)
 		avoidOldPeers(v, o.Fields, machines)
 	}
@@ -294,15 +299,19 @@ func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (mach
 }
 
 // FirstHome returns the request that creates a volume: beside the user's other volumes, or on a machine that fits the
-// user, or else on the given one. The user has the spec of a pod, and needs are all its volumes.
+// user, or else on the given one, unless the namespace allows only others.
+// The user has the spec of a pod, and needs are all its volumes.
 func FirstHome(c lifecycle.Cluster, user *lifecycle.Object, needs []lifecycle.Need, created lifecycle.Need, otherwise string) string {
-	pod, w := *user, volume.Wish{Seed: user.Key.String()}
+	pod, w := *user, volume.Wish{Seed: user.Key.String(), Namespace: user.Key.Namespace}
 	if o, ok := c.Object(user.Key); ok && !o.Deleted {
 		w.Home = o.Status().String("status.machine")
 	}
 	pod.Fields = user.Fields.Clone()
 	pod.Fields["spec.parent.slot"] = api.Int(created.Slot)
 	machine, _ := Pods{}.Fit(c, []*lifecycle.Object{&pod}, w)
+	if machine == "" && !selector.Of(c, w.Namespace).Allows(c, otherwise) {
+		machine, _ = Pods{}.Fit(c, nil, w)
+	}
 	for _, n := range needs {
 		if o, ok := c.Object(n.Key); ok && !o.Deleted && (n.Slot == created.Slot || n.Fields == nil) && c.Belongs(volume.Of(o).Home()) {
 			machine = volume.Of(o).Home()

@@ -29,6 +29,8 @@ type User struct {
 	Images       []string
 	Require      map[string]string // labels
 	Exclude      map[string][]string
+	// NeedsManager means that it runs only on managers.
+	NeedsManager bool
 	// Demand changes when the pod may fit other machines than before.
 	Demand string
 	// Stuck means that it runs, but could not start anywhere now.
@@ -45,6 +47,8 @@ type Wish struct {
 	Only  string // the only candidate; optional
 	Home  string // a machine that counts even if it takes no new pods
 	Avoid []string
+	// Namespace is that of the volumes. Only its machines are candidates.
+	Namespace string
 }
 
 // group is a set of volumes that must be on one machine, because pods use them together.
@@ -99,6 +103,9 @@ func (g *group) derive() api.Fields {
 	var causes, running, images, pods []string
 	for _, machine := range append(g.preferred(), s.Home()) {
 		causes = append(causes, machine, fmt.Sprint(g.usable(machine, 0), g.c.Member(machine).Alive))
+		if g.barred(machine) {
+			causes = append(causes, "barred")
+		}
 	}
 	causes = append(causes, g.full(fullForMove)...)
 	for _, u := range g.users {
@@ -187,8 +194,12 @@ func (g *group) essential() *group {
 	return &e
 }
 
-// suits reports whether a machine has the labels that the pods require.
+// suits reports whether a machine has the labels that the pods require, and is not barred.
 func (g *group) suits(machine string) bool {
+	if g.essential().barred(machine) {
+		return false
+	}
+
 	m, ok := g.c.Follow(api.Key{Kind: "Machine", Name: machine})
 	for _, u := range g.essential().users {
 		if !ok || u.Pod.Deleted {
@@ -204,7 +215,7 @@ func (g *group) suits(machine string) bool {
 // heir returns the machine to which a volume can fail over, or "". If no copy was usable, the first one is retried.
 func (g *group) heir(s State) (first string) {
 	for _, machine := range append(s.givers(), s.copies("status.copied")...) {
-		if s.Claim.Leased && leased(s.Fields) && g.c.Member(machine).Alive {
+		if s.Claim.Leased && leased(s.Fields) && g.c.Member(machine).Alive && g.allowed(machine) {
 			first = cmp.Or(first, machine)
 			if !slices.Contains(s.tried, machine) {
 				return machine
@@ -247,7 +258,7 @@ func (g *group) fit(w Wish) (machine, why string) {
 			pods = append(pods, u.Pod)
 		}
 	}
-	w.Seed = g.volumes[0].ID
+	w.Seed, w.Namespace = g.volumes[0].ID, g.self.Key.Namespace
 	if g.isHome(w.Only) && (len(pods) == 0 || slices.ContainsFunc(g.users, func(u User) bool { return u.Placed == w.Only })) {
 		w.Home = w.Only
 	}
@@ -261,7 +272,8 @@ func (g *group) target() (machine, why string) {
 		machine, why = g.roomier(fullForMove, machine)
 	}
 	for _, u := range g.users {
-		if u.Stuck && u.Runs != machine && g.isHome(u.Runs) && g.c.Member(u.Runs).Alive { // or the other pods would stop, and wait for it
+		stuck := u.Once || (u.Stuck && !g.barred(u.Runs))                               // a barred machine may lack the pod's secrets
+		if stuck && u.Runs != machine && g.isHome(u.Runs) && g.c.Member(u.Runs).Alive { // or the other pods would stop, and wait for it
 			return u.Runs, fmt.Sprintf("it can't move while %s could not start again; see `peer why %[1]s`", u.Pod.Key)
 		}
 	}
@@ -322,6 +334,8 @@ func (g *group) schedule() (lifecycle.Outputs, error) {
 		machine, why = g.target()
 	} else if !g.usable(machine, 0) {
 		machine, why = g.self.Home(), fmt.Sprintf("it has to be with %s, whose machine is drained, silent or removed", g.volumes[0].Key)
+	} else if !g.allowed(machine) {
+		machine, why = g.self.Home(), fmt.Sprintf("it has to be with %s, whose machine the namespace rules out", g.volumes[0].Key)
 	}
 	return decided(lifecycle.Outputs{"status.target": api.Str(machine)}, why)
 }

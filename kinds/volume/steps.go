@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -45,7 +46,7 @@ func scheduler(pods Pods) lifecycle.Loop {
 			return decide(groupOf(c, pods, o))
 		}
 	}
-	room := []string{"Machine", "Pod", "members"}
+	room := []string{"Machine", "Pod", "members", selector.NamespaceKind}
 	return lifecycle.Loop{
 		Name: loopScheduler,
 		Steps: []lifecycle.Step{{
