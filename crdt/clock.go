@@ -61,14 +61,14 @@ func (s *State) Later(c *Change) (least uint64) {
 		return 0
 	}
 	for i := range c.Ops {
-		least = max(least, line.gens[gen].later(&c.Ops[i]))
+		least = max(least, line.gens[gen].later(&c.Ops[i], s.cfg.registerOf(c, &c.Ops[i])))
 	}
 	return min(least, maxHLC)
 }
 
-func (o *Object) later(op *Op) uint64 {
+func (o *Object) later(op *Op, register string) uint64 {
 	if r := op.Register; r != nil {
-		if i, found := o.result(op.Path); found {
+		if i, found := o.result(register); found {
 			if attempt, executor := o.results[i].key(); attempt == r.Attempt && executor == r.Executor {
 				return after(o.results[i].stamp)
 			}

@@ -165,7 +165,7 @@ func (s *State) Superseded(c Change, id ID) bool {
 	o := line.gens[gen]
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		at, found := o.result(op.Path)
+		at, found := o.result(s.cfg.registerOf(&c, op))
 		if !found || o.results[at].change == id {
 			return false
 		}

@@ -17,6 +17,7 @@
 //   - A result only has an effect if the machine that it names as the executor signed it.
 //   - Each step's register is the maximum of its results ([Register]). The winner's permission is
 //     checked afterwards: if it is refused, the register is absent.
+//   - A machine with the rank member writes only results, each into a register of its own ([MemberRegister]).
 //   - A change of a field has no effect if its author does not own the field. It is shown as refused.
 //   - The ID of the creating change names an incarnation. Of several live ones, the one with the
 //     lowest (stamp, ID) holds the name. The others are shown.

@@ -37,6 +37,9 @@ type Config struct {
 	// Permits judges authorisation. It returns nil, an error that wraps ErrNotYet, or the reason
 	// for the refusal. Optional: by default authors may do everything to what they own.
 	Permits func(Change) error
+	// ByMember reports whether an entry has only the authority of the rank member; see [MemberRegister]. If
+	// the answer for a folded entry changes, the log must be folded again. Optional: by default none has.
+	ByMember func(Place) bool
 	// Recall reads an applied change from the log again, with its place and its ID. Optional:
 	// without it [State.Park] does nothing.
 	Recall func(Entry) (Change, ID, error)

@@ -98,10 +98,11 @@ func (c *cell) public() Cell {
 }
 
 // Registers returns the current result of each step. A step whose winning result was refused is absent.
+// Like the other methods for results, it leaves out the [Object.MemberRegisters].
 func (o *Object) Registers() map[string]Register {
 	registers := make(map[string]Register, len(o.results))
 	for _, g := range o.results {
-		if g.refused == "" {
+		if g.refused == "" && !g.ofMember() {
 			registers[g.step] = *g.register()
 		}
 	}
@@ -146,7 +147,7 @@ func (o *Object) RegistersSince(before *Object, differs func(step string, r *Reg
 			old = old[1:] // can't happen, since results are never dropped
 		}
 		switch same := len(old) > 0 && old[0].step == g.step && old[0].change == g.change && old[0].refused == g.refused && old[0].body == g.body; {
-		case same:
+		case same || g.ofMember():
 		case g.refused != "":
 			differs(g.step, nil)
 		default:
@@ -155,11 +156,12 @@ func (o *Object) RegistersSince(before *Object, differs func(step string, r *Reg
 	}
 }
 
-// ResultsAfter calls visit for each result with at least the given stamp.
+// ResultsAfter calls visit for each result with at least the given stamp, including those of members.
 func (o *Object) ResultsAfter(stamp uint64, visit func(step string, stamp uint64, r *Register)) {
 	for _, g := range o.results {
 		if g.refused == "" && g.stamp >= stamp {
-			visit(g.step, g.stamp, g.register())
+			step, _ := g.splitStep()
+			visit(step, g.stamp, g.register())
 		}
 	}
 }

@@ -10,7 +10,7 @@ func (s *State) Rejudge(c Change, id ID) bool {
 	sh := shapeOf(&c)
 	refused, wait := s.permit(&c)
 	switch {
-	case wait || c.Level > s.level || sh.malformed != "": // it waits, or never had an effect
+	case wait || c.Level > s.level || sh.malformed != "" || (!sh.result && s.cfg.byMember(&c)): // it waits, or never had an effect
 		return true
 	case !sh.result:
 		return refused == ""

@@ -152,6 +152,9 @@ func (s *State) offer(sl *slot, c *Change, id ID) verdict {
 	if sh.malformed != "" {
 		return decline(&sl.refusals, c, id, sh.malformed)
 	}
+	if !sh.result && s.cfg.byMember(c) {
+		return decline(&sl.refusals, c, id, notAManager)
+	}
 	if sh.creates {
 		return s.create(sl, c, id, sh)
 	}
@@ -291,7 +294,7 @@ func (s *State) result(line *lineage, gen int, c *Change, id ID) verdict {
 	v := verdict{outcome: Repeated}
 	for i := range c.Ops {
 		o := &c.Ops[i]
-		g := stepResult{step: s.names.One(o.Path), body: o.Register.encoded(), stamp: c.HLC, change: id, refused: refused}
+		g := stepResult{step: s.names.One(s.cfg.registerOf(c, o)), body: o.Register.encoded(), stamp: c.HLC, change: id, refused: refused}
 		next, outcome := line.gens[gen].withResult(g)
 		line.gens[gen] = next
 		if v.outcome != Took && outcome != Repeated {
