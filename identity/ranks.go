@@ -4,7 +4,6 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -103,8 +102,9 @@ func (s *Snapshot) Managers() []Machine {
 	return slices.DeleteFunc(s.Members(), func(m Machine) bool { return m.Member })
 }
 
-// FormerLogs returns the ends of the logs that a demoted machine wrote as a manager. It is empty for all other machines.
-func (s *Snapshot) FormerLogs(id crdt.MachineID) crdt.Heads { return maps.Clone(s.members[id]) }
+// FormerLogs returns the ends of the logs that a demoted machine wrote as a manager. It is empty for all other machines, and must
+// not be modified.
+func (s *Snapshot) FormerLogs(id crdt.MachineID) crdt.Heads { return s.members[id] }
 
 // ByMember reports whether an entry has only a member's authority. Like [Log.Permits], it depends only on the place and the set of
 // records, and [Snapshot.Standing] changes whenever it does.

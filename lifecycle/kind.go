@@ -29,6 +29,9 @@ type Kind struct {
 	Kin func(spec api.Fields) string
 	// Unique returns a value of an object's status that no other object of any kind may have, or "". See [Holders]. Optional.
 	Unique func(*Object) string
+	// Vet removes the outputs that a machine with the rank member may not write. If it returns false, the whole result is
+	// ignored. Optional.
+	Vet func(Report) bool
 	// Works reports whether an object is up for those that depend on it. By default, it has to have converged.
 	Works func(o *Object, converged bool) bool
 	// Rollout lets an object run two revisions at once. Optional.

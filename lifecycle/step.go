@@ -68,6 +68,9 @@ type Step struct {
 	// Own is the path of those outputs of an acting step that are kept for each machine that has run it. They never
 	// compete with another machine's, and remain when the step is undone. Optional.
 	Own string
+	// Portable lists the outputs that remain when the object leaves a machine with the rank member. They may be lies, so no step
+	// on the next machine may act on them.
+	Portable []string
 	// Lasting keeps the outputs of a deciding step when it is undone, unless the object is deleted.
 	Lasting bool
 	// AfterUndo is true if the step can't finish until the object's old machine has undone its part. That machine

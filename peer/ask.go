@@ -61,6 +61,31 @@ func (d *Driver) Manage(ctx context.Context, do func(*identity.Log, time.Time) e
 	return nil
 }
 
+// A demotion needs a moment at which another manager has all of this machine's entries. It is tried so often, at this interval.
+const (
+	demoteTries = 200
+	demotePause = 25 * time.Millisecond
+)
+
+// Demote gives this machine the rank member, and waits until that is durable.
+func (d *Driver) Demote(ctx context.Context) error {
+	for try := 1; ; try++ {
+		a, err := d.request(ctx, func(id uint64) Event { return Demote{Request: id} })
+		if err != nil || a.Err == nil {
+			return err
+		}
+		if a.Err.Code != api.Conflict || try == demoteTries {
+			return a.Err
+		}
+
+		select {
+		case <-ctx.Done():
+			return a.Err
+		case <-time.After(demotePause):
+		}
+	}
+}
+
 // requested is the event of a request whose sender waits for the answer.
 type requested struct {
 	event Event

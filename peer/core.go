@@ -145,6 +145,8 @@ func (c *Core) Step(now time.Time, e Event) {
 		}
 	case Manage:
 		c.manage(e)
+	case Demote:
+		c.answers = append(c.answers, Answer{Request: e.Request, Err: asError(demote(c))})
 	default:
 		c.engine.Handle(e)
 	}

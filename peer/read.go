@@ -21,6 +21,8 @@ type MemberInfo struct {
 	Pods                    int
 	// Reached says that it is alive and can be called. In a large cluster that needs no open connection.
 	Reached bool
+	// Member says that it has the rank member, and not manager.
+	Member bool
 }
 
 // Members returns the machines of the cluster, sorted by name.
@@ -30,7 +32,7 @@ func (c *Core) Members() []MemberInfo {
 		r := c.turn.Members.Get(m.ID, c.turn.Now)
 		info := MemberInfo{
 			Machine: m, Alive: c.turn.Members.Alive(m.ID), Connected: r.Connected || m.ID == c.turn.Self.ID, Since: r.Since,
-			Voter: c.voting.Lists(m.ID), Reached: c.turn.Members.Reached(m.ID)}
+			Voter: c.voting.Lists(m.ID), Reached: c.turn.Members.Reached(m.ID), Member: c.turn.Trust.Untrusted(m.ID)}
 		info.Reserved, info.Pods = c.engine.Usage(m.Name)
 		list = append(list, info)
 	}

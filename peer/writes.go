@@ -46,6 +46,9 @@ type pendingWrite struct {
 
 // begin checks a whole change set, and then writes all of it.
 func (w *writes) begin(req Write) *api.Error {
+	if fault := RefuseOnMember(w.c, "change the cluster"); fault != nil {
+		return fault
+	}
 	answer := Answer{Request: req.Request}
 	if len(w.pending) >= maxPending {
 		return api.Errorf(api.TooLarge, "%d writes are already waiting for confirmation by another machine; try again when the other machines can be reached", len(w.pending))

@@ -63,7 +63,7 @@ func WithRival(derive func(*lifecycle.Object, lifecycle.Cluster) api.Fields) fun
 	return func(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 		fields := derive(o, c)
 		for _, other := range holders(c, Unique(o)) {
-			if other.ID < o.ID {
+			if precedes(other, o) {
 				contested := api.Fields{Rival: api.Str(other.Key.String())}
 				maps.Copy(contested, fields)
 				return contested
@@ -71,6 +71,14 @@ func WithRival(derive func(*lifecycle.Object, lifecycle.Cluster) api.Fields) fun
 		}
 		return fields
 	}
+}
+
+// precedes reports whether a has the better right to an alias that both have. One that a member has chosen may be stolen.
+func precedes(a, b *lifecycle.Object) bool {
+	if x, y := a.Results["address"].Untrusted, b.Results["address"].Untrusted; x != y {
+		return y
+	}
+	return a.ID < b.ID
 }
 
 // Assign adds an alias to the outputs of a step that reads [Rival].

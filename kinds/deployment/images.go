@@ -26,6 +26,9 @@ func (p servingPod) digest(container string) string {
 	return p.object.Results["image"].Outputs.String(api.Child("status.images", container))
 }
 
+// trusted reports whether a manager has resolved the pod's tags. A member must not choose the image of other pods.
+func (p servingPod) trusted() bool { return !p.object.Results["image"].Untrusted }
+
 // fieldExempt has the last revision that began before all peers understood locks. Its pods may run different digests, and
 // must not restart because of an upgrade.
 const fieldExempt = "status.loops." + LoopDeployment + ".exempt"
@@ -80,17 +83,17 @@ func (d *deployment) restoreImages(restored int64) {
 
 // learnRevision handles the serving pods of one revision. all is true if the deployment has no other pods.
 func (d *deployment) learnRevision(pods []servingPod, all bool) {
-	first, stale := pods[0], map[*slot]bool{}
+	first, stale := pods[max(slices.IndexFunc(pods, servingPod.trusted), 0)], map[*slot]bool{}
 	containers := first.object.Fields.Keys("spec.containers")
 	d.images.RecordRemovals(first.revision, containers)
 
 	for _, container := range containers {
 		source := digests.SourceOf(first.object.Fields, container)
-		if d.images.Lookup(container, first.revision, source) == "" {
+		if d.images.Lookup(container, first.revision, source) == "" && first.trusted() {
 			d.images.Record(container, first.revision, source, first.digest(container))
 		}
 
-		wanted, agree := d.images.Lookup(container, first.revision, source), all
+		wanted, agree := d.images.Lookup(container, first.revision, source), all && first.trusted()
 		for _, p := range pods {
 			stale[p.slot] = stale[p.slot] || d.deviates(p, container, wanted)
 			agree = agree && !stale[p.slot] && p.digest(container) == first.digest(container)

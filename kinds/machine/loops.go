@@ -29,6 +29,7 @@ func Kind() lifecycle.Kind {
 		},
 		Loops:  []lifecycle.Loop{inventory(), runtime(), wireGuard(), routes(), readiness()},
 		Derive: func(o *lifecycle.Object, c lifecycle.Cluster) api.Fields { return c.Routes(o.Key.Name) },
+		Vet:    vet,
 
 		Explainer: explainer(),
 	}

@@ -33,7 +33,7 @@ func RoutesOf(v lifecycle.Cluster, moved []*lifecycle.Object) map[string]string 
 	for _, m := range v.Objects("Machine") {
 		status := m.Select("status.prefix", "status.address")
 		p, err := netip.ParsePrefix(status.String("status.prefix"))
-		if address := status.String("status.address"); err == nil && address != "" && v.Belongs(m.Key.Name) {
+		if address := status.String("status.address"); err == nil && address != "" && v.Belongs(m.Key.Name) && !copiesKey(v, m) {
 			machines[m.Key.Name] = m
 			routes[m.Key.Name] = []string{address, p.String()}
 			if end := TunnelOf(m); end != "" {
@@ -53,6 +53,21 @@ func RoutesOf(v lifecycle.Cluster, moved []*lifecycle.Object) map[string]string 
 		lists[machine] = api.List(list...)
 	}
 	return lists
+}
+
+// copiesKey reports whether a member reports the WireGuard key of a manager. Its tunnel would replace the manager's.
+func copiesKey(v lifecycle.Cluster, m *lifecycle.Object) bool {
+	const path = "status.wireguard.key"
+	own := m.Results["wireguard"]
+	return own.Untrusted && own.Outputs.Has(path) && slices.ContainsFunc(v.Objects("Machine"), func(other *lifecycle.Object) bool {
+		r := other.Results["wireguard"]
+		return !r.Untrusted && r.Outputs[path] == own.Outputs[path] && v.Belongs(other.Key.Name)
+	})
+}
+
+// Prefix returns the prefix that a machine has in a cluster, given the IDs of both.
+func Prefix(cluster, machine []byte) netip.Prefix {
+	return netstack.MachinePrefix(netstack.ClusterPrefix(cluster), machine)
 }
 
 // Entry returns a machine as the name service needs it: with its address in the cluster.

@@ -17,7 +17,7 @@ var cloudAddress = api.LoopStatus("cloud") + ".address"
 
 // address chooses a random IPv6 address for the pod, from the prefix of its machine or of the LAN.
 // The pod keeps the address for life, even if it moves. Only a LAN that gets another prefix
-// renumbers its pods. In mode cloud the custom loop "cloud" assigns the address, and may change it.
+// renumbers its pods, and a move from one member to another. In mode cloud the custom loop "cloud" assigns the address, and may change it.
 func address() lifecycle.Loop {
 	return lifecycle.Loop{
 		Name: LoopAddress,
@@ -29,6 +29,7 @@ func address() lifecycle.Loop {
 			Reads:    []string{"status.machine", "machine.prefix", "machine.delegated", "machine.allocated", FieldAlias, alias.Rival},
 			Consults: []string{"Machine"},
 			Outputs:  []string{"status.address", alias.Field, alias.FieldReplaced},
+			Portable: []string{"status.address"},
 			Timeout:  5 * time.Second,
 			Decide:   assignAddresses,
 		}},
@@ -48,7 +49,7 @@ func draw(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		return delegated(in)
 	}
 	prefix, err := netip.ParsePrefix(in.Fields.String("machine.prefix"))
-	if old, ok := in.Previous["status.address"]; ok && !renumbered(prefix, in.Previous.String("status.address")) {
+	if old, ok := in.Previous["status.address"]; ok && !renumbered(prefix, in.Previous.String("status.address")) && !betweenMembers(v, in) {
 		return lifecycle.Outputs{"status.address": old}, nil
 	}
 	if err != nil {
@@ -58,6 +59,12 @@ func draw(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		}
 	}
 	return lifecycle.Outputs{"status.address": api.Str(netstack.RandomAddress(prefix, v.Random).String())}, nil
+}
+
+// betweenMembers reports whether a pod has come from one machine with the rank member to another. No manager attests its address.
+func betweenMembers(v lifecycle.View, in lifecycle.Inputs) bool {
+	o, known := peek(v, in.Key)
+	return known && o.Results["address"].Untrusted && o.Results["address"].Executor != in.Machine && v.Member(in.Machine).Untrusted
 }
 
 // delegated returns the address that the loop cloud has assigned.

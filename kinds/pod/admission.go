@@ -28,6 +28,7 @@ func admission() lifecycle.Loop {
 			},
 			Consults: []string{"Pod", "Machine"},
 			Outputs:  []string{"status.admission", "status.refusals", admittedApart},
+			Portable: []string{"status.admission", "status.refusals"},
 			Reserves: true,
 			Timeout:  5 * time.Second,
 			Decide:   admit,

@@ -41,11 +41,12 @@ func container() lifecycle.Loop {
 				"status.containers", "status.running", "status.fence", "status.mounted", "status.setting", "status.confidential", fieldApplied,
 				fieldExposed,
 			},
-			Timeout: 2 * time.Minute,
-			Retry:   lifecycle.Retry{Base: time.Second, Max: time.Minute},
-			Do:      host.Do(apply),
-			Undo:    host.Undo(stop),
-			Expect:  started,
+			Portable: []string{"status.containers", "status.running", "status.mounted", "status.setting", "status.confidential"},
+			Timeout:  2 * time.Minute,
+			Retry:    lifecycle.Retry{Base: time.Second, Max: time.Minute},
+			Do:       host.Do(apply),
+			Undo:     host.Undo(stop),
+			Expect:   started,
 		}},
 	}
 }

@@ -23,6 +23,7 @@ func Kind() lifecycle.Kind {
 		Needs:   Volumes,
 		Reserve: Reservation,
 		Unique:  alias.Unique,
+		Vet:     vet,
 		Kin:     Kin,
 
 		Exclusive: Published, Sharing: Sharing,

@@ -22,6 +22,7 @@ func readiness() lifecycle.Loop {
 			Where:    lifecycle.OnMachine,
 			Reads:    []string{"status.machine", "status.running", "status.containers.*.exit", "status.containers.*.overDisk", "spec.containers.*.role", "probed", FieldTicket},
 			Outputs:  []string{"status.ready"},
+			Portable: []string{"status.ready"},
 			Timeout:  ReadyTimeout,
 			Patience: startTime,
 			Decide:   ready,

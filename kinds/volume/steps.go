@@ -25,6 +25,7 @@ func Kind(pods Pods) lifecycle.Kind {
 		}},
 		Loops: []lifecycle.Loop{scheduler(pods), keeper(), backups()},
 		Uses:  usesSecret,
+		Vet:   vet,
 		Derive: func(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 			g := groupOf(c, pods, o)
 			f := g.derive()
@@ -113,6 +114,7 @@ func keeper() lifecycle.Loop {
 		Reads:    reads("next", "status.silent", "spec.onLoss", "spec.every"),
 		Outputs:  []string{"status.generation", "status.claims"},
 		Own:      "status.claims",
+		Portable: []string{"status.generation"},
 		Timeout:  time.Hour,
 		Every:    time.Minute,
 		Do:       host.Do(hold),

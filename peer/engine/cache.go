@@ -17,10 +17,13 @@ import (
 
 // warm is the cached part of an object.
 type warm struct {
-	snap    *lifecycle.Object
-	mark    *crdt.Object // of the folded object that snap was made from
-	machine string       // that it is placed on, "" if undecided
-	own     bool         // this machine wrote one of its results
+	snap *lifecycle.Object
+	mark *crdt.Object // of the folded object that snap was made from
+	// trusted are the results that managers wrote, and tenure says which of the members' count.
+	trusted map[string]lifecycle.Result
+	tenure  tenure
+	machine string // that it is placed on, "" if undecided
+	own     bool   // this machine wrote one of its results
 	creator string
 	memo    lifecycle.Memo
 	value   any           // see view.Cached

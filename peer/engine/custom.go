@@ -81,6 +81,7 @@ func (e *propagator) recompose(name string) {
 	kind := e.catalog.reg.Kinds[name].Kind
 	e.catalog.kinds[name] = &kind
 	_, isCustom := e.catalog.custom[name]
+	hasReports := e.table.turn.Trust.Known.HasRanks() && kind.Table.OnMachine // the graph decides which results of members count
 	for _, t := range e.table.objects {
 		if t.ref.Kind != name {
 			continue
@@ -90,7 +91,7 @@ func (e *propagator) recompose(name string) {
 		}
 		if t.kind = e.catalog.kinds[name]; !t.unseen {
 			e.table.mark(t.ref)
-			if o, ok := e.table.Live(t.ref); ok && len(o.Heads()) > 1 { // its merge may have become valid or invalid
+			if o, ok := e.table.Live(t.ref); hasReports || (ok && len(o.Heads()) > 1) { // its merge may have become valid or invalid
 				t.warm = nil
 				e.Changed(t.ref)
 			}

@@ -22,7 +22,7 @@ type disclaimed struct {
 // disclaim records in an incarnation's results that a step was undone.
 func (e *recorder) disclaim(t *tracked, id string, step *lifecycle.Step) {
 	o := e.table.life(t.ref, id)
-	if o == nil || step.Where == lifecycle.OnMachine {
+	if o == nil || step.Where == lifecycle.OnMachine || e.turn.Trust.Untrusted(e.turn.Self.ID) {
 		return
 	}
 	r, ok := o.Register(step.Name)

@@ -61,6 +61,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.agenda = newAgenda()
 	e.catalog = newCatalog(cfg.Kinds)
 	e.table = newTable(cfg, t, log, e.agenda, e.catalog)
+	v.Placed = e.table.needsRegister
 	e.membership = &membership{turn: t, silence: silence}
 	router := &router{table: e.table, membership: e.membership, moved: map[crdt.Ref][4]string{}}
 	e.propagator = &propagator{
@@ -116,7 +117,7 @@ func (e *Engine) settle() {
 		e.table.mark(t.ref)
 	}
 	e.catchesUp()
-	e.ensureSelf()
+	e.ensureMachines()
 	e.ask()
 	e.propagator.Registered()
 	if e.turn.Out.Looked = e.turn.Out.Looked || len(e.agenda.queue) > 0; len(e.agenda.queue) == 0 {
@@ -163,18 +164,26 @@ func (e *Engine) NextWake() time.Time {
 	return turn.Earliest(e.agenda.wakes.next(), e.nextAsk(), e.loader.nextLook(), e.barrier.lateUntil, e.leases.NextWake())
 }
 
-// ensureSelf creates the object that describes this machine, once the log is complete enough to
-// show that it does not exist. A deleted one belonged to an earlier machine of this name.
-func (e *Engine) ensureSelf() {
-	ref := e.membership.selfRef()
-	if t := e.table.objects[ref]; t != nil && t.life != 0 && !t.snap().Deleted {
+// ensureMachines creates the object that describes this machine, once the log is complete enough to
+// show that it does not exist. A deleted one belonged to an earlier machine of this name. Members
+// can't create objects, so the executor does it for them.
+func (e *Engine) ensureMachines() {
+	trust := e.turn.Trust
+	if id, listed := trust.IDOf(e.turn.Self.Name); !listed || id != e.turn.Self.ID || trust.Untrusted(id) || !e.replica.Synced() {
 		return
 	}
-	if id, member := e.turn.Trust.IDOf(e.turn.Self.Name); !member || id != e.turn.Self.ID {
-		return
+
+	machines := []turn.Machine{e.turn.Self}
+	if len(trust.Managers) < len(trust.List) {
+		machines = trust.List
 	}
-	if !e.replica.Synced() {
-		return
+	for _, m := range machines {
+		ref := crdt.Ref{Kind: "Machine", Name: m.Name}
+		if t := e.table.objects[ref]; t != nil && t.life != 0 && !t.snap().Deleted {
+			continue
+		}
+		if m.ID == e.turn.Self.ID || (trust.Untrusted(m.ID) && e.membership.executes(&tracked{ref: ref})) {
+			e.propagator.Record(crdt.Change{Object: ref, Author: api.LoopAuthor + machine.LoopInventory, Ops: []crdt.Op{{Kind: crdt.OpCreate}}})
+		}
 	}
-	e.propagator.Record(crdt.Change{Object: ref, Author: api.LoopAuthor + machine.LoopInventory, Ops: []crdt.Op{{Kind: crdt.OpCreate}}})
 }

@@ -1,13 +1,16 @@
 package engine
 
 import (
+	"fmt"
 	"math"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer/registry"
+	"starling.dev/starling/peer/voters"
 )
 
 // containerStep is the step that starts a pod's containers, which may need a lease.
@@ -20,7 +23,7 @@ func (f *effects) lease(id, step string, ef effect) {
 	switch step {
 	case volume.StepHold:
 	case containerStep:
-		f.leases.Ticket(pod.TicketID(id), ef.Ref, reads.String(registry.FieldParentID)+reads.String(pod.FieldTicket), ef.Nonce)
+		f.leases.Ticket(pod.TicketID(id), ef.Ref, ticketName(reads), ef.Nonce)
 		volumes := pod.Leases(reads)
 		f.leases.Follow(id, ef.Ref, volumes)
 		needed, known = len(volumes) == 0 && reads.String("spec.onLoss") == pod.LossFailover, math.MaxUint64
@@ -33,6 +36,25 @@ func (f *effects) lease(id, step string, ef effect) {
 	} else {
 		f.leases.Drop(id)
 	}
+}
+
+func ticketName(f api.Fields) string {
+	return f.String(registry.FieldParentID) + f.String(pod.FieldTicket)
+}
+
+// needsRegister implements [voters.Voting.Placed].
+func (e *table) needsRegister(machine crdt.MachineID, key string) bool {
+	for t := range e.placed[e.turn.Trust.NameOf(machine)] { // the order has no effect
+		if key == voters.LeaseKey(fmt.Sprintf("%016x", t.life)) {
+			return true
+		}
+	}
+	for t := range e.placed[e.turn.Trust.NameOf(machine)] {
+		if f := t.snap().Fields; f.Has(pod.FieldTicket) && key == voters.TicketKey(ticketName(f)) {
+			return true
+		}
+	}
+	return false
 }
 
 // Tell implements [voters.Holders].

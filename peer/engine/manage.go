@@ -166,6 +166,10 @@ func (e *supervisor) manage(t *tracked, run lifecycle.Run, v *view) {
 // setChildren brings the children of an acting step to the given list. If a child is invalid, it
 // returns an error and writes nothing.
 func (e *supervisor) setChildren(t *tracked, step *lifecycle.Step, children []lifecycle.Child) error {
+	if e.turn.Trust.Untrusted(e.turn.Self.ID) {
+		message := fmt.Sprintf("step %s creates objects, which only a manager can do; give it `where: executor`", step.Name)
+		return &lifecycle.Error{Code: api.Unauthorized, Wait: true, Message: message}
+	}
 	kind := e.catalog.kindNamed(step.Children)
 	for i := range children {
 		fields, problems := e.catalog.reg.Catalog.Normalize(step.Children, children[i].Fields)

@@ -126,6 +126,10 @@ func (e *recorder) append(t *tracked, step string, reg crdt.Register) {
 
 // appendTo is like append, for an incarnation that may not have the name.
 func (e *recorder) appendTo(o *crdt.Object, t *tracked, step string, reg crdt.Register) {
+	if hosts := (tenures{e.turn}); e.turn.Trust.Known.HasRanks() && t.life == lifeOf(o) {
+		reg.Attempt = max(cmp.Or(reg.Attempt, hosts.nextAttempt(t, o, step)), o.MemberAttempt(step, e.turn.Self.ID))
+		reg.Outputs = hosts.withTenure(t, o, step, reg.Outputs)
+	}
 	if reg.Attempt == 0 {
 		reg.Attempt = o.NextAttempt(step)
 	}

@@ -21,14 +21,15 @@ func (e *table) snapshot(t *tracked, o *crdt.Object, old *warm) *warm {
 		w.snap.ID, w.snap.Fields = ShortID(o), w.spec(t.kind, o)
 		w.snap.Left, w.snap.Revisions = t.kind.Left(o), t.kind.Revisions(o, nil, lifecycle.Revisions{})
 		registers := o.Registers()
-		w.snap.Results = make(map[string]lifecycle.Result, len(registers))
+		w.trusted = make(map[string]lifecycle.Result, len(registers))
 		for step, r := range registers {
-			w.snap.Results[step] = e.result(&r)
+			w.trusted[step] = e.result(&r)
 		}
+		e.addReports(t, o, w)
 		return w
 	}
 	w.memo, w.invalid = old.memo, old.invalid
-	w.snap.ID, w.snap.Fields, w.snap.Left, w.snap.Results = old.snap.ID, old.snap.Fields, old.snap.Left, old.snap.Results
+	w.snap.ID, w.snap.Fields, w.snap.Left, w.trusted = old.snap.ID, old.snap.Fields, old.snap.Left, old.trusted
 	w.snap.Revisions = old.snap.Revisions
 	if !o.SameFields(old.mark) {
 		w.snap.Left, w.snap.Revisions = t.kind.Left(o), t.kind.Revisions(o, old.mark, old.snap.Revisions)
@@ -37,14 +38,15 @@ func (e *table) snapshot(t *tracked, o *crdt.Object, old *warm) *warm {
 	shared := true
 	o.RegistersSince(old.mark, func(step string, r *crdt.Register) {
 		if shared {
-			w.snap.Results, shared = maps.Clone(old.snap.Results), false
+			w.trusted, shared = maps.Clone(old.trusted), false
 		}
 		if r == nil {
-			delete(w.snap.Results, step)
+			delete(w.trusted, step)
 		} else {
-			w.snap.Results[step] = e.result(r)
+			w.trusted[step] = e.result(r)
 		}
 	})
+	e.addReports(t, o, w)
 	return w
 }
 

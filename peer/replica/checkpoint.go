@@ -150,7 +150,7 @@ func (j *journal) remember(ref crdt.Ref) {
 	owners := j.c.cfg.Ownership
 	o.ResultsAfter(max(j.recall, j.recent.oldest()), func(step string, hlc uint64, r *crdt.Register) {
 		j.recent.note(j.c, crdt.Change{
-			Object: ref, Author: api.LoopAuthor + owners.Step(ref.Kind, step), HLC: hlc,
+			At: crdt.Place{Machine: r.Executor}, Object: ref, Author: api.LoopAuthor + owners.Step(ref.Kind, step), HLC: hlc,
 			Ops: []crdt.Op{{Kind: crdt.OpResult, Path: step, Register: r}},
 		})
 	})

@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -90,7 +91,7 @@ func (k *compaction) ownPass() {
 			from: 1, found: map[crdt.Segment]crdt.Seqs{}, ended: map[crdt.Segment]crdt.Seqs{},
 			of: maps.Clone(k.collected), founded: map[crdt.Segment]map[crdt.Segment]bool{}, begun: now,
 		}
-		o.pass.actors = sortedActors(k.c.journal.logsOf(k.c.turn.Self.ID))
+		o.pass.actors = slices.DeleteFunc(sortedActors(k.c.journal.logsOf(k.c.turn.Self.ID)), k.c.former.isOwn)
 	}
 	k.readOwn(o.pass, limits)
 	o.next = k.c.turn.Now.Add(sweepEvery)
@@ -199,7 +200,7 @@ func (k *compaction) state(p *pass) {
 	}
 	for _, s := range sortedSegments(segments) {
 		birth, ok := k.c.journal.log.Birth(s.Actor)
-		if !ok {
+		if !ok || k.c.former.isOwn(s.Actor) {
 			continue
 		}
 		seqs := p.found[s].Union(p.ended[s])

@@ -127,10 +127,10 @@ func (k *compaction) agree() {
 }
 
 // receiveLogs handles statements whose signatures were verified.
-func (k *compaction) receiveLogs(m wire.CompactedLogs) {
+func (k *compaction) receiveLogs(from crdt.MachineID, m wire.CompactedLogs) {
 	var said []crdt.Compacted
 	for _, raw := range m.Statements {
-		if st, err := crdt.DecodeCompacted(raw); err == nil {
+		if st, err := crdt.DecodeCompacted(raw); err == nil && k.c.former.credibleStatement(from, st) {
 			said = append(said, st)
 		}
 	}

@@ -63,6 +63,7 @@ func (j *journal) newState() (*crdt.State, error) {
 	return crdt.NewState(crdt.Config{
 		Level: j.c.cfg.Level, Owner: owners.Field, StepOwner: owners.Step, SpecOwner: owners.Spec, Parent: api.OwnerParent,
 		Permits: j.c.turn.Trust.Permits, Open: j.c.cfg.Warm, Recall: j.entry,
+		ByMember: func(at crdt.Place) bool { return j.c.turn.Trust.Known.ByMember(at) },
 	})
 }
 
@@ -272,12 +273,13 @@ func (j *journal) write(ch crdt.Change, changed func(crdt.Ref)) crdt.ID {
 	for len(ch.Parents) > crdt.MaxParents {
 		ch.Parents = ch.Rest(j.write(ch.Merge(), changed))
 	}
+	j.c.former.leave()
 	j.born()
+	ch.At = crdt.Place{Machine: j.c.turn.Self.ID, Actor: j.actor, Head: crdt.Head{Seq: j.ownSeq() + 1}}
 	ch.HLC = max(j.clock.Now(j.c.turn.Now.UnixMilli()), j.state.Later(&ch))
 	ch.Nonce = j.c.turn.Random.Uint64()
 	ch.Level = kinds.Catalog().LevelOf(ch.Object.Kind)
 	ch.Auth = j.c.turn.Trust.Seen(j.c.turn.Self.ID)
-	ch.At = crdt.Place{Machine: j.c.turn.Self.ID, Actor: j.actor, Head: crdt.Head{Seq: j.ownSeq() + 1}}
 	raw := ch.Encode()
 	if _, err := crdt.DecodeChange(raw); err != nil {
 		j.unreadable++ // callers check before; otherwise the states of other peers would differ from here on

@@ -16,6 +16,7 @@ type Replica struct {
 	turn    *turn.Turn
 	journal *journal
 	spread  *replicator
+	former  formerLogs
 	// compaction drops log entries that have no effect.
 	compaction *compaction
 }
@@ -23,7 +24,7 @@ type Replica struct {
 // New returns an empty replica. Load fills it. The configuration has all optional fields set.
 func New(cfg Config, t *turn.Turn) (*Replica, error) {
 	c := &Replica{cfg: cfg, turn: t}
-	c.Reader = Reader{c}
+	c.Reader, c.former = Reader{c}, formerLogs{c}
 	c.spread, c.compaction = newReplicator(c), newCompaction(c)
 	var err error
 	c.journal, err = newJournal(c)
@@ -64,7 +65,7 @@ func (c *Replica) Receive(from crdt.MachineID, m wire.Message, changed func(crdt
 	case wire.CompactedOffer:
 		c.compaction.receiveOffer(from, m)
 	case wire.CompactedLogs:
-		c.compaction.receiveLogs(m)
+		c.compaction.receiveLogs(from, m)
 	case wire.CompactedPull:
 		c.compaction.receivePull(from, m)
 	case wire.Sums:

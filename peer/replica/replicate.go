@@ -68,7 +68,7 @@ func (r *replicator) receivePush(from crdt.MachineID, m wire.Push, changed func(
 		a.due = r.c.turn.Now.Add(pullPatience) // a long answer is still arriving
 		r.asking[from] = a
 	}
-	for _, in := range m.Entries() {
+	for _, in := range r.c.former.credible(from, m.Entries()) {
 		b := in.Batch
 		if of := r.c.compaction.unattested(b); len(of) > 0 { // sent again once a peer attests why content is missing
 			r.c.compaction.ask(from, of)
@@ -139,10 +139,31 @@ func (r *replicator) periodic() {
 	}
 	jitter := time.Duration(r.c.turn.Random.Uint64()%200) * time.Millisecond
 	r.nextSync = r.c.turn.Now.Add(syncEvery - 100*time.Millisecond + jitter)
-	ids := r.c.turn.Members.Connected()
-	if len(ids) > 0 {
-		r.greet(ids[r.c.turn.Random.Uint64()%uint64(len(ids))])
+	if to, ok := partner(r.c.turn); ok {
+		r.greet(to)
 	}
+}
+
+// partner returns the machine for the next exchange of anti-entropy. That is a random connected one. If all of those are members,
+// it is a manager half of the time, since members may withhold entries.
+func partner(t *turn.Turn) (crdt.MachineID, bool) {
+	ids := t.Members.Connected()
+	if t.Trust.Known.HasRanks() && !slices.ContainsFunc(ids, t.Trust.Known.IsManager) && t.Random.Uint64()%2 == 0 {
+		ids = nil
+		for _, m := range t.Trust.Managers {
+			if m.ID != t.Self.ID && t.Members.Alive(m.ID) {
+				ids = append(ids, m.ID)
+			}
+		}
+		if len(ids) == 0 {
+			ids = t.Members.Connected()
+		}
+	}
+
+	if len(ids) == 0 {
+		return crdt.MachineID{}, false
+	}
+	return ids[t.Random.Uint64()%uint64(len(ids))], true
 }
 
 func (r *replicator) nextWake() time.Time {
@@ -314,12 +335,18 @@ func (r *replicator) noteAcked(from crdt.MachineID, heads crdt.Heads) {
 	}
 }
 
-// holder returns another machine that has the own entry seq on its disk.
+// holder returns another machine that has the own entry seq on its disk. A member may lie about that, so it counts only
+// while no manager is connected.
 func (r *replicator) holder(seq uint64) (crdt.MachineID, bool) {
+	t := r.c.turn
+	counts := func(id crdt.MachineID) bool {
+		return !t.Trust.Untrusted(id) || !slices.ContainsFunc(t.Members.Connected(), t.Trust.Known.IsManager)
+	}
+
 	var found crdt.MachineID
 	ok := false
 	for id := range r.acked {
-		if r.acked[id] >= seq && (!ok || id.Compare(found) < 0) {
+		if r.acked[id] >= seq && counts(id) && (!ok || id.Compare(found) < 0) {
 			found, ok = id, true
 		}
 	}

@@ -33,7 +33,7 @@ type recent struct {
 func (r *recent) note(c *Replica, ch crdt.Change) {
 	at := crdt.Sane(ch.HLC, c.turn.Now.UnixMilli()) // otherwise a clock that was ahead would fill the list
 	for _, op := range ch.Ops {
-		if op.Kind != crdt.OpResult || op.Register == nil {
+		if op.Kind != crdt.OpResult || op.Register == nil || op.Register.Executor != ch.At.Machine {
 			continue
 		}
 		if len(r.list) >= maxEvents && at < r.list[0].HLC {

@@ -68,7 +68,7 @@ func (v *Voting) permits(p proposal) bool {
 	for _, s := range v.set.Seats {
 		if _, kept := p.set.Seat(s.Machine); !kept {
 			changes++
-			if !v.trust.Known.WasRemoved(s.Machine) {
+			if !v.trust.Known.WasRemoved(s.Machine) && !v.trust.Untrusted(s.Machine) {
 				return false
 			}
 		}
@@ -97,7 +97,7 @@ func (v *Voting) Touch() {
 func (v *Voting) rank() int {
 	var names []string
 	for _, s := range v.set.Seats {
-		if v.core.Alive(s.Machine) {
+		if v.core.Alive(s.Machine) && !v.trust.Untrusted(s.Machine) {
 			names = append(names, v.trust.NameOf(s.Machine))
 		}
 	}
@@ -122,6 +122,9 @@ func (v *Voting) Settle() {
 		return
 	}
 	v.stale = false
+	if v.trust.Untrusted(v.self) { // it only votes, until the managers have taken its seat
+		return
+	}
 	next, due := v.due()
 	if due {
 		v.again()
@@ -182,13 +185,13 @@ func (v *Voting) receiveCandidate(from crdt.MachineID, m wire.Candidate) {
 	v.nextLook = turn.Earliest(v.nextLook, v.clock.Now.Add(time.Duration(v.rank())*turnOf))
 }
 
-// due returns the next change. A removed machine loses its seat, and a voter that lost its disk gets
+// due returns the next change. A removed or demoted machine loses its seat, and a voter that lost its disk gets
 // a new one. A reset, or a worn set, leads to a new set with the same voters. For a reset that has
 // taken effect, this proves that it has. While there is room,
-// the earliest admitted machine gets a seat. An empty set means that a candidate's answer is pending.
+// the earliest admitted manager gets a seat. An empty set means that a candidate's answer is pending.
 func (v *Voting) due() (next proposal, due bool) {
 	for _, s := range v.set.Seats {
-		if !v.trust.Lists(s.Machine) && len(v.set.Seats) > 1 {
+		if !v.trust.Known.IsManager(s.Machine) && len(v.set.Seats) > 1 {
 			return proposal{set: v.set.Without(s.Machine)}, true
 		}
 	}
@@ -226,7 +229,7 @@ const asked = 3
 
 func (v *Voting) newcomer() (next proposal, due bool) {
 	left := asked
-	for _, m := range v.trust.Known.Members() {
+	for _, m := range v.trust.Known.Managers() {
 		if v.Lists(m.ID) || !v.core.Alive(m.ID) {
 			continue
 		}
@@ -308,7 +311,7 @@ func (v *Voting) able(m crdt.MachineID) bool {
 }
 
 func (v *Voting) restorable() bool {
-	if v.key == nil || !v.resetAt.IsZero() || !v.Lists(v.self) {
+	if v.key == nil || !v.resetAt.IsZero() || !v.Lists(v.self) || v.trust.Untrusted(v.self) {
 		return false
 	}
 	able, need := v.Quorum()

@@ -112,7 +112,8 @@ func (v *Voting) over(at time.Duration) bool {
 	return v.clock.Boot > 0 && v.clock.Boot-max(at, v.clock.Begun) >= LeaseLength+LeaseLength/10
 }
 
-func leaseKey(id string) string { return "lease/" + id }
+// LeaseKey returns the register of the lease of an object, given by its identity.
+func LeaseKey(id string) string { return "lease/" + id }
 
 // Want begins to acquire the lease of a pod, given by its identity and name, unless that has begun.
 // If a holder above the known fencing number has released the lease, its successor gets the time to take it.
@@ -147,7 +148,7 @@ func (l *Leases) Drop(id string) {
 }
 
 func (l *Leases) release(id string) {
-	l.voting.change(leaseKey(id), func(present []byte) ([]byte, error) {
+	l.voting.change(LeaseKey(id), func(present []byte) ([]byte, error) {
 		g, err := decodeGrant(present)
 		if err != nil || !l.mine(g) {
 			return present, err
@@ -181,7 +182,7 @@ func (l *Leases) ask(s *lease) {
 		return
 	}
 	began := l.voting.clock.Boot
-	l.voting.change(leaseKey(s.id), func(present []byte) ([]byte, error) { return l.next(s, present) },
+	l.voting.change(LeaseKey(s.id), func(present []byte) ([]byte, error) { return l.next(s, present) },
 		func(a *attempt) { l.answered(s, a.round, began) })
 }
 

@@ -3,6 +3,7 @@ package voters
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -93,9 +94,26 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 	if m.Request.Ballot.Machine != from || m.Key == votersKey && !v.Lists(from) {
 		return
 	}
+	if v.trust.Untrusted(from) && !memberMay(v, from, m) {
+		return
+	}
 	if answer, ok := v.answer(m.Key, m.Request); ok {
 		v.core.Send(from, answer)
 	}
+}
+
+// memberMay reports whether a machine with the rank member may make a proposal: for an object that is placed on it, or for a lease
+// that it holds. It needs that lease until the object has left. It can't make the voters change their set by using up counters.
+func memberMay(v *Voting, from crdt.MachineID, m wire.Propose) bool {
+	if m.Key == votersKey || m.Request.Ballot.Counter >= farCounter {
+		return false
+	}
+	if a := v.registers[m.Key]; a != nil && strings.HasPrefix(m.Key, LeaseKey("")) {
+		if g, err := decodeGrant(a.Value); err == nil && g.Holder == from {
+			return true
+		}
+	}
+	return v.Placed != nil && v.Placed(from, m.Key)
 }
 
 func (v *Voting) answer(key string, req quorum.Request) (wire.Answered, bool) {

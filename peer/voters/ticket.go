@@ -22,14 +22,16 @@ type ticket struct {
 	taken bool
 }
 
+// TicketKey returns the register of the ticket with a name.
+func TicketKey(name string) string { return fmt.Sprintf("ticket/%.8x", sha256.Sum256([]byte(name))) }
+
 // Ticket begins to acquire the right to start a pod. Of all requests with one name, only those with the first
 // nonce get it. The nonce 0 ends the request.
 func (l *Leases) Ticket(id string, pod crdt.Ref, name string, nonce uint64) {
 	if nonce == 0 {
 		l.Drop(id)
 	} else if l.Want(id, pod, math.MaxUint64); l.all[id].ticket == nil {
-		key := fmt.Sprintf("ticket/%.8x", sha256.Sum256([]byte(name)))
-		l.all[id].ticket = &ticket{key: key, claim: binary.BigEndian.AppendUint64(nil, nonce)}
+		l.all[id].ticket = &ticket{key: TicketKey(name), claim: binary.BigEndian.AppendUint64(nil, nonce)}
 	}
 }
 

@@ -28,6 +28,10 @@ const (
 // Invariant: a voter answers only for its current set, and only once it holds every value that was
 // chosen before. It never answers for an earlier set again.
 type Voting struct {
+	// Placed reports whether a register is the lease or the ticket of an object that is placed on a machine. Without it, machines with
+	// the rank member get neither.
+	Placed func(machine crdt.MachineID, key string) bool
+
 	self   crdt.MachineID
 	name   string
 	bootID uint64 // see [Config.BootID]

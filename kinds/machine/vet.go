@@ -1,0 +1,36 @@
+package machine
+
+import (
+	"encoding/base64"
+	"maps"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/digests"
+	"starling.dev/starling/lifecycle"
+)
+
+// wireGuardKeySize is the size of a public key, in bytes.
+const wireGuardKeySize = 32
+
+// vet implements [lifecycle.Kind.Vet]. It drops what would harm other machines if it were a lie.
+func vet(r lifecycle.Report) bool {
+	out := r.Outputs
+	if r.Prefix.IsValid() {
+		delete(out, "status.lan")
+		delete(out, "status.delegated")
+		if out.Has("status.prefix") {
+			out["status.prefix"] = api.Str(r.Prefix.String())
+		}
+	}
+
+	if r.Step == "inventory" { // no older program can be a member, and the oldest machine decides which fields people may use
+		out[features.Field], out[digests.FieldSupported] = api.Int(max(out.Int(features.Field), features.Ranks)), "true"
+	}
+
+	key, err := base64.StdEncoding.Strict().DecodeString(out.String("status.wireguard.key"))
+	if err != nil || len(key) != wireGuardKeySize || base64.StdEncoding.EncodeToString(key) != out.String("status.wireguard.key") {
+		maps.DeleteFunc(out, func(path, _ string) bool { return api.Below(path, "status.wireguard") })
+	}
+	return true
+}

@@ -1,0 +1,165 @@
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/turn"
+)
+
+// fieldMachine is the output that places an object.
+const fieldMachine = "status.machine"
+
+const (
+	// maxFormer bounds the former hosts of an object.
+	maxFormer = 8
+	// maxRaise bounds how far one member can raise the numbers of attempts for later hosts.
+	maxRaise = 1 << 20
+	// unseenAttempts allows for attempts that the manager has not seen yet when it moves an object.
+	unseenAttempts = 4
+)
+
+// tenure says which results of members count for an object. A manager stores it with the result that places the object, whenever
+// that moves it to or from a member. Steps don't see it.
+type tenure struct {
+	// Floor is below all attempts of the present host, and not below any ceiling. The host's results up to it are from an earlier stay.
+	Floor uint64
+	// Former lists the members that the object has left, the latest last.
+	Former []formerHost `json:",omitempty"`
+}
+
+// formerHost is a member that may still have to undo steps of an object.
+type formerHost struct {
+	// Machine is its ID in hex, and Name its name at the time.
+	Machine, Name string
+	// Ceiling limits the attempts of its results, so that it can't overwrite those of later hosts.
+	Ceiling uint64
+	// Own are its [lifecycle.Step.Own] outputs at the time, by register. Later ones don't count.
+	Own map[string]api.Fields `json:",omitempty"`
+}
+
+func tenurePath(loop string) string { return api.Child(api.LoopStatus(loop), "tenure") }
+
+// takeTenure removes the tenure from a copy of the results.
+func takeTenure(g *lifecycle.Graph, results map[string]lifecycle.Result) (rest map[string]lifecycle.Result, t tenure) {
+	for step, r := range results { // only one step places an object
+		path := tenurePath(g.StepOwner(step))
+		if !r.Outputs.Has(path) {
+			continue
+		}
+		_ = json.Unmarshal([]byte(r.Outputs.String(path)), &t) // a damaged one names no former host
+
+		r.Outputs = maps.Clone(r.Outputs)
+		delete(r.Outputs, path)
+		rest = maps.Clone(results)
+		rest[step] = r
+		return rest, t
+	}
+	return results, t
+}
+
+func (t tenure) ceiling(machine crdt.MachineID) uint64 {
+	if i := slices.IndexFunc(t.Former, func(f formerHost) bool { return f.Machine == machine.String() }); i >= 0 {
+		return t.Former[i].Ceiling
+	}
+	return 0
+}
+
+// tenures computes the parts of a new result that only a cluster with members needs.
+type tenures struct{ turn *turn.Turn }
+
+// withTenure adds the tenure to the outputs of the step that places an object.
+func (e tenures) withTenure(t *tracked, o *crdt.Object, step string, out api.Fields) api.Fields {
+	if s, ok := t.kind.Graph.Step(step); !ok || !slices.Contains(s.Outputs, fieldMachine) {
+		return out
+	}
+	next := t.cached().tenure
+	if to := out.String(fieldMachine); to != t.machine() {
+		next = e.moved(t, o, to)
+	}
+	if next.Floor == 0 {
+		return out
+	}
+
+	raw, err := json.Marshal(next)
+	if err != nil {
+		panic(fmt.Sprintf("a tenure is plain data: %v", err))
+	}
+	with := api.Fields{tenurePath(t.kind.Graph.StepOwner(step)): api.Str(string(raw))}
+	maps.Copy(with, out)
+	return with
+}
+
+// moved returns the tenure after a move to another machine, or to none.
+func (e tenures) moved(t *tracked, o *crdt.Object, to string) tenure {
+	w := t.cached()
+	former := slices.DeleteFunc(slices.Clone(w.tenure.Former), func(f formerHost) bool { return len(f.Own) == 0 && !showsResultOf(t, f) })
+
+	attested, claimed := w.tenure.Floor, uint64(0)
+	for _, r := range w.trusted {
+		attested = max(attested, r.Attempt)
+	}
+	returns := false
+	for _, r := range o.MemberRegisters() {
+		if m, _ := e.turn.Trust.Known.ByID(r.Executor); m.Name == w.machine || m.Name == to {
+			claimed, returns = max(claimed, r.Attempt), returns || m.Name == to
+		}
+	}
+	floor := min(max(attested, claimed), attested+maxRaise) + unseenAttempts
+
+	for _, id := range e.hostsOf(o, w.machine) {
+		former = slices.DeleteFunc(former, func(f formerHost) bool { return f.Machine == id.String() })
+		former = append(former, formerHost{Machine: id.String(), Name: w.machine, Ceiling: floor, Own: ownOutputs(t, w.machine)})
+	}
+	if len(former) == 0 && !returns {
+		return tenure{}
+	}
+	return tenure{Floor: floor, Former: former[max(len(former)-maxFormer, 0):]}
+}
+
+// showsResultOf reports whether a former host's result is still the current one of some step.
+func showsResultOf(t *tracked, f formerHost) bool {
+	for _, r := range t.snap().Results {
+		if r.Untrusted && (r.Executor == f.Name || r.Executor == f.Machine) {
+			return true
+		}
+	}
+	return false
+}
+
+// hostsOf returns the members with a name: the one that has it, and removed ones that have written results for an object.
+func (e tenures) hostsOf(o *crdt.Object, name string) (ids []crdt.MachineID) {
+	for _, r := range o.MemberRegisters() {
+		if m, _ := e.turn.Trust.Known.ByID(r.Executor); m.Removed && m.Name == name && !slices.Contains(ids, m.ID) {
+			ids = append(ids, m.ID)
+		}
+	}
+	if id, ok := e.turn.Trust.IDOf(name); ok && e.turn.Trust.Untrusted(id) {
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// ownOutputs returns the registers in which a member keeps [lifecycle.Step.Own] outputs.
+func ownOutputs(t *tracked, machine string) (own map[string]api.Fields) {
+	for name, r := range t.snap().Results {
+		if _, isOwn := ownPath(t.kind, name, machine); isOwn && r.Untrusted {
+			put(&own, name, r.Outputs)
+		}
+	}
+	return own
+}
+
+// nextAttempt returns the number of a step's next attempt in a cluster with members. It exceeds all that count.
+func (e tenures) nextAttempt(t *tracked, o *crdt.Object, step string) uint64 {
+	next := max(o.NextAttempt(step), o.MemberAttempt(step, e.turn.Self.ID)+1)
+	if s, known := t.kind.Graph.Step(step); known && s.Where == lifecycle.OnExecutor {
+		return next
+	}
+	return max(next, t.snap().Results[step].Attempt+1, t.cached().tenure.Floor+1)
+}

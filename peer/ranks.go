@@ -1,0 +1,54 @@
+package peer
+
+import (
+	"fmt"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/identity"
+	"starling.dev/starling/peer/turn"
+)
+
+// Demote gives this machine the rank member, permanently.
+type Demote struct {
+	Request uint64
+}
+
+func (Demote) Event() {}
+
+// demote signs the demotion with the exact ends of this machine's logs, so that all it has acknowledged stays valid.
+func demote(c *Core) error {
+	holder, _ := c.replica.Holder(c.replica.OwnSeq())
+	isHeld := c.replica.OwnSeq() == 0 || c.turn.Trust.Known.IsManager(holder)
+
+	switch name := c.turn.Self.Name; {
+	case c.cfg.Key == nil:
+		return api.Errorf(api.Internal, "%s has no key to sign its demotion", name)
+	case !c.replica.SyncedWithMost(): // its disk may lack entries that it wrote
+		return api.Errorf(api.MachineUnreachable, "%s has not caught up with most machines since its start; try again later", name)
+	case !isHeld && len(c.turn.Trust.Managers) > 1 && !c.turn.Trust.Untrusted(c.turn.Self.ID):
+		return api.Errorf(api.Conflict, "no other manager has confirmed the latest entries of %s; see `peer machine ls`, and try again", name)
+	}
+
+	_, err := c.turn.Trust.Demote(c.cfg.Key, identity.ClockAt(c.turn.Now), c.replica.Seal())
+	c.relearn()
+	return err
+}
+
+// RefuseOnMember returns an error that names a manager if this machine has the rank member. what is the refused action, such as
+// "change the cluster".
+func RefuseOnMember(c *Core, what string) *api.Error {
+	t := c.turn
+	if !t.Trust.Untrusted(t.Self.ID) {
+		return nil
+	}
+	return api.Errorf(api.Unauthorized, "%s is a member, and only managers can %s; %s", t.Self.Name, what, managerRemedy(t))
+}
+
+func managerRemedy(t *turn.Turn) string {
+	for _, m := range t.Trust.Managers {
+		if t.Members.Alive(m.ID) {
+			return fmt.Sprintf("run the command on %s, or use `peer login`", m.Name)
+		}
+	}
+	return "run the command on a manager. None can be reached from here"
+}

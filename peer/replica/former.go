@@ -1,0 +1,83 @@
+package replica
+
+import (
+	"slices"
+
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/peer/wire"
+)
+
+// formerLogs guards the logs that demoted machines wrote as managers.
+//
+// A demoted machine's key can still sign for the logs that it wrote as a manager. It could fork them, give a new machine a false
+// beginning, or declare their entries compacted. So members can't spread anything about these former logs that the demotion does
+// not prove, and a demoted machine no longer changes them.
+type formerLogs struct{ c *Replica }
+
+// end returns the end of a log that a demoted machine wrote as a manager.
+func (f formerLogs) end(machine crdt.MachineID, actor crdt.ActorID) (end crdt.Head, isFormer bool) {
+	end, isFormer = f.c.turn.Trust.Known.FormerLogs(machine)[actor]
+	return end, isFormer
+}
+
+// credible returns the batches that are accepted from a machine. From a member, those of a former log must form a chain that ends
+// in the demotion's hash.
+func (f formerLogs) credible(from crdt.MachineID, list []wire.Decoded) []wire.Decoded {
+	if !f.c.turn.Trust.Untrusted(from) {
+		return list
+	}
+
+	writers := map[crdt.ActorID]crdt.MachineID{}
+	for _, in := range list {
+		if m := f.c.journal.writer(in.Batch); !m.IsZero() {
+			writers[in.Batch.Actor] = m
+		}
+	}
+
+	var kept []wire.Decoded
+	proven := map[crdt.ActorID]crdt.Head{} // the entry before the batches that are kept
+	for _, in := range slices.Backward(list) {
+		b := in.Batch
+		end, isFormer := f.end(writers[b.Actor], b.Actor)
+		if before, began := proven[b.Actor]; began {
+			end = before
+		}
+		if isFormer && b.Head() != end {
+			continue
+		}
+
+		proven[b.Actor] = crdt.Head{Seq: b.First - 1, Hash: b.Prev}
+		kept = append(kept, in)
+	}
+	slices.Reverse(kept)
+	return kept
+}
+
+// credibleStatement reports whether a statement about compacted entries is accepted from a machine.
+func (f formerLogs) credibleStatement(from crdt.MachineID, st crdt.Compacted) bool {
+	_, isFormer := f.end(crdt.MachineIDOf(st.PublicKey), st.Segment().Actor)
+	return !isFormer || !f.c.turn.Trust.Untrusted(from)
+}
+
+// isOwn reports whether this machine wrote a log as a manager, and has been demoted since.
+func (f formerLogs) isOwn(actor crdt.ActorID) bool {
+	_, isFormer := f.end(f.c.turn.Self.ID, actor)
+	return isFormer
+}
+
+// Seal signs the turn's own changes so far, and returns the ends of this machine's logs.
+func (c *Replica) Seal() crdt.Heads {
+	c.journal.seal()
+	return c.CutOf(c.turn.Self.ID)
+}
+
+// leave makes the next change of a demoted machine begin a new log.
+func (f formerLogs) leave() {
+	j := f.c.journal
+	if !f.isOwn(j.actor) {
+		return
+	}
+	j.seal()
+	j.before, j.actor = crdt.HighWater{Actor: j.actor, Head: j.log.Head(j.actor)}, crdt.ActorID{}
+	clear(j.c.spread.acked)
+}
