@@ -95,9 +95,13 @@ func (v *secretReader) stored(key api.Key, ref string) (string, bool) {
 	return item.Value(), ok
 }
 
-// login returns the credentials for a registry, or "".
+// login returns the credentials for a registry, or "". A member that may not have them pulls without.
 func (v *secretReader) login(ctx context.Context, registry string) (string, error) {
-	return v.secretValue(ctx, secret.Key(api.DefaultNamespace, imagestore.LoginSecret), registry)
+	key := secret.Key(api.DefaultNamespace, imagestore.LoginSecret)
+	if v.vault.MayHold(key) != nil {
+		return "", nil
+	}
+	return v.secretValue(ctx, key, registry)
 }
 
 // secretValue returns a current value of a secret, or "" if it doesn't exist.

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/wake"
@@ -51,7 +52,8 @@ func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 // confirmTime is how long a machine may take to fetch or erase values.
 const confirmTime = 3 * time.Second
 
-// CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones.
+// CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones. It skips the members
+// that may not have it.
 func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest) (*apiv1.CheckSecretResponse, error) {
 	key, out := keyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
@@ -66,7 +68,7 @@ func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 		}
 		refs := vault.RefsOf(c.Incarnations(key))
 		req.Current, req.Erased = slices.Collect(maps.Values(refs.Current)), refs.Erased
-		members, out.View, out.Deleted = c.Members(), view(c), refs.Current == nil
+		members, out.View, out.Deleted = vault.Holders(c, key), view(c), refs.Current == nil
 		return nil
 	})
 	if err != nil {
@@ -108,11 +110,18 @@ func (s *Server) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 	}
 }
 
-// ExportSecret sends the values of a secret that this machine has to another machine.
-func (s *Server) ExportSecret(_ context.Context, req *apiv1.ExportSecretRequest) (*apiv1.ExportSecretResponse, error) {
+// ExportSecret sends the values of a secret that this machine has to another machine. A member gets only those of the namespaces
+// that allow it.
+func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretRequest) (*apiv1.ExportSecretResponse, error) {
 	if len(req.GetRefs()) > vault.MaxAsked {
 		return nil, wire(api.Errorf(api.Unauthorized, "a machine can fetch at most %d values at once", vault.MaxAsked))
 	}
+	if caller := access.CallerOf(ctx); caller.Kind != access.Manager {
+		if err := s.cfg.Vault.MayShare(ctx, keyOf(req.GetKey()), caller.Machine); err != nil {
+			return nil, wire(err)
+		}
+	}
+
 	out, room := &apiv1.ExportSecretResponse{}, vault.MaxAnswer
 	for _, ref := range req.GetRefs() {
 		if item, ok := s.cfg.Vault.Get(keyOf(req.GetKey()), ref); ok {

@@ -8,11 +8,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -28,6 +30,9 @@ type Follower struct {
 	Log     *slog.Logger
 	// Writing must be held from reading a secret until its change is written. Its new values are stored first.
 	Writing sync.Mutex
+
+	// withheld holds the namespaces whose secrets this machine may not have, as Run has last seen them.
+	withheld atomic.Pointer[[]string]
 }
 
 const (
@@ -44,11 +49,16 @@ const (
 // Run fetches and erases values until the context ends.
 func (f *Follower) Run(ctx context.Context) error {
 	var version uint64
+	var withheld []string
 	var retry <-chan time.Time
 	due, failed, backoff := map[api.Key]bool{}, map[api.Key]bool{}, pause
 	for wake.After(ctx, pause) {
 		turned, all := f.Core.Turned(), false
 		_ = f.Core.Query(ctx, func(c *peer.Core) { // after an error, the next turn repeats it
+			if now := selector.Withheld(c.Cluster(nil), c.Self().Name); !slices.Equal(now, withheld) {
+				withheld, version, backoff = now, 0, pause
+				f.withheld.Store(&now)
+			}
 			version, all = c.Changes(secret.Key("", "").Kind, version, func(key api.Key, _ *lifecycle.Object) { due[key], backoff = true, pause })
 		})
 		if all {
@@ -57,7 +67,13 @@ func (f *Follower) Run(ctx context.Context) error {
 			}
 		}
 		for key := range due {
-			if err := f.sync(ctx, key); err != nil {
+			var err error
+			if slices.Contains(withheld, key.Namespace) {
+				err = f.Erase(key, f.List()[key]...)
+			} else {
+				err = f.sync(ctx, key)
+			}
+			if err != nil {
 				f.Log.Debug("a secret is not up to date", "object", key, "error", err)
 				failed[key], retry = true, time.After(backoff)
 			}
@@ -112,8 +128,12 @@ func (f *Follower) eraseUnwritten(ctx context.Context, key api.Key) error {
 	return f.Erase(key, f.List()[key]...)
 }
 
-// Read returns an item. If it has not arrived yet, Read asks the other machines.
+// Read returns an item. If it has not arrived yet, Read asks the other machines, unless this one may not have it.
 func (f *Follower) Read(ctx context.Context, key api.Key, ref string) (Item, error) {
+	if err := f.MayHold(key); err != nil {
+		return Item{}, err
+	}
+
 	// Only Run stores it, which orders that with the deletion of the secret.
 	return f.fetch(ctx, key, []string{ref}, func(Item) error { return nil })
 }

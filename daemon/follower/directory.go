@@ -37,7 +37,7 @@ func (f *Follower) subscribe() {
 		keep("Pool", f.pools, func(o *lifecycle.Object) api.Fields { return o.Fields }),
 		keep("Allow", f.allows, allow.Entry),
 		keep("Secret", f.secrets, func(o *lifecycle.Object) map[string]string { return o.Fields.Map(secret.Values) }),
-		keep("Site", f.served, siteEntry),
+		f.siteFilter.apply(keep("Site", f.served, siteEntry)),
 	}
 }
 

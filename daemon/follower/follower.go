@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/policy"
@@ -47,7 +48,8 @@ type Follower struct {
 	allows        map[api.Key]policy.Allow
 	secrets       map[api.Key]map[string]string // references, by the names of the values
 	served        map[api.Key]site.Site
-	inStep        bool // the kernel's table is known to match the directory
+	siteFilter    namespaceFilter // keeps the sites out of served whose certificates this machine may not have
+	inStep        bool            // the kernel's table is known to match the directory
 	left          map[netip.Addr]time.Time
 	// leaving and departed list the pods that have left a service, and those that are gone, until their flows are forgotten.
 	leaving, departed []netip.Addr
@@ -182,6 +184,7 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	f.endDrains()
 	var members []peer.MemberInfo
 	err := f.cfg.Query(ctx, func(c *peer.Core) {
+		f.siteFilter.set(selector.Withheld(c.Cluster(nil), f.cfg.Self))
 		for _, s := range f.subscriptions {
 			s.read(c.Changes)
 		}

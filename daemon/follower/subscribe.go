@@ -54,6 +54,32 @@ func keep[T any](kind string, entries map[api.Key]T, entry func(*lifecycle.Objec
 	return &subscription{kind: kind, update: update, known: func() []api.Key { return slices.Collect(maps.Keys(entries)) }}
 }
 
+// namespaceFilter hides the objects of some namespaces from a subscription, as if they were gone.
+type namespaceFilter struct {
+	of     *subscription
+	hidden []string
+}
+
+// apply makes a subscription the filter's, and returns it.
+func (n *namespaceFilter) apply(s *subscription) *subscription {
+	update := s.update
+	s.update = func(k api.Key, o *lifecycle.Object) {
+		if slices.Contains(n.hidden, k.Namespace) {
+			o = nil
+		}
+		update(k, o)
+	}
+	n.of = s
+	return s
+}
+
+// set replaces the hidden namespaces. It takes effect with the subscription's next read.
+func (n *namespaceFilter) set(hidden []string) {
+	if !slices.Equal(hidden, n.hidden) {
+		n.hidden, n.of.version = hidden, 0
+	}
+}
+
 // sorted returns the entries in the order of their keys.
 func sorted[T any](entries map[api.Key]T) (list []T) {
 	for _, k := range slices.SortedFunc(maps.Keys(entries), api.Key.Compare) {

@@ -42,3 +42,25 @@ func TestSubscription(t *testing.T) {
 		}
 	}
 }
+
+func TestFilterHidesAndRestoresObjectsThatDidNotChange(t *testing.T) {
+	var filter namespaceFilter
+	entries := map[api.Key]string{}
+	s := filter.apply(keep("Site", entries, func(o *lifecycle.Object) string { return o.Key.Namespace }))
+	unchanging := func(kind string, since uint64, visit func(api.Key, *lifecycle.Object)) (uint64, bool) {
+		for _, namespace := range []string{"bank", "shop"} {
+			if key := (api.Key{Kind: kind, Namespace: namespace, Name: "www"}); since == 0 {
+				visit(key, &lifecycle.Object{Key: key})
+			}
+		}
+		return 1, since == 0
+	}
+
+	for _, step := range [][2]string{{"", "bank shop"}, {"bank", "shop"}, {"bank", "shop"}, {"shop", "bank"}, {"", "bank shop"}} {
+		filter.set(strings.Fields(step[0]))
+		s.read(unchanging)
+		if got := strings.Join(sorted(entries), " "); got != step[1] {
+			t.Errorf("without %q: got %q, want %q", step[0], got, step[1])
+		}
+	}
+}

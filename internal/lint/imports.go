@@ -117,7 +117,7 @@ func outerRules() []Rule {
 		{Of: "acme", Own: []string{"api", "host", "internal/retryafter", "internal/wake", "lifecycle"},
 			Libraries: []string{"github.com/mholt/acmez/v3"}},
 		{Of: "acme/acmetest", Libraries: []string{"github.com/letsencrypt/pebble/v2", "github.com/miekg/dns"}},
-		{Of: "vault", Own: []string{"api", "crdt", "internal/fsync", "internal/wake", "kinds/secret", "lifecycle", "peer"}},
+		{Of: "vault", Own: []string{"api", "crdt", "internal/fsync", "internal/wake", "kinds/secret", "kinds/selector", "lifecycle", "peer"}},
 		{Of: "volumes", Own: []string{"api", "api/v1", "crdt", "host", "internal/fsync", "internal/wake", "kinds/volume", "lifecycle", "netstack/linux", "volumes/..."}, Libraries: append(wire, system...)},
 		{Of: "volumes/mirror", Own: []string{"internal/fsync"}, Libraries: append([]string{"github.com/zeebo/xxh3"}, system...)},
 		{Of: "volumes/restic", Libraries: system},

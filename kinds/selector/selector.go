@@ -53,15 +53,24 @@ func (s Selector) AllowsAll() bool { return len(s.require) == 0 && !s.managersOn
 
 // Allows reports whether a machine may have the namespace's pods and volumes. A machine without an object meets no condition.
 func (s Selector) Allows(c lifecycle.Cluster, machine string) bool {
+	if s.managersOnly && c.Member(machine).Untrusted {
+		return false
+	}
+	return s.selects(c, machine)
+}
+
+// AllowsMember is like Allows, for a machine that is known to have the rank member.
+func (s Selector) AllowsMember(c lifecycle.Cluster, machine string) bool {
+	return !s.managersOnly && s.selects(c, machine)
+}
+
+func (s Selector) selects(c lifecycle.Cluster, machine string) bool {
 	if s.AllowsAll() {
 		return true
 	}
 
 	o, exists := c.Follow(api.Key{Kind: "Machine", Name: machine})
-	if !exists || o.Deleted || (s.managersOnly && c.Member(machine).Untrusted) {
-		return false
-	}
-	return sched.Machine{Name: machine, Labels: o.Fields.Map("spec.labels")}.Mismatch(s.require, nil) == ""
+	return exists && !o.Deleted && sched.Machine{Name: machine, Labels: o.Fields.Map("spec.labels")}.Mismatch(s.require, nil) == ""
 }
 
 // SharesSecrets reports whether a machine may have the namespace's secrets. Managers have those of all namespaces.

@@ -6,16 +6,20 @@ import (
 	"slices"
 
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 )
 
 // describe implements [lifecycle.Explainer.Describe].
-func describe(_ *lifecycle.Scene, of lifecycle.Subject) []string {
+func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	f, scheme := of.Object.Fields, "HTTP, without TLS"
 	if Secret(of.Object.Key, f).Name != "" {
 		scheme = "HTTPS"
 	}
 	clauses := []string{fmt.Sprintf("it serves %s by %s", finding.List(served(f)), scheme)}
+	if machines := selector.Of(s.Cluster, of.Object.Key.Namespace); !machines.AllowsAll() {
+		clauses = append(clauses, fmt.Sprintf("members serve it only if %s allows them", machines.Key))
+	}
 
 	for _, r := range Routes(f) {
 		var targets []string

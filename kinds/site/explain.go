@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/selector"
 	servicekind "starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
@@ -161,9 +162,14 @@ func takenHosts(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding
 // hostElsewhere is the code of the findings of takenHosts.
 const hostElsewhere = "HostElsewhere"
 
+// servedBy reports whether a machine serves a site. A member does only if it may have the site's certificate.
+func servedBy(s *lifecycle.Scene, site api.Key, machine string) bool {
+	return selector.Of(s.Cluster, site.Namespace).SharesSecrets(s.Cluster, machine)
+}
+
 func silentEntrances(s *lifecycle.Scene, site api.Key) (list []finding.Finding) {
 	for _, o := range s.Cluster.Objects("Machine") {
-		if m := s.Cluster.Member(o.Key.Name); !m.Alive && !m.Removed {
+		if m := s.Cluster.Member(o.Key.Name); !m.Alive && servedBy(s, site, o.Key.Name) {
 			list = append(list, finding.Finding{
 				Code: entranceSilent, Severity: finding.Notice, Machine: o.Key.Name, Since: m.Since,
 				Sentence: fmt.Sprintf("%s is silent, so visitors of %s whose DNS leads there may get no answer", o.Key.Name, site),

@@ -19,7 +19,7 @@ func brokenPaths(s *lifecycle.Scene, site api.Key) (list []finding.Finding) {
 
 	for _, o := range s.Cluster.Objects("Machine") {
 		for _, f := range s.Observed(o.Key) {
-			loses := f.Code == machine.PacketLoss && f.Severity >= finding.Warning // every machine serves the site
+			loses := f.Code == machine.PacketLoss && f.Severity >= finding.Warning && servedBy(s, site, o.Key.Name)
 			blocks := f.Code == finding.MachineCheck && f.Severity == finding.Critical && cutOff[o.Key.Name]
 			if loses || blocks {
 				f.Severity = finding.Warning
