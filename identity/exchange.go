@@ -35,6 +35,9 @@ const messageVersion = 1
 // usersVersion begins the Hello of a cluster with users instead. A program that would ignore them then refuses to join.
 const usersVersion = 2
 
+// ranksVersion does the same for a cluster with ranks. A flag follows it, which says whether the cluster has users.
+const ranksVersion = 3
+
 // Hello proves that a server belongs to the cluster. It holds the genesis and the records that lead
 // from a root to the server's key, as returned by [Log.Chain].
 type Hello struct {
@@ -42,14 +45,20 @@ type Hello struct {
 	Chain   [][]byte
 	// Users says that the cluster has a [Lock].
 	Users bool
+	// Ranks is the cluster's [Snapshot.HasRanks].
+	Ranks bool
 }
 
 // Bytes returns the encoded message.
 func (h Hello) Bytes() []byte {
 	e := &encoder{}
-	if h.Users {
+	switch {
+	case h.Ranks:
+		e.byte(ranksVersion)
+		e.flag(h.Users)
+	case h.Users:
 		e.byte(usersVersion)
-	} else {
+	default:
 		e.byte(messageVersion)
 	}
 	e.bytes(h.Genesis.Bytes())
@@ -60,15 +69,19 @@ func (h Hello) Bytes() []byte {
 // ParseHello decodes a Hello. It does not verify it; see [Hello.Verify].
 func ParseHello(b []byte) (Hello, error) {
 	version := byte(messageVersion)
-	if len(b) > 0 && b[0] == usersVersion {
-		version = usersVersion
+	if len(b) > 0 && (b[0] == usersVersion || b[0] == ranksVersion) {
+		version = b[0]
 	}
 	d, err := openMessage(b, version, MaxHello)
 	if err != nil {
 		return Hello{}, fmt.Errorf("decode hello: %w", err)
 	}
+	h := Hello{Users: version == usersVersion, Ranks: version == ranksVersion}
+	if h.Ranks {
+		h.Users = d.flag()
+	}
 	raw := d.bytes(maxGenesis)
-	h := Hello{Chain: d.list(maxChain), Users: version == usersVersion}
+	h.Chain = d.list(maxChain)
 	if err := d.end(); err != nil {
 		return Hello{}, fmt.Errorf("decode hello: %w", err)
 	}

@@ -80,7 +80,7 @@ func (l *Log) Hello(server ed25519.PublicKey) (Hello, error) {
 	if _, ok := l.Snapshot().Admitted(server); !ok {
 		return Hello{}, api.Errorf(api.Unauthorized, "this machine is not a member of the cluster, so it can't let others join")
 	}
-	return Hello{Genesis: l.genesis, Chain: l.Chain(IDOf(server)), Users: l.lock != noLock}, nil
+	return Hello{Genesis: l.genesis, Chain: l.Chain(IDOf(server)), Users: l.lock != noLock, Ranks: l.Snapshot().HasRanks()}, nil
 }
 
 // Chain returns the records that lead from a root to a machine, causes first: its admission and
@@ -177,11 +177,15 @@ func (l *Log) Welcome(peers []Peer) JoinReply {
 	return JoinReply{Records: l.Since(0), Peers: slices.Clone(peers), Warning: JoinWarning(l.Snapshot())}
 }
 
-// JoinWarning returns a warning about what a cluster of two machines can't do. It is empty for
-// clusters of other sizes.
+// JoinWarning returns a warning about what a cluster with two managers can't do. It is empty for
+// other clusters.
 func JoinWarning(s *Snapshot) string {
-	if len(s.Members()) != 2 {
+	if len(s.Managers()) != 2 {
 		return ""
+	}
+	if len(s.Members()) > 2 {
+		return "This cluster has two managers, and members don't vote. While one manager is silent, no pods are replaced. " +
+			"To avoid that, add a third manager."
 	}
 	return "This cluster has two machines. When one of them is silent, the other can't tell whether it has failed " +
 		"or is only cut off, so it does not replace the pods of a silent machine. Everything else works. " +

@@ -50,6 +50,11 @@ func (l *Log) Redeem(sponsor ed25519.PrivateKey, r Redemption) ([]Record, error)
 	if err := r.timely(s.judge.nodes[grant].rec.Body.(Grant)); err != nil {
 		return nil, err
 	}
+	holder, taken := s.ByName(r.Request.Name)
+	if r.Request.Replace && taken && !holder.Member && s.judge.nodes[grant].rec.Kind == KindMemberGrant {
+		return nil, api.Errorf(api.NameTaken, "machine %q is a manager, and a member's token can't replace one; "+
+			"run `peer machine remove %[1]s` on a manager, and join without --replace", holder.Name)
+	}
 	body, err := r.body(s, IDOf(publicOf(sponsor)), s.judge.nodes[grant].rec.id)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 )
 
@@ -36,9 +37,13 @@ func (s *Snapshot) Successors() []crdt.MachineID {
 	return slices.Compact(list)
 }
 
-// Restore makes a successor the only member and the only voter. sponsor is the key of an old member. It admits the
+// Restore makes a successor the only member and the only voter. sponsor is the key of an old manager. It admits the
 // successor, and loses its authority like the others.
 func (l *Log) Restore(sponsor ed25519.PrivateKey, s Successor, now time.Time, rnd io.Reader) error {
+	if m, _ := l.Snapshot().ByKey(publicOf(sponsor)); m.Member {
+		return api.Errorf(api.Unauthorized, "the backup was made on %s, which is a member; restore one that a manager has made", m.Name)
+	}
+
 	old, clock := l.Snapshot().Members(), ClockAt(now)
 	token, err := NewKey(rnd)
 	if err != nil {

@@ -1,0 +1,74 @@
+package identity
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+)
+
+func inviteAsMember(t *testing.T, w *world, token string) {
+	t.Helper()
+	in := Invitation{Sponsor: w.id("m0"), Addresses: []string{"[fd00::1]:7946"}, Now: w.now, Life: time.Hour, Member: true}
+	made, _, err := w.logs["m0"].Invite(w.key("m0"), in, w)
+	must(t, err)
+	w.tokens[token] = made
+}
+
+func TestOlderProgramsCannotReadTheHelloOfAClusterWithRanks(t *testing.T) {
+	w, _ := longChain(t, 1)
+	inviteAsMember(t, w, "t")
+	h, err := w.logs["m0"].Hello(publicOf(w.key("m0")))
+	must(t, err)
+
+	for _, h.Users = range []bool{false, true} {
+		for _, version := range []byte{messageVersion, usersVersion} {
+			if _, err := openMessage(h.Bytes(), version, MaxHello); err == nil || !strings.Contains(err.Error(), "upgrade the older") {
+				t.Errorf("a program of version %d: %v", version, err)
+			}
+		}
+		if got, err := ParseHello(h.Bytes()); err != nil || !got.Ranks || got.Users != h.Users {
+			t.Errorf("with users %v, the hello has ranks %v and users %v: %v", h.Users, got.Ranks, got.Users, err)
+		}
+	}
+}
+
+func TestAMembersTokenReplacesOnlyMembers(t *testing.T) {
+	w, _ := longChain(t, 2)
+	must(t, w.sync("m0", "m1"))
+	inviteAsMember(t, w, "t")
+	if _, err := w.join(joining{machine: "a", name: "m1", token: "t", at: "m0", replace: true, silent: true}); CodeOf(err) != api.NameTaken {
+		t.Fatalf("replacing a manager: %v", err)
+	}
+
+	_, err := w.join(joining{machine: "a", token: "t", at: "m0"})
+	must(t, err)
+	inviteAsMember(t, w, "u")
+	_, err = w.join(joining{machine: "b", name: "a", token: "u", at: "m0", replace: true, silent: true})
+	must(t, err)
+}
+
+func TestTheWarningAboutTwoMachinesCountsManagers(t *testing.T) {
+	for managers, want := range map[int]string{1: "", 2: "This cluster has two managers", 3: ""} {
+		w, last := longChain(t, managers)
+		must(t, w.sync("m0", last))
+		inviteAsMember(t, w, "t")
+		warning, err := w.join(joining{machine: "a", token: "t", at: "m0"})
+		if got, _, _ := strings.Cut(warning, ","); err != nil || got != want {
+			t.Errorf("%d managers and a member: %q, %v", managers, warning, err)
+		}
+	}
+}
+
+func TestAMembersKeyRestoresNothing(t *testing.T) {
+	w, _ := longChain(t, 1)
+	inviteAsMember(t, w, "t")
+	_, err := w.join(joining{machine: "a", token: "t", at: "m0"})
+	must(t, err)
+
+	err = w.logs["a"].Restore(w.key("a"), Successor{Key: w.key("new"), Name: "new", Token: 1}, w.now, w)
+	if err == nil || !strings.Contains(err.Error(), "restore one that a manager has made") {
+		t.Error(err)
+	}
+}
