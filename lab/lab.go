@@ -23,6 +23,8 @@ type Config struct {
 	Name string
 	// Nodes is the number of machines. Only Up uses it.
 	Nodes int
+	// Members is how many of them, counted from the last, join with the rank member.
+	Members int
 	// Program is the path of the peer's program.
 	Program string
 	// CPU and Memory are what each machine offers to pods, for example "2" and "2Gi". The first value is for machine
@@ -49,6 +51,7 @@ type Lab struct {
 // state is the content of the lab's file.
 type state struct {
 	Nodes       int
+	Members     int `json:",omitempty"`
 	CPU, Memory []string
 	Network     string `json:",omitempty"`
 	WireGuard   bool
@@ -65,7 +68,10 @@ func Open(cfg Config) (*Lab, error) {
 	raw, err := os.ReadFile(l.file())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		l.state = state{Nodes: cfg.Nodes, CPU: cfg.CPU, Memory: cfg.Memory, Network: cfg.Network, WireGuard: cfg.WireGuard, Disk: cfg.Disk}
+		l.state = state{
+			Nodes: cfg.Nodes, Members: cfg.Members, CPU: cfg.CPU, Memory: cfg.Memory, Network: cfg.Network, WireGuard: cfg.WireGuard,
+			Disk: cfg.Disk,
+		}
 	case err != nil:
 		return nil, fmt.Errorf("read lab %s: %w", cfg.Name, err)
 	default:

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
@@ -23,6 +24,9 @@ const startTimeout = 60 * time.Second
 func (l *Lab) Up(ctx context.Context) error {
 	if l.state.Nodes < 1 {
 		return errors.New("a lab needs at least one machine; set --nodes")
+	}
+	if l.state.Members < 0 || l.state.Members >= l.state.Nodes {
+		return fmt.Errorf("a lab needs a manager; set --members to between 0 and %d", l.state.Nodes-1)
 	}
 	if l.state.Disk != 0 && l.state.Disk < MinDisk {
 		return fmt.Errorf("a disk of %d bytes is too small; set --disk to %s or more", l.state.Disk, api.FormatBytes(MinDisk))
@@ -62,7 +66,8 @@ func (l *Lab) bring(ctx context.Context, n int) error {
 			args = append(args, "--network="+l.state.Network)
 		}
 	} else if !l.isMember(n) {
-		invite, err := l.Client(1).Invite(ctx, &apiv1.InviteRequest{Note: "lab machine " + Name(n)})
+		req := &apiv1.InviteRequest{Note: "lab machine " + Name(n), Member: l.state.Members > 0 && n > l.state.Nodes-l.state.Members}
+		invite, err := client.InviteMachine(ctx, l.Client(1), req)
 		if err != nil {
 			return fmt.Errorf("invite %s: %w", Name(n), err)
 		}

@@ -24,6 +24,8 @@ import (
 type Installer struct {
 	// Name is the machine's name. Default: its host name. Replace is the name of a silent machine that it replaces.
 	Name, Replace string
+	// Member gives the new machines the rank member. They don't become hosts of the context, since they take no changes.
+	Member bool
 	// SkipChecks adds a host although `peer doctor` finds problems there.
 	SkipChecks bool
 	// Fix, if set, is asked whether `peer doctor --fix` may run these commands on a host, to open its firewall.
@@ -61,6 +63,9 @@ func (in *Installer) Parse(args []string, dash int) (err error) {
 
 // Create creates a cluster on the first host and adds the others. It saves them as the current context.
 func (in Installer) Create(ctx context.Context, all *Contexts, name string) error {
+	if in.Member {
+		return errors.New("a new cluster needs a manager; add the first machine without --member")
+	}
 	if err := all.checkNew(name); err != nil {
 		return fmt.Errorf("%w (--new NAME)", err)
 	}
@@ -96,7 +101,7 @@ func (in Installer) Add(ctx context.Context, all *Contexts, name string, peer *c
 		if err := in.join(ctx, h, peer); err != nil {
 			return err
 		}
-		if c, ok := all.Named[name]; ok && c.Login == "" && !slices.Contains(c.Hosts, h) {
+		if c, ok := all.Named[name]; ok && !in.Member && c.Login == "" && !slices.Contains(c.Hosts, h) {
 			all.Named[name] = Context{Cluster: c.Cluster, Hosts: append(c.Hosts, h)}
 			if err := all.Save(); err != nil {
 				return err
@@ -134,13 +139,17 @@ func (in Installer) join(ctx context.Context, h Host, peer *client.Client) error
 		if !slices.ContainsFunc(ours.GetMachines(), func(m *apiv1.MachineInfo) bool { return m.GetId() == theirs.Self().GetId() }) {
 			return fmt.Errorf("%s is a member of another cluster; run `peer leave --purge` there first", h)
 		}
+		if in.Member && !theirs.Self().IsMember() {
+			return fmt.Errorf("%s is a manager of the cluster already; run `peer machine demote %s`", h, theirs.Self().GetName())
+		}
 		in.Say("%s: is a member already, as %s", h, theirs.Self().GetName())
 		return nil
 	}
 	if err := in.prepare(ctx, h, ahead); err != nil {
 		return err
 	}
-	invited, err := peer.Invite(ctx, &apiv1.InviteRequest{TtlMs: (10 * time.Minute).Milliseconds(), Note: "for " + string(h)})
+	req := &apiv1.InviteRequest{TtlMs: (10 * time.Minute).Milliseconds(), Note: "for " + string(h), Member: in.Member}
+	invited, err := client.InviteMachine(ctx, peer, req)
 	if err != nil {
 		return err
 	}

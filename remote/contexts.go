@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/fsync"
 )
 
@@ -30,22 +31,26 @@ type Context struct {
 	Login string `json:"login,omitempty"`
 }
 
-// discover returns the context of the hosts' cluster. If there is only one host, it adds the other members, by
+// discover returns the context of the hosts' cluster. If there is only one host, it adds the other managers, by
 // their addresses and with the same user.
 func discover(ctx context.Context, hosts []Host) (Context, error) {
 	got, err := hosts[0].machines(ctx)
+	return contextOf(got, hosts), err
+}
+
+func contextOf(got *apiv1.MachinesResponse, hosts []Host) Context {
 	c := Context{Cluster: got.GetCluster(), Hosts: hosts}
 	user := hosts[0][:strings.LastIndex(string(hosts[0]), "@")+1]
 	for _, m := range got.GetMachines() {
 		switch a, err := netip.ParseAddr(m.GetAddress()); {
-		case err != nil || a.Zone() != "" || m.GetSelf() || len(hosts) > 1:
+		case err != nil || a.Zone() != "" || m.GetSelf() || m.IsMember() || len(hosts) > 1:
 		case a.Is4():
 			c.Hosts = append(c.Hosts, user+Host(a.String()))
 		default:
 			c.Hosts = append(c.Hosts, user+Host("["+a.String()+"]"))
 		}
 	}
-	return c, err
+	return c
 }
 
 // Contexts holds a person's names for clusters.

@@ -14,9 +14,21 @@ import (
 // others holds a client for each member that can be called, by name.
 type others map[string]apiv1connect.StarlingClient
 
-// around returns this machine's name and the members to ask. If the caller is a member itself, there are no
-// others to ask. *v receives this machine's view.
+// around returns this machine's name and the machines to ask. There are none if the caller is a machine itself, or if this one has
+// the rank member. *v receives this machine's view.
 func (s *Server) around(ctx context.Context, v **apiv1.View) (self string, o others, err error) {
+	self, o, err = allAround(ctx, s, v)
+	if err != nil || s.member || !s.callers.onMember() {
+		return self, o, err
+	}
+	return self, others{}, s.read(ctx, func(c *peer.Core) *api.Error {
+		(*v).AskManager = anyManager(c)
+		return nil
+	})
+}
+
+// allAround is like around, for the questions that a member may ask too.
+func allAround(ctx context.Context, s *Server, v **apiv1.View) (self string, o others, err error) {
 	o = others{}
 	var members []peer.MemberInfo
 	err = s.read(ctx, func(c *peer.Core) *api.Error {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"connectrpc.com/connect"
@@ -21,7 +22,7 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 	if err := api.CheckName(req.GetLoop()); err != nil {
 		return wire(api.Errorf(api.SpecInvalid, "attach loop: %w", err))
 	}
-	if len(req.GetSteps()) > 0 {
+	if len(req.GetSteps()) > 0 && !declaredElsewhere(ctx, s, req) {
 		declaring, message := declaration(ctx, req.GetLoop())
 		if _, err := s.write(declaring, "loop-"+req.GetLoop(), message, stepEdits(req), admit.Apply); err != nil {
 			return err
@@ -48,6 +49,20 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 			return nil
 		}
 	}
+}
+
+// declaredElsewhere reports whether this machine is a member, which can't write, and the cluster has a program's steps already.
+func declaredElsewhere(ctx context.Context, s *Server, req *apiv1.AttachRequest) bool {
+	if !s.callers.onMember() {
+		return false
+	}
+
+	declared := false
+	err := s.cfg.Driver.Query(ctx, func(c *peer.Core) {
+		plans, fault := c.Plan(personAuthor+"loop-"+req.GetLoop(), stepEdits(req))
+		declared = fault == nil && !slices.ContainsFunc(plans, func(p peer.ObjectPlan) bool { return p.Outcome.Result != "unchanged" })
+	})
+	return err == nil && declared
 }
 
 // Finish accepts the result of a call.

@@ -51,7 +51,7 @@ func newTrail(cfg Config, c callers) *trail {
 func (t *trail) message(ctx context.Context, r audit.Record) string {
 	caller := access.CallerOf(ctx)
 	machine, users := t.machine()
-	if caller.IsMachine() || (!users && r.Action != audit.Removal) {
+	if caller.IsMachine() || (!users && !r.IsAlwaysKept()) {
 		return ""
 	}
 	r.From, r.Via = caller.From, machine

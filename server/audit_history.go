@@ -60,17 +60,20 @@ func selects(req *apiv1.HistoryRequest, e audit.Entry) bool {
 	return crdt.Millis(e.Rev.HLC) >= req.GetSinceMs() && authors.Has(e.Rev.Author) && (key.Name == "" || key == e.Key())
 }
 
-// removals returns the removals of machines as entries of the plain history.
+// removals returns the removals and demotions of machines as entries of the plain history.
 func removals(c *peer.Core, req *apiv1.HistoryRequest) (entries []*apiv1.HistoryEntry) {
 	if key := req.GetKey(); key.GetName() != "" && !c.Catalog().Table(key.GetKind()).IsMachine {
 		return nil
 	}
 
 	for _, e := range peer.AuditTrail(c) {
-		if e.Action == audit.Removal && selects(req, e) {
+		if e.IsAlwaysKept() && selects(req, e) {
 			entry := actionTo(e)
 			entry.Action, entry.From, entry.Via = "", "", ""
 			entry.Message = strings.TrimSuffix("removed from the cluster: "+e.Detail, ": ")
+			if e.Action == audit.Demotion {
+				entry.Message = "demoted to a member"
+			}
 			entries = append(entries, entry)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// EnableUsers adds the first user. A log keeps only one Lock, and two would split the cluster permanently. So the oldest machine
+// EnableUsers adds the first user. A log keeps only one Lock, and two would split the cluster permanently. So the oldest manager
 // issues it, and only while it is in touch with all the others.
 func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest) (*apiv1.ChangeUserResponse, error) {
 	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
@@ -30,7 +30,7 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 			return api.Errorf(api.AlreadyExists, "the cluster has users already; run the command again to add another")
 		}
 
-		oldest = c.Trust().Members()[0]
+		oldest = c.Trust().Managers()[0]
 		lock.Admin.By = rootOn(c.Trust(), s.self())
 		if id, err := callerID(ctx); err == nil {
 			lock.Admin.By = rootOn(c.Trust(), id)

@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/peer"
@@ -34,7 +35,10 @@ func machineTo(c *peer.Core, m peer.MemberInfo) *apiv1.MachineInfo {
 	out := &apiv1.MachineInfo{
 		Name: m.Name, Id: m.ID.String(), Alive: m.Alive, Voter: m.Voter, Self: m.ID == c.Self().ID,
 		SinceMs: m.Since.UnixMilli(), Connected: m.Connected, Phase: "not ready", Labels: map[string]string{},
-		UsedCpuMilli: m.Reserved.CPU, UsedMemory: m.Reserved.Memory, Pods: uint32(m.Pods),
+		UsedCpuMilli: m.Reserved.CPU, UsedMemory: m.Reserved.Memory, Pods: uint32(m.Pods), Rank: apiv1.RankManager,
+	}
+	if !c.Trust().IsManager(m.ID) {
+		out.Rank = apiv1.RankMember
 	}
 	seen, ok := c.See(api.Key{Kind: "Machine", Name: m.Name})
 	if ok {
@@ -69,13 +73,20 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 	if err != nil {
 		return nil, wire(err)
 	}
-	if err := s.trail.before(ctx, audit.Record{Action: "invite", Detail: req.GetNote()}); err != nil {
+	record := audit.Record{Action: "invite", Detail: req.GetNote()}
+	if req.GetMember() {
+		if err := s.read(ctx, admit.ReadyForRanks); err != nil {
+			return nil, err
+		}
+		record.Action = "invite --member"
+	}
+	if err := s.trail.before(ctx, record); err != nil {
 		return nil, err
 	}
 	var token identity.Token
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) (err error) {
 		token, _, err = log.Invite(s.cfg.Key, identity.Invitation{
-			Sponsor: s.self(), Addresses: addresses, Now: now, Life: life, Note: req.GetNote(),
+			Sponsor: s.self(), Addresses: addresses, Now: now, Life: life, Note: req.GetNote(), Member: req.GetMember(),
 		}, rand.Reader)
 		return err
 	})
@@ -84,7 +95,7 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 	}
 	return &apiv1.InviteResponse{
 		Token: token.String(), JoinLine: "peer join --token " + token.String(),
-		ExpiresMs: time.Now().Add(life).UnixMilli(),
+		ExpiresMs: time.Now().Add(life).UnixMilli(), Member: req.GetMember(),
 	}, nil
 }
 
@@ -145,6 +156,8 @@ func machineToRemove(c *peer.Core, req *apiv1.RemoveMachineRequest) (crdt.Machin
 	switch {
 	case !ok:
 		return id, api.Errorf(api.NotFound, "this cluster has no machine %q; list them with `peer machine ls`", name)
+	case id != c.Self().ID:
+		return id, peer.RefuseOnMember(c, "remove other machines")
 	case len(c.Members()) == 1 && !req.GetSelf():
 		return id, api.Errorf(api.Invalid, "%s is the cluster's last machine; to end the cluster, run `peer leave` there", name)
 	}

@@ -73,6 +73,9 @@ func (s *Server) Health(ctx context.Context, _ *apiv1.HealthRequest) (*apiv1.Hea
 		if c.Trust().Users() != nil {
 			check(apiv1.UsersCheck, true, "")
 		}
+		if c.Trust().HasRanks() {
+			check(apiv1.RanksCheck, true, "")
+		}
 		return nil
 	})
 }

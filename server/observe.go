@@ -30,7 +30,7 @@ func newBoard(s *Server) *observe.Board {
 			return self, others, err
 		},
 		Call: func(ctx context.Context, machine string, req *apiv1.ObserveRequest) (*apiv1.Observations, error) {
-			other, err := s.elsewhere(ctx, machine)
+			other, err := clientOf(ctx, s, machine)
 			if err != nil {
 				return nil, err
 			}
@@ -73,7 +73,7 @@ func (s *Server) Observe(ctx context.Context, req *apiv1.ObserveRequest) (*apiv1
 // Doctor reports problems on this machine that keep the cluster from working.
 func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{}
-	self, _, err := s.around(ctx, &out.View)
+	self, _, err := allAround(ctx, s, &out.View)
 	if err == nil {
 		err = s.board.Refresh(ctx, observe.Scope{Machines: []string{self}})
 	}

@@ -63,7 +63,7 @@ type Members interface {
 	HTTPClient(id crdt.MachineID) *http.Client
 }
 
-// Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping and Warn are required.
+// Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping, Warn and BeforeDemotion are required.
 type Config struct {
 	Driver   *peer.Driver
 	Runtime  Runtime
@@ -91,6 +91,8 @@ type Config struct {
 	Ping func(context.Context, crdt.MachineID) bool
 	// Warn returns the surprises in an edit that only the parts of a machine can tell.
 	Warn func(lifecycle.Edited) []string
+	// BeforeDemotion prepares this machine for the rank member. An error refuses the demotion.
+	BeforeDemotion func(context.Context) error
 }
 
 // Server implements the service. Its only state is a cache of answers, and the machines' findings.
@@ -151,13 +153,13 @@ func (s *Server) Handler() http.Handler {
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
 		})
 	}
-	return peopleHandler(s, s.callers.gate(access.Person))
+	return peopleHandler(s, peopleGate(s, access.Person))
 }
 
 // UserHandler returns the handler for the connections of a [login.Door], and for those of pods. A request is decoded before its
 // rights can be checked, so none is compressed, and only those who may change something can send large ones.
 func UserHandler(s *Server) http.Handler {
-	gate, plain := s.callers.gate(access.User), connect.WithCompression("gzip", nil, nil)
+	gate, plain := peopleGate(s, access.User), connect.WithCompression("gzip", nil, nil)
 	small := peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxReadersRequest))
 	large := peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxWritersRequest))
 

@@ -86,8 +86,20 @@ func chooseContainer(key api.Key, name string, f, status api.Fields) (string, *a
 	return "", api.Errorf(api.NotFound, "%s has no container %q; it has %s", key, name, strings.Join(have, ", "))
 }
 
-// elsewhere returns a client for another machine's API, or nil for this machine.
+// elsewhere returns a client for another machine's API, or nil for this machine. On a member, it refuses other machines.
 func (s *Server) elsewhere(ctx context.Context, machine string) (apiv1connect.StarlingClient, error) {
+	other, err := clientOf(ctx, s, machine)
+	if other == nil {
+		return nil, err
+	}
+	if err := refuseOnMember(ctx, s, "ask "+machine+" for that"); err != nil {
+		return nil, err
+	}
+	return other, nil
+}
+
+// clientOf is like elsewhere, for the calls that a member may make too.
+func clientOf(ctx context.Context, s *Server, machine string) (apiv1connect.StarlingClient, error) {
 	var id crdt.MachineID
 	here := false
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
@@ -223,7 +235,7 @@ func receiveInput(stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput],
 // Images lists the images of all reachable machines. A member that asks gets those of this machine only.
 func (s *Server) Images(ctx context.Context, _ *apiv1.ImagesRequest) (*apiv1.ImagesResponse, error) {
 	out := &apiv1.ImagesResponse{}
-	self, others, err := s.around(ctx, &out.View)
+	self, others, err := allAround(ctx, s, &out.View)
 	if err != nil {
 		return nil, err
 	}

@@ -34,6 +34,9 @@ func (s *Server) tunnelFaults(ctx context.Context, key api.Key) []finding.Findin
 		return nil
 	}
 	mine, err := s.tunnelsOf(ctx, machine)
+	if api.CodeOf(err) == api.Unauthorized {
+		return nil // a member knows only its own tunnels
+	}
 	if err != nil {
 		return []finding.Finding{{
 			Object: key, Code: finding.ChecksUnavailable, Severity: finding.Notice, Machine: machine,

@@ -37,6 +37,8 @@ func worse(before, now *apiv1.HealthResponse) (final bool, err error) {
 		switch was, is := before.GetChecks()[name], now.GetChecks()[name]; {
 		case is == nil && name == apiv1.UsersCheck:
 			return true, errors.New("the cluster has users, and that release would ignore them")
+		case is == nil && name == apiv1.RanksCheck:
+			return true, errors.New("the cluster has managers and members, and that release can't tell them apart")
 		case is == nil || is.GetSpec() != was.GetSpec(): // it was deleted, moved or edited
 		case is.GetFault() != "":
 			err = fmt.Errorf("%s: %s", name, is.GetFault())

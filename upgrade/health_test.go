@@ -15,3 +15,13 @@ func TestAReleaseThatIgnoresUsersFailsItsTrial(t *testing.T) {
 		t.Errorf("a release without users: %v, %v", final, err)
 	}
 }
+
+func TestAReleaseThatIgnoresRanksFailsItsTrial(t *testing.T) {
+	with := &apiv1.HealthResponse{Checks: map[string]*apiv1.Check{apiv1.RanksCheck: {}}}
+	if _, err := worse(baseline(with, with), with); err != nil {
+		t.Errorf("a release with ranks: %v", err)
+	}
+	if final, err := worse(baseline(with, with), &apiv1.HealthResponse{}); !final || err == nil {
+		t.Errorf("a release without ranks: %v, %v", final, err)
+	}
+}

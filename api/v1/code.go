@@ -12,6 +12,18 @@ const ObjectHeader = "Starling-Object"
 // release without it fails its trial.
 const UsersCheck = "users"
 
+// RanksCheck is like [UsersCheck], for a cluster that has had a machine with the rank member.
+const RanksCheck = "ranks"
+
+// The values of a machine's rank in [MachineInfo].
+const (
+	RankManager = "manager"
+	RankMember  = "member"
+)
+
+// IsMember reports whether a machine has the rank member. Older peers report no rank, and know only managers.
+func (m *MachineInfo) IsMember() bool { return m.GetRank() == RankMember }
+
 // Self returns the machine that answered, or nil if it does not list itself.
 func (m *MachinesResponse) Self() *MachineInfo {
 	for _, i := range m.GetMachines() {

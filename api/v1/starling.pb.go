@@ -149,6 +149,8 @@ type View struct {
 	SilentSinceMs map[string]int64       `protobuf:"bytes,4,rep,name=silent_since_ms,json=silentSinceMs,proto3" json:"silent_since_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	Voters        uint32                 `protobuf:"varint,5,opt,name=voters,proto3" json:"voters,omitempty"`     // that can decide, as far as this peer knows
 	Majority      uint32                 `protobuf:"varint,6,opt,name=majority,proto3" json:"majority,omitempty"` // how many it takes
+	// Set if the answer leaves out the other machines, because this one is a member. It names a manager, which can ask them all.
+	AskManager    string `protobuf:"bytes,7,opt,name=ask_manager,json=askManager,proto3" json:"ask_manager,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -223,6 +225,13 @@ func (x *View) GetMajority() uint32 {
 		return x.Majority
 	}
 	return 0
+}
+
+func (x *View) GetAskManager() string {
+	if x != nil {
+		return x.AskManager
+	}
+	return ""
 }
 
 type Edit struct {
@@ -3940,6 +3949,7 @@ type MachineInfo struct {
 	Version       string                 `protobuf:"bytes,15,opt,name=version,proto3" json:"version,omitempty"`
 	Prefix        string                 `protobuf:"bytes,16,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	Labels        map[string]string      `protobuf:"bytes,17,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Rank          string                 `protobuf:"bytes,19,opt,name=rank,proto3" json:"rank,omitempty"` // manager | member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4093,6 +4103,13 @@ func (x *MachineInfo) GetLabels() map[string]string {
 	return nil
 }
 
+func (x *MachineInfo) GetRank() string {
+	if x != nil {
+		return x.Rank
+	}
+	return ""
+}
+
 type MachinesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Machines      []*MachineInfo         `protobuf:"bytes,1,rep,name=machines,proto3" json:"machines,omitempty"`
@@ -4157,6 +4174,7 @@ type InviteRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TtlMs         int64                  `protobuf:"varint,1,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`
+	Member        bool                   `protobuf:"varint,3,opt,name=member,proto3" json:"member,omitempty"` // the new machine gets the rank member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4205,11 +4223,19 @@ func (x *InviteRequest) GetNote() string {
 	return ""
 }
 
+func (x *InviteRequest) GetMember() bool {
+	if x != nil {
+		return x.Member
+	}
+	return false
+}
+
 type InviteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	JoinLine      string                 `protobuf:"bytes,2,opt,name=join_line,json=joinLine,proto3" json:"join_line,omitempty"`
 	ExpiresMs     int64                  `protobuf:"varint,3,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
+	Member        bool                   `protobuf:"varint,4,opt,name=member,proto3" json:"member,omitempty"` // as requested; an older peer ignores the request, and invites a manager
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4263,6 +4289,13 @@ func (x *InviteResponse) GetExpiresMs() int64 {
 		return x.ExpiresMs
 	}
 	return 0
+}
+
+func (x *InviteResponse) GetMember() bool {
+	if x != nil {
+		return x.Member
+	}
+	return false
 }
 
 type RemoveMachineRequest struct {
@@ -4377,6 +4410,102 @@ func (x *RemoveMachineResponse) GetView() *View {
 	return nil
 }
 
+type DemoteMachineRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Author        string                 `protobuf:"bytes,2,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DemoteMachineRequest) Reset() {
+	*x = DemoteMachineRequest{}
+	mi := &file_starling_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DemoteMachineRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DemoteMachineRequest) ProtoMessage() {}
+
+func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
+func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *DemoteMachineRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DemoteMachineRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+type DemoteMachineResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	View          *View                  `protobuf:"bytes,1,opt,name=view,proto3" json:"view,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DemoteMachineResponse) Reset() {
+	*x = DemoteMachineResponse{}
+	mi := &file_starling_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DemoteMachineResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DemoteMachineResponse) ProtoMessage() {}
+
+func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
+func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *DemoteMachineResponse) GetView() *View {
+	if x != nil {
+		return x.View
+	}
+	return nil
+}
+
 type ResetQuorumRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -4385,7 +4514,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4397,7 +4526,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4410,7 +4539,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 type ResetQuorumResponse struct {
@@ -4422,7 +4551,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4434,7 +4563,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4447,7 +4576,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -4466,7 +4595,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4478,7 +4607,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4491,7 +4620,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -4510,7 +4639,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4651,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4664,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -4554,7 +4683,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4566,7 +4695,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4579,7 +4708,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -4598,7 +4727,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4610,7 +4739,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4623,7 +4752,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -4641,7 +4770,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4653,7 +4782,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4666,7 +4795,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 type Image struct {
@@ -4683,7 +4812,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4695,7 +4824,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4708,7 +4837,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Image) GetName() string {
@@ -4763,7 +4892,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4775,7 +4904,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4788,7 +4917,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -4814,7 +4943,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4826,7 +4955,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4839,7 +4968,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -4865,7 +4994,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4877,7 +5006,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4890,7 +5019,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -4953,7 +5082,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4965,7 +5094,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4978,7 +5107,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -5010,7 +5139,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5022,7 +5151,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5035,7 +5164,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -5059,7 +5188,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5071,7 +5200,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5084,7 +5213,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Finding) GetWhat() string {
@@ -5181,7 +5310,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5193,7 +5322,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5206,7 +5335,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -5236,7 +5365,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5248,7 +5377,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5261,7 +5390,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -5309,7 +5438,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5321,7 +5450,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5334,7 +5463,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -5359,7 +5488,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5371,7 +5500,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5384,7 +5513,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 type DebugResponse struct {
@@ -5398,7 +5527,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5410,7 +5539,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5423,7 +5552,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -5457,7 +5586,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5469,7 +5598,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5482,7 +5611,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -5529,7 +5658,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5541,7 +5670,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5554,7 +5683,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *LoopStep) GetName() string {
@@ -5727,7 +5856,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5739,7 +5868,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5752,7 +5881,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *StepCall) GetSession() string {
@@ -5863,7 +5992,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5875,7 +6004,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5888,7 +6017,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *StepResult) GetSession() string {
@@ -5965,7 +6094,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5977,7 +6106,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5990,7 +6119,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -6015,7 +6144,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6027,7 +6156,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6040,7 +6169,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 type ExplainRequest struct {
@@ -6053,7 +6182,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6065,7 +6194,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6078,7 +6207,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -6108,7 +6237,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6120,7 +6249,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6133,7 +6262,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -6181,7 +6310,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6193,7 +6322,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6206,7 +6335,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -6235,7 +6364,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6247,7 +6376,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6260,7 +6389,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -6302,7 +6431,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6314,7 +6443,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6327,7 +6456,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Release) GetVersion() string {
@@ -6359,7 +6488,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6371,7 +6500,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6384,7 +6513,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 type HealthResponse struct {
@@ -6398,7 +6527,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6410,7 +6539,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6423,7 +6552,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -6458,7 +6587,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6470,7 +6599,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6483,7 +6612,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Check) GetFault() string {
@@ -6515,7 +6644,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6527,7 +6656,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6540,7 +6669,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 type RevealRequest struct {
@@ -6554,7 +6683,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6566,7 +6695,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6579,7 +6708,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -6612,7 +6741,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6624,7 +6753,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6637,7 +6766,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -6658,7 +6787,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +6799,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +6812,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -6718,7 +6847,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6730,7 +6859,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6743,7 +6872,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -6777,7 +6906,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6789,7 +6918,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6802,7 +6931,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -6828,7 +6957,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6840,7 +6969,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6853,7 +6982,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -6871,7 +7000,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6883,7 +7012,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6896,7 +7025,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 type VolumesResponse struct {
@@ -6909,7 +7038,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6921,7 +7050,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6934,7 +7063,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -6972,7 +7101,7 @@ type VolumeData struct {
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6984,7 +7113,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6997,7 +7126,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -7092,7 +7221,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7104,7 +7233,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7117,7 +7246,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 type BackupsRequest struct {
@@ -7133,7 +7262,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7145,7 +7274,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7158,7 +7287,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -7206,7 +7335,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7218,7 +7347,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7231,7 +7360,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -7259,7 +7388,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7271,7 +7400,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7284,7 +7413,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -7318,7 +7447,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7330,7 +7459,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7343,7 +7472,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *UserRole) GetRole() string {
@@ -7371,7 +7500,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7383,7 +7512,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7396,7 +7525,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -7437,7 +7566,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7449,7 +7578,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7462,7 +7591,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -7540,7 +7669,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7552,7 +7681,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7565,7 +7694,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -7612,7 +7741,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7624,7 +7753,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7637,7 +7766,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *UserInfo) GetName() string {
@@ -7704,7 +7833,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7716,7 +7845,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7729,7 +7858,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 type UsersResponse struct {
@@ -7743,7 +7872,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7755,7 +7884,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7768,7 +7897,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -7806,7 +7935,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7818,7 +7947,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7831,7 +7960,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -7880,7 +8009,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7892,7 +8021,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7905,7 +8034,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -7937,14 +8066,16 @@ const file_starling_proto_rawDesc = "" +
 	"\x03Key\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"\x9f\x02\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"\xc0\x02\n" +
 	"\x04View\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12 \n" +
 	"\vunreachable\x18\x03 \x03(\tR\vunreachable\x12L\n" +
 	"\x0fsilent_since_ms\x18\x04 \x03(\v2$.starling.v1.View.SilentSinceMsEntryR\rsilentSinceMs\x12\x16\n" +
 	"\x06voters\x18\x05 \x01(\rR\x06voters\x12\x1a\n" +
-	"\bmajority\x18\x06 \x01(\rR\bmajority\x1a@\n" +
+	"\bmajority\x18\x06 \x01(\rR\bmajority\x12\x1f\n" +
+	"\vask_manager\x18\a \x01(\tR\n" +
+	"askManager\x1a@\n" +
 	"\x12SilentSinceMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xf1\x02\n" +
@@ -8273,7 +8404,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x14\n" +
 	"\x05close\x18\x04 \x01(\bR\x05close\"\x11\n" +
-	"\x0fMachinesRequest\"\x9b\x04\n" +
+	"\x0fMachinesRequest\"\xaf\x04\n" +
 	"\vMachineInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -8293,28 +8424,36 @@ const file_starling_proto_rawDesc = "" +
 	"\x04pods\x18\x0e \x01(\rR\x04pods\x12\x18\n" +
 	"\aversion\x18\x0f \x01(\tR\aversion\x12\x16\n" +
 	"\x06prefix\x18\x10 \x01(\tR\x06prefix\x12<\n" +
-	"\x06labels\x18\x11 \x03(\v2$.starling.v1.MachineInfo.LabelsEntryR\x06labels\x1a9\n" +
+	"\x06labels\x18\x11 \x03(\v2$.starling.v1.MachineInfo.LabelsEntryR\x06labels\x12\x12\n" +
+	"\x04rank\x18\x13 \x01(\tR\x04rank\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01J\x04\b\x12\x10\x13\"\x89\x01\n" +
 	"\x10MachinesResponse\x124\n" +
 	"\bmachines\x18\x01 \x03(\v2\x18.starling.v1.MachineInfoR\bmachines\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12%\n" +
-	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\":\n" +
+	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"R\n" +
 	"\rInviteRequest\x12\x15\n" +
 	"\x06ttl_ms\x18\x01 \x01(\x03R\x05ttlMs\x12\x12\n" +
-	"\x04note\x18\x02 \x01(\tR\x04note\"b\n" +
+	"\x04note\x18\x02 \x01(\tR\x04note\x12\x16\n" +
+	"\x06member\x18\x03 \x01(\bR\x06member\"z\n" +
 	"\x0eInviteResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1b\n" +
 	"\tjoin_line\x18\x02 \x01(\tR\bjoinLine\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\x03 \x01(\x03R\texpiresMs\"n\n" +
+	"expires_ms\x18\x03 \x01(\x03R\texpiresMs\x12\x16\n" +
+	"\x06member\x18\x04 \x01(\bR\x06member\"n\n" +
 	"\x14RemoveMachineRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04self\x18\x03 \x01(\bR\x04self\x12\x16\n" +
 	"\x06author\x18\x04 \x01(\tR\x06author\">\n" +
 	"\x15RemoveMachineResponse\x12%\n" +
+	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"B\n" +
+	"\x14DemoteMachineRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06author\x18\x02 \x01(\tR\x06author\">\n" +
+	"\x15DemoteMachineResponse\x12%\n" +
 	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x14\n" +
 	"\x12ResetQuorumRequest\"<\n" +
 	"\x13ResetQuorumResponse\x12%\n" +
@@ -8615,7 +8754,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xfc\x18\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xd4\x19\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12D\n" +
@@ -8632,7 +8771,8 @@ const file_starling_proto_rawDesc = "" +
 	"\aForward\x12\x18.starling.v1.ForwardData\x1a\x18.starling.v1.ForwardData(\x010\x01\x12G\n" +
 	"\bMachines\x12\x1c.starling.v1.MachinesRequest\x1a\x1d.starling.v1.MachinesResponse\x12A\n" +
 	"\x06Invite\x12\x1a.starling.v1.InviteRequest\x1a\x1b.starling.v1.InviteResponse\x12V\n" +
-	"\rRemoveMachine\x12!.starling.v1.RemoveMachineRequest\x1a\".starling.v1.RemoveMachineResponse\x12P\n" +
+	"\rRemoveMachine\x12!.starling.v1.RemoveMachineRequest\x1a\".starling.v1.RemoveMachineResponse\x12V\n" +
+	"\rDemoteMachine\x12!.starling.v1.DemoteMachineRequest\x1a\".starling.v1.DemoteMachineResponse\x12P\n" +
 	"\vResetQuorum\x12\x1f.starling.v1.ResetQuorumRequest\x1a .starling.v1.ResetQuorumResponse\x12O\n" +
 	"\vEnableUsers\x12\x1f.starling.v1.EnableUsersRequest\x1a\x1f.starling.v1.ChangeUserResponse\x12M\n" +
 	"\n" +
@@ -8681,7 +8821,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 124)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 126)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                 // 0: starling.v1.EditKind
 	(*Key)(nil),                   // 1: starling.v1.Key
@@ -8740,80 +8880,82 @@ var file_starling_proto_goTypes = []any{
 	(*InviteResponse)(nil),        // 54: starling.v1.InviteResponse
 	(*RemoveMachineRequest)(nil),  // 55: starling.v1.RemoveMachineRequest
 	(*RemoveMachineResponse)(nil), // 56: starling.v1.RemoveMachineResponse
-	(*ResetQuorumRequest)(nil),    // 57: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),   // 58: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                 // 59: starling.v1.Chunk
-	(*ExportImageRequest)(nil),    // 60: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),            // 61: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),   // 62: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),         // 63: starling.v1.ImagesRequest
-	(*Image)(nil),                 // 64: starling.v1.Image
-	(*ImagesResponse)(nil),        // 65: starling.v1.ImagesResponse
-	(*TopRequest)(nil),            // 66: starling.v1.TopRequest
-	(*ContainerUsage)(nil),        // 67: starling.v1.ContainerUsage
-	(*TopResponse)(nil),           // 68: starling.v1.TopResponse
-	(*DoctorRequest)(nil),         // 69: starling.v1.DoctorRequest
-	(*Finding)(nil),               // 70: starling.v1.Finding
-	(*ObserveRequest)(nil),        // 71: starling.v1.ObserveRequest
-	(*Observations)(nil),          // 72: starling.v1.Observations
-	(*DoctorResponse)(nil),        // 73: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),          // 74: starling.v1.DebugRequest
-	(*DebugResponse)(nil),         // 75: starling.v1.DebugResponse
-	(*AttachRequest)(nil),         // 76: starling.v1.AttachRequest
-	(*LoopStep)(nil),              // 77: starling.v1.LoopStep
-	(*StepCall)(nil),              // 78: starling.v1.StepCall
-	(*StepResult)(nil),            // 79: starling.v1.StepResult
-	(*ChildSpec)(nil),             // 80: starling.v1.ChildSpec
-	(*FinishResponse)(nil),        // 81: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),        // 82: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),       // 83: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),         // 84: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),        // 85: starling.v1.VerifyResponse
-	(*Release)(nil),               // 86: starling.v1.Release
-	(*HealthRequest)(nil),         // 87: starling.v1.HealthRequest
-	(*HealthResponse)(nil),        // 88: starling.v1.HealthResponse
-	(*Check)(nil),                 // 89: starling.v1.Check
-	(*BackupRequest)(nil),         // 90: starling.v1.BackupRequest
-	(*RevealRequest)(nil),         // 91: starling.v1.RevealRequest
-	(*RevealResponse)(nil),        // 92: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),    // 93: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),   // 94: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),   // 95: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),  // 96: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),        // 97: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),       // 98: starling.v1.VolumesResponse
-	(*VolumeData)(nil),            // 99: starling.v1.VolumeData
-	(*DiscardDataResponse)(nil),   // 100: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),        // 101: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),       // 102: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),          // 103: starling.v1.VolumeBackup
-	(*UserRole)(nil),              // 104: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),    // 105: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),     // 106: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),    // 107: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),              // 108: starling.v1.UserInfo
-	(*UsersRequest)(nil),          // 109: starling.v1.UsersRequest
-	(*UsersResponse)(nil),         // 110: starling.v1.UsersResponse
-	(*CanRequest)(nil),            // 111: starling.v1.CanRequest
-	(*CanResponse)(nil),           // 112: starling.v1.CanResponse
-	nil,                           // 113: starling.v1.View.SilentSinceMsEntry
-	nil,                           // 114: starling.v1.Edit.FieldsEntry
-	nil,                           // 115: starling.v1.Object.FieldsEntry
-	nil,                           // 116: starling.v1.Object.StatusEntry
-	nil,                           // 117: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 118: starling.v1.Finding.FiguresEntry
-	nil,                           // 119: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 120: starling.v1.StepCall.FieldsEntry
-	nil,                           // 121: starling.v1.StepCall.PreviousEntry
-	nil,                           // 122: starling.v1.StepResult.OutputsEntry
-	nil,                           // 123: starling.v1.ChildSpec.FieldsEntry
-	nil,                           // 124: starling.v1.HealthResponse.ChecksEntry
+	(*DemoteMachineRequest)(nil),  // 57: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil), // 58: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),    // 59: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),   // 60: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                 // 61: starling.v1.Chunk
+	(*ExportImageRequest)(nil),    // 62: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),            // 63: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),   // 64: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),         // 65: starling.v1.ImagesRequest
+	(*Image)(nil),                 // 66: starling.v1.Image
+	(*ImagesResponse)(nil),        // 67: starling.v1.ImagesResponse
+	(*TopRequest)(nil),            // 68: starling.v1.TopRequest
+	(*ContainerUsage)(nil),        // 69: starling.v1.ContainerUsage
+	(*TopResponse)(nil),           // 70: starling.v1.TopResponse
+	(*DoctorRequest)(nil),         // 71: starling.v1.DoctorRequest
+	(*Finding)(nil),               // 72: starling.v1.Finding
+	(*ObserveRequest)(nil),        // 73: starling.v1.ObserveRequest
+	(*Observations)(nil),          // 74: starling.v1.Observations
+	(*DoctorResponse)(nil),        // 75: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),          // 76: starling.v1.DebugRequest
+	(*DebugResponse)(nil),         // 77: starling.v1.DebugResponse
+	(*AttachRequest)(nil),         // 78: starling.v1.AttachRequest
+	(*LoopStep)(nil),              // 79: starling.v1.LoopStep
+	(*StepCall)(nil),              // 80: starling.v1.StepCall
+	(*StepResult)(nil),            // 81: starling.v1.StepResult
+	(*ChildSpec)(nil),             // 82: starling.v1.ChildSpec
+	(*FinishResponse)(nil),        // 83: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),        // 84: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),       // 85: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),         // 86: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),        // 87: starling.v1.VerifyResponse
+	(*Release)(nil),               // 88: starling.v1.Release
+	(*HealthRequest)(nil),         // 89: starling.v1.HealthRequest
+	(*HealthResponse)(nil),        // 90: starling.v1.HealthResponse
+	(*Check)(nil),                 // 91: starling.v1.Check
+	(*BackupRequest)(nil),         // 92: starling.v1.BackupRequest
+	(*RevealRequest)(nil),         // 93: starling.v1.RevealRequest
+	(*RevealResponse)(nil),        // 94: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),    // 95: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),   // 96: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),   // 97: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),  // 98: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),        // 99: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),       // 100: starling.v1.VolumesResponse
+	(*VolumeData)(nil),            // 101: starling.v1.VolumeData
+	(*DiscardDataResponse)(nil),   // 102: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),        // 103: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),       // 104: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),          // 105: starling.v1.VolumeBackup
+	(*UserRole)(nil),              // 106: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),    // 107: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),     // 108: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),    // 109: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),              // 110: starling.v1.UserInfo
+	(*UsersRequest)(nil),          // 111: starling.v1.UsersRequest
+	(*UsersResponse)(nil),         // 112: starling.v1.UsersResponse
+	(*CanRequest)(nil),            // 113: starling.v1.CanRequest
+	(*CanResponse)(nil),           // 114: starling.v1.CanResponse
+	nil,                           // 115: starling.v1.View.SilentSinceMsEntry
+	nil,                           // 116: starling.v1.Edit.FieldsEntry
+	nil,                           // 117: starling.v1.Object.FieldsEntry
+	nil,                           // 118: starling.v1.Object.StatusEntry
+	nil,                           // 119: starling.v1.MachineInfo.LabelsEntry
+	nil,                           // 120: starling.v1.Finding.FiguresEntry
+	nil,                           // 121: starling.v1.DebugResponse.FiguresEntry
+	nil,                           // 122: starling.v1.StepCall.FieldsEntry
+	nil,                           // 123: starling.v1.StepCall.PreviousEntry
+	nil,                           // 124: starling.v1.StepResult.OutputsEntry
+	nil,                           // 125: starling.v1.ChildSpec.FieldsEntry
+	nil,                           // 126: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	113, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	115, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	114, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	116, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -8831,14 +8973,14 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 18: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	1,   // 19: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
 	1,   // 20: starling.v1.Object.key:type_name -> starling.v1.Key
-	115, // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	116, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	117, // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	118, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	19,  // 23: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	18,  // 24: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	2,   // 25: starling.v1.GetResponse.view:type_name -> starling.v1.View
 	18,  // 26: starling.v1.ObjectState.object:type_name -> starling.v1.Object
 	21,  // 27: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	70,  // 28: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	72,  // 28: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
 	1,   // 29: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
 	22,  // 30: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
 	2,   // 31: starling.v1.StatusResponse.view:type_name -> starling.v1.View
@@ -8847,8 +8989,8 @@ var file_starling_proto_depIdxs = []int32{
 	26,  // 34: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
 	2,   // 35: starling.v1.WhyResponse.view:type_name -> starling.v1.View
 	28,  // 36: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	70,  // 37: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	70,  // 38: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	72,  // 37: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	72,  // 38: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
 	31,  // 39: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
 	34,  // 40: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
 	2,   // 41: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
@@ -8867,153 +9009,156 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 54: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	45,  // 55: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	1,   // 56: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	117, // 57: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	119, // 57: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	51,  // 58: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	2,   // 59: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	2,   // 60: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 61: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	64,  // 62: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 63: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 64: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	67,  // 65: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 66: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	99,  // 67: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	1,   // 68: starling.v1.Finding.object:type_name -> starling.v1.Key
-	118, // 69: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	72,  // 70: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	70,  // 71: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	70,  // 72: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 73: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	119, // 74: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 75: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	77,  // 76: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 77: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	120, // 78: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	121, // 79: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	122, // 80: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	80,  // 81: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	123, // 82: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 83: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 84: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	124, // 85: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 86: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 87: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 88: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 89: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	99,  // 90: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 91: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 92: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 93: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 94: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	103, // 95: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	104, // 96: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	104, // 97: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	108, // 98: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 99: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	104, // 100: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	108, // 101: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 102: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 103: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	89,  // 104: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 105: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 106: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 107: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 108: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 109: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	25,  // 110: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	35,  // 111: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	38,  // 112: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	40,  // 113: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	41,  // 114: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	43,  // 115: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	46,  // 116: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	49,  // 117: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	50,  // 118: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	53,  // 119: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	55,  // 120: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	57,  // 121: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	105, // 122: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	106, // 123: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	109, // 124: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	111, // 125: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	59,  // 126: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	63,  // 127: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	60,  // 128: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	62,  // 129: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	66,  // 130: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	29,  // 131: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	32,  // 132: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	69,  // 133: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	71,  // 134: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	12,  // 135: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	84,  // 136: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	82,  // 137: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	76,  // 138: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	79,  // 139: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	59,  // 140: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	86,  // 141: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	87,  // 142: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	90,  // 143: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	91,  // 144: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	93,  // 145: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	95,  // 146: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	97,  // 147: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	59,  // 148: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	101, // 149: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	99,  // 150: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	74,  // 151: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 152: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 153: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 154: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 155: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 156: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	27,  // 157: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	37,  // 158: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	39,  // 159: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 160: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	42,  // 161: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	48,  // 162: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	46,  // 163: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	49,  // 164: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	52,  // 165: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	54,  // 166: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	56,  // 167: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	58,  // 168: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	107, // 169: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	107, // 170: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	110, // 171: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	112, // 172: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	65,  // 173: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	65,  // 174: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	61,  // 175: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	65,  // 176: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	68,  // 177: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	30,  // 178: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	33,  // 179: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	73,  // 180: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	72,  // 181: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	15,  // 182: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	85,  // 183: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	83,  // 184: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	78,  // 185: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	81,  // 186: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	86,  // 187: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	59,  // 188: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	88,  // 189: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	59,  // 190: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	92,  // 191: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	94,  // 192: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	96,  // 193: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	98,  // 194: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	59,  // 195: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	102, // 196: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	100, // 197: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	75,  // 198: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	152, // [152:199] is the sub-list for method output_type
-	105, // [105:152] is the sub-list for method input_type
-	105, // [105:105] is the sub-list for extension type_name
-	105, // [105:105] is the sub-list for extension extendee
-	0,   // [0:105] is the sub-list for field type_name
+	2,   // 61: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 62: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	66,  // 63: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 64: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 65: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	69,  // 66: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 67: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	101, // 68: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	1,   // 69: starling.v1.Finding.object:type_name -> starling.v1.Key
+	120, // 70: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	74,  // 71: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	72,  // 72: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	72,  // 73: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 74: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	121, // 75: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 76: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	79,  // 77: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 78: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	122, // 79: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	123, // 80: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	124, // 81: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	82,  // 82: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	125, // 83: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 84: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 85: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	126, // 86: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 87: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 88: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 89: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 90: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	101, // 91: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 92: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 93: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 94: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 95: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	105, // 96: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	106, // 97: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	106, // 98: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	110, // 99: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 100: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	106, // 101: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	110, // 102: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 103: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 104: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	91,  // 105: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 106: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 107: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 108: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	17,  // 109: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	23,  // 110: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	25,  // 111: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	35,  // 112: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	38,  // 113: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	40,  // 114: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	41,  // 115: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	43,  // 116: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	46,  // 117: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	49,  // 118: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	50,  // 119: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	53,  // 120: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	55,  // 121: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	57,  // 122: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	59,  // 123: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	107, // 124: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	108, // 125: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	111, // 126: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	113, // 127: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	61,  // 128: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	65,  // 129: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	62,  // 130: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	64,  // 131: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	68,  // 132: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	29,  // 133: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	32,  // 134: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	71,  // 135: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	73,  // 136: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	12,  // 137: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	86,  // 138: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	84,  // 139: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	78,  // 140: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	81,  // 141: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	61,  // 142: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	88,  // 143: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	89,  // 144: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	92,  // 145: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	93,  // 146: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	95,  // 147: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	97,  // 148: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	99,  // 149: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	61,  // 150: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	103, // 151: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	101, // 152: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	76,  // 153: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 154: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 155: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	7,   // 156: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	20,  // 157: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	24,  // 158: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	27,  // 159: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	37,  // 160: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	39,  // 161: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	22,  // 162: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	42,  // 163: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	48,  // 164: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	46,  // 165: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	49,  // 166: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	52,  // 167: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	54,  // 168: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	56,  // 169: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	58,  // 170: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	60,  // 171: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	109, // 172: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	109, // 173: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	112, // 174: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	114, // 175: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	67,  // 176: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	67,  // 177: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	63,  // 178: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	67,  // 179: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	70,  // 180: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	30,  // 181: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	33,  // 182: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	75,  // 183: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	74,  // 184: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	15,  // 185: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	87,  // 186: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	85,  // 187: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	80,  // 188: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	83,  // 189: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	88,  // 190: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	61,  // 191: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	90,  // 192: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	61,  // 193: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	94,  // 194: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	96,  // 195: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	98,  // 196: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	100, // 197: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	61,  // 198: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	104, // 199: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	102, // 200: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	77,  // 201: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	154, // [154:202] is the sub-list for method output_type
+	106, // [106:154] is the sub-list for method input_type
+	106, // [106:106] is the sub-list for extension type_name
+	106, // [106:106] is the sub-list for extension extendee
+	0,   // [0:106] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -9027,7 +9172,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   124,
+			NumMessages:   126,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

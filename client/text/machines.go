@@ -19,6 +19,10 @@ func (s Style) Machines(m *apiv1.MachinesResponse, wide bool) string {
 	if wide {
 		head = append(head, "VOTER", "STREAM", "PREFIX", "VERSION", "ID")
 	}
+	ranked := slices.ContainsFunc(m.GetMachines(), (*apiv1.MachineInfo).IsMember)
+	if ranked {
+		head = append(head, "RANK")
+	}
 	rows := [][]string{head}
 	for _, i := range m.GetMachines() {
 		row := []string{
@@ -28,6 +32,9 @@ func (s Style) Machines(m *apiv1.MachinesResponse, wide bool) string {
 		}
 		if wide {
 			row = append(row, yes(i.GetVoter()), yes(i.GetConnected()), orNone(i.GetPrefix()), orNone(i.GetVersion()), i.GetId())
+		}
+		if ranked {
+			row = append(row, i.GetRank())
 		}
 		rows = append(rows, row)
 	}

@@ -10,7 +10,7 @@ import (
 // View says whose view an answer is, which machines were unreachable, and whether a quorum is missing. It
 // returns "" if the view is complete.
 func (s Style) View(v *apiv1.View) string {
-	if len(v.GetUnreachable()) == 0 && v.GetVoters() >= v.GetMajority() {
+	if len(v.GetUnreachable()) == 0 && v.GetVoters() >= v.GetMajority() && v.GetAskManager() == "" {
 		return ""
 	}
 	return s.AnyView(v)
@@ -22,6 +22,9 @@ func (s Style) AnyView(v *apiv1.View) string {
 		return ""
 	}
 	line := "as seen from " + v.GetMachine()
+	if manager := v.GetAskManager(); manager != "" {
+		line += ", a member, which can't ask the other machines; run the command on " + manager + " to see all"
+	}
 	var gone []string
 	for _, m := range v.GetUnreachable() {
 		if since := v.GetSilentSinceMs()[m]; since > 0 {

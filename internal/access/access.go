@@ -90,6 +90,7 @@ var table = map[string]rule{
 	// Membership.
 	"Invite":        people("inviting a machine", Manage, everywhere),
 	"RemoveMachine": people("removing a machine", Manage, everywhere),
+	"DemoteMachine": trusted("demoting a machine", Manage, everywhere),
 	"ResetQuorum":   people("resetting the quorum", Manage, everywhere),
 
 	// Users. A manager passes the first one on to the oldest manager.
@@ -121,8 +122,27 @@ var table = map[string]rule{
 	"DiscardData":  trusted("discarding data on another machine", Change, named),
 }
 
+// ofManagers holds the calls that people can't make on a member. Each value completes "only managers can".
+var ofManagers = map[string]string{
+	"Apply":         "change the cluster",
+	"Rollback":      "change the cluster",
+	"Invite":        "invite machines",
+	"DemoteMachine": "demote machines",
+	"ResetQuorum":   "vote",
+	"EnableUsers":   "add users",
+	"ChangeUser":    "change users",
+	"LoadImage":     "load images",
+	"LoadRelease":   "begin an upgrade",
+	"Backup":        "back up the cluster",
+	"CheckSecret":   "ask other machines for their secrets",
+}
+
+func nameOf(procedure string) string {
+	return strings.TrimPrefix(procedure, "/"+apiv1connect.StarlingName+"/")
+}
+
 func ruleOf(procedure string) (rule, bool) {
-	r, known := table[strings.TrimPrefix(procedure, "/"+apiv1connect.StarlingName+"/")]
+	r, known := table[nameOf(procedure)]
 	return r, known
 }
 

@@ -14,6 +14,8 @@ import (
 type Gate struct {
 	// Identify returns the caller of a call, or the reason why the caller is no longer admitted.
 	Identify func(context.Context) (Caller, error)
+	// NeedManager returns an error if this machine is a member. action completes "only managers can". Optional.
+	NeedManager func(ctx context.Context, action string) error
 	// Refuse converts a refusal to the error that clients get.
 	Refuse func(error) error
 	// Journal records the refusals of the gate and of the calls behind it.
@@ -25,6 +27,9 @@ func (g Gate) admit(ctx context.Context, procedure string) (context.Context, err
 	caller, err := g.Identify(ctx)
 	if err == nil {
 		err = Check(caller.Kind, procedure)
+	}
+	if action, limited := ofManagers[nameOf(procedure)]; limited && err == nil && g.NeedManager != nil {
+		err = g.NeedManager(ctx, action)
 	}
 	return context.WithValue(ctx, callerKey{}, caller), err
 }

@@ -106,6 +106,9 @@ func TestVerdicts(t *testing.T) {
 			if len(byVerdict) == 1 {
 				of = ""
 			}
+			if ofManagers[string(call.Name())] != "" {
+				of += " (people: only on a manager)"
+			}
 			fmt.Fprintf(&got, "%s%s\n    %s\n", call.Name(), of, verdict)
 		}
 	}

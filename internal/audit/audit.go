@@ -25,6 +25,9 @@ const Change = "change"
 // Removal is the action that removes a machine. It is recorded in a cluster without users too, and the plain history shows it.
 const Removal = "machine remove"
 
+// Demotion is the action that makes a manager a member. It is recorded and shown like a [Removal].
+const Demotion = "machine demote"
+
 // maxText bounds each text of a record, in bytes. JSON's escapes at most double that, so a record fits into the message of a change.
 const maxText = 256
 
@@ -47,6 +50,9 @@ type Record struct {
 func Of(action string, key api.Key, detail string) Record {
 	return Record{Action: action, Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Detail: detail}
 }
+
+// IsAlwaysKept reports whether the action is recorded in a cluster without users too.
+func (r Record) IsAlwaysKept() bool { return r.Action == Removal || r.Action == Demotion }
 
 // Key returns the object of the action, or the zero key.
 func (r Record) Key() api.Key { return api.Key{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name} }

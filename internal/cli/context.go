@@ -101,6 +101,7 @@ func machineAddCommand(c *cli) *cobra.Command {
 	cmd.Flags().StringVar(&begin, "new", "", "create another cluster, with a context of this `NAME`")
 	cmd.Flags().StringVar(&in.Name, "name", "", "the machine's name (default: the host's name)")
 	cmd.Flags().StringVar(&in.Replace, "replace", "", "`NAME` of a failed machine that this one replaces")
+	cmd.Flags().BoolVar(&in.Member, "member", false, "add members, which run pods but can't change the cluster")
 	cmd.Flags().BoolVar(&fix, "fix", false, "open a machine's firewall for the cluster without asking")
 	cmd.Flags().BoolVar(&in.SkipChecks, "skip-checks", false, "add a machine although its checks find problems")
 	releases.add(cmd)

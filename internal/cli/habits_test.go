@@ -100,7 +100,7 @@ func TestWrongFlagsAreSaid(t *testing.T) {
 		"logs web -p":                "`peer logs` has no flag -p: write --previous",
 		"logs web --tail x":          `--tail "x": write a whole number`,
 		"logs web --tail 9999999999": "the number is too large",
-		"machine frob":               "unknown command `peer machine frob`; the commands are add, balance, drain, label, ls",
+		"machine frob":               "unknown command `peer machine frob`; the commands are add, balance, demote, drain, label, ls",
 		"secret ls":                  "use `peer get secrets`",
 		"secret reveal db":           "as in `peer secret reveal db password`",
 		"secret set db password=x":   "a value is never an argument",

@@ -6,22 +6,25 @@ import (
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 )
 
 func inviteCommand(c *cli) *cobra.Command {
 	ttl := time.Hour
 	var note string
+	var member bool
 	cmd := &cobra.Command{
 		Use: "invite", Short: "Print the command that adds a machine to the cluster",
 		Long: "Print the command to run on a new machine. It admits one machine, which joins through this peer, so this machine must\n" +
 			"be reachable.",
-		Example: "  peer invite --ttl 30m",
+		Example: "  peer invite --ttl 30m\n  peer invite --member",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := (duration{&ttl}).atMost("--ttl", 0); err != nil {
 				return err
 			}
-			got, err := c.conn.peer().Invite(cmd.Context(), &apiv1.InviteRequest{TtlMs: ttl.Milliseconds(), Note: note})
+			req := &apiv1.InviteRequest{TtlMs: ttl.Milliseconds(), Note: note, Member: member}
+			got, err := client.InviteMachine(cmd.Context(), c.conn.peer(), req)
 			if err != nil {
 				return err
 			}
@@ -32,5 +35,6 @@ func inviteCommand(c *cli) *cobra.Command {
 	}
 	cmd.Flags().Var(duration{&ttl}, "ttl", "how long the command is valid")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	cmd.Flags().BoolVar(&member, "member", false, "invite a member, which runs pods but can't change the cluster")
 	return cmd
 }

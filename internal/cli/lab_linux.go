@@ -26,6 +26,7 @@ import (
 type labFlags struct {
 	name        string
 	nodes       int
+	members     int
 	cpu, memory []string
 	network     string
 	wireguard   bool
@@ -39,7 +40,7 @@ func (f *labFlags) open(c *cobra.Command) (*lab.Lab, error) {
 	}
 	return lab.Open(lab.Config{
 		Name: f.name, Nodes: f.nodes, CPU: f.cpu, Memory: f.memory, Network: f.network, WireGuard: f.wireguard, Program: self,
-		Disk:     f.disk,
+		Disk: f.disk, Members: f.members,
 		Progress: func(format string, args ...any) { fmt.Fprintf(c.ErrOrStderr(), format+"\n", args...) },
 	})
 }
@@ -73,6 +74,7 @@ func (f *labFlags) up() *cobra.Command {
 		},
 	}
 	c.Flags().IntVar(&f.nodes, "nodes", 3, "how many machines")
+	c.Flags().IntVar(&f.members, "members", 0, "how many of the machines, counted from the last, are members and not managers")
 	c.Flags().StringVar(&f.network, "network", "", "the source of pod addresses: routed, lan or cloud (default routed)")
 	c.Flags().StringSliceVar(&f.cpu, "cpu", nil, "cores of each machine, in order; the last value applies to the rest")
 	c.Flags().StringSliceVar(&f.memory, "memory", nil, "memory of each machine, in order; the last value applies to the rest")

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,6 +30,7 @@ func leaveCommand(build Build) *cobra.Command {
 		Short: "Leave the cluster",
 		Long: `Leave moves this machine's pods, volumes and loaded images to other machines, revokes the machine's key,
 and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
+A member can't move anything, so run "peer machine drain NAME" on a manager first.
 With --purge, leave also removes the peer's data on this machine: keys,
 log, containers, networks and volumes.`,
 		Args: cobra.NoArgs,
@@ -78,7 +81,7 @@ func leave(c *cobra.Command, socket string, now, purge bool) error {
 		return err
 	}
 	if !now && len(got.GetMachines()) > 1 {
-		if err := drainSelf(c, peer, got.Self().GetName()); err != nil {
+		if err := drainSelf(c, peer, got.Self()); err != nil {
 			return err
 		}
 		if err := deploy.PassImages(c.Context(), peer); err != nil {
@@ -87,6 +90,9 @@ func leave(c *cobra.Command, socket string, now, purge bool) error {
 		left, err := volumes.LeftBehind(c.Context(), peer, got.Self().GetName())
 		if err != nil {
 			return err
+		}
+		if got.Self().IsMember() {
+			left = withoutSpareCopies(c.Context(), peer, got.GetMachines(), left)
 		}
 		for _, d := range left {
 			fmt.Fprintf(c.ErrOrStderr(), "%s/%s of %s (%s) stays behind in %s\n", d.GetMachine(), d.GetName(), client.KeyOf(d.GetKey()), d.GetRole(), d.GetDir())
@@ -105,12 +111,45 @@ func leave(c *cobra.Command, socket string, now, purge bool) error {
 // drainPatience bounds how long a drain may be blocked or failing.
 const drainPatience = time.Minute
 
-func drainSelf(c *cobra.Command, peer *client.Client, name string) error {
-	ctx, edit := c.Context(), machinePatch(name)
-	edit.Fields = api.Fields{targetField: api.Str(api.TargetDrained)}
-	if _, err := peer.Apply(ctx, &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{edit}}); err != nil {
+// withoutSpareCopies drops the copies of volumes whose home is another machine. A member can't list the data there.
+func withoutSpareCopies(ctx context.Context, peer *client.Client, all []*apiv1.MachineInfo, left []*apiv1.VolumeData) []*apiv1.VolumeData {
+	for _, m := range all {
+		if len(left) == 0 || m.GetSelf() || !m.GetAlive() {
+			continue
+		}
+		homes, _ := volumes.HomesOn(ctx, peer, m.GetName()) // without them, the copies count as the last ones
+		left = slices.DeleteFunc(left, func(d *apiv1.VolumeData) bool {
+			return d.GetRole() == "copy" && slices.Contains(homes, client.KeyOf(d.GetKey()))
+		})
+	}
+	return left
+}
+
+// beginDrain drains this machine. A member can't, so a manager must have done that.
+func beginDrain(ctx context.Context, peer *client.Client, self *apiv1.MachineInfo) error {
+	if !self.IsMember() {
+		edit := machinePatch(self.GetName())
+		edit.Fields = api.Fields{targetField: api.Str(api.TargetDrained)}
+		_, err := peer.Apply(ctx, &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{edit}})
 		return err
 	}
+
+	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Machine", Name: self.GetName()})
+	isDrained := func(o *apiv1.Object) bool { return api.Fields(o.GetFields()).String(targetField) == api.TargetDrained }
+	if err != nil || slices.ContainsFunc(got.GetObjects(), isDrained) {
+		return err
+	}
+	return api.Errorf(api.Unauthorized, "%s is a member, and can't move its own pods; "+
+		"run `peer machine drain %[1]s` on a manager first, or add --now to abandon them", self.GetName())
+}
+
+func drainSelf(c *cobra.Command, peer *client.Client, self *apiv1.MachineInfo) error {
+	ctx, name := c.Context(), self.GetName()
+	if err := beginDrain(ctx, peer, self); err != nil {
+		return err
+	}
+
+	edit := machinePatch(name)
 	for moved, said := time.Now(), ""; wake.After(ctx, 500*time.Millisecond); {
 		why, err := peer.Why(ctx, &apiv1.WhyRequest{Key: edit.GetKey()})
 		if err != nil || why.GetVerdict() == "converged" {

@@ -13,7 +13,7 @@ import (
 func machineCommand(c *cli) *cobra.Command {
 	cmd := group(&cobra.Command{Use: "machine", Short: "Manage the cluster's machines"})
 	cmd.AddCommand(machineListCommand(c), machineAddCommand(c), machineDrainCommand(c), machineBalanceCommand(c), machineResumeCommand(c), machineLabelCommand(c), machineTunnelCommand(c), machineRemoveCommand(c), machineResetCommand(c))
-	cmd.AddCommand(machineRTTCommand(c))
+	cmd.AddCommand(machineRTTCommand(c), machineDemoteCommand(c))
 	return cmd
 }
 

@@ -95,7 +95,7 @@ func joinCommand(build Build) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(c.ErrOrStderr(), "This machine is now a member of the cluster.")
+			fmt.Fprintln(c.ErrOrStderr(), "This machine has joined the cluster.")
 			if warning != "" {
 				fmt.Fprintln(c.ErrOrStderr(), warning)
 			}

@@ -69,6 +69,8 @@ const (
 	StarlingInviteProcedure = "/starling.v1.Starling/Invite"
 	// StarlingRemoveMachineProcedure is the fully-qualified name of the Starling's RemoveMachine RPC.
 	StarlingRemoveMachineProcedure = "/starling.v1.Starling/RemoveMachine"
+	// StarlingDemoteMachineProcedure is the fully-qualified name of the Starling's DemoteMachine RPC.
+	StarlingDemoteMachineProcedure = "/starling.v1.Starling/DemoteMachine"
 	// StarlingResetQuorumProcedure is the fully-qualified name of the Starling's ResetQuorum RPC.
 	StarlingResetQuorumProcedure = "/starling.v1.Starling/ResetQuorum"
 	// StarlingEnableUsersProcedure is the fully-qualified name of the Starling's EnableUsers RPC.
@@ -160,6 +162,8 @@ type StarlingClient interface {
 	Machines(context.Context, *v1.MachinesRequest) (*v1.MachinesResponse, error)
 	Invite(context.Context, *v1.InviteRequest) (*v1.InviteResponse, error)
 	RemoveMachine(context.Context, *v1.RemoveMachineRequest) (*v1.RemoveMachineResponse, error)
+	// DemoteMachine makes a manager a member, permanently. Only that machine can sign it, so the call is passed on to it.
+	DemoteMachine(context.Context, *v1.DemoteMachineRequest) (*v1.DemoteMachineResponse, error)
 	// ResetQuorum makes the machine that is asked the only voter, until others join it.
 	ResetQuorum(context.Context, *v1.ResetQuorumRequest) (*v1.ResetQuorumResponse, error)
 	// EnableUsers adds the first user, an administrator. It can't be undone.
@@ -330,6 +334,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			httpClient,
 			baseURL+StarlingRemoveMachineProcedure,
 			connect.WithSchema(starlingMethods.ByName("RemoveMachine")),
+			connect.WithClientOptions(opts...),
+		),
+		demoteMachine: connect.NewClient[v1.DemoteMachineRequest, v1.DemoteMachineResponse](
+			httpClient,
+			baseURL+StarlingDemoteMachineProcedure,
+			connect.WithSchema(starlingMethods.ByName("DemoteMachine")),
 			connect.WithClientOptions(opts...),
 		),
 		resetQuorum: connect.NewClient[v1.ResetQuorumRequest, v1.ResetQuorumResponse](
@@ -539,6 +549,7 @@ type starlingClient struct {
 	machines      *connect.Client[v1.MachinesRequest, v1.MachinesResponse]
 	invite        *connect.Client[v1.InviteRequest, v1.InviteResponse]
 	removeMachine *connect.Client[v1.RemoveMachineRequest, v1.RemoveMachineResponse]
+	demoteMachine *connect.Client[v1.DemoteMachineRequest, v1.DemoteMachineResponse]
 	resetQuorum   *connect.Client[v1.ResetQuorumRequest, v1.ResetQuorumResponse]
 	enableUsers   *connect.Client[v1.EnableUsersRequest, v1.ChangeUserResponse]
 	changeUser    *connect.Client[v1.ChangeUserRequest, v1.ChangeUserResponse]
@@ -686,6 +697,15 @@ func (c *starlingClient) Invite(ctx context.Context, req *v1.InviteRequest) (*v1
 // RemoveMachine calls starling.v1.Starling.RemoveMachine.
 func (c *starlingClient) RemoveMachine(ctx context.Context, req *v1.RemoveMachineRequest) (*v1.RemoveMachineResponse, error) {
 	response, err := c.removeMachine.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// DemoteMachine calls starling.v1.Starling.DemoteMachine.
+func (c *starlingClient) DemoteMachine(ctx context.Context, req *v1.DemoteMachineRequest) (*v1.DemoteMachineResponse, error) {
+	response, err := c.demoteMachine.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -970,6 +990,8 @@ type StarlingHandler interface {
 	Machines(context.Context, *v1.MachinesRequest) (*v1.MachinesResponse, error)
 	Invite(context.Context, *v1.InviteRequest) (*v1.InviteResponse, error)
 	RemoveMachine(context.Context, *v1.RemoveMachineRequest) (*v1.RemoveMachineResponse, error)
+	// DemoteMachine makes a manager a member, permanently. Only that machine can sign it, so the call is passed on to it.
+	DemoteMachine(context.Context, *v1.DemoteMachineRequest) (*v1.DemoteMachineResponse, error)
 	// ResetQuorum makes the machine that is asked the only voter, until others join it.
 	ResetQuorum(context.Context, *v1.ResetQuorumRequest) (*v1.ResetQuorumResponse, error)
 	// EnableUsers adds the first user, an administrator. It can't be undone.
@@ -1136,6 +1158,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		StarlingRemoveMachineProcedure,
 		svc.RemoveMachine,
 		connect.WithSchema(starlingMethods.ByName("RemoveMachine")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingDemoteMachineHandler := connect.NewUnaryHandlerSimple(
+		StarlingDemoteMachineProcedure,
+		svc.DemoteMachine,
+		connect.WithSchema(starlingMethods.ByName("DemoteMachine")),
 		connect.WithHandlerOptions(opts...),
 	)
 	starlingResetQuorumHandler := connect.NewUnaryHandlerSimple(
@@ -1358,6 +1386,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingInviteHandler.ServeHTTP(w, r)
 		case StarlingRemoveMachineProcedure:
 			starlingRemoveMachineHandler.ServeHTTP(w, r)
+		case StarlingDemoteMachineProcedure:
+			starlingDemoteMachineHandler.ServeHTTP(w, r)
 		case StarlingResetQuorumProcedure:
 			starlingResetQuorumHandler.ServeHTTP(w, r)
 		case StarlingEnableUsersProcedure:
@@ -1491,6 +1521,10 @@ func (UnimplementedStarlingHandler) Invite(context.Context, *v1.InviteRequest) (
 
 func (UnimplementedStarlingHandler) RemoveMachine(context.Context, *v1.RemoveMachineRequest) (*v1.RemoveMachineResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.RemoveMachine is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) DemoteMachine(context.Context, *v1.DemoteMachineRequest) (*v1.DemoteMachineResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.DemoteMachine is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) ResetQuorum(context.Context, *v1.ResetQuorumRequest) (*v1.ResetQuorumResponse, error) {

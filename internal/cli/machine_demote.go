@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+)
+
+func machineDemoteCommand(c *cli) *cobra.Command {
+	var agreed bool
+	cmd := &cobra.Command{
+		Use: "demote NAME", Short: "Make a manager a member, permanently",
+		Long: "A member runs pods, but can't change the cluster, vote, or reach into other machines. Its containers keep running.\n" +
+			"The machine must be reachable, since it signs its own demotion. To become a manager again, it must leave and join.",
+		Example:           "  peer machine demote m4",
+		Args:              exactArgs(1, "one machine"),
+		ValidArgsFunction: c.complete.machine,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := strings.TrimPrefix(args[0], "machine/")
+			warning := fmt.Sprintf("As a manager, %s has had the values of all secrets. Change those that it must not know.\n", name)
+			if !agreed && c.term.hasTerminal() {
+				c.term.note(warning)
+				if !c.term.confirm(cmd.Context(), "Make "+name+" a member permanently?") {
+					return &exitStatus{exitError, errors.New("nothing was changed")}
+				}
+				warning = ""
+			}
+
+			done, err := c.conn.peer().DemoteMachine(cmd.Context(), &apiv1.DemoteMachineRequest{Name: name, Author: c.conn.author()})
+			if err != nil {
+				return err
+			}
+			c.term.print("machine/" + name + " demoted\n")
+			c.term.note(warning)
+			c.term.view(done.GetView())
+			return nil
+		},
+	}
+	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "don't ask. Without a terminal, the command never does")
+	return cmd
+}

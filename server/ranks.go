@@ -1,0 +1,131 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/peer"
+)
+
+// demotionPatience is how long a demotion waits for changes in progress, and how long its caller waits to learn of it.
+const demotionPatience = 5 * time.Second
+
+// DemoteMachine makes a manager a member. Only that machine can sign the record, so the call is passed on to it.
+func (s *Server) DemoteMachine(ctx context.Context, req *apiv1.DemoteMachineRequest) (*apiv1.DemoteMachineResponse, error) {
+	if _, fault := s.callers.authorOf(ctx, req.GetAuthor()); fault != nil {
+		return nil, wire(fault)
+	}
+
+	out := &apiv1.DemoteMachineResponse{}
+	var id crdt.MachineID
+	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+		out.View = view(c)
+		id, fault = admit.Demotion(c, req.GetName())
+		return fault
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	switch {
+	case id == s.self():
+		return out, wire(demoteSelf(ctx, s, req))
+	case s.member:
+		return nil, wire(api.Errorf(api.MachineUnreachable, "the machines don't agree on which one is %s yet; try again", req.GetName()))
+	}
+	return out, wire(demoteOther(ctx, s, id, req))
+}
+
+func demoteSelf(ctx context.Context, s *Server, req *apiv1.DemoteMachineRequest) error {
+	if prepare := s.cfg.BeforeDemotion; prepare != nil {
+		if err := prepare(ctx); err != nil {
+			return err
+		}
+	}
+
+	// A member can't write, so the record comes first. If another manager has taken the call, that one writes it.
+	s.trail.afterAs(ctx, req.GetAuthor(), demotionRecord(req))
+
+	for began := time.Now(); ; {
+		err := s.cfg.Driver.Demote(ctx)
+		isWriting := err != nil && api.CodeOf(err) == api.Conflict
+		if !isWriting || time.Since(began) > demotionPatience || !wake.After(ctx, 20*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+func demoteOther(ctx context.Context, s *Server, id crdt.MachineID, req *apiv1.DemoteMachineRequest) error {
+	_, err := s.memberClient(id, req.GetName()).DemoteMachine(ctx, req)
+	if connect.CodeOf(err) == connect.CodeUnavailable && !connect.IsWireError(err) {
+		return api.Errorf(api.MachineUnreachable, "%s. Only the machine itself can sign its demotion; "+
+			"if it is lost, run `peer machine remove %s`", messageOf(err), req.GetName())
+	}
+	if err != nil {
+		return err
+	}
+
+	// The machine may have lied, so only its record counts.
+	wait, cancel := context.WithTimeout(ctx, demotionPatience)
+	defer cancel()
+	for {
+		isManager := true
+		err := s.cfg.Driver.Query(wait, func(c *peer.Core) { isManager = c.Trust().IsManager(id) })
+		if err == nil && !isManager {
+			s.trail.afterAs(ctx, req.GetAuthor(), demotionRecord(req))
+			return nil
+		}
+		if err != nil || !wake.After(wait, 20*time.Millisecond) {
+			return api.Errorf(api.TimedOut, "%s has agreed, but its demotion has not arrived here; "+
+				"if `peer machine ls` keeps showing it as a manager, run `peer machine remove %[1]s`", req.GetName())
+		}
+	}
+}
+
+func demotionRecord(req *apiv1.DemoteMachineRequest) audit.Record {
+	return audit.Of(audit.Demotion, api.Key{Kind: "Machine", Name: req.GetName()}, "")
+}
+
+// onMember reports whether this machine has the rank member.
+func (c callers) onMember() bool {
+	if c.trust == nil {
+		return false
+	}
+	self, _ := c.trust().ByID(c.self())
+	return self.Member
+}
+
+// refuseOnMember returns an error that names a manager if this machine is a member. action completes "only managers can".
+func refuseOnMember(ctx context.Context, s *Server, action string) error {
+	if !s.callers.onMember() {
+		return nil
+	}
+	return s.read(ctx, func(c *peer.Core) *api.Error { return peer.RefuseOnMember(c, action) })
+}
+
+// peopleGate returns the gate for a kind of people. On a member, it also refuses the calls that only a manager can serve.
+func peopleGate(s *Server, kind access.Callers) access.Gate {
+	gate := s.callers.gate(kind)
+	gate.NeedManager = func(ctx context.Context, action string) error { return refuseOnMember(ctx, s, action) }
+	return gate
+}
+
+// anyManager returns the name of a manager, if possible of one that is alive.
+func anyManager(c *peer.Core) (name string) {
+	for _, m := range slices.Backward(c.Members()) {
+		if c.Trust().IsManager(m.ID) && (m.Alive || name == "") {
+			name = m.Name
+		}
+	}
+	return name
+}
