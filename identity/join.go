@@ -68,6 +68,10 @@ func (n Newcomer) Open(hello Hello, reply JoinReply) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("join: the server's answer is invalid: %w", err)
 	}
+	if !n.Token.anchoredIn(l) {
+		return nil, api.Errorf(api.WrongCluster, "join: the server's history of the cluster lacks the token's invitation; "+
+			"check the address, and create a new token with `peer invite`")
+	}
 	if _, ok := l.Snapshot().Admitted(publicOf(n.Key)); !ok {
 		return nil, api.Errorf(api.Invalid, "join: the server answered with a log in which this machine is not a member; try another machine")
 	}

@@ -37,6 +37,9 @@ type Token struct {
 	Seed    [16]byte // of the one-time key
 	// Addresses are the sponsor's, "host:port", with an IPv6 host in brackets.
 	Addresses []string
+	// Anchor is the prefix of the token's grant, or zero. The newcomer accepts only a log that has this record, and so its past.
+	// It is set in a cluster with users, whose retired root key could otherwise present a history without the Lock.
+	Anchor [16]byte
 }
 
 // NewToken returns a token with a one-time key from rnd. It fails if an address is malformed, or if
@@ -51,6 +54,12 @@ func NewToken(cluster ClusterID, addresses []string, rnd io.Reader) (Token, erro
 		return Token{}, err
 	}
 	return t, nil
+}
+
+// anchoredIn reports whether a log has the token's anchor, if there is one.
+func (t Token) anchoredIn(l *Log) bool {
+	isAnchor := func(nd *node) bool { return bytes.HasPrefix(nd.rec.id[:], t.Anchor[:]) }
+	return t.Anchor == [16]byte{} || slices.ContainsFunc(l.nodes, isAnchor)
 }
 
 // Key returns the one-time key.
@@ -126,6 +135,9 @@ func (t Token) encode() ([]byte, error) {
 			return nil, err
 		}
 	}
+	if t.Anchor != [16]byte{} {
+		e.fixed(t.Anchor[:])
+	}
 	return e.buf, nil
 }
 
@@ -136,6 +148,9 @@ func decodeToken(payload []byte) (Token, error) {
 	d.fixed(t.Seed[:])
 	for range d.count(maxTokenAddress) {
 		t.Addresses = append(t.Addresses, d.address())
+	}
+	if len(d.rest) > 0 {
+		d.fixed(t.Anchor[:])
 	}
 	if err := d.end(); err != nil {
 		return Token{}, err

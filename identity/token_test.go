@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -95,4 +96,30 @@ func TestTokenMessages(t *testing.T) {
 			t.Errorf("%.40q: %v; want %q", tc.text, err, tc.want)
 		}
 	}
+}
+
+func TestTheRetiredRootKeyCannotShowANewcomerAnotherHistory(t *testing.T) {
+	w := twoMachines(t)
+	rival, err := OpenLog(w.logs["m1"].Genesis(), w.logs["m1"].Since(0))
+	must(t, err)
+	_, err = rival.issue(w.key("root"), w.clock(), Admit{PublicKey: publicOf(w.key("m3")), Name: "m3"})
+	must(t, err)
+
+	open := func(invited string) error {
+		must(t, w.invite("m1", "m1", invited, time.Hour))
+		token, err := ParseToken(w.tokens[invited].String())
+		must(t, err)
+		_, err = Newcomer{Token: token, Key: w.key("m3")}.Open(Hello{Genesis: rival.Genesis()}, JoinReply{Records: rival.Since(0)})
+		return err
+	}
+
+	must(t, open("before")) // the root key still counts, and older programs must be able to read the token
+	_, err = w.logs["m1"].Lock(w.key("m1"), w.clock(), w.lockOf("alice"))
+	must(t, err)
+	if err := open("after"); api.CodeOf(err) != api.WrongCluster {
+		t.Errorf("a history without the Lock gives %v", err)
+	}
+
+	_, err = w.join(joining{machine: "m3", token: "after", at: "m1"})
+	must(t, err)
 }
