@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os/user"
 	"runtime"
@@ -51,6 +52,9 @@ const tokenEnv = "PEER_TOKEN"
 
 // context returns the context that commands use, and its name. The name is empty if a socket was chosen instead.
 func (c *connection) context() (name string, on remote.Context, err error) {
+	if c.on+c.socket+c.lab == "" && c.env(client.SocketEnv) != "" && c.env(tokenEnv) != "" {
+		return "", on, fmt.Errorf("$%s and $%s name two peers; unset one of them", client.SocketEnv, tokenEnv)
+	}
 	if c.on == "" && c.socket+c.lab+c.env(client.SocketEnv) != "" {
 		return "", on, nil
 	}
