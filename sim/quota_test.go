@@ -159,3 +159,11 @@ func TestFirstLimitIsAcceptedOverTheQuota(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestFirstLimitMustFitIntoTheWholeQuota(t *testing.T) {
+	s := newScenario(t, 3, inShop("Pod", "b", "", "")+shopVolume("type: directory"))
+	s.apply(s.machines[0], shopLimits)
+
+	says(t, s.refusal(inShop("Pod", "b", "", "memory: 513Mi")), "the quota for memory is 512Mi")
+	says(t, s.refusal(shopVolume("type: directory, size: 4Gi")), "the quota for disk is 3Gi")
+}

@@ -24,7 +24,7 @@ func Check(c lifecycle.Cluster, name string, limits api.Fields, after map[api.Ke
 	var sum usage
 	for key, fields := range after {
 		if !fields.Has("spec.parent.object") { // people can't change the spec of a child
-			growth[key] = l.growth(key, fields)
+			growth[key] = l.growth(key, fields, limits)
 			sum = sum.plus(growth[key], 1)
 		}
 	}
@@ -45,11 +45,14 @@ func Check(c lifecycle.Cluster, name string, limits api.Fields, after map[api.Ke
 	return nil
 }
 
-// growth returns the increase of an object's usage with new fields. A first limit is no increase, since the use was unbounded.
-func (l ledger) growth(key api.Key, fields api.Fields) usage {
-	u := l.usage(key, fields).plus(l.usage(key, liveFields(l.cluster, key)), -1)
-	for i := range u {
-		if u[i].unlimited < 0 && u[pods].amount <= 0 {
+// growth returns the increase of an object's usage with new fields. A first limit is no increase, since the use was unbounded,
+// unless the object alone would exceed the quota.
+func (l ledger) growth(key api.Key, fields, limits api.Fields) usage {
+	after := l.usage(key, fields)
+	u := after.plus(l.usage(key, liveFields(l.cluster, key)), -1)
+	for i, r := range resources {
+		quota, _ := r.quota(limits)
+		if u[i].unlimited < 0 && u[pods].amount <= 0 && after[i].amount <= quota {
 			u[i].amount = min(u[i].amount, 0)
 		}
 	}
