@@ -2,11 +2,14 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
@@ -25,7 +28,7 @@ func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(lo
 	)
 	look := func(c *peer.Core) bool {
 		lacking = false
-		list = admit.Warnings(c.Cluster(nil), edits, func(key api.Key) (int64, bool) {
+		list = admit.Warnings(readable{c.Cluster(nil), access.CallerOf(ctx)}, edits, func(key api.Key) (int64, bool) {
 			used, known := sizes[key]
 			lacking = sizes == nil
 			return used, known
@@ -42,6 +45,21 @@ func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(lo
 		return nil, err
 	}
 	return list, nil
+}
+
+// cluster can be embedded without hiding the method Cluster.
+type cluster = lifecycle.Cluster
+
+// readable is a cluster whose lists have only the objects that a caller may read, so that no warning names another.
+type readable struct {
+	cluster
+	caller access.Caller
+}
+
+func (r readable) Objects(kind string) []*lifecycle.Object {
+	return slices.DeleteFunc(slices.Clone(r.cluster.Objects(kind)), func(o *lifecycle.Object) bool {
+		return !r.caller.Has(access.NeedFor(access.Read, o.Key))
+	})
 }
 
 // volumeSizes returns the bytes in each volume whose machine answers in time.
