@@ -46,6 +46,9 @@ func auditShowsWhoDidWhat(t *testing.T, alice, bob *laptop) {
 		}
 	}
 
+	if a := alice.works(t, "", "history user/bob --audit", "user add", "revokes privileged"); strings.Contains(a.out, "exec") {
+		t.Errorf("the trail of a user has more than the changes to that user: %v", a)
+	}
 	refuses(t, alice.run(t, "", "history --audit --diff"), "leave out --diff")
 	refuses(t, bob.run(t, "", "history --audit"), "bob may not read the audit trail", "peer user grant bob admin")
 	erin := alice.add(t, "erin", "--role admin --namespace shop")

@@ -237,6 +237,15 @@ func (s *Server) Can(ctx context.Context, req *apiv1.CanRequest) (*apiv1.CanResp
 	out := &apiv1.CanResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View = view(c)
+		if req.GetUser() == "" { // the caller asks about its own role
+			refusal := access.CallerOf(ctx).May(access.NeedFor(right, key))
+			out.Allowed = refusal == nil
+			if refusal != nil {
+				out.Reason = refusal.Message
+			}
+			return nil
+		}
+
 		asked := access.Caller{Kind: access.User, Users: c.Trust().Users()}
 		if asked.Users != nil {
 			asked.User, _ = asked.Users.ByName(req.GetUser())

@@ -45,6 +45,11 @@ type fake struct {
 	verify   func(*apiv1.VerifyRequest) (*apiv1.VerifyResponse, error)
 	analyze  func(*apiv1.AnalyzeRequest) (*apiv1.AnalyzeResponse, error)
 	explain  func(*apiv1.ExplainRequest) (*apiv1.ExplainResponse, error)
+	can      func(*apiv1.CanRequest) (*apiv1.CanResponse, error)
+}
+
+func (f *fake) Can(_ context.Context, r *apiv1.CanRequest) (*apiv1.CanResponse, error) {
+	return call(f.can, r)
 }
 
 func (f *fake) Explain(_ context.Context, r *apiv1.ExplainRequest) (*apiv1.ExplainResponse, error) {

@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"context"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/api"
@@ -23,11 +26,7 @@ func historyCommand(c *cli) *cobra.Command {
 				return api.Errorf(api.Invalid, "--audit shows no fields; leave out --diff, or use it without --audit")
 			}
 
-			resolve := c.keys.pastObject
-			if len(args) == 0 {
-				resolve = c.keys.anyObject
-			}
-			key, err := resolve(cmd.Context(), args)
+			key, err := historyKey(cmd.Context(), c, args, audit)
 			if err != nil {
 				return err
 			}
@@ -56,4 +55,15 @@ func historyCommand(c *cli) *cobra.Command {
 	cmd.Flags().BoolVar(&audit, "audit", false, "list the audit trail: people's changes, exec, cp, forward and reveal, with their origin")
 	outputFlag(cmd, &output)
 	return cmd
+}
+
+// historyKey returns the object that the arguments of history name. Users are no objects, but the audit trail has their changes.
+func historyKey(ctx context.Context, c *cli, args []string, audit bool) (*apiv1.Key, error) {
+	if len(args) == 0 {
+		return c.keys.anyObject(ctx, args)
+	}
+	if name, isUser := strings.CutPrefix(args[0], "user/"); isUser && audit && name != "" {
+		return &apiv1.Key{Kind: "User", Name: name}, nil
+	}
+	return c.keys.pastObject(ctx, args)
 }

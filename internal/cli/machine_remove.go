@@ -33,7 +33,7 @@ func machineRemoveCommand(c *cli) *cobra.Command {
 			}
 			homes, _ := volumes.HomesOn(cmd.Context(), c.conn.peer(), name) // only for the warnings
 			secrets := rotationAdvice(cmd.Context(), c, name)
-			if !agreed && c.term.hasTerminal() {
+			if !agreed && c.term.hasTerminal() && mayManage(cmd.Context(), c) {
 				if err := askToRemove(cmd.Context(), c, name, homes, secrets); err != nil {
 					return err
 				}
@@ -70,6 +70,12 @@ func rotationAdvice(ctx context.Context, c *cli, machine string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s has the values of these secrets. If its disk may be in other hands, change them:\n%s", machine, &list)
+}
+
+// mayManage returns false if the peer is known to refuse the removal of a machine. The refusal then comes without a question.
+func mayManage(ctx context.Context, c *cli) bool {
+	got, err := c.conn.peer().Can(ctx, &apiv1.CanRequest{Right: "manage"})
+	return err != nil || got.GetAllowed()
 }
 
 // askToRemove lists the machine's volumes and secrets, and returns an error unless the person agrees.
