@@ -263,7 +263,9 @@ func (d *Daemon) serverConfig() server.Config {
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: registryFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
-		BeforeDemotion: func(context.Context) error { return refuseRootKey(d.cfg.Data, d.home.selfKey().Name) },
+		BeforeDemotion: func(ctx context.Context) error {
+			return prepareDemotion(ctx, d.cfg.Data, d.home.selfKey().Name, d.runtime.Images())
+		},
 	}
 }
 

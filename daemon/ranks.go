@@ -1,13 +1,27 @@
 package daemon
 
 import (
+	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/oci/imagestore"
 )
+
+// prepareDemotion checks that a machine can become a member. It gives the loaded images to a manager, since a member's tags don't count.
+func prepareDemotion(ctx context.Context, data, machine string, images *imagestore.Store) error {
+	if err := refuseRootKey(data, machine); err != nil {
+		return err
+	}
+	if err := imagestore.PassImages(ctx, images); err != nil {
+		return api.Errorf(api.Invalid, "%s stays a manager, because its loaded images would be lost: %w; "+
+			"make room on another manager, or remove them with `peer image rm`", machine, err)
+	}
+	return nil
+}
 
 // refuseRootKey returns an error if a machine's data directory has the cluster's root key, which outranks every manager.
 // A directory from an earlier format may have a copy.

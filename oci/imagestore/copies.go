@@ -44,9 +44,11 @@ func (r request) keepCopy() error {
 	return err
 }
 
-// passImages has other machines keep the images that no registry may have, before this machine leaves.
-func (r request) passImages() error {
-	return r.store.copyLoaded(r.Context(), func(imageRef) bool { return true })
+func (r request) passImages() error { return PassImages(r.Context(), r.store) }
+
+// PassImages has trusted machines keep the images that no registry may have, before this machine leaves or is no longer trusted.
+func PassImages(ctx context.Context, s *Store) error {
+	return s.copyLoaded(s.in(ctx), func(imageRef) bool { return true })
 }
 
 // Replicate copies each needed image that was loaded or pushed to another machine, unless a reachable, trusted one has it.
