@@ -66,13 +66,13 @@ func (s *State) Collect(ref Ref, created ID) bool {
 }
 
 // Void reports whether a compacted change has no effect on the state because its incarnation is
-// unknown, or its level too high. If the change waits, Void drops it.
+// unknown, or its level too high. If the change waits, Void drops it. The change's place must be set.
 func (s *State) Void(c Change, id ID) bool {
 	if c.Level > s.level {
 		s.room.drop(id)
 		return true
 	}
-	if c.Incarnation.IsZero() || shapeOf(&c).malformed != "" {
+	if sh := shapeOf(&c); c.Incarnation.IsZero() || sh.malformed != "" || (!sh.result && s.cfg.byMember(&c)) {
 		return false
 	}
 	if sl := s.at(c.Object); sl != nil {

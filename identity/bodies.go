@@ -154,7 +154,7 @@ func decodeBody(kind Kind, raw []byte) (Body, error) {
 	case KindUser:
 		body = d.userChange()
 	case KindDemote:
-		body = Demote{Cut: d.cut()}
+		body = Demote{Cut: d.cut(), Compacted: d.ids(MaxCompacted)}
 	case 0:
 		return nil, errors.New("a record has no kind")
 	default:

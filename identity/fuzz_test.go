@@ -24,8 +24,9 @@ func FuzzRecord(f *testing.F) {
 	cut := crdt.Heads{testActor("a"): testHead(3), testActor("b"): testHead(1 << 40)}
 	for _, body := range []Body{
 		Remove{Machine: w.id("m3"), Reason: "r", Distrust: true, Cut: cut}, Unknown{Kind: 77, Raw: []byte("x")},
-		Rename{Machine: w.id("m1"), Name: "n"}, w.lockOf("alice"),
+		Rename{Machine: w.id("m1"), Name: "n"}, w.lockOf("alice"), Grant{TokenKey: publicOf(w.key("t")), Member: true},
 		UserChange{Name: "ci", By: "alice", ExpiresUnixMillis: 1, DropKeys: []string{"k"}, DropRoles: []Role{{"viewer", "shop"}}},
+		Demote{Cut: cut, Compacted: []crdt.ID{{1}, {2}}},
 	} {
 		rec, err := l.Sign(w.key("m1"), w.clock(), body)
 		must(f, err)

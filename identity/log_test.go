@@ -13,8 +13,8 @@ import (
 	"starling.dev/starling/crdt"
 )
 
-// history makes a random history: machines join, leave, are removed, restored and renamed at
-// replicas that synchronise now and then. It returns all records, parents before children.
+// history makes a random history: machines join, leave, are removed, restored, renamed and
+// demoted at replicas that synchronise now and then. It returns all records, parents before children.
 func history(t *rapid.T, w *world) [][]byte {
 	must(t, w.begin("m0"))
 	machines := []string{"m0"}
@@ -24,7 +24,7 @@ func history(t *rapid.T, w *world) [][]byte {
 		by := rapid.SampledFrom([]string{at, at, at, "root"}).Draw(t, "by")
 		l := w.logs[at]
 		// Many of these calls are refused, and then leave no record.
-		switch rapid.SampledFrom([]string{"join", "join", "replace", "remove", "restore", "rename", "raw", "sync"}).Draw(t, "verb") {
+		switch rapid.SampledFrom([]string{"join", "join", "replace", "remove", "restore", "rename", "demote", "raw", "sync"}).Draw(t, "verb") {
 		case "join":
 			j := joining{machine: fmt.Sprintf("m%d", step+1), at: at}
 			machines = append(machines, joinIfPossible(w, j)...)
@@ -37,6 +37,8 @@ func history(t *rapid.T, w *world) [][]byte {
 			_, _ = l.RestoreMachine(w.key("root"), w.clock(), w.id(other))
 		case "rename":
 			_, _ = l.RenameMachine(w.key(by), w.clock(), w.id(other), rapid.SampledFrom([]string{"x", "y"}).Draw(t, "name"))
+		case "demote":
+			_, _ = l.issue(w.key(at), w.clock(), Demote{Cut: crdt.Heads{testActor("a"): testHead(3)}})
 		case "raw":
 			addRaw(t, w, l, by, other)
 		case "sync":

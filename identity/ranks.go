@@ -25,14 +25,25 @@ var ErrRivalDemotion = errors.New("the machine has been demoted already")
 type Demote struct {
 	// Cut is the last entry of each log that the machine wrote as a manager.
 	Cut crdt.Heads
+	// Compacted are the SHA-256 hashes of its statements about these logs, ascending. See [crdt.Compacted].
+	Compacted []crdt.ID
 }
+
+// MaxCompacted bounds [Demote.Compacted].
+const MaxCompacted = 2048
 
 func (Demote) kind() Kind { return KindDemote }
 
-func (b Demote) encode(e *encoder) { e.cut(b.Cut) }
+func (b Demote) encode(e *encoder) {
+	e.cut(b.Cut)
+	e.uint(uint64(len(b.Compacted)))
+	for _, id := range b.Compacted {
+		e.fixed(id[:])
+	}
+}
 
 // Demote makes the machine with this key a member. Another manager must be a voter, so that the seats can pass to it.
-func (l *Log) Demote(key ed25519.PrivateKey, clock uint64, cut crdt.Heads) (Record, error) {
+func (l *Log) Demote(key ed25519.PrivateKey, clock uint64, b Demote) (Record, error) {
 	s, self := l.Snapshot(), IDOf(publicOf(key))
 	m, _ := s.ByID(self)
 	isOtherManager := func(seat Seat) bool { return seat.Machine != self && s.IsManager(seat.Machine) }
@@ -44,7 +55,7 @@ func (l *Log) Demote(key ed25519.PrivateKey, clock uint64, cut crdt.Heads) (Reco
 	case !slices.ContainsFunc(s.voters.Seats, isOtherManager):
 		return Record{}, api.Errorf(api.NoMajority, "no other manager is a voter yet; try again when `peer machine ls` shows one")
 	}
-	return l.issue(key, clock, Demote{Cut: cut})
+	return l.issue(key, clock, b)
 }
 
 // refuseRank applies rule 5.
@@ -105,6 +116,12 @@ func (s *Snapshot) Managers() []Machine {
 // FormerLogs returns the ends of the logs that a demoted machine wrote as a manager. It is empty for all other machines, and must
 // not be modified.
 func (s *Snapshot) FormerLogs(id crdt.MachineID) crdt.Heads { return s.members[id] }
+
+// CompactedAsManager reports whether the demotion of a machine lists a statement, given by its hash.
+func (s *Snapshot) CompactedAsManager(id crdt.MachineID, statement crdt.ID) bool {
+	d, demoted := s.judge.demotions[id]
+	return demoted && slices.Contains(s.judge.nodes[d].rec.Body.(Demote).Compacted, statement)
+}
 
 // ByMember reports whether an entry has only a member's authority. Like [Log.Permits], it depends only on the place and the set of
 // records, and [Snapshot.Standing] changes whenever it does.

@@ -180,6 +180,9 @@ func show(s *Snapshot) string {
 		if m.Voter {
 			b.WriteString(" voter")
 		}
+		if m.Member {
+			b.WriteString(" member")
+		}
 		if m.Removed {
 			fmt.Fprintf(&b, " removed by %s %q", m.Removal, m.Reason)
 		}

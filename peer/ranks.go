@@ -29,7 +29,7 @@ func demote(c *Core) error {
 		return api.Errorf(api.Conflict, "no other manager has confirmed the latest entries of %s; see `peer machine ls`, and try again", name)
 	}
 
-	_, err := c.turn.Trust.Demote(c.cfg.Key, identity.ClockAt(c.turn.Now), c.replica.Seal())
+	_, err := c.turn.Trust.Demote(c.cfg.Key, identity.ClockAt(c.turn.Now), c.replica.Demotion())
 	c.relearn()
 	return err
 }

@@ -37,7 +37,7 @@ func (c *cluster) join(t *testing.T, name string, member bool) ed25519.PrivateKe
 
 func (c *cluster) demote(t *testing.T, key ed25519.PrivateKey) {
 	t.Helper()
-	_, err := c.log.Demote(key, identity.ClockAt(time.Now()), nil)
+	_, err := c.log.Demote(key, identity.ClockAt(time.Now()), identity.Demote{})
 	check(t, err)
 }
 

@@ -41,6 +41,7 @@ func isLoop(author string) bool { return strings.HasPrefix(author, api.LoopAutho
 // settles reports whether a covered entry that was folded earlier can be ignored now. If the entry
 // created an incarnation, settles collects that.
 func (k *compaction) settles(ch wire.Change) bool {
+	ch.At.Machine = k.c.journal.machine(ch.At.Actor)
 	switch {
 	case !ch.Readable || k.c.journal.state.Void(ch.Change, ch.ID):
 		return true

@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"crypto/sha256"
 	"slices"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/identity"
 	"starling.dev/starling/peer/wire"
 )
 
@@ -55,8 +57,9 @@ func (f formerLogs) credible(from crdt.MachineID, list []wire.Decoded) []wire.De
 
 // credibleStatement reports whether a statement about compacted entries is accepted from a machine.
 func (f formerLogs) credibleStatement(from crdt.MachineID, st crdt.Compacted) bool {
-	_, isFormer := f.end(crdt.MachineIDOf(st.PublicKey), st.Segment().Actor)
-	return !isFormer || !f.c.turn.Trust.Untrusted(from)
+	trust, writer := f.c.turn.Trust, crdt.MachineIDOf(st.PublicKey)
+	_, isFormer := f.end(writer, st.Segment().Actor)
+	return !isFormer || !trust.Untrusted(from) || trust.Known.CompactedAsManager(writer, sha256.Sum256(st.Encode()))
 }
 
 // isOwn reports whether this machine wrote a log as a manager, and has been demoted since.
@@ -65,10 +68,21 @@ func (f formerLogs) isOwn(actor crdt.ActorID) bool {
 	return isFormer
 }
 
-// Seal signs the turn's own changes so far, and returns the ends of this machine's logs.
-func (c *Replica) Seal() crdt.Heads {
+// Demotion signs the turn's own changes so far, and returns the record that would make this machine's logs former ones.
+func (c *Replica) Demotion() identity.Demote {
 	c.journal.seal()
-	return c.CutOf(c.turn.Self.ID)
+	d := identity.Demote{Cut: c.CutOf(c.turn.Self.ID)}
+	for s, l := range c.compaction.segments { // sorted below
+		if _, isOwn := d.Cut[s.Actor]; isOwn {
+			for _, st := range l.said {
+				d.Compacted = append(d.Compacted, sha256.Sum256(st.Encode()))
+			}
+		}
+	}
+
+	slices.SortFunc(d.Compacted, crdt.ID.Compare)
+	d.Compacted = d.Compacted[:min(len(d.Compacted), identity.MaxCompacted)] // managers spread the others
+	return d
 }
 
 // leave makes the next change of a demoted machine begin a new log.

@@ -1,0 +1,115 @@
+package identity
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+)
+
+// demotedFounder returns a cluster of three voters, whose founder m1 is demoted after its third entry, and the log's heads before that.
+func demotedFounder(t *testing.T) (w *world, l *Log, before []crdt.ID) {
+	t.Helper()
+	w, l = threeVoters(t)
+	before = l.Heads()
+	_, err := l.Demote(w.key("m1"), w.clock(), Demote{Cut: crdt.Heads{testActor("a"): testHead(3)}})
+	must(t, err)
+	return w, l, before
+}
+
+func (w *world) backdate(t *testing.T, l *Log, by string, parents []crdt.ID, body Body) error {
+	t.Helper()
+	rec, err := SignRecord(l.Cluster(), w.key(by), parents, 0, body)
+	must(t, err)
+	_, err = l.Add(rec.Bytes())
+	return err
+}
+
+func TestADemotedKeyCannotPretendNotToKnow(t *testing.T) {
+	w, l, before := demotedFounder(t)
+	present := l.Snapshot().Voters()
+	first := VoterSet{Epoch: 1, Seats: l.nodes[l.Snapshot().judge.voters[0]].rec.Body.(Voters).Seats}
+
+	for _, body := range []Body{
+		Remove{Machine: w.id("m2"), Cut: crdt.Heads{}},
+		Remove{Machine: w.id("m1"), Distrust: true, Cut: crdt.Heads{}},
+		Rename{Machine: w.id("m2"), Name: "x"},
+		Voters{VoterSet: VoterSet{Epoch: present.Epoch + 1, Previous: present.ID(), Seats: []Seat{{w.id("m1"), 1}}}},
+		w.voted(first.Next(), "m1"), // it once was the only voter
+	} {
+		for _, parents := range [][]crdt.ID{before, l.Heads()} {
+			if r, leaves := body.(Remove); leaves && r.Machine == w.id("m1") && parents[0] != before[0] {
+				continue
+			}
+			must(t, w.backdate(t, l, "m1", parents, body))
+		}
+	}
+
+	if err := w.backdate(t, l, "m1", before, w.lockOf("thief")); !errors.Is(err, ErrNonMember) {
+		t.Errorf("its Lock: %v", err)
+	}
+	if err := w.backdate(t, l, "m1", before, Demote{}); !errors.Is(err, ErrRivalDemotion) {
+		t.Errorf("an earlier demotion: %v", err)
+	}
+	s := l.Snapshot()
+	if m2, _ := s.ByID(w.id("m2")); len(s.Members()) != 4 || len(s.Managers()) != 3 || m2.Name != "m2" || !s.Voters().Equal(present) {
+		t.Errorf("the cluster has changed:\n%s", w.names(show(s)))
+	}
+}
+
+func TestADemotionKeepsWhatWasWrittenBefore(t *testing.T) {
+	w, l, before := demotedFounder(t)
+	at := func(actor string, seq uint64) crdt.Place {
+		return crdt.Place{Machine: w.id("m1"), Actor: testActor(actor), Head: testHead(seq)}
+	}
+	if s := l.Snapshot(); s.ByMember(at("a", 3)) || !s.ByMember(at("a", 4)) || !s.ByMember(at("b", 1)) {
+		t.Error("the cut does not separate the ranks")
+	}
+
+	_, err := l.RemoveMachine(w.key("m1"), w.clock(), Remove{Machine: w.id("m1"), Distrust: true, Cut: crdt.Heads{}})
+	must(t, err)
+	if err := l.Permits(crdt.Change{Author: "user:alice", At: at("a", 2), Auth: before}); err != nil {
+		t.Errorf("a member that left has revoked a manager's change: %v", err)
+	}
+}
+
+func TestAMemberMayOnlyLeave(t *testing.T) {
+	w := twoMachines(t)
+	l := w.logs["m1"]
+	invitation := Invitation{Sponsor: w.id("m1"), Addresses: []string{"[fd00::1]:7946"}, Now: w.now, Life: time.Hour, Member: true}
+	token, _, err := l.Invite(w.key("m1"), invitation, w)
+	must(t, err)
+	w.tokens["member"] = token
+	_, err = w.join(joining{machine: "m3", token: "member", at: "m1"})
+	must(t, err)
+
+	_, removal := w.logs["m3"].RemoveMachine(w.key("m3"), w.clock(), Remove{Machine: w.id("m2")})
+	for _, err := range []error{removal, w.invite("m3", "m3", "t", time.Hour), w.logs["m3"].ResetVoters(w.key("m3"), w.clock(), 1)} {
+		if api.CodeOf(err) != api.Unauthorized {
+			t.Errorf("got %v, want a refusal", err)
+		}
+	}
+	if !l.Snapshot().ByMember(crdt.Place{Machine: w.id("m3")}) {
+		t.Error("its entries count as a manager's")
+	}
+	_, err = w.logs["m3"].RemoveMachine(w.key("m3"), w.clock(), Remove{Machine: w.id("m3")})
+	must(t, err)
+}
+
+func TestAClusterKeepsAManager(t *testing.T) {
+	w := twoMachines(t)
+	l := w.logs["m1"]
+	if _, err := l.Demote(w.key("m1"), w.clock(), Demote{}); api.CodeOf(err) != api.NoMajority {
+		t.Errorf("the only voter: %v", err)
+	}
+	_, err := l.Demote(w.key("m2"), w.clock(), Demote{})
+	must(t, err)
+
+	_, demotion := l.Demote(w.key("m1"), w.clock(), Demote{})
+	_, removal := l.RemoveMachine(w.key("m1"), w.clock(), Remove{Machine: w.id("m1")})
+	if api.CodeOf(demotion) != api.Invalid || api.CodeOf(removal) != api.Invalid {
+		t.Errorf("the last manager: %v; %v", demotion, removal)
+	}
+}
