@@ -29,6 +29,7 @@ func networking() lifecycle.Loop {
 			},
 			Consults: []string{"Machine"}, // which may report that a port is free
 			Outputs:  []string{"status.network", connectedRanges},
+			Portable: []string{"status.network.hostPorts", connectedRanges},
 			Timeout:  30 * time.Second,
 			Do:       host.Do(attach),
 			Undo:     host.Undo(detach),

@@ -138,6 +138,7 @@ func keeper() lifecycle.Loop {
 		After:    []string{"spread"},
 		Reads:    reads("status.copies"),
 		Outputs:  []string{"status.copied", fullForCopy},
+		Portable: []string{"status.copied"}, // a failover continues from one of these
 		Timeout:  long,
 		Next: func(f api.Fields, last time.Time) time.Time {
 			return last.Add(cmp.Or(f.Duration("spec.every"), defaultEvery))

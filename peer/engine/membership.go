@@ -44,12 +44,17 @@ func (e *membership) removed(machine string) bool {
 
 func (e *membership) selfRef() crdt.Ref { return crdt.Ref{Kind: "Machine", Name: e.turn.Self.Name} }
 
-// executor returns the eligible manager that rendezvous hashing selects for the object, or "" if none is alive.
+// executor returns the eligible manager that rendezvous hashing selects for the object.
 func (e *membership) executor(t *tracked) string {
 	if e.eligible == nil {
 		e.eligible = []string{}
 		for _, m := range e.turn.Trust.Managers {
 			if e.turn.Members.Alive(m.ID) {
+				e.eligible = append(e.eligible, m.Name)
+			}
+		}
+		if len(e.eligible) == 0 { // a member that is cut off keeps its objects as they are, and waits for a silent manager
+			for _, m := range e.turn.Trust.Managers {
 				e.eligible = append(e.eligible, m.Name)
 			}
 		}
