@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
@@ -43,6 +44,9 @@ type checker struct {
 	spent    map[spender]spending // by loop, in each life of a store
 	// counted holds the containers that a rollout has counted as available, by machine and ID, with their pods' edits.
 	counted map[[2]string]editsSeen
+	// placed holds the machines on which objects ever were. misled is true once a peer has taken a thief for a manager.
+	placed map[placement]bool
+	misled bool
 }
 
 // said describes a change that was seen.
@@ -64,7 +68,7 @@ func newChecker(w *World) *checker {
 	return &checker{
 		w: w, entries: map[crdt.ActorID][]crdt.ID{}, changes: map[crdt.ID]said{}, owners: map[crdt.ActorID]crdt.MachineID{},
 		states: map[atLevel]seenState{}, chosen: map[crdt.ID]crdt.ID{}, hostile: map[crdt.ActorID]bool{}, fences: map[string]fenceSeen{}, damages: map[*machine]time.Duration{}, looked: map[lookedAt][]*crdt.Object{}, written: map[crdt.Ref]int{}, spent: map[spender]spending{},
-		counted: map[[2]string]editsSeen{},
+		counted: map[[2]string]editsSeen{}, placed: map[placement]bool{},
 	}
 }
 
@@ -88,6 +92,7 @@ func (c *checker) turned(m *machine, r *peer.Ready) {
 	if r.Rebuild {
 		return // its state no longer matches its log
 	}
+	robbed(c, m, touched)
 	hash := m.core.StateHash()
 	c.w.trace.note(c.w.now, 't', m.index, 0, uint64(len(commit.Batches)))
 	c.w.trace.state(hash)
@@ -169,6 +174,7 @@ func (c *checker) change(actor crdt.ActorID, seq uint64, raw []byte) {
 		c.written[ch.Object]++
 	}
 	c.spends(actor, &ch)
+	notePlacement(c, &ch)
 	s := said{author: ch.Author, ref: ch.Object, actor: actor, seq: seq}
 	if len(ch.Ops) > 0 && ch.Ops[0].Kind == crdt.OpDelete {
 		s.of = ch.Incarnation
@@ -260,6 +266,7 @@ const voteLife = 6*time.Second + 10*time.Second
 // still run must have heard from a majority of all voters. A machine that already runs it too, for
 // example after a partition, needs no majority: it repeats the step to record that.
 func (c *checker) acting(m *machine, a turn.Action) {
+	robbedOfAction(c, m, a)
 	held := m.host.made[madeBy(a)]
 	if !a.Undo && a.Step.Undo != nil {
 		m.host.made[madeBy(a)] = true
@@ -271,12 +278,10 @@ func (c *checker) acting(m *machine, a turn.Action) {
 	if !ok || seen.Object.ID != a.Inputs.ID {
 		return
 	}
-	r := seen.Folded.Registers()[a.Step.Name]
-	other := c.w.byID[r.Executor]
-	if other == nil || other == m || r.Phase == crdt.PhaseUndone {
-		return
-	}
-	if in, ok := m.core.Trust().ByID(other.id); !ok || in.Removed {
+	r := seen.Object.Results[a.Step.Name]
+	id, belongs := m.core.IDOf(r.Executor)
+	other := c.w.byID[id]
+	if !belongs || other == nil || other == m || r.Phase == lifecycle.PhaseUndone {
 		return
 	}
 	c.w.sometimes("a silent machine's pod is replaced")

@@ -28,7 +28,7 @@ func (c *checker) acknowledged(m *machine, a peer.Answer) {
 	}
 	holders := []*machine{m}
 	for _, other := range c.w.machines {
-		if a.HeldBy != "" && m.core.NameOf(other.id) == a.HeldBy && !c.ruined(other) && !other.gone {
+		if a.HeldBy != "" && m.core.NameOf(other.id) == a.HeldBy && !c.ruined(other) && !other.gone && !c.w.ranks.stolen[other] {
 			holders = append(holders, other)
 			c.w.sometimes("a change is acknowledged by a second disk")
 		}
@@ -86,6 +86,7 @@ func (c *checker) damaged(m *machine) {
 
 // sent checks an outgoing message: the entries that a peer claims to have are on its disk.
 func (c *checker) sent(m *machine, msg wire.Message) {
+	robbedOfLease(c, m, msg)
 	var heads crdt.Heads
 	switch msg := msg.(type) {
 	case wire.Ack:

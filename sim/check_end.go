@@ -153,6 +153,9 @@ func (c *checker) final() {
 	one := random.Pick(c.w.random.check, members) // all hold the same entries and have the same state now
 	c.refold(one, one.core.StateHash())
 	c.departed(one)
+	if len(c.w.ranks.stolen) > 0 {
+		robbedOfAuthority(c, one)
+	}
 	c.running()
 	c.kept()
 	c.explained(one)

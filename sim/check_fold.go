@@ -12,6 +12,7 @@ import (
 func (c *checker) refold(m *machine, want crdt.ID) {
 	state, err := crdt.NewState(crdt.Config{
 		Level: m.level, Owner: kinds.Catalog().OwnerOf, StepOwner: kinds.Catalog().StepOwner, SpecOwner: kinds.Catalog().SpecOwner, Parent: api.OwnerParent, Permits: m.core.AuthLog().Permits,
+		ByMember: m.core.AuthLog().Snapshot().ByMember,
 	})
 	if err != nil {
 		c.w.fail(4, "%v", err)

@@ -46,14 +46,15 @@ func (c *checker) spends(actor crdt.ActorID, ch *crdt.Change) {
 }
 
 // begun checks invariant 11 for logs: a machine begins one log for each boot, not for each start of
-// its peer. A commit can also contain the start of an older own log, if the disk had lost it and
+// its peer, and one after its demotion. A commit can also contain the start of an older own log, if the disk had lost it and
 // another machine sends it back. That log does not begin here.
 func (c *checker) begun(m *machine, commit crdt.Commit) {
 	own := commit.HighWater.Actor // the log that this turn wrote to, if any
 	if !slices.ContainsFunc(commit.Batches, func(b crdt.Batch) bool { return b.Actor == own && b.Birth != nil }) {
 		return
 	}
-	if !m.begins {
+	birth, _ := m.core.Birth(own)
+	if _, demoted := m.core.Trust().FormerLogs(m.id)[birth.Before]; !m.begins && !demoted {
 		c.w.fail(11, "%s begins another log, though it knows the end of the one before", m.name)
 	}
 	m.begins = false

@@ -82,7 +82,7 @@ func (w *World) restoreQuorum(m *machine) {
 		}
 	}
 	w.sometimes("a person resets the quorum")
-	w.resetQuorum(m)
+	w.resetQuorum(w.ranks.manager(m))
 }
 
 // resetQuorum makes a machine state that it is the only voter.

@@ -57,7 +57,7 @@ func (c *checker) unattested(m *machine, b crdt.Batch) {
 func (w *World) withdraw() {
 	r := w.random.compact
 	m := random.Pick(r, w.members())
-	if m.core == nil || m.disk.HighWater().Actor.IsZero() {
+	if m.core == nil || m.disk.HighWater().Actor.IsZero() || w.ranks.mayBeDemoted(m) {
 		return
 	}
 	high := m.disk.HighWater()

@@ -26,6 +26,9 @@ type Config struct {
 	Calm bool
 	// Volumes makes people work on pods with volumes, and on no others. Optional.
 	Volumes bool
+	// Members gives some machines the rank member, demotes managers, and lets thieves use the keys of members. It takes at least
+	// three machines. Optional.
+	Members bool
 	// Trace receives one line for each event. Optional.
 	Trace io.Writer
 }
@@ -34,6 +37,8 @@ func (c Config) validate() error {
 	switch {
 	case c.Peers < 1 || c.Peers > MaxPeers:
 		return fmt.Errorf("configure simulation: %d peers; choose 1 to %d", c.Peers, MaxPeers)
+	case c.Members && c.Peers < 3:
+		return fmt.Errorf("configure simulation: %d peers; with members, choose at least 3", c.Peers)
 	case c.Duration <= 0 || c.Duration > MaxDuration:
 		return fmt.Errorf("configure simulation: a duration of %v; choose up to %v", c.Duration, MaxDuration)
 	}
@@ -48,6 +53,9 @@ func (c Config) Command() string {
 	}
 	if c.Volumes {
 		flags += " --volumes"
+	}
+	if c.Members {
+		flags += " --members"
 	}
 	return fmt.Sprintf("peer sim --seed %d --peers %d --for %v%s --trace", c.Seed, c.Peers, c.Duration, flags)
 }

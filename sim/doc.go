@@ -16,8 +16,8 @@
 // Begin with testdata/three.txt, a short transcript that a test plays. Then read world.go,
 // machine.go (a machine and its peer), driver.go (which drives the core), network.go, gossip.go,
 // host.go and package disk (its environment), weather.go (the faults and their ranges), people.go,
-// faults.go, removed.go, hostile.go, numbers.go, rot.go, deaddisk.go, pause.go, levels.go and
-// rollout.go (the events), and the check files.
+// faults.go, removed.go, hostile.go, numbers.go, rot.go, deaddisk.go, pause.go, levels.go,
+// ranks.go, thief.go and rollout.go (the events), and the check files.
 //
 // The invariants of the design are checked here:
 //
@@ -38,6 +38,7 @@
 //	                                    checker.replaced, at each restart of one of its containers
 //	13  the same seed, the same trace   RunTwice, for each seed of TestShortSeeds
 //	14  pods have the latest data       simHost.write, at each start and after each round
+//	15  members change only their own   robbed, after each turn, action and vote, if [Config.Members]
 //	16  what a plan says stays, stays   World.checkPlan, for each edit of TestWhatAPlanSaysStaysStays
 //
 // To test the checkers, planted_test.go plants bugs (go test -tags planted ./sim). Some faults are

@@ -43,6 +43,7 @@ func (w *World) beginStorm() {
 	w.every(c.deadDisk, w.random.hardship, w.breakDisk)
 	w.every(c.join, r, w.join)
 	w.every(c.remove, r, w.remove)
+	w.ranks.begin()
 	if w.cfg.Volumes || w.random.volumes.Chance(0.1) {
 		w.beginVolumes()
 	}
@@ -63,6 +64,7 @@ func (w *World) endStorm() {
 	w.say("the storm is over")
 	w.faulty = false
 	w.net.heal()
+	w.ranks.removeStolen()
 	w.chooseBroken()
 	w.upgradeAll()
 	w.keepBroken()
@@ -284,7 +286,7 @@ func (w *World) join() {
 	if len(w.machines) >= 2*w.cfg.Peers+2 || len(w.running()) == 0 {
 		return
 	}
-	sponsor := random.Pick(w.random.chaos, w.running())
+	sponsor := w.ranks.manager(random.Pick(w.random.chaos, w.running()))
 	i, life := len(w.machines), sponsor.life
 	w.say("%s joins through %s", machineName(i), sponsor.name)
 	w.manage(sponsor, func(log *identity.Log, now time.Time) error { return w.admit(log, i, now) }, func() {
@@ -307,6 +309,9 @@ func (w *World) join() {
 }
 
 func (w *World) admit(log *identity.Log, i int, now time.Time) error {
+	if w.cfg.Members {
+		return w.ranks.invite(log, i, now)
+	}
 	body := identity.Admit{PublicKey: publicOf(newKey(w.cfg.Seed, machineName(i))), Name: machineName(i)}
 	rec, err := log.Sign(w.root, identity.ClockAt(now), body)
 	if err != nil {

@@ -20,7 +20,7 @@ func (w *World) chooseBroken() {
 	list := w.members()
 	r.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	for _, m := range list {
-		if !r.Chance(0.5) {
+		if !r.Chance(0.5) || w.ranks.isAnchor(m) {
 			continue
 		}
 		if w.broken[m] = true; !w.enough() {
@@ -47,7 +47,7 @@ func (w *World) enough() bool {
 			return false
 		}
 	}
-	return len(w.members()) > 0
+	return len(w.members()) > 0 && (!w.cfg.Members || !w.broken[w.machines[anchorIndex]])
 }
 
 // keepTogether also marks machines as broken that the other working machines do not know. The

@@ -51,6 +51,9 @@ func (b bug) hunt(t *testing.T) {
 		if slices.Contains(b.caught, 14) {
 			cfg = withVolumes(seed)
 		}
+		if slices.Contains(b.caught, 15) {
+			cfg = withMembers(seed)
+		}
 		if _, err := run(cfg, b.plant()); !errors.As(err, &v) {
 			continue
 		}
@@ -126,6 +129,16 @@ var bugs = []bug{
 				delete(f, "claim.leased")
 			}
 		})}
+	}},
+	{"a pod keeps the image that a member has chosen", []int{15}, func() hooks {
+		return hooks{config: podLoops(func(s *lifecycle.Step) { s.Portable = s.Outputs })}
+	}},
+	{"a member gives its pods any address", []int{15}, func() hooks {
+		return hooks{config: func(m *machine, c *peer.Config, _ *peer.Recovery) {
+			kind := pod.Kind()
+			kind.Vet = nil
+			plant(m, c, kind)
+		}}
 	}},
 	{"addresses are not drawn at random", []int{8}, func() hooks {
 		return hooks{config: podLoops(func(s *lifecycle.Step) {

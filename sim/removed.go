@@ -23,7 +23,7 @@ func (w *World) remove() {
 		return
 	}
 	by, m := random.Pick(r, w.running()), random.Pick(r, in)
-	if by == m {
+	if by == m || w.ranks.isAnchor(m) {
 		return
 	}
 	m.distrusted = w.weather.linger && w.random.removed.Chance(0.5)
@@ -69,7 +69,7 @@ func (w *World) removeAgain() {
 		}
 		if up := w.running(); m.removed && len(up) > 0 && !slices.ContainsFunc(up, known) {
 			w.sometimes("a removal is lost with its disk")
-			w.removeAt(up[0], m, func() {})
+			w.removeAt(w.ranks.manager(up[0]), m, func() {})
 			w.chores++ // until the peer has the request
 			w.after(time.Second, func() { w.chores-- })
 		}

@@ -107,7 +107,7 @@ func editsOf(o *lifecycle.Object) editsSeen { return editsSeen{o.Heads, o.Fields
 // replaced checks the other half of invariant 12: a pod that counts as available stays so until its next edit.
 func (c *checker) replaced(m *machine, in *instance, old *container) {
 	then, counted := c.counted[[2]string{m.name, old.status.ID}]
-	if !counted || m.core == nil {
+	if !counted || m.core == nil || c.w.ranks.stolen[m] {
 		return
 	}
 	o, known := m.core.ByID(in.id)

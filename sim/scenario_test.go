@@ -30,7 +30,13 @@ const (
 )
 
 func newScenario(t *testing.T, machines int, specs string) scenario {
-	w, err := newWorld(Config{Seed: 7, Peers: machines, Duration: time.Minute, Calm: true}, hooks{})
+	s := scenarioOf(t, Config{Seed: 7, Peers: machines, Duration: time.Minute, Calm: true})
+	s.apply(s.machines[0], specs)
+	return s
+}
+
+func scenarioOf(t *testing.T, cfg Config) scenario {
+	w, err := newWorld(cfg, hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +46,6 @@ func newScenario(t *testing.T, machines int, specs string) scenario {
 		m.start()
 	}
 	w.runFor(2 * warmUp)
-	s.apply(w.machines[0], specs)
 	return s
 }
 

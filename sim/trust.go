@@ -71,6 +71,11 @@ func (w *World) found(n int) error {
 			return err
 		}
 	}
+	if w.cfg.Members {
+		if err := w.ranks.addUsers(log); err != nil {
+			return err
+		}
+	}
 	w.genesis = log.Genesis()
 	for i := range n {
 		w.addMachine(i, log.Since(0))

@@ -38,6 +38,7 @@ type World struct {
 	net      *network
 	people   *people
 	check    *checker
+	ranks    *ranks
 	trace    trace
 	figures  Figures
 	file     bytes.Buffer // buffer for writing checkpoints
@@ -131,6 +132,7 @@ func newWorld(cfg Config, h hooks) (*World, error) {
 		w.weather.exaggerate = sometimes(w.random.numbers, 0.2, time.Second, 10*time.Second)
 		w.weather.drawHardship(w.random.hardship)
 	}
+	w.ranks = newRanks(w)
 	if h.weather != nil {
 		h.weather(&w.weather)
 	}

@@ -47,6 +47,7 @@ func simCommand(c *cli) *cobra.Command {
 	flags.Var(duration{&cfg.Duration}, "for", "how long faults last, in virtual time")
 	flags.BoolVar(&cfg.Calm, "calm", false, "run without faults")
 	flags.BoolVar(&cfg.Volumes, "volumes", false, "run only pods with volumes")
+	flags.BoolVar(&cfg.Members, "members", false, "give some machines the rank member, and let thieves use their keys")
 	flags.BoolVar(&trace, "trace", false, "print all events")
 	return cmd
 }
