@@ -116,6 +116,10 @@ func TestVolumeAndCopyFollowTheSelector(t *testing.T) {
 	s.request(s.machines[0], volume.Request{Machine: before.Home()})
 	s.wantPodsOn(1, allowed...)
 	says(t, s.why(s.machines[0], "volume/data"), "can't move as requested", "is ruled out by namespace/default")
+
+	home := s.hosts()[0] // the pending request does not keep it there
+	s.label(home, "no")
+	s.wantPodsOn(1, slices.DeleteFunc(allowed, func(m *machine) bool { return m == home })...)
 }
 
 func TestNewVolumeBeginsOnAnAllowedMachine(t *testing.T) {

@@ -292,7 +292,7 @@ func (g *group) choose() (machine, why string) {
 		switch machine, why = g.fit(Wish{Only: preferred}); {
 		case machine != "":
 			return machine, ""
-		case preferred == g.requested() && preferred != home && g.usable(home, 0):
+		case preferred == g.requested() && preferred != home && g.usable(home, 0) && !g.barred(home):
 			return home, fmt.Sprintf("it can't move as requested: %s; `peer volume cancel %s` ends the request", why, g.self.Key)
 		}
 	}
