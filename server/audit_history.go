@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/login"
@@ -66,18 +67,30 @@ func removals(c *peer.Core, req *apiv1.HistoryRequest) (entries []*apiv1.History
 		return nil
 	}
 
-	for _, e := range peer.AuditTrail(c) {
+	for _, e := range withDemotion(peer.AuditTrail(c), c.Trust(), keyOf(req.GetKey())) {
 		if e.IsAlwaysKept() && selects(req, e) {
 			entry := actionTo(e)
 			entry.Action, entry.From, entry.Via = "", "", ""
 			entry.Message = strings.TrimSuffix("removed from the cluster: "+e.Detail, ": ")
 			if e.Action == audit.Demotion {
-				entry.Message = "demoted to a member"
+				entry.Message = audit.Demoted
 			}
 			entries = append(entries, entry)
 		}
 	}
 	return entries
+}
+
+// withDemotion adds the demotion of a machine to a trail that lacks it, as after a crash. It shows that the machine had all secrets.
+func withDemotion(trail []audit.Entry, trust *identity.Snapshot, machine api.Key) []audit.Entry {
+	m, _ := trust.ByName(machine.Name)
+	stamp, demoted := identity.DemotedAt(trust, m.ID)
+	if !demoted || slices.ContainsFunc(trail, func(e audit.Entry) bool { return e.Action == audit.Demotion && e.Key() == machine }) {
+		return trail
+	}
+
+	e := audit.Entry{Record: audit.Of(audit.Demotion, machine, ""), Rev: crdt.Rev{HLC: stamp, Author: personAuthor + rootOn(trust, m.ID)}}
+	return append(trail, e)
 }
 
 func actionTo(e audit.Entry) *apiv1.HistoryEntry {

@@ -28,6 +28,9 @@ const Removal = "machine remove"
 // Demotion is the action that makes a manager a member. It is recorded and shown like a [Removal].
 const Demotion = "machine demote"
 
+// Demoted is the message of a [Demotion] in the plain history.
+const Demoted = "demoted to a member"
+
 // maxText bounds each text of a record, in bytes. JSON's escapes at most double that, so a record fits into the message of a change.
 const maxText = 256
 

@@ -13,6 +13,8 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/volumes"
+	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/kinds/selector"
 )
 
 func machineRemoveCommand(c *cli) *cobra.Command {
@@ -59,17 +61,51 @@ func machineRemoveCommand(c *cli) *cobra.Command {
 	return cmd
 }
 
-// rotationAdvice lists the secrets whose values a machine has, which are all. It returns "" if there are none.
+// rotationAdvice lists the secrets whose values a machine may have. It returns "" if there are none.
 func rotationAdvice(ctx context.Context, c *cli, machine string) string {
 	got, _ := c.conn.peer().Get(ctx, &apiv1.GetRequest{Kind: "Secret"}) // the removal reports a peer that can't be reached
+	withheld := withheldFrom(ctx, c, machine)
 	var list strings.Builder
+	omitted := 0
 	for _, o := range got.GetObjects() {
-		fmt.Fprintf(&list, "  %s\n", client.KeyOf(o.GetKey()))
+		if key := client.KeyOf(o.GetKey()); slices.Contains(withheld, key.Namespace) {
+			omitted++
+		} else {
+			fmt.Fprintf(&list, "  %s\n", key)
+		}
 	}
-	if list.Len() == 0 {
-		return ""
+
+	var advice string
+	if list.Len() > 0 {
+		advice = fmt.Sprintf("%s has the values of these secrets. If its disk may be in other hands, change them:\n%s", machine, &list)
 	}
-	return fmt.Sprintf("%s has the values of these secrets. If its disk may be in other hands, change them:\n%s", machine, &list)
+	if omitted > 0 {
+		advice += fmt.Sprintf("These namespaces rule %s out: %s. If an earlier rule or label allowed it, change their secrets too.\n",
+			machine, strings.Join(withheld, ", "))
+	}
+	return advice
+}
+
+// withheldFrom returns the namespaces that rule out a machine, if it has always been a member. In doubt it returns none.
+func withheldFrom(ctx context.Context, c *cli, machine string) (namespaces []string) {
+	all, _ := c.conn.peer().Machines(ctx, &apiv1.MachinesRequest{})
+	i := slices.IndexFunc(all.GetMachines(), func(m *apiv1.MachineInfo) bool { return m.GetName() == machine && m.IsMember() })
+	if i < 0 {
+		return nil
+	}
+
+	history, err := c.conn.peer().History(ctx, &apiv1.HistoryRequest{Key: &apiv1.Key{Kind: "Machine", Name: machine}})
+	if err != nil || slices.ContainsFunc(history.GetEntries(), func(e *apiv1.HistoryEntry) bool { return e.GetMessage() == audit.Demoted }) {
+		return nil
+	}
+
+	got, _ := c.conn.peer().Get(ctx, &apiv1.GetRequest{Kind: selector.NamespaceKind})
+	for _, o := range got.GetObjects() {
+		if s := selector.Read(client.KeyOf(o.GetKey()), o.GetFields()); !s.AllowsMemberWith(machine, all.GetMachines()[i].GetLabels()) {
+			namespaces = append(namespaces, s.Key.Name)
+		}
+	}
+	return namespaces
 }
 
 // mayManage returns false if the peer is known to refuse the removal of a machine. The refusal then comes without a question.

@@ -70,7 +70,16 @@ func (s Selector) selects(c lifecycle.Cluster, machine string) bool {
 	}
 
 	o, exists := c.Follow(api.Key{Kind: "Machine", Name: machine})
-	return exists && !o.Deleted && sched.Machine{Name: machine, Labels: o.Fields.Map("spec.labels")}.Mismatch(s.require, nil) == ""
+	return exists && !o.Deleted && s.matches(machine, o.Fields.Map("spec.labels"))
+}
+
+// AllowsMemberWith is like AllowsMember, for a caller that has the machine's labels and no view of the cluster.
+func (s Selector) AllowsMemberWith(machine string, labels map[string]string) bool {
+	return !s.managersOnly && s.matches(machine, labels)
+}
+
+func (s Selector) matches(machine string, labels map[string]string) bool {
+	return sched.Machine{Name: machine, Labels: labels}.Mismatch(s.require, nil) == ""
 }
 
 // SharesSecrets reports whether a machine may have the namespace's secrets. Managers have those of all namespaces.
