@@ -22,18 +22,30 @@ type claims struct {
 
 // check returns the plan without the prefixes that can't belong to their machines.
 func (c claims) check(ctx context.Context, plan host.RoutePlan) (host.RoutePlan, error) {
-	members := map[string]crdt.MachineID{}
+	members, untrusted := map[string]crdt.MachineID{}, map[string]bool{}
 	err := c.query(ctx, func(core *peer.Core) {
 		for _, r := range plan.Routes {
 			if id, ok := core.IDOf(r.Machine); ok {
-				members[r.Machine] = id
+				members[r.Machine], untrusted[r.Machine] = id, !core.Trust().IsManager(id)
 			}
 		}
 	})
 	if err != nil {
 		return plan, fmt.Errorf("check the machines' prefixes: %w", err)
 	}
-	return c.filter(plan, members), nil
+	return distrust(c.filter(plan, members), untrusted), nil
+}
+
+// distrust keeps the addresses of some machines from failing the whole plan. It changes the plan's lists.
+func distrust(plan host.RoutePlan, untrusted map[string]bool) host.RoutePlan {
+	// A zone names a link of this machine. No machine reports one truthfully.
+	plan.Routes = slices.DeleteFunc(plan.Routes, func(r host.Route) bool { return untrusted[r.Machine] && r.Via.Zone() != "" })
+	plan.Tunnels = slices.DeleteFunc(plan.Tunnels, func(t host.TunnelPeer) bool { return untrusted[t.Machine] && t.Address.Zone() != "" })
+
+	for i, r := range plan.Routes {
+		plan.Routes[i].Optional = untrusted[r.Machine]
+	}
+	return plan
 }
 
 func (c claims) filter(plan host.RoutePlan, members map[string]crdt.MachineID) host.RoutePlan {

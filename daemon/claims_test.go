@@ -40,3 +40,15 @@ func TestMachineCannotClaimOtherAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestAMembersAddressCannotFailThePlan(t *testing.T) {
+	plain, zoned := netip.MustParseAddr("fe80::1"), netip.MustParseAddr("fe80::1%lo")
+	plan := distrust(host.RoutePlan{
+		Routes:  []host.Route{{Machine: "manager", Via: plain}, {Machine: "member", Via: plain}, {Machine: "liar", Via: zoned}},
+		Tunnels: []host.TunnelPeer{{Machine: "member", Address: plain}, {Machine: "liar", Address: zoned}},
+	}, map[string]bool{"member": true, "liar": true})
+
+	if len(plan.Routes) != 2 || plan.Routes[0].Optional || !plan.Routes[1].Optional || len(plan.Tunnels) != 1 {
+		t.Errorf("the plan is %+v", plan)
+	}
+}

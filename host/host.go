@@ -272,6 +272,8 @@ type Route struct {
 	Machine string
 	Via     netip.Addr // the machine's address on the LAN
 	Tunnel  bool       // through a tunnel to the machine instead
+	// Optional says that the machine may lie about its address. It is then no error if the route can't be set.
+	Optional bool
 }
 
 // Facts describes the machine.

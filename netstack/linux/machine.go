@@ -90,11 +90,34 @@ func (n *Network) applyMachineLocked(ctx context.Context) error {
 	}
 	// From here on pods can be attached, even if some machines have no route.
 	n.mtu, n.links = smallestMTU(machine, state), machine.Uplinks
-	err = n.host.syncRoutes(state.routes, plan.Routes, state.byName)
+	had, hadOptional := splitOptional(n.plan, state.routes)
+	want, wantOptional := splitOptional(n.plan, plan.Routes)
+	err = n.host.syncRoutes(had, want, state.byName)
+	_ = n.host.syncRoutes(hadOptional, wantOptional, state.byName) // the kernel refuses some next hops, such as its own address
 	if n.writes.Load() != before {
 		err = errors.Join(err, n.checkDefaults(state.defaults))
 	}
 	return errors.Join(unreached, err)
+}
+
+// splitOptional separates the routes that are optional in a plan, which may be nil.
+func splitOptional(plan *host.RoutePlan, routes []netstack.Route) (required, optional []netstack.Route) {
+	if plan == nil {
+		return routes, nil
+	}
+
+	isOptional := map[netip.Prefix]bool{}
+	for _, r := range plan.Routes {
+		isOptional[r.Prefix] = r.Optional
+	}
+	for _, r := range routes {
+		if isOptional[r.Prefix] {
+			optional = append(optional, r)
+		} else {
+			required = append(required, r)
+		}
+	}
+	return required, optional
 }
 
 // applyMachinePlan applies all of the plan but its routes.
@@ -198,7 +221,11 @@ func findPeers(plan host.RoutePlan, state machineState, uplinks []string) ([]net
 		}
 		link := onLink(r.Via, state, uplinks)
 		home := homes[r.Machine]
-		if link == "" || (!r.Via.Is6() && !home.IsValid()) {
+		isReachable := link != "" && (r.Via.Is6() || home.IsValid())
+		if r.Optional && (!isReachable || netstack.IsOurLink(link)) {
+			continue
+		}
+		if !isReachable {
 			errs = append(errs, fmt.Errorf("route %s: machine %s at %s is not on a link of this machine: connect both to the same network", r.Prefix, r.Machine, r.Via))
 			continue
 		}

@@ -1,0 +1,27 @@
+package linux_test
+
+import (
+	"net/netip"
+	"testing"
+
+	"starling.dev/starling/host"
+	"starling.dev/starling/netstack"
+)
+
+func TestAnOptionalRouteThatCannotBeSetIsNoError(t *testing.T) {
+	c := newCluster(t, 2)
+	m, other := c.machines[0], c.machines[1]
+	c.routeAll()
+	server := serve(t, other.node.Namespace, netstack.MachineAddress(other.own))
+
+	for _, via := range []netip.Addr{netip.MustParseAddr("2001:db8::1"), m.node.IPv6.Addr()} { // on no link; refused by the kernel
+		route := host.Route{Prefix: netstack.MachinePrefix(m.cfg.Cluster, []byte("another machine's ID")), Machine: "liar", Via: via}
+		if err := m.Routes(t.Context(), m.plan(route)); err == nil {
+			t.Errorf("a required route through %s is no error", via)
+		}
+
+		route.Optional = true
+		check(t, m.Routes(t.Context(), m.plan(route)))
+		reaches(t, m.node.Namespace, server, netstack.MachineAddress(m.own))
+	}
+}
