@@ -16,13 +16,14 @@ func TestHistoryShowsADemotionThatTheTrailLacks(t *testing.T) {
 	_, first, _ := ed25519.GenerateKey(nil)
 	public, second, _ := ed25519.GenerateKey(nil)
 	now := identity.ClockAt(time.Now())
-	log, err := identity.Begin(identity.BeginConfig{Name: "test", MachineName: "m1", RootKey: root, MachineKey: first, Clock: now}, rand.Reader)
+	cfg := identity.BeginConfig{Name: "test", MachineName: "m1", RootKey: root, MachineKey: first, Clock: now}
+	log, err := identity.Begin(cfg, rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	admission, signed := log.Sign(root, now, identity.Admit{PublicKey: public, Name: "m2"})
 	_, added := log.Add(admission.Bytes())
-	_, demoted := log.Demote(second, now, nil)
+	_, demoted := log.Demote(second, now, identity.Demote{})
 	if err := errors.Join(signed, added, demoted); err != nil {
 		t.Fatal(err)
 	}
