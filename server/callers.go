@@ -24,6 +24,8 @@ type callers struct {
 	trust   func() *identity.Snapshot // may be nil, see [Config]
 	self    func() crdt.MachineID
 	journal *access.Journal
+	// weakened is used only in the core's turns.
+	weakened *admit.Weakened
 }
 
 // gate returns the gate before a handler. kind is that of the callers who are no users.
@@ -119,20 +121,20 @@ func mayEdit(caller access.Caller, edits []peer.Edit) *api.Error {
 }
 
 // mayWeaken returns an error if edits equal root on a machine, and the caller lacks that right.
-func mayWeaken(caller access.Caller, c *peer.Core, edits []peer.Edit) *api.Error {
+func (c callers) mayWeaken(caller access.Caller, core *peer.Core, edits []peer.Edit) *api.Error {
 	need := access.Need{Right: access.Privileged}
 	if caller.Has(need) {
 		return nil
 	}
-	if need.Because = admit.Privilege(c, edits); need.Because == "" {
+	if need.Because = admit.Privilege(core, c.weakened, edits); need.Because == "" {
 		return nil
 	}
 	return caller.May(need)
 }
 
 // mayReach is like mayWeaken, for access to a pod's processes or to an object's data.
-func mayReach(caller access.Caller, c *peer.Core, key api.Key) *api.Error {
-	return mayWeaken(caller, c, []peer.Edit{{Kind: peer.EditPatch, Key: key}})
+func (c callers) mayReach(caller access.Caller, core *peer.Core, key api.Key) *api.Error {
+	return c.mayWeaken(caller, core, []peer.Edit{{Kind: peer.EditPatch, Key: key}})
 }
 
 // checkReach applies mayReach to the caller of a call.
@@ -143,7 +145,7 @@ func checkReach(ctx context.Context, s *Server, keys ...*apiv1.Key) error {
 	}
 	return s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		for _, key := range keys {
-			fault = cmp.Or(fault, mayReach(caller, c, keyOf(key)))
+			fault = cmp.Or(fault, s.callers.mayReach(caller, c, keyOf(key)))
 		}
 		return fault
 	})

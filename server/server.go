@@ -21,6 +21,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/machine/observe"
 	"starling.dev/starling/lifecycle"
@@ -113,7 +114,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, errors.New("configure server: every field is required")
 	}
 	s := &Server{cfg: cfg, answers: &answers{}}
-	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now)}
+	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now), weakened: &admit.Weakened{}}
 	s.trail = newTrail(cfg, s.callers)
 	s.board = newBoard(s)
 	return s, nil

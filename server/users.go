@@ -260,7 +260,7 @@ func (s *Server) Can(ctx context.Context, req *apiv1.CanRequest) (*apiv1.CanResp
 			if fault := access.CallerOf(ctx).May(access.NeedFor(access.Read, key)); fault != nil {
 				return fault // the answer would depend on the object's spec
 			}
-			refusal = mayReach(asked, c, key)
+			refusal = s.callers.mayReach(asked, c, key)
 		}
 
 		switch role, _ := need.Holder(asked.User); {

@@ -77,7 +77,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	warnings, err := s.warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
-			refusal = mayWeaken(caller, c, p.Edits)
+			refusal = s.callers.mayWeaken(caller, c, p.Edits)
 			return refusal == nil && look(c)
 		}
 		a, err = s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Audit: origin, Look: permitted})
@@ -171,7 +171,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	out, edits := &apiv1.PlanResponse{}, prepared.Edits
 	var plans []peer.ObjectPlan
 	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if fault = mayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
+		if fault = s.callers.mayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
 			return fault
 		}
 		plans, fault = c.Plan(who, edits)

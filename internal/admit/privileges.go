@@ -21,7 +21,7 @@ import (
 const registries = "registries"
 
 // Privilege returns why prepared edits equal root on a machine, or reach into another namespace. It returns "" if they don't.
-func Privilege(c *peer.Core, edits []peer.Edit) string {
+func Privilege(c *peer.Core, w *Weakened, edits []peer.Edit) string {
 	d := &lifecycle.Draft{Cluster: c.Cluster(nil), Kinds: byName(), Parse: kinds.Catalog().KeyFromString}
 	for _, e := range edits {
 		if len(e.Switch.Skip) > 0 || skips(e.Fields) {
@@ -31,7 +31,7 @@ func Privilege(c *peer.Core, edits []peer.Edit) string {
 	}
 
 	for _, e := range d.Edits {
-		if why := privilege(c, d, e); why != "" {
+		if why := privilege(c, w, d, e); why != "" {
 			return why
 		}
 	}
@@ -40,7 +40,7 @@ func Privilege(c *peer.Core, edits []peer.Edit) string {
 
 func skips(f api.Fields) bool { return len(f.Strings("lifecycle.skip")) > 0 }
 
-func privilege(c *peer.Core, d *lifecycle.Draft, e lifecycle.Edited) string {
+func privilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifecycle.Edited) string {
 	specs := []api.Fields{e.After}
 	if old, exists := d.Cluster.Object(e.Key); exists { // also a deleted one: its containers run until the deletion is done
 		specs = append(specs, old.Fields)
@@ -51,7 +51,7 @@ func privilege(c *peer.Core, d *lifecycle.Draft, e lifecycle.Edited) string {
 		}
 	}
 
-	if why := cmp.Or(earlierPrivilege(c, d, e.Key), sharedWithPrivileged(c, d, e)); why != "" {
+	if why := cmp.Or(earlierPrivilege(c, w, d, e.Key), sharedWithPrivileged(c, w, d, e)); why != "" {
 		return why
 	}
 	if why := reachesRegistries(d, e); why != "" {
@@ -69,12 +69,12 @@ func privilege(c *peer.Core, d *lifecycle.Draft, e lifecycle.Edited) string {
 }
 
 // earlierPrivilege reports a parent whose spec is harmless, but that has privileged children, or could get some.
-func earlierPrivilege(c *peer.Core, d *lifecycle.Draft, key api.Key) string {
+func earlierPrivilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, key api.Key) string {
 	if table := c.Catalog().Table(key.Kind); table.Children == "" && !table.Custom {
 		return ""
 	}
 
-	for _, o := range privilegedIn(c, d, key.Namespace) {
+	for _, o := range privilegedIn(c, w, d, key.Namespace) {
 		if o.Fields.String(engine.FieldParent) == key.String() {
 			return fmt.Sprintf("%s has the privileged %s", key, o.Key)
 		}
@@ -109,11 +109,15 @@ func privilegedRevisions(c *peer.Core, key api.Key) (list []*lifecycle.Object) {
 
 // privilegedIn returns the workloads of a namespace whose isolation is weakened, with children, earlier revisions, and those that
 // are being deleted.
-func privilegedIn(c *peer.Core, d *lifecycle.Draft, namespace string) (list []*lifecycle.Object) {
+func privilegedIn(c *peer.Core, w *Weakened, d *lifecycle.Draft, namespace string) (list []*lifecycle.Object) {
 	for _, k := range builtin() {
-		if !k.Table.HasContainers && k.Table.Children == "" {
+		if k.Table.Children == "" {
+			if k.Table.HasContainers {
+				list = append(list, w.list(c, k.Table.Name, namespace)...)
+			}
 			continue
 		}
+
 		for _, o := range d.Cluster.Objects(k.Table.Name) {
 			if o.Key.Namespace != namespace {
 				continue
@@ -121,16 +125,14 @@ func privilegedIn(c *peer.Core, d *lifecycle.Draft, namespace string) (list []*l
 			if len(pod.Weakened(o.Fields)) > 0 {
 				list = append(list, o)
 			}
-			if k.Table.Children != "" {
-				list = append(list, privilegedRevisions(c, o.Key)...)
-			}
+			list = append(list, privilegedRevisions(c, o.Key)...)
 		}
 	}
 	return list
 }
 
 // sharedWithPrivileged reports an object whose content a privileged container gets, and a pod that can write to such a volume.
-func sharedWithPrivileged(c *peer.Core, d *lifecycle.Draft, e lifecycle.Edited) string {
+func sharedWithPrivileged(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifecycle.Edited) string {
 	var shared []api.Key
 	if kinds.Catalog().Table(e.Key.Kind).HoldsValues || volume.Is(e.Key) {
 		shared = append(shared, e.Key)
@@ -142,7 +144,7 @@ func sharedWithPrivileged(c *peer.Core, d *lifecycle.Draft, e lifecycle.Edited) 
 		return ""
 	}
 
-	for _, o := range privilegedIn(c, d, e.Key.Namespace) {
+	for _, o := range privilegedIn(c, w, d, e.Key.Namespace) {
 		needs := append(d.Needs(o.Key, o.Fields), pod.Mounted(o)...)
 		for _, key := range shared {
 			if uses(d, o.Key.Kind, o.Fields, key) || slices.ContainsFunc(needs, func(n lifecycle.Need) bool { return n.Key == key }) {
