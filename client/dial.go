@@ -38,6 +38,7 @@ func New(socket string) *Client {
 		calls:   &http.Transport{DialContext: dial, DisableCompression: true, MaxIdleConnsPerHost: maxIdle},
 		streams: &http.Transport{DialContext: dial, Protocols: new(http.Protocols)},
 	}
+	t.opener = t.streams
 	t.streams.Protocols.SetUnencryptedHTTP2(true)
 	// Messages stay on this machine, so compression would only cost time.
 	return &Client{apiv1connect.NewStarlingClient(t, "http://peer", connect.WithAcceptCompression("gzip", nil, nil)), t}
@@ -46,9 +47,10 @@ func New(socket string) *Client {
 // NewRemote returns a client for a peer to which connections are expensive. All calls share one.
 func NewRemote(dial func(context.Context) (net.Conn, error)) *Client {
 	c := New("")
-	c.http.streams.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }
+	one := &sequential{dial: dial, streams: c.http.streams}
+	c.http.streams.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return one.connect(ctx) }
 	c.http.streams.HTTP2 = &http.HTTP2Config{SendPingTimeout: time.Minute, PingTimeout: time.Minute} // a member ends idle connections
-	c.http.calls = c.http.streams
+	c.http.calls, c.http.opener = one, one
 	return c
 }
 
@@ -75,12 +77,20 @@ func (c *Client) Close() {
 
 // transports uses HTTP/1.1 for calls with one request and one answer, which takes half of the CPU time of HTTP/2.
 // Streams need HTTP/2, because both sides send at once.
-type transports struct{ calls, streams *http.Transport }
+type transports struct {
+	calls interface {
+		http.RoundTripper
+		CloseIdleConnections()
+	}
+	streams *http.Transport
+	// opener takes the requests for streams, and passes them on.
+	opener http.RoundTripper
+}
 
 // Do sends a request of package connect.
 func (t *transports) Do(r *http.Request) (*http.Response, error) {
 	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/connect+") {
-		return t.streams.RoundTrip(r)
+		return t.opener.RoundTrip(r)
 	}
 	return t.calls.RoundTrip(r)
 }

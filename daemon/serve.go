@@ -75,7 +75,7 @@ func (s *sockets) servePods(ctx context.Context) error { return s.serveWithRoles
 // serveWithRoles serves callers whose roles limit them.
 func (s *sockets) serveWithRoles(ctx context.Context, l net.Listener) error {
 	handler := withRegistry(server.UserHandler(s.api), server.GuardRegistry(s.api, s.images.Registry()))
-	return server.Serve(peer.Impatient(ctx), l, handler)
+	return server.Serve(peer.Impatient(ctx), l, login.WithSwitch(handler))
 }
 
 func withRegistry(calls, registry http.Handler) http.Handler {

@@ -35,7 +35,7 @@ type session struct {
 	log *identity.Log
 }
 
-// Dial connects to the first of the credential's machines that admits it. The API follows on the connection, in HTTP/2.
+// Dial connects to the first of the credential's machines that admits it. The API follows on the connection.
 func (c Credential) Dial(ctx context.Context) (net.Conn, error) {
 	if c.Seed == nil {
 		return nil, api.Errorf(api.TokenInvalid, "this is an invitation, not a token; give it to `peer login`")
@@ -47,7 +47,7 @@ func (c Credential) Dial(ctx context.Context) (net.Conn, error) {
 	if pinned, changed := c.pin(s.log); changed && c.Keep != nil {
 		c.Keep(pinned)
 	}
-	return struct{ net.Conn }{s.conn}, nil // an HTTP client would look for its own protocol in a *tls.Conn
+	return clientConn{s.conn, s.welcome.Switch}, nil
 }
 
 // attempt is the result at one address.

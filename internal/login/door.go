@@ -41,7 +41,7 @@ type Proof struct {
 	Addresses []string
 }
 
-// Door admits users. It is the listener of their connections, each a [*Conn].
+// Door admits users. It is the listener of their connections, each a [*Conn]. Their handler needs [WithSwitch].
 type Door struct {
 	cfg      DoorConfig
 	admitted chan *Conn // unbuffered: each connection has a goroutine that waits
@@ -164,6 +164,7 @@ func (d *Door) greet(ctx context.Context, conn *Conn, state tls.ConnectionState,
 	}
 
 	answer.User, answer.Genesis, answer.Records, answer.Addresses = user.Name, proof.Genesis.Bytes(), proof.Records, proof.Addresses
+	answer.Switch = true
 	return answer, user, nil
 }
 

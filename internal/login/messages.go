@@ -37,6 +37,8 @@ type welcome struct {
 	Genesis   []byte   `json:"genesis,omitempty"`
 	Records   [][]byte `json:"records,omitempty"`
 	Addresses []string `json:"addresses,omitempty"`
+	// Switch says that HTTP/2 may begin after requests in HTTP/1.1.
+	Switch bool `json:"switch,omitempty"`
 }
 
 // send writes a message as JSON, after its length.
