@@ -26,7 +26,7 @@ type sequential struct {
 	mu       sync.Mutex // guards the fields below
 	idle     *idleConn  // or nil
 	busy     bool       // a call has the connection
-	switched bool       // for good
+	switched bool       // never reset
 }
 
 // idleConn is a connection between two calls.
