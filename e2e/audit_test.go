@@ -46,7 +46,7 @@ func auditShowsWhoDidWhat(t *testing.T, alice, bob *laptop) {
 		}
 	}
 
-	if a := alice.works(t, "", "history user/bob --audit", "user add", "revokes privileged"); strings.Contains(a.out, "exec") {
+	if a := alice.works(t, "", "history user/bob --audit", "revokes privileged", "user add"); strings.Contains(a.out, "exec") {
 		t.Errorf("the trail of a user has more than the changes to that user: %v", a)
 	}
 	refuses(t, alice.run(t, "", "history --audit --diff"), "leave out --diff")
