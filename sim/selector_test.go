@@ -155,3 +155,23 @@ func TestStartedJobEndsWhereItIs(t *testing.T) {
 	s.wantPodsOn(1, home)
 	s.want(1, 1)
 }
+
+func TestPodThatWritesLeavesADemotedMachineWithItsVolume(t *testing.T) {
+	robot := "{kind: Volume, name: data, spec: {}}\n---\n{kind: Pod, name: app, spec: {access: operator, " + mounting + "}}"
+	s, anchor, _ := rankedScenario(t, onlyOn("m1")+robot)
+	founder := s.machines[0]
+	s.apply(anchor, unlimited)
+	s.wantPodsOn(1, founder)
+
+	founder.post(peer.Demote{})
+	s.wantPodsOn(1, anchor)
+}
+
+func TestNamespaceForManagersLeavesADemotedMachine(t *testing.T) {
+	s, anchor, _ := rankedScenario(t, "{kind: Namespace, name: default, spec: {machines: {managersOnly: true}}}\n---\n"+replicated)
+	founder := s.machines[0]
+	s.wantPodsOn(3, founder, anchor)
+
+	founder.post(peer.Demote{})
+	s.wantPodsOn(3, anchor)
+}
