@@ -91,6 +91,11 @@ func marksOf(o *crdt.Object, catalog *api.Catalog, authors api.Authors) string {
 			b.Write(id[:])
 		}
 	}
+	for _, r := range o.MemberRegisters() {
+		if authors.Has(api.LoopAuthor + catalog.StepOwner(o.Ref().Kind, r.Step)) {
+			b.Write(r.Change[:])
+		}
+	}
 	return b.String()
 }
 
