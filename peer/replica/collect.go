@@ -75,7 +75,7 @@ func (k *compaction) collect(ch wire.Change) bool {
 
 // passed drops the changes that wait for a covered entry, since it is never folded.
 func (k *compaction) passed(s crdt.Segment, id crdt.ID) {
-	if k.c.journal.state.Abandon(id) {
+	if !id.IsZero() && k.c.journal.state.Abandon(id) { // changes that lack no other change wait for the zero ID
 		k.collected[id] = s
 		k.remember(id, s)
 	}

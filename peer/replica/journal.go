@@ -157,6 +157,8 @@ func (j *journal) fold(b crdt.Batch, changes []wire.Change, changed func(crdt.Re
 		}
 		ch.At.Machine = machine
 		switch {
+		case j.c.Covers(b.Actor, ch.At.Seq) && j.c.turn.Trust.Known.ByMember(ch.At):
+			// A stub can have any ID, but a member has created nothing that others could wait for.
 		case j.c.Covers(b.Actor, ch.At.Seq):
 			j.c.compaction.passed(crdt.SegmentOf(b.Actor, ch.At.Seq), ch.ID)
 		case ch.Readable: // unreadable changes are stored and relayed, but never folded
