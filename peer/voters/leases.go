@@ -90,7 +90,7 @@ func (g grant) encode() []byte {
 }
 
 func decodeGrant(raw []byte) (grant, error) {
-	if raw == nil {
+	if len(raw) == 0 {
 		return grant{}, nil
 	}
 	r := &wire.Reader{Rest: raw}

@@ -1,6 +1,7 @@
 package voters
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +15,9 @@ import (
 
 // farCounter is beyond any counter that honest machines reach within a voter set.
 const farCounter = 1 << 32
+
+// memberCounters is how far a machine with the rank member may get ahead of the others. It lasts for ten years of renewals.
+const memberCounters = 1 << 26
 
 // acceptor is one voter's state of one register.
 type acceptor struct {
@@ -35,6 +39,11 @@ func (a *acceptor) limit(b quorum.Ballot) uint64 {
 		last = a.others
 	}
 	return last + farCounter
+}
+
+// refusal answers a request whose counter is too high.
+func (a *acceptor) refusal(key string, req quorum.Request) wire.Answered {
+	return wire.Answered{Key: key, Reply: quorum.Reply{Phase: req.Phase, Ballot: req.Ballot, Promised: a.Promised}}
 }
 
 // register returns this machine's state of a register, which it creates if needed.
@@ -94,8 +103,15 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 	if m.Request.Ballot.Machine != from || m.Key == votersKey && !v.Lists(from) {
 		return
 	}
-	if v.trust.Untrusted(from) && !memberMay(v, from, m) {
-		return
+	if v.trust.Untrusted(from) {
+		if !memberMay(v, from, m) || !v.votes(v.set.Epoch) {
+			return
+		}
+		a := cmp.Or(v.registers[m.Key], &acceptor{})
+		if m.Request.Ballot.Counter > a.limit(m.Request.Ballot)-farCounter+memberCounters {
+			v.core.Send(from, a.refusal(m.Key, m.Request))
+			return
+		}
 	}
 	if answer, ok := v.answer(m.Key, m.Request); ok {
 		v.core.Send(from, answer)
@@ -103,12 +119,13 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 }
 
 // memberMay reports whether a machine with the rank member may make a proposal: for an object that is placed on it, or for a lease
-// that it holds. It needs that lease until the object has left. It can't make the voters change their set by using up counters.
+// that it holds. It needs that lease until the object has left. A lease that nobody can read would block all later holders.
 func memberMay(v *Voting, from crdt.MachineID, m wire.Propose) bool {
-	if m.Key == votersKey || m.Request.Ballot.Counter >= farCounter {
+	isLease := strings.HasPrefix(m.Key, LeaseKey(""))
+	if _, err := decodeGrant(m.Request.Value); m.Key == votersKey || (isLease && err != nil) {
 		return false
 	}
-	if a := v.registers[m.Key]; a != nil && strings.HasPrefix(m.Key, LeaseKey("")) {
+	if a := v.registers[m.Key]; a != nil && isLease {
 		if g, err := decodeGrant(a.Value); err == nil && g.Holder == from {
 			return true
 		}
@@ -135,7 +152,7 @@ func (v *Voting) answer(key string, req quorum.Request) (wire.Answered, bool) {
 	}
 	limit := a.limit(req.Ballot)
 	if req.Ballot.Counter > limit {
-		return wire.Answered{Key: key, Reply: quorum.Reply{Phase: req.Phase, Ballot: req.Ballot, Promised: a.Promised}}, true
+		return a.refusal(key, req), true
 	}
 	reply, changed := a.Answer(req)
 	if changed {
