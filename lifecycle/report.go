@@ -10,8 +10,9 @@ import (
 type Report struct {
 	Step    string
 	Machine string
-	// Prefix is the machine's own, from which its pods get their addresses. It is invalid if the cluster's pods get them elsewhere.
+	// Prefix is the machine's own. Routed is true if its pods get their addresses from that, and not from a LAN or a cloud.
 	Prefix netip.Prefix
+	Routed bool
 	// Outputs are those that the step declares. [Kind.Vet] may change them.
 	Outputs Outputs
 	// Attested is the object's status as far as managers wrote it, with the [Step.Own] outputs of the members that it has left.

@@ -62,15 +62,34 @@ func holders(v lifecycle.View, token string) []*lifecycle.Object {
 func WithRival(derive func(*lifecycle.Object, lifecycle.Cluster) api.Fields) func(*lifecycle.Object, lifecycle.Cluster) api.Fields {
 	return func(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 		fields := derive(o, c)
-		for _, other := range holders(c, Unique(o)) {
-			if precedes(other, o) {
-				contested := api.Fields{Rival: api.Str(other.Key.String())}
-				maps.Copy(contested, fields)
-				return contested
-			}
+		rival := rivalOf(o, c)
+		if rival == "" {
+			return fields
 		}
-		return fields
+		contested := api.Fields{Rival: api.Str(rival)}
+		maps.Copy(contested, fields)
+		return contested
 	}
+}
+
+// rivalOf returns what has a better right to an object's alias, or "". One that a member has chosen must be in the current range.
+func rivalOf(o *lifecycle.Object, c lifecycle.Cluster) string {
+	for _, other := range holders(c, Unique(o)) {
+		if precedes(other, o) {
+			return other.Key.String()
+		}
+	}
+	if a := Of(o); a.IsValid() && o.Results["address"].Untrusted {
+		c.Follow(api.Key{Kind: "Machine"})
+		if !Range(machinesOf(c)).Contains(a) {
+			return "a machine's network"
+		}
+	}
+	return ""
+}
+
+func machinesOf(v lifecycle.View) []*lifecycle.Object {
+	return slices.DeleteFunc(slices.Clone(v.Objects("Machine")), func(m *lifecycle.Object) bool { return !v.Cluster().Belongs(m.Key.Name) })
 }
 
 // precedes reports whether a has the better right to an alias that both have. One that a member has chosen may be stolen.
@@ -92,9 +111,7 @@ func Assign(v lifecycle.View, in lifecycle.Inputs, out lifecycle.Outputs) error 
 		return nil
 	}
 
-	machines := slices.DeleteFunc(slices.Clone(v.Objects("Machine")), func(m *lifecycle.Object) bool {
-		return !v.Cluster().Belongs(m.Key.Name)
-	})
+	machines := machinesOf(v)
 	if a := inherited(v, in.Key, Range(machines)); a.IsValid() && !old.IsValid() {
 		out[Field] = api.Str(a.String())
 		return nil

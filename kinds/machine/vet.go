@@ -3,11 +3,14 @@ package machine
 import (
 	"encoding/base64"
 	"maps"
+	"net/netip"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack"
 )
 
 // wireGuardKeySize is the size of a public key, in bytes.
@@ -16,12 +19,19 @@ const wireGuardKeySize = 32
 // vet implements [lifecycle.Kind.Vet]. It drops what would harm other machines if it were a lie.
 func vet(r lifecycle.Report) bool {
 	out := r.Outputs
-	if r.Prefix.IsValid() {
+	if r.Routed {
 		delete(out, "status.lan")
 		delete(out, "status.delegated")
-		if out.Has("status.prefix") {
-			out["status.prefix"] = api.Str(r.Prefix.String())
-		}
+	}
+	if out.Has("status.prefix") {
+		out["status.prefix"] = api.Str(r.Prefix.String())
+	}
+	delete(out, alias.FieldOverlaps) // it would choose the aliases of all machines
+
+	// Limits on outgoing traffic treat the addresses of machines as outside.
+	a, err := netip.ParseAddr(out.String("status.address"))
+	if err != nil || netip.PrefixFrom(r.Prefix.Addr(), netstack.ClusterBits).Contains(a.WithZone("")) {
+		delete(out, "status.address")
 	}
 
 	if r.Step == "inventory" { // no older program can be a member, and the oldest machine decides which fields people may use

@@ -2,10 +2,25 @@ package pod
 
 import (
 	"net/netip"
+	"slices"
 
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 )
+
+// FeignsMount reports whether only a member says that a pod uses a volume, which is not on that member. Such a pod must not
+// influence where the volume goes.
+func FeignsMount(o *lifecycle.Object, key api.Key, c lifecycle.Cluster) bool {
+	r := o.Results["container"]
+	isKey := func(n lifecycle.Need) bool { return n.Key == key }
+	if !r.Untrusted || !volume.Is(key) || slices.ContainsFunc(Volumes(o.Key, o.Fields), isKey) {
+		return false
+	}
+	v, exists := c.Object(key)
+	return !exists || volume.In(c, v).Claim.Machine != r.Executor
+}
 
 // vet implements [lifecycle.Kind.Vet]. On a member, a pod has an address from the member's prefix, or the one that a manager gave it.
 // With any other, the member would get the packets for another pod, or make services and sites connect to it.
@@ -16,7 +31,7 @@ func vet(r lifecycle.Report) bool {
 	}
 
 	a, err := netip.ParseAddr(r.Outputs.String(path))
-	if !r.Prefix.IsValid() {
+	if !r.Routed {
 		return err == nil && a.Is6() && !a.Is4In6() && a.IsGlobalUnicast()
 	}
 	return r.Prefix.Contains(a) && a != netstack.MachineAddress(r.Prefix)

@@ -66,11 +66,11 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	return fields
 }
 
-// machineAddresses returns the addresses at which the machines reach each other.
+// machineAddresses returns the addresses at which the managers are reached. A member could claim any, and so take it from a service.
 func machineAddresses(v lifecycle.View) (list []netip.Addr) {
 	for _, m := range v.Objects("Machine") {
 		a, err := netip.ParseAddr(m.Select("status.address").String("status.address"))
-		if err == nil && v.Cluster().Belongs(m.Key.Name) {
+		if err == nil && v.Cluster().Belongs(m.Key.Name) && !m.Results["inventory"].Untrusted {
 			list = append(list, a.Unmap())
 		}
 	}

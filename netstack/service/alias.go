@@ -18,6 +18,7 @@ func (d *Directory) second(p Pod) netip.Addr {
 }
 
 // Aliases returns the second address of each alias. If two objects have the same number, it belongs to the one with the lower ID.
+// An alias that a member has chosen comes last, and counts only in the range of the machines' aliases.
 func (d *Directory) Aliases() map[netip.Addr]netip.Addr {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -38,7 +39,9 @@ func (d *Directory) Aliases() map[netip.Addr]netip.Addr {
 	}
 
 	for _, p := range d.pods {
-		add(claim{p.ID, p.Alias, d.second(p)})
+		if own := d.machines[p.Home].Alias; !p.Untrusted || sameRange(p.Alias, own) {
+			add(claim{p.precedence(), p.Alias, d.second(p)})
+		}
 	}
 	for _, s := range d.services {
 		add(claim{s.ID, s.Alias, netstack.ServiceSecondAddress(s.Address, s.Alias)})
@@ -54,6 +57,18 @@ func (d *Directory) Aliases() map[netip.Addr]netip.Addr {
 		seconds[c.alias] = c.second
 	}
 	return seconds
+}
+
+// precedence orders the objects that have one alias. The lowest gets it.
+func (p *Pod) precedence() string {
+	if p.Untrusted {
+		return "~" + p.ID // after all IDs and names
+	}
+	return p.ID
+}
+
+func sameRange(a, b netip.Addr) bool {
+	return a.Is4() && b.Is4() && netstack.AliasIn(netip.PrefixFrom(b, 32), netstack.AliasNumber(a)) == a
 }
 
 // aliasForwards returns the forwards from a service's alias to those of its pods.

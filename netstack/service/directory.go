@@ -151,7 +151,7 @@ func (d *Directory) passOwner(before, after netip.Addr, was, now Owner) {
 func (o Owner) id() string {
 	switch {
 	case o.Pod != nil:
-		return o.Pod.ID
+		return o.Pod.precedence()
 	case o.Service != nil:
 		return o.Service.ID
 	}

@@ -34,6 +34,8 @@ type Pod struct {
 	// Alias is its IPv4 alias, or zero. Home is the machine that has connected it; see [Directory.Second].
 	Alias netip.Addr
 	Home  string
+	// Untrusted reports whether a machine with the rank member has chosen its alias, which may then be that of another.
+	Untrusted bool
 	// Slot is its number among the children of Parent, from 0.
 	Slot int
 }

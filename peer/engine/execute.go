@@ -109,7 +109,7 @@ func (e *runner) act(t *tracked, step *lifecycle.Step, run lifecycle.Run) {
 	old := t.snap().Results[step.Name]
 	a.inputs.Now, a.inputs.Done = e.turn.Now, old.Phase == lifecycle.PhaseDone && old.Reads == run.Reads
 	if run.Undo {
-		a.inputs = e.effects.inputs(t.snap().ID, step.Name, run.Inputs)
+		a.inputs = e.effects.inputs(t.snap().ID, step.Name, withoutReports(t.snap(), step.Name, run.Inputs))
 	} else if step.Undo != nil {
 		e.effects.note(t.ref, t.snap().ID, step.Name, run.Inputs)
 	}

@@ -43,13 +43,17 @@ func (e *table) addReports(t *tracked, o *crdt.Object, w *warm) {
 	w.snap.Results = maps.Clone(r.trusted)
 	r.results = w.snap.Results
 	for _, f := range w.tenure.Former {
-		for name, out := range f.Own {
-			r.results[name] = lifecycle.Result{Phase: lifecycle.PhaseDone, Executor: f.Name, Outputs: out, Untrusted: true}
+		for name, own := range f.Own {
+			if own.Attempt >= r.results[name].Attempt { // a later machine of this name may have written it since
+				r.results[name] = lifecycle.Result{
+					Attempt: own.Attempt, Phase: lifecycle.PhaseDone, Executor: f.Name, Outputs: own.Outputs, Untrusted: true,
+				}
+			}
 		}
 	}
 	r.attested = w.snap.Status()
 
-	for _, ofHost := range []bool{false, true} { // the host wins a tie
+	for _, ofHost := range []bool{true, false} { // the others depend on what the host has written
 		for _, g := range registers {
 			if m, _ := e.turn.Trust.Known.ByID(g.Executor); (m.Name == r.host) == ofHost {
 				r.add(turn.Machine{ID: m.ID, Name: m.Name}, g)
@@ -62,11 +66,11 @@ func (e *table) addReports(t *tracked, o *crdt.Object, w *warm) {
 func (r *reports) add(m turn.Machine, g crdt.MemberRegister) {
 	result, current := r.table.result(&g.Register), r.results[g.Step]
 	step, isStep := r.kind.Graph.Step(g.Step)
-	own, isOwn := ownPath(r.kind, g.Step, r.host)
+	own, isOwn := ownPath(r.kind, g.Step, m.Name)
 
 	var keep func(path string) bool
 	switch {
-	case isOwn && m.Name == r.host:
+	case isOwn && (m.Name == r.host || r.awaitsOwn(m)):
 		keep = func(path string) bool { return api.Below(path, own) }
 	case isStep && step.Where == lifecycle.OnMachine:
 		keep = r.keeps(m, &step)
@@ -74,7 +78,8 @@ func (r *reports) add(m turn.Machine, g crdt.MemberRegister) {
 	default:
 		return
 	}
-	if result.Attempt == 0 || result.Attempt < current.Attempt {
+	losesTie := result.Attempt == current.Attempt && current.Untrusted && current.Executor == r.host && m.Name != r.host
+	if result.Attempt == 0 || result.Attempt < current.Attempt || losesTie {
 		return
 	}
 
@@ -86,13 +91,18 @@ func (r *reports) add(m turn.Machine, g crdt.MemberRegister) {
 	r.results[g.Step] = result
 }
 
+// awaitsOwn reports whether a former host's [lifecycle.Step.Own] outputs still count.
+func (r *reports) awaitsOwn(m turn.Machine) bool {
+	return r.tenure.former(m.ID).Pending && !hasWrittenOwn(r.kind, r.results, r.host, r.tenure.Floor)
+}
+
 // counted returns the attempt with which a member's result competes, or 0 if it doesn't count. A demoted machine may also
 // continue a step whose result it wrote as a manager.
 func (r *reports) counted(m turn.Machine, step string, result lifecycle.Result) uint64 {
 	if m.Name == r.host && result.Attempt > r.tenure.Floor {
 		return result.Attempt
 	}
-	ceiling := r.tenure.ceiling(m.ID)
+	ceiling := r.tenure.former(m.ID).Ceiling
 	if before := r.trusted[step]; before.Executor == result.Executor {
 		ceiling = max(ceiling, before.Attempt)
 	}
@@ -112,12 +122,12 @@ func (r *reports) keeps(m turn.Machine, step *lifecycle.Step) func(path string) 
 }
 
 func (r *reports) report(m turn.Machine, step string, out lifecycle.Outputs) lifecycle.Report {
-	report := lifecycle.Report{Step: step, Machine: m.Name, Outputs: out, Attested: r.attested}
-	if trust := r.table.turn.Trust; trust.Genesis().Network == "" {
-		cluster := trust.Cluster()
-		report.Prefix = machine.Prefix(cluster[:], m.ID[:])
+	trust := r.table.turn.Trust
+	cluster := trust.Cluster()
+	return lifecycle.Report{
+		Step: step, Machine: m.Name, Outputs: out, Attested: r.attested,
+		Prefix: machine.Prefix(cluster[:], m.ID[:]), Routed: trust.Genesis().Network == "",
 	}
-	return report
 }
 
 // ownPath reports whether a register is the one for a machine's [lifecycle.Step.Own] outputs, and returns the path above them.
@@ -130,4 +140,19 @@ func ownPath(kind *registry.Compiled, register, host string) (path string, ok bo
 		}
 	}
 	return "", false
+}
+
+// withoutReports returns the inputs of an undo without what other members have reported. The undo removes what this machine has made.
+func withoutReports(o *lifecycle.Object, step string, in lifecycle.Inputs) lifecycle.Inputs {
+	for name, r := range o.Results { // the order has no effect
+		if !r.Untrusted || r.Executor == in.Machine {
+			continue
+		}
+		in.Fields = maps.Clone(in.Fields)
+		maps.DeleteFunc(in.Fields, func(path, _ string) bool { return r.Outputs.Has(path) })
+		if name == step {
+			in.Previous = nil
+		}
+	}
+	return in
 }

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/turn"
 )
 
@@ -39,8 +40,17 @@ type formerHost struct {
 	Machine, Name string
 	// Ceiling limits the attempts of its results, so that it can't overwrite those of later hosts.
 	Ceiling uint64
-	// Own are its [lifecycle.Step.Own] outputs at the time, by register. Later ones don't count.
-	Own map[string]api.Fields `json:",omitempty"`
+	// Own are its [lifecycle.Step.Own] outputs at the time, by register. Later ones count only if it is Pending.
+	Own map[string]ownOutputs `json:",omitempty"`
+	// Pending means that the manager has seen no such outputs from its last stay. They may be on their way, and count until the present
+	// host has written its own. Otherwise a failover that is called off would lose what the new home has acknowledged.
+	Pending bool `json:",omitempty"`
+}
+
+// ownOutputs is the copy of a member's register.
+type ownOutputs struct {
+	Attempt uint64
+	Outputs api.Fields
 }
 
 func tenurePath(loop string) string { return api.Child(api.LoopStatus(loop), "tenure") }
@@ -63,11 +73,12 @@ func takeTenure(g *lifecycle.Graph, results map[string]lifecycle.Result) (rest m
 	return results, t
 }
 
-func (t tenure) ceiling(machine crdt.MachineID) uint64 {
+// former returns the entry of a former host, or the zero value.
+func (t tenure) former(machine crdt.MachineID) formerHost {
 	if i := slices.IndexFunc(t.Former, func(f formerHost) bool { return f.Machine == machine.String() }); i >= 0 {
-		return t.Former[i].Ceiling
+		return t.Former[i]
 	}
-	return 0
+	return formerHost{}
 }
 
 // tenures computes the parts of a new result that only a cluster with members needs.
@@ -98,7 +109,13 @@ func (e tenures) withTenure(t *tracked, o *crdt.Object, step string, out api.Fie
 // moved returns the tenure after a move to another machine, or to none.
 func (e tenures) moved(t *tracked, o *crdt.Object, to string) tenure {
 	w := t.cached()
-	former := slices.DeleteFunc(slices.Clone(w.tenure.Former), func(f formerHost) bool { return len(f.Own) == 0 && !showsResultOf(t, f) })
+	former := slices.Clone(w.tenure.Former)
+	for i, f := range former {
+		if f.Pending {
+			former[i].Own, former[i].Pending = copyOwn(t, f.Name), false
+		}
+	}
+	former = slices.DeleteFunc(former, func(f formerHost) bool { return len(f.Own) == 0 && !showsResultOf(t, f) })
 
 	attested, claimed := w.tenure.Floor, uint64(0)
 	for _, r := range w.trusted {
@@ -114,7 +131,9 @@ func (e tenures) moved(t *tracked, o *crdt.Object, to string) tenure {
 
 	for _, id := range e.hostsOf(o, w.machine) {
 		former = slices.DeleteFunc(former, func(f formerHost) bool { return f.Machine == id.String() })
-		former = append(former, formerHost{Machine: id.String(), Name: w.machine, Ceiling: floor, Own: ownOutputs(t, w.machine)})
+		f := formerHost{Machine: id.String(), Name: w.machine, Ceiling: floor, Own: copyOwn(t, w.machine)}
+		f.Pending = !hasWrittenOwn(t.kind, w.snap.Results, w.machine, w.tenure.Floor)
+		former = append(former, f)
 	}
 	if len(former) == 0 && !returns {
 		return tenure{}
@@ -145,14 +164,24 @@ func (e tenures) hostsOf(o *crdt.Object, name string) (ids []crdt.MachineID) {
 	return ids
 }
 
-// ownOutputs returns the registers in which a member keeps [lifecycle.Step.Own] outputs.
-func ownOutputs(t *tracked, machine string) (own map[string]api.Fields) {
+// copyOwn returns the registers in which a member keeps [lifecycle.Step.Own] outputs.
+func copyOwn(t *tracked, machine string) (own map[string]ownOutputs) {
 	for name, r := range t.snap().Results {
 		if _, isOwn := ownPath(t.kind, name, machine); isOwn && r.Untrusted {
-			put(&own, name, r.Outputs)
+			put(&own, name, ownOutputs{r.Attempt, r.Outputs})
 		}
 	}
 	return own
+}
+
+// hasWrittenOwn reports whether a machine has written [lifecycle.Step.Own] outputs with an attempt above a floor.
+func hasWrittenOwn(kind *registry.Compiled, results map[string]lifecycle.Result, machine string, floor uint64) bool {
+	for name, r := range results { // the order has no effect
+		if _, isOwn := ownPath(kind, name, machine); isOwn && r.Attempt > floor {
+			return true
+		}
+	}
+	return false
 }
 
 // nextAttempt returns the number of a step's next attempt in a cluster with members. It exceeds all that count.
