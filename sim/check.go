@@ -47,6 +47,8 @@ type checker struct {
 	// placed holds the machines on which objects ever were. misled is true once a peer has taken a thief for a manager.
 	placed map[placement]bool
 	misled bool
+	// deleted holds the incarnations of which a deletion was seen.
+	deleted map[crdt.ID]bool
 }
 
 // said describes a change that was seen.
@@ -56,7 +58,8 @@ type said struct {
 	actor  crdt.ActorID
 	seq    uint64
 	// of is the incarnation that the change deletes, or zero.
-	of crdt.ID
+	of      crdt.ID
+	creates bool
 }
 
 type seenState struct {
@@ -68,7 +71,7 @@ func newChecker(w *World) *checker {
 	return &checker{
 		w: w, entries: map[crdt.ActorID][]crdt.ID{}, changes: map[crdt.ID]said{}, owners: map[crdt.ActorID]crdt.MachineID{},
 		states: map[atLevel]seenState{}, chosen: map[crdt.ID]crdt.ID{}, hostile: map[crdt.ActorID]bool{}, fences: map[string]fenceSeen{}, damages: map[*machine]time.Duration{}, looked: map[lookedAt][]*crdt.Object{}, written: map[crdt.Ref]int{}, spent: map[spender]spending{},
-		counted: map[[2]string]editsSeen{}, placed: map[placement]bool{},
+		counted: map[[2]string]editsSeen{}, placed: map[placement]bool{}, deleted: map[crdt.ID]bool{},
 	}
 }
 
@@ -175,9 +178,9 @@ func (c *checker) change(actor crdt.ActorID, seq uint64, raw []byte) {
 	}
 	c.spends(actor, &ch)
 	notePlacement(c, &ch)
-	s := said{author: ch.Author, ref: ch.Object, actor: actor, seq: seq}
+	s := said{author: ch.Author, ref: ch.Object, actor: actor, seq: seq, creates: ch.Incarnation.IsZero()}
 	if len(ch.Ops) > 0 && ch.Ops[0].Kind == crdt.OpDelete {
-		s.of = ch.Incarnation
+		s.of, c.deleted[ch.Incarnation] = ch.Incarnation, true
 	}
 	c.changes[crdt.ChangeID(actor, raw)] = s
 }
@@ -234,6 +237,9 @@ func (c *checker) register(m *machine, o *crdt.Object, step string, r *crdt.Regi
 	}
 	if by := c.owners[c.changes[id].actor]; by != r.Executor {
 		c.w.fail(5, "step %s of %s was done by %s, says %s, as %s sees it", step, o.Ref(), r.Executor, by, m.name)
+	}
+	if by := c.w.byID[r.Executor]; c.w.ranks.stolen[by] && !knowsAsMember(m, by) {
+		return // a manager may write outputs that only a later version knows; see robbed
 	}
 	for path := range r.Outputs {
 		if kinds.Catalog().OwnerOf(kind, path) != owner {

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/identity"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
 	"starling.dev/starling/peer/wire"
@@ -38,6 +39,9 @@ func notePlacement(c *checker, ch *crdt.Change) {
 func robbed(c *checker, m *machine, touched map[crdt.Ref]bool) {
 	for thief := range c.w.ranks.stolen { // the order has no effect
 		if in, known := m.core.Trust().ByID(thief.id); known && !in.Member && !c.misled {
+			if !c.w.ranks.asked[thief] || hasDemotion(m, thief) {
+				c.w.fail(15, "%s takes the member %s for a manager", m.name, thief.name)
+			}
 			c.misled = true
 			c.w.sometimes("an old disk takes a thief for a manager")
 		}
@@ -50,6 +54,14 @@ func robbed(c *checker, m *machine, touched map[crdt.Ref]bool) {
 	for _, ref := range slices.SortedFunc(maps.Keys(touched), crdt.Ref.Compare) {
 		robbedOfObject(c, m, api.Key(ref))
 	}
+}
+
+// hasDemotion reports whether a peer's log has the record that demotes another machine.
+func hasDemotion(m, of *machine) bool {
+	return slices.ContainsFunc(m.core.AuthLog().Since(0), func(raw []byte) bool {
+		rec, err := identity.ParseRecord(raw)
+		return err == nil && rec.Kind == identity.KindDemote && rec.IssuerID() == of.id
+	})
 }
 
 // robbedOfAuthority checks the machines, voters and users that a peer knows.
@@ -99,11 +111,11 @@ func robbedOfObject(c *checker, m *machine, key api.Key) {
 	}
 	o, host := seen.Object, seen.Kind.MachineOf(seen.Object)
 	for _, name := range sortedIDs(o.Results) {
-		r, step := o.Results[name], lifecycle.Step{}
+		r := o.Results[name]
 		if !isLoot(r.Message + fmt.Sprint(r.Outputs)) {
 			continue
 		}
-		step, _ = seen.Kind.Graph.Step(name)
+		step, _ := seen.Kind.Graph.Step(name)
 		by := machineNamed(c, r.Executor)
 
 		switch isOwn := by.name == host || c.placed[placement{o.ID, by.name}]; {

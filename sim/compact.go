@@ -98,6 +98,9 @@ func (c *checker) compacted(m *machine, batches []crdt.Batch) {
 				c.w.sometimes("a deletion is compacted")
 				c.revived(m, s)
 			}
+			if s.creates && !c.deleted[crdt.ID(raw[1:])] && !c.w.ranks.stolen[c.w.byID[c.owners[b.Actor]]] {
+				c.w.fail(2, "%s drops the creation of %s, which nobody has deleted", m.name, s.ref)
+			}
 			if len(s.author) > 0 && s.author[0] == 'u' || !m.core.Covers(b.Actor, seq) {
 				c.w.fail(2, "%s drops entry %d of actor %s, which %s wrote about %s", m.name, seq, b.Actor, s.author, s.ref)
 			}

@@ -145,7 +145,7 @@ func (w *World) usurp() {
 func (w *World) equivocate() {
 	r := w.random.damage
 	m := random.Pick(r, w.members())
-	if m.core == nil {
+	if m.core == nil || w.ranks.mayBeDemoted(m) {
 		return
 	}
 	o, ok := w.somePod(m, r)

@@ -46,8 +46,8 @@ func newRanks(w *World) *ranks {
 // isAnchor reports whether a machine must stay a manager.
 func (r *ranks) isAnchor(m *machine) bool { return r.w.cfg.Members && m.index == anchorIndex }
 
-// mayBeDemoted reports whether a machine is a manager that people may demote, or have. Such a machine makes no false statements
-// about its logs as a manager, since a demotion presumes that it was honest so far.
+// mayBeDemoted reports whether a machine is a manager that people may demote, or have. Such a machine neither forks its logs nor
+// makes false statements about them, since a demotion presumes that it was honest so far.
 func (r *ranks) mayBeDemoted(m *machine) bool {
 	return r.w.cfg.Members && !r.isAnchor(m) && (r.asked[m] || !knowsAsMember(m, m))
 }

@@ -7,9 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/identity"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/voters"
+	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/quorum"
 	"starling.dev/starling/sched"
 )
 
@@ -150,5 +156,93 @@ func TestAVolumeFailsOverFromAMember(t *testing.T) {
 	member.start()
 	if s.want(1, starts+1); !strings.Contains(s.log.String(), "continues from copy") {
 		t.Error("the volume has not failed over")
+	}
+}
+
+func TestAStubOfAMemberErasesNothing(t *testing.T) {
+	s, anchor, member := rankedScenario(t, "{kind: Deployment, name: app, spec: {"+plain+"}}")
+	s.ranks.stolen[member] = true
+	for range 10 {
+		seen, _ := member.core.See(podAt(member).Key)
+		thief{w: s.World, m: member, to: anchor, random: s.ranks.random}.forgeStub(seen)
+	}
+	s.runFor(15 * time.Minute) // until each machine has looked for entries to compact
+	s.want(1, 1)
+}
+
+func TestAMemberCannotJoinItsPodToAVolume(t *testing.T) {
+	s, anchor, member := rankedScenario(t, waiting+pinned("m3"))
+	if volumeOn(anchor).Claim.Machine == member.name {
+		s.request(anchor, volume.Request{Machine: anchor.name})
+	}
+	home := volumeOn(anchor).Claim.Machine
+
+	seen, _ := member.core.See(podAt(member).Key)
+	old := seen.Object.Results["container"]
+	reg := crdt.Register{Attempt: old.Attempt + 1, Phase: crdt.PhaseDone, Reads: old.Reads, Executor: member.id, Outputs: old.Outputs.Clone()}
+	reg.Outputs["status.mounted"] = api.List("data")
+	member.kill() // its own peer would correct the lie
+	lie := crdt.Change{
+		Object: crdt.Ref(seen.Object.Key), Incarnation: seen.Folded.ID(), Author: "loop:container", Auth: anchor.core.AuthLog().Heads(),
+		HLC: uint64(anchor.clock().UnixMilli()) << 16, Level: 1, Ops: []crdt.Op{{Kind: crdt.OpResult, Path: "container", Register: &reg}},
+	}
+	member.slip(anchor, lie, s.ranks.random)
+	s.runFor(time.Second)
+
+	v := volumeOn(anchor)
+	if !podAt(anchor).Status().Has("status.mounted") || len(peer.Users(anchor.core, v.Key)) > 0 || v.Target() != home {
+		t.Errorf("the pod has %v; the volume is used by %v, and goes to %s", podAt(anchor).Status(), peer.Users(anchor.core, v.Key), v.Target())
+	}
+}
+
+func TestAMemberCannotSpoilALease(t *testing.T) {
+	leased := func(machine string) string {
+		return strings.Replace(pinned(machine), "spec: {", "spec: {onLoss: failover, ", 1)
+	}
+	s, anchor, member := rankedScenario(t, leased("m3"))
+	key, epoch := voters.LeaseKey(podAt(anchor).ID), anchor.core.Voters().Epoch
+	member.cutPower()
+
+	for _, counter := range []uint64{1 << 20, 1<<32 - 1, 1 << 40} {
+		ballot := quorum.Ballot{Epoch: epoch, Counter: counter, Machine: member.id}
+		request := quorum.Request{Phase: quorum.Accept, Ballot: ballot, Value: []byte{1}}
+		prepare := quorum.Request{Phase: quorum.Prepare, Ballot: ballot}
+		for _, voter := range s.running() {
+			voter.receive(member.id, wire.Propose{Key: key, Request: prepare})
+			voter.receive(member.id, wire.Propose{Key: key, Request: request})
+		}
+	}
+	s.apply(anchor, leased("m1"))
+	if s.want(1, 2); anchor.core.Voters().Epoch != epoch {
+		t.Error("the voters have changed")
+	}
+}
+
+// The way from member to manager is to leave, and to join again under the same name.
+func TestAVolumeReturnsToTheNameOfAFormerMember(t *testing.T) {
+	s, anchor, member := rankedScenario(t, waiting+"{kind: Deployment, name: app, spec: {"+mounting+"}}")
+	s.request(anchor, volume.Request{Machine: member.name})
+	s.request(anchor, volume.Request{Machine: anchor.name})
+	member.cutPower()
+	s.removeAt(anchor, member, func() { member.gone, member.removed = true, true; s.check.damaged(member); s.net.changed() })
+	s.runFor(10 * time.Second)
+
+	successor := identity.Admit{PublicKey: publicOf(newKey(s.cfg.Seed, machineName(3))), Name: member.name}
+	s.manage(anchor, func(log *identity.Log, now time.Time) error {
+		rec, err := log.Sign(newKey(s.cfg.Seed, "recovery"), identity.ClockAt(now), successor)
+		if err == nil {
+			_, err = log.Add(rec.Bytes())
+		}
+		return err
+	}, func() {
+		m := s.addMachine(3, anchor.core.AuthLog().Since(0))
+		m.name = member.name
+		s.after(time.Second, m.start)
+	})
+	s.runFor(time.Minute)
+
+	s.request(anchor, volume.Request{Machine: member.name})
+	if s.runFor(3 * time.Minute); !volumeOn(anchor).Held() || len(s.hosts()) != 1 || s.hosts()[0] != s.machines[3] {
+		t.Errorf("%d pods run, and the volume has %v: %v", len(s.hosts()), volumeOn(anchor).Status, s.violation)
 	}
 }

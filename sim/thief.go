@@ -45,6 +45,7 @@ var thefts = []theft{
 	{"a thief signs a record", thief.signRecord},
 	{"a thief proposes", thief.propose},
 	{"a thief sends other messages", thief.sendOthers},
+	{"a thief passes off a stub as a creation", thief.forgeStub},
 	{"a thief rewrites its former logs", thief.rewriteFormerLogs},
 }
 
@@ -236,6 +237,26 @@ func (t thief) sendOthers(o engine.Seen) {
 		wire.Digest{}, wire.Sums{Heads: &crdt.Sums{}, Compacted: &crdt.Sums{}},
 		wire.CompactedOffer{Sets: map[crdt.Segment]wire.Standing{{Actor: actor}: {Settled: true}}},
 		wire.CompactedPull{Segments: []crdt.Segment{{Actor: actor}}},
+	)
+}
+
+// forgeStub makes peers wait for the creation of an object, or for the zero ID. It then shows them a compacted entry with that ID.
+func (t thief) forgeStub(o engine.Seen) {
+	id, reg := o.Folded.ID(), crdt.Register{Attempt: 1, Phase: crdt.PhaseDone, Executor: t.m.id, Message: loot}
+	waiter := t.change(o, "loop:image", crdt.Op{Kind: crdt.OpResult, Path: "image", Register: &reg})
+	if t.random.Chance(0.5) {
+		id, waiter.Auth = crdt.ID{}, []crdt.ID{{1}}
+	} else {
+		waiter.Object.Name = "other"
+	}
+
+	birth := crdt.Birth{PublicKey: publicOf(t.m.key), Nonce: t.random.Uint64()}
+	b := crdt.Batch{Actor: birth.ActorID(), First: 1, Birth: &birth, Changes: [][]byte{waiter.Encode(), crdt.StubOf(id)}}
+	statement := crdt.Compacted{PublicKey: birth.PublicKey, Nonce: birth.Nonce, Seqs: crdt.Seqs{{From: 2, To: 2}}}
+	t.w.check.hostile[b.Actor] = true
+	t.send(
+		wire.CompactedLogs{Statements: [][]byte{crdt.SignCompacted(statement, t.m.signer()).Encode()}},
+		wire.Push{Batches: [][]byte{crdt.SignBatch(b, t.m.signer()).Encode()}, Fresh: true},
 	)
 }
 
