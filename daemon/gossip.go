@@ -32,6 +32,7 @@ type mesh struct {
 	refused func(from string, err error)
 
 	// Set by build.
+	book       *addressBook
 	door       *login.Door
 	transport  *gossip.Transport
 	membership *gossip.Membership
@@ -52,10 +53,11 @@ func (g *mesh) build(name string) (err error) {
 		Peers: func(local netip.Addr) []identity.Peer { return g.membership.Peers(local) },
 		Where: func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
 	}
+	g.book = &addressBook{}
 	g.door = login.NewDoor(login.DoorConfig{Self: g.home.id(), Trust: g.verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.refused})
 	g.transport, err = gossip.NewTransport(gossip.TransportConfig{
 		Key: g.home.key, Trust: g.verifier, Bind: netip.AddrPortFrom(g.cfg.Bind, g.cfg.StreamPort),
-		Lookup:    func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
+		Lookup:    g.lookUp,
 		Handler:   func(from crdt.MachineID, frame []byte) { g.core.Receive(context.Background(), from, frame) },
 		OnPeer:    g.connection,
 		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },

@@ -79,6 +79,7 @@ func (d *Daemon) networkTasks() []Task {
 		d.mesh.transport,
 		d.mesh.membership,
 		named("trust", d.mesh.followTrust),
+		named("address book", d.mesh.followAddresses),
 		named("view", d.mesh.rotateView),
 		named("addresses", d.inventory.watchAddresses),
 		named("address", d.inventory.followAddress),
