@@ -52,7 +52,7 @@ func (b *backupWriter) write(ctx context.Context, w io.Writer) (err error) {
 		return err
 	}
 	if _, member := h.Cuts[b.home.id()]; !member {
-		return api.Errorf(api.Invalid, "this machine has left the cluster; make the backup on a member")
+		return api.Errorf(api.Invalid, "this machine has left the cluster; make the backup on a manager")
 	}
 	if h.Secrets, err = b.vault.All(ctx); err != nil {
 		return err

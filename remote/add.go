@@ -113,9 +113,9 @@ func (in Installer) Add(ctx context.Context, all *Contexts, name string, peer *c
 
 func (in Installer) begin(ctx context.Context, h Host) error {
 	if _, err := h.machines(ctx); err == nil && in.Backup != nil {
-		return fmt.Errorf("%s is a member of a cluster; restore on another machine, or run `peer leave --purge` there first", h)
+		return fmt.Errorf("%s belongs to a cluster; restore on another machine, or run `peer leave --purge` there first", h)
 	} else if err == nil {
-		in.Say("%s: is a member of a cluster already", h)
+		in.Say("%s: is in a cluster already", h)
 		return nil
 	}
 	said, err := "creating a cluster", in.prepare(ctx, h, 0)
@@ -137,12 +137,12 @@ func (in Installer) join(ctx context.Context, h Host, peer *client.Client) error
 	ahead := time.Until(time.UnixMilli(ours.GetView().GetTimeMs()))
 	if theirs, err := h.machines(ctx); err == nil {
 		if !slices.ContainsFunc(ours.GetMachines(), func(m *apiv1.MachineInfo) bool { return m.GetId() == theirs.Self().GetId() }) {
-			return fmt.Errorf("%s is a member of another cluster; run `peer leave --purge` there first", h)
+			return fmt.Errorf("%s belongs to another cluster; run `peer leave --purge` there first", h)
 		}
 		if in.Member && !theirs.Self().IsMember() {
 			return fmt.Errorf("%s is a manager of the cluster already; run `peer machine demote %s`", h, theirs.Self().GetName())
 		}
-		in.Say("%s: is a member already, as %s", h, theirs.Self().GetName())
+		in.Say("%s: is in the cluster already, as %s", h, theirs.Self().GetName())
 		return nil
 	}
 	if err := in.prepare(ctx, h, ahead); err != nil {

@@ -29,7 +29,7 @@ func (s *Server) DemoteMachine(ctx context.Context, req *apiv1.DemoteMachineRequ
 	out := &apiv1.DemoteMachineResponse{}
 	var id crdt.MachineID
 	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		out.View = view(c)
+		out.View, out.Warnings = view(c), admit.DemotionWarnings(c, req.GetName())
 		id, fault = admit.Demotion(c, req.GetName())
 		return fault
 	})

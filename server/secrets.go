@@ -142,6 +142,10 @@ func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.R
 		return nil, err
 	}
 
+	if withheld := s.cfg.Vault.MayHold(key); withheld != nil {
+		return nil, cmp.Or(refuseOnMember(ctx, s, "reveal the secrets of namespace/"+key.Namespace), wire(withheld))
+	}
+
 	refs, err := s.cfg.Vault.Refs(ctx, key)
 	ref, ok := refs.Current[req.GetName()]
 	if !ok {

@@ -4465,6 +4465,7 @@ func (x *DemoteMachineRequest) GetAuthor() string {
 type DemoteMachineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	View          *View                  `protobuf:"bytes,1,opt,name=view,proto3" json:"view,omitempty"`
+	Warnings      []string               `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4502,6 +4503,13 @@ func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
 func (x *DemoteMachineResponse) GetView() *View {
 	if x != nil {
 		return x.View
+	}
+	return nil
+}
+
+func (x *DemoteMachineResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -8452,9 +8460,10 @@ const file_starling_proto_rawDesc = "" +
 	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"B\n" +
 	"\x14DemoteMachineRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06author\x18\x02 \x01(\tR\x06author\">\n" +
+	"\x06author\x18\x02 \x01(\tR\x06author\"Z\n" +
 	"\x15DemoteMachineResponse\x12%\n" +
-	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x14\n" +
+	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x14\n" +
 	"\x12ResetQuorumRequest\"<\n" +
 	"\x13ResetQuorumResponse\x12%\n" +
 	"\x04view\x18\x01 \x01(\v2\x11.starling.v1.ViewR\x04view\"\x1b\n" +

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"fmt"
 	"slices"
 
 	"starling.dev/starling/api"
@@ -51,22 +52,18 @@ func Demotion(c *peer.Core, name string) (crdt.MachineID, *api.Error) {
 	case !slices.ContainsFunc(machines, canTakeOver):
 		return id, api.Errorf(api.NoMajority, "no other manager is alive and a voter; try again when `peer machine ls -o wide` shows one")
 	}
-
-	if fault := ReadyForRanks(c); fault != nil {
-		return id, fault
-	}
-	return id, refuseWritingPods(c, name)
+	return id, ReadyForRanks(c)
 }
 
-// refuseWritingPods returns an error if a machine has a pod whose role only works on managers.
-func refuseWritingPods(c *peer.Core, machine string) *api.Error {
+// DemotionWarnings names the pods of a machine whose role only works on managers.
+func DemotionWarnings(c *peer.Core, machine string) (warnings []string) {
 	for _, seen := range c.List("Pod") {
 		role := seen.Object.Fields.String(pod.FieldAccess)
 		writes := role == pod.AccessOperator || role == pod.AccessClusterAdmin
-		if writes && seen.Kind.MachineOf(seen.Object) == machine {
-			return api.Errorf(api.Invalid, "%s runs on %s with the role %s, which only works on managers; nothing was changed. "+
-				"Move the pod first, for example with `peer machine drain %[2]s`", seen.Object.Key, machine, role)
+		if writes && !seen.Object.Deleted && seen.Kind.MachineOf(seen.Object) == machine {
+			warnings = append(warnings, fmt.Sprintf("%s has the role %s, and can't change anything until it has moved to a manager; "+
+				"see `peer why %[1]s`", seen.Object.Key, role))
 		}
 	}
-	return nil
+	return warnings
 }

@@ -134,6 +134,9 @@ func remedy(err error) string {
 	if !errors.As(err, &said) || len(said.Problems) > 0 || slices.Contains(completeCodes, said.Code) {
 		return ""
 	}
+	if said.Code == api.Unauthorized && strings.Contains(said.Message, " is a member") {
+		return "" // it names a manager, and no credentials would help
+	}
 	doc, _ := api.CodeByName(said.Code)
 	return doc.Do
 }

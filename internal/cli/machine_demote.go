@@ -35,6 +35,9 @@ func machineDemoteCommand(c *cli) *cobra.Command {
 				return err
 			}
 			c.term.print("machine/" + name + " demoted\n")
+			for _, line := range done.GetWarnings() {
+				c.term.say("warning: %s", line)
+			}
 			c.term.note(warning)
 			c.term.view(done.GetView())
 			return nil
