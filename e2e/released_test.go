@@ -36,6 +36,9 @@ func (c *cluster) scaleInAMixedCluster(t *testing.T) {
 	t.Helper()
 	aliased := podSpec{name: "aliased", more: "  network: {alias: true}\n"}.String()
 	refuses(t, shared.program(t, aliased, "--socket", c.lab.Socket(2), "apply", "-f", "-"), "is too old for spec.network.alias")
+	refuses(t, shared.program(t, "", "--socket", c.lab.Socket(2), "invite", "--member"), "m1 is too old for a cluster with members")
+	refuses(t, shared.program(t, "", "--socket", c.lab.Socket(2), "machine", "demote", "m4"), "m1 is too old for a cluster with members")
+	refuses(t, shared.program(t, "", "--socket", c.lab.Socket(1), "invite", "--member"), "the peer is too old")
 
 	for _, name := range []string{"mixed-a", "mixed-b", "mixed-c", "mixed-d"} {
 		key := "deployment/" + name

@@ -30,7 +30,7 @@ func TestCommandsOverSSH(t *testing.T) {
 	works("", "exec far -- /bin/hello --get http://[::1]:8080/", "hello from far")
 	works("", "image load -f "+c.archive(helloImage), helloImage, "m3")
 	works("", "metrics", "starling_objects")
-	works("", "machine add "+m2, "is a member already, as m2")
+	works("", "machine add "+m2, "is in the cluster already, as m2")
 	refuses(t, c.program(t, "", "--on", "shpo", "status"), `no context "shpo"`)
 	refuses(t, c.program(t, "", "--on", "ssh://-oProxyCommand=x", "status"), "not a destination")
 	refuses(t, c.program(t, "", "--on", "shop", "leave"), "acts on the machine that it runs on")
