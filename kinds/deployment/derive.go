@@ -130,6 +130,10 @@ func deriveMachines(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields)
 		if !v.Belongs(m.Key.Name) || m.Fields.String("lifecycle.target") == api.TargetDrained || !pod.Suits(m, o.Fields) {
 			continue
 		}
+		if pod.Barred(v, o.Key.Namespace, o.Fields, m.Key.Name) != "" {
+			fields["machines.barred"] = "true"
+			continue
+		}
 		fields[fmt.Sprint("machines.", len(names))], names = api.Str(m.Key.Name), append(names, m.Key.Name)
 		if !v.Member(m.Key.Name).Alive {
 			silent++

@@ -139,6 +139,10 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	if back && err == nil {
 		err = &lifecycle.Error{Code: api.RolledBack, Wait: true, Outputs: out, Message: message + ": " + trial.String("failure")}
 	}
+	if err == nil && in.Fields["machines.count"] == "0" && in.Fields.Has("machines.barred") {
+		err = &lifecycle.Error{Code: api.NoMachineAllowed, Wait: true, Outputs: out,
+			Message: "it has no pods: spec.machines of its namespace, or its spec.access, rules out each machine that suits it"}
+	}
 	if err == nil && in.Fields["machines.count"] == "0" && len(in.Fields.Keys("spec.require")) > 0 {
 		err = &lifecycle.Error{Code: api.LabelMissing, Wait: true, Outputs: out, Message: "it has no pods: each machine is drained, or lacks a label of spec.require"}
 	}
