@@ -246,3 +246,24 @@ func TestAVolumeReturnsToTheNameOfAFormerMember(t *testing.T) {
 		t.Errorf("%d pods run, and the volume has %v: %v", len(s.hosts()), volumeOn(anchor).Status, s.violation)
 	}
 }
+
+// A peer hands out secrets only when it knows the current rules. A member could confirm old ones.
+func TestAMemberDoesNotConfirmAManagersState(t *testing.T) {
+	s, anchor, _ := rankedScenario(t, pinned("m3"))
+	s.net.block(map[int]bool{0: true}, false)
+	anchor.kill()
+	anchor.start()
+
+	if s.runFor(5 * time.Second); !anchor.core.Synced() || anchor.core.SyncedWithManager() {
+		t.Errorf("at first: %v, with a manager: %v", anchor.core.Synced(), anchor.core.SyncedWithManager())
+	}
+	if s.runFor(time.Minute); !anchor.core.SyncedWithManager() {
+		t.Error("the only live manager waits for a silent one")
+	}
+}
+
+// In this seed, a manager sends a volume to a thief, which has lied about the image of the volume's pod.
+func TestNoMachinePullsTheImagesThatAMemberNames(t *testing.T) {
+	_, err := Run(withMembers(444))
+	report(t, err)
+}

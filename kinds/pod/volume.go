@@ -251,6 +251,9 @@ func asUser(o *lifecycle.Object) volume.User {
 	for _, need := range Volumes(o.Key, o.Fields) {
 		u.Volumes = append(u.Volumes, need.Key)
 	}
+	if o.Results["image"].Untrusted { // another machine would pull them
+		return u
+	}
 	images := o.Results["image"].Outputs
 	for _, name := range images.Keys("status.images") {
 		ref, _, _ := strings.Cut(strings.ReplaceAll(images.String("status.resolved."+name), "@", " "), " ")

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -39,6 +40,22 @@ func (r Reader) Digest() wire.Digest {
 // Synced reports whether another member has confirmed, since the start, that this peer's state is
 // complete. It is always true if there is no other member.
 func (r Reader) Synced() bool { return len(r.c.turn.Trust.List) <= 1 || len(r.c.spread.synced) > 0 }
+
+// managerPatience is how long after its start a peer expects that another manager may still turn out to be alive.
+const managerPatience = 10 * time.Second
+
+// SyncedWithManager is like Synced, but the word of a machine with the rank member counts only if no other manager is alive.
+func (r Reader) SyncedWithManager() bool {
+	t, isEarly := r.c.turn, r.c.turn.Now.Sub(r.c.compaction.begun) < managerPatience
+	awaited := false
+	for _, m := range t.Trust.Managers {
+		if r.c.spread.synced[m.ID] {
+			return true
+		}
+		awaited = awaited || (m.ID != t.Self.ID && (isEarly || t.Members.Alive(m.ID)))
+	}
+	return !awaited && r.Synced()
+}
 
 // SyncedWithMost is like Synced, but asks for a majority of the members, this one included.
 func (r Reader) SyncedWithMost() bool { return len(r.c.spread.synced) >= len(r.c.turn.Trust.List)/2 }
