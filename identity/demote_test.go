@@ -50,10 +50,11 @@ func TestADemotedKeyCannotPretendNotToKnow(t *testing.T) {
 	if err := w.backdate(t, l, "m1", before, w.lockOf("thief")); !errors.Is(err, ErrNonMember) {
 		t.Errorf("its Lock: %v", err)
 	}
-	if err := w.backdate(t, l, "m1", before, Demote{}); !errors.Is(err, ErrRivalDemotion) {
-		t.Errorf("an earlier demotion: %v", err)
-	}
+	must(t, w.backdate(t, l, "m1", before, Demote{}))
 	s := l.Snapshot()
+	if len(s.FormerLogs(w.id("m1"))) != 1 {
+		t.Error("an earlier demotion has replaced the first")
+	}
 	if m2, _ := s.ByID(w.id("m2")); len(s.Members()) != 4 || len(s.Managers()) != 3 || m2.Name != "m2" || !s.Voters().Equal(present) {
 		t.Errorf("the cluster has changed:\n%s", w.names(show(s)))
 	}
@@ -75,7 +76,9 @@ func TestADemotionKeepsWhatWasWrittenBefore(t *testing.T) {
 	}
 }
 
-func TestAMemberMayOnlyLeave(t *testing.T) {
+// withMember returns a cluster of the managers m1 and m2, and the member m3.
+func withMember(t *testing.T) *world {
+	t.Helper()
 	w := twoMachines(t)
 	l := w.logs["m1"]
 	invitation := Invitation{Sponsor: w.id("m1"), Addresses: []string{"[fd00::1]:7946"}, Now: w.now, Life: time.Hour, Member: true}
@@ -83,7 +86,37 @@ func TestAMemberMayOnlyLeave(t *testing.T) {
 	must(t, err)
 	w.tokens["member"] = token
 	_, err = w.join(joining{machine: "m3", token: "member", at: "m1"})
-	must(t, err)
+	must(t, errors.Join(err, w.sync("m1", "m2")))
+	return w
+}
+
+func TestRivalDemotionsOfAMemberSplitNoLog(t *testing.T) {
+	w := withMember(t)
+	a, b := w.logs["m1"], w.logs["m2"]
+	must(t, w.backdate(t, a, "m3", a.Heads(), Demote{}))
+	must(t, w.backdate(t, b, "m3", b.Heads(), Demote{Cut: crdt.Heads{testActor("a"): testHead(3)}}))
+	must(t, w.backdate(t, a, "m3", a.Heads(), Remove{Machine: w.id("m3"), Reason: restoredReason}))
+	must(t, w.sync("m1", "m2"))
+
+	if x, y := show(a.Snapshot()), show(b.Snapshot()); x != y || a.Digest() != b.Digest() || len(b.Snapshot().FormerLogs(w.id("m3"))) > 0 {
+		t.Errorf("one log has\n%s\nthe other\n%s", x, y)
+	}
+	if len(Revocations(a)) > 0 || len(a.Snapshot().Successors()) > 0 {
+		t.Errorf("the member has made up revocations %v, or a restore %v", Revocations(a), a.Snapshot().Successors())
+	}
+}
+
+func TestTokensOfAClusterWithRanksHaveAnAnchor(t *testing.T) {
+	w := withMember(t)
+	must(t, w.invite("m2", "m2", "next", time.Hour))
+	if w.tokens["next"].Anchor == (Token{}).Anchor {
+		t.Error("a demoted machine could offer the newcomer a history without its demotion")
+	}
+}
+
+func TestAMemberMayOnlyLeave(t *testing.T) {
+	w := withMember(t)
+	l := w.logs["m1"]
 
 	_, removal := w.logs["m3"].RemoveMachine(w.key("m3"), w.clock(), Remove{Machine: w.id("m2")})
 	for _, err := range []error{removal, w.invite("m3", "m3", "t", time.Hour), w.logs["m3"].ResetVoters(w.key("m3"), w.clock(), 1)} {
@@ -94,7 +127,7 @@ func TestAMemberMayOnlyLeave(t *testing.T) {
 	if !l.Snapshot().ByMember(crdt.Place{Machine: w.id("m3")}) {
 		t.Error("its entries count as a manager's")
 	}
-	_, err = w.logs["m3"].RemoveMachine(w.key("m3"), w.clock(), Remove{Machine: w.id("m3")})
+	_, err := w.logs["m3"].RemoveMachine(w.key("m3"), w.clock(), Remove{Machine: w.id("m3")})
 	must(t, err)
 }
 

@@ -39,7 +39,7 @@ type judge struct {
 	// lock is the position of the Lock, or noLock. userChanges are the positions of the other records about users.
 	lock        int
 	userChanges []int
-	// demotions holds the position of each machine's Demote. memberGrants is true if a grant, valid or not, is for a member.
+	// demotions holds the position of each machine's first Demote. memberGrants is true if a grant, valid or not, is for a member.
 	demotions    map[crdt.MachineID]int
 	memberGrants bool
 	// cutVerdicts caches the results of rule 4: "" for a valid cut, else the reason.
@@ -82,7 +82,9 @@ func (j *judge) file(i int, nd *node) {
 	case Lock:
 		j.lock = i
 	case Demote:
-		j.demotions[nd.issuer] = i
+		if _, again := j.demotions[nd.issuer]; !again {
+			j.demotions[nd.issuer] = i
+		}
 	case Grant:
 		j.memberGrants = j.memberGrants || b.Member
 	case UserChange:

@@ -23,7 +23,6 @@ type Log struct {
 	heads   map[crdt.ID]struct{}
 	admits  map[crdt.MachineID][]int // by the admitted key, valid or not
 	lock    int                      // the position of the Lock, or noLock
-	demoted map[crdt.MachineID]bool  // the issuers of a Demote
 	waiting waiting
 	view    *Snapshot // nil if the log has grown since the last call of Snapshot
 	// verdicts caches results of Permits: why a machine had no authority at a place in this log, or
@@ -54,7 +53,6 @@ func NewLog(g Genesis) (*Log, error) {
 		heads:   map[crdt.ID]struct{}{},
 		admits:  map[crdt.MachineID][]int{},
 		lock:    noLock,
-		demoted: map[crdt.MachineID]bool{},
 
 		verdicts: map[verdictKey]string{},
 	}, nil
@@ -78,8 +76,8 @@ func OpenLog(g Genesis, records [][]byte) (*Log, error) {
 	return log, nil
 }
 
-// LoadLog returns the log with the records that this machine stored, in any order, since a disk
-// lists them by their keys. It does not check signatures again: they were checked on arrival, and
+// LoadLog returns the log with the records that this machine stored. Their order only decides
+// between two demotions of one machine, so it should be that of [Log.Since]. It does not check signatures again: they were checked on arrival, and
 // with ten thousand machines that would add seconds to each start.
 func LoadLog(g Genesis, records [][]byte) (*Log, error) {
 	log, err := NewLog(g)
@@ -142,8 +140,8 @@ func (l *Log) Since(n int) [][]byte {
 
 // Add adds a record from any source, and reports whether the log grew. It returns false and nil for
 // a known record, and for one that must wait for its parents. An attached record that is not valid
-// stays visible without effect. An error (ErrMalformed, ErrForged, ErrNonMember, ErrRivalLock,
-// ErrRivalDemotion) means that no replica will ever keep the record, and that its sender is faulty.
+// stays visible without effect. An error (ErrMalformed, ErrForged, ErrNonMember, ErrRivalLock)
+// means that no replica will ever keep the record, and that its sender is faulty.
 func (l *Log) Add(raw []byte) (grew bool, err error) {
 	rec, err := ParseRecord(raw)
 	if err != nil {
@@ -211,9 +209,6 @@ func (l *Log) attach(rec Record) error {
 	if b, ok := rec.Body.(Voters); ok && !l.signed(b, nd.past) {
 		return fmt.Errorf("%w: a vote in %s record %s is not signed by a machine that its issuer had seen", ErrForged, rec.Kind, rec.id)
 	}
-	if rec.Kind == KindDemote && l.demoted[nd.issuer] {
-		return fmt.Errorf("%w: record %s", ErrRivalDemotion, rec.id)
-	}
 	if b, ok := rec.Body.(Lock); ok {
 		if err := l.admitLock(nd, b); err != nil {
 			return err
@@ -234,9 +229,6 @@ func (l *Log) append(nd *node) {
 	if a, ok := admission(nd.rec.Body); ok {
 		subject := IDOf(a.PublicKey)
 		l.admits[subject] = append(l.admits[subject], i)
-	}
-	if nd.rec.Kind == KindDemote {
-		l.demoted[nd.issuer] = true
 	}
 	if nd.rec.Kind == KindLock && l.lock == noLock {
 		l.lock, l.nodes = i, retireRoot(l.nodes, nd.past)

@@ -73,7 +73,7 @@ func (l *Log) Invite(key ed25519.PrivateKey, in Invitation, rnd io.Reader) (Toke
 	if err != nil {
 		return Token{}, Record{}, fmt.Errorf("invite: %w", err)
 	}
-	if l.lock != noLock { // older programs can't read such a token, and can't join such a cluster
+	if l.lock != noLock || l.Snapshot().HasRanks() { // older programs can't read such a token, and can't join such a cluster
 		copy(token.Anchor[:], grant.id[:])
 	}
 	return token, grant, nil

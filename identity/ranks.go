@@ -2,7 +2,6 @@ package identity
 
 import (
 	"crypto/ed25519"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -14,14 +13,11 @@ import (
 // write results, which the fold keeps apart. A machine is a member if a [Grant] with Member admitted it, or after its [Demote].
 // See docs/adr/0360.
 
-// ErrRivalDemotion means that a machine has signed a second [Demote]. A log keeps only the first.
-var ErrRivalDemotion = errors.New("the machine has been demoted already")
-
 // Demote makes its issuer a member, permanently. Its records outside this one's past, and its entries beyond the cut, are a member's.
 //
 // Only the machine itself can sign it, so it needs no other authority, and every view of the log sees it. Unlike a removed machine, a
-// demoted one therefore can't remove others by pretending not to know. As with a [Lock], the first one that a log attaches is final.
-// Otherwise the key could later sign an earlier one, and revoke all that the machine did as a manager.
+// demoted one therefore can't remove others by pretending not to know. Only the first one that a log attaches counts. Otherwise the key
+// could later sign an earlier one, and revoke all that the machine did as a manager. The others are kept, so that logs never split.
 type Demote struct {
 	// Cut is the last entry of each log that the machine wrote as a manager.
 	Cut crdt.Heads
@@ -64,7 +60,7 @@ func (v *view) refuseRank(i int, nd *node) string {
 	leaves := removes && r.Machine == nd.issuer
 
 	isMember := !admittedAsManager(v, nd.issuer, nd.past)
-	if d, demoted := v.demotions[nd.issuer]; demoted && !v.nodes[d].past.has(i) {
+	if d, demoted := v.demotions[nd.issuer]; demoted && !isMember && !v.nodes[d].past.has(i) {
 		isMember, leaves = true, leaves && nd.past.has(d)
 	}
 	if isMember && !leaves {
@@ -89,7 +85,10 @@ func (j *judge) admitsMember(admit int) bool {
 func (s *Snapshot) findRanks() {
 	s.members = map[crdt.MachineID]crdt.Heads{}
 	for m, d := range s.judge.demotions {
-		s.members[m] = s.judge.nodes[d].rec.Body.(Demote).Cut
+		s.members[m] = nil // of a machine that never was a manager, logs may have different first ones
+		if admittedAsManager(s.judge, m, s.judge.limit) {
+			s.members[m] = s.judge.nodes[d].rec.Body.(Demote).Cut
+		}
 	}
 	for m, admissions := range s.judge.admits {
 		if slices.ContainsFunc(admissions, s.judge.admitsMember) && !admittedAsManager(s.judge, m, s.judge.limit) {

@@ -28,7 +28,7 @@ const restoredReason = "the cluster was restored from a backup"
 func (s *Snapshot) Successors() []crdt.MachineID {
 	var list []crdt.MachineID
 	for _, m := range s.machines {
-		if m.Removed && m.Reason == restoredReason {
+		if m.Removed && m.Reason == restoredReason && m.Remover != m.ID { // a member can remove itself with any reason
 			list = append(list, m.Remover)
 		}
 	}

@@ -11,8 +11,10 @@ import (
 func Revocations(l *Log) (ids []crdt.ID) {
 	s := l.Snapshot()
 	var positions []int
-	for _, at := range s.judge.demotions {
-		positions = append(positions, at)
+	for m, at := range s.judge.demotions {
+		if admittedAsManager(s.judge, m, s.judge.limit) { // a demoted key can make up any number of others
+			positions = append(positions, at)
+		}
 	}
 	for _, m := range s.machines {
 		if at, known := l.index[m.Removal]; known && m.Removed && !m.Member {
