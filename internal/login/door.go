@@ -65,6 +65,8 @@ type Conn struct {
 	door    *Door
 	visitor visitor
 	ended   context.CancelFunc
+	// switched means that the connection was delivered again for HTTP/2.
+	switched bool
 }
 
 // Close closes the connection.

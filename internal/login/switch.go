@@ -26,13 +26,14 @@ func WithSwitch(next http.Handler) http.Handler {
 			return // it is a request in HTTP/2 with that method
 		}
 		conn, ok := raw.(*Conn)
-		if !ok {
+		if !ok || conn.switched { // a false preface would be delivered again and again
 			raw.Close()
 			return
 		}
 
 		rest, _ := buffered.Peek(buffered.Reader.Buffered()) // these bytes have arrived
 		again := *conn
+		again.switched = true
 		again.Conn = replayed{conn.Conn, io.MultiReader(bytes.NewReader(append([]byte(prefaceHead), rest...)), conn.Conn)}
 		select {
 		case conn.door.admitted <- &again:

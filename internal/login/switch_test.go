@@ -7,18 +7,33 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"time"
 )
 
-func TestHTTP2CanBeginAfterRequestsInHTTP1(t *testing.T) {
+// switching returns a connection to a server that can switch protocols.
+func switching(t *testing.T) net.Conn {
 	door, protocols := NewDoor(DoorConfig{}), new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(true)
 	server := &http.Server{Protocols: protocols, Handler: WithSwitch(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))}
 	go server.Serve(door)
-	defer server.Close()
+	t.Cleanup(func() { server.Close() })
 	near, far := net.Pipe()
 	door.admitted <- &Conn{Conn: far, door: door, ended: func() {}}
+	return near
+}
 
+func TestAFalsePrefaceEndsTheConnection(t *testing.T) {
+	near := switching(t)
+	check(t, near.SetDeadline(time.Now().Add(time.Minute)))
+	_, err := io.WriteString(near, prefaceHead+"XXXXXX")
+	check(t, err)
+	_, err = io.ReadAll(near)
+	check(t, err)
+}
+
+func TestHTTP2CanBeginAfterRequestsInHTTP1(t *testing.T) {
+	near := switching(t)
 	_, err := io.WriteString(near, "GET / HTTP/1.1\r\nHost: peer\r\n\r\n")
 	check(t, err)
 	first, err := http.ReadResponse(bufio.NewReader(near), nil)
