@@ -267,3 +267,30 @@ func TestNoMachinePullsTheImagesThatAMemberNames(t *testing.T) {
 	_, err := Run(withMembers(444))
 	report(t, err)
 }
+
+func TestTheHeirOfACancelledFailoverCannotClaimLater(t *testing.T) {
+	s, anchor, member := rankedScenario(t, failing+"{kind: Deployment, name: app, spec: {"+mounting+"}}")
+	s.request(anchor, volume.Request{Machine: anchor.name})
+	s.runFor(time.Minute)
+	seen, _ := anchor.core.See(volumeOn(anchor).Key)
+	claim := volumeOn(anchor).Claim
+	member.kill() // so it neither takes the lease nor writes a claim
+
+	result := func(by *machine, author, step string, reg crdt.Register) {
+		reg.Phase, reg.Executor = crdt.PhaseDone, by.id
+		by.slip(anchor, crdt.Change{
+			Object: crdt.Ref(seen.Object.Key), Incarnation: seen.Folded.ID(), Author: author, Auth: anchor.core.AuthLog().Heads(), Level: 1,
+			HLC: uint64(anchor.clock().UnixMilli()) << 16, Ops: []crdt.Op{{Kind: crdt.OpResult, Path: step, Register: &reg}},
+		}, s.ranks.random)
+		s.runFor(30 * time.Second)
+	}
+	result(s.machines[0], "loop:scheduler", "locate", crdt.Register{Attempt: 50, Outputs: api.Fields{"status.machine": api.Str(member.name)}})
+	s.runFor(2 * time.Minute)
+	result(member, "loop:volume", "volume:m3", crdt.Register{Attempt: 1000, Outputs: api.Fields{
+		"status.claims.m3.machine": api.Str("m3"), "status.claims.m3.term": api.Int(claim.Term + 1), "status.claims.m3.fence": api.Int(1 << 50),
+	}})
+
+	if home := volumeOn(anchor).Claim.Machine; home != anchor.name {
+		t.Errorf("the home is %s", home)
+	}
+}

@@ -83,7 +83,7 @@ func (k *compaction) ownPass() {
 	if o.pass == nil {
 		now, due := k.c.Digest(), k.due(limits.Hold)
 		vain := o.counted && o.bytes <= limits.Budget || o.vain != nil && *o.vain == now
-		if (vain && !due) || !k.c.Synced() { // an old disk may not know of this machine's demotion
+		if (vain && !due) || !k.c.SyncedWithManager() { // an old disk may not know of this machine's demotion
 			o.next = k.c.turn.Now.Add(limits.Every)
 			return
 		}
