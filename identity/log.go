@@ -77,8 +77,8 @@ func OpenLog(g Genesis, records [][]byte) (*Log, error) {
 }
 
 // LoadLog returns the log with the records that this machine stored. Their order only decides
-// between two demotions of one machine, so it should be that of [Log.Since]. It does not check signatures again: they were checked on arrival, and
-// with ten thousand machines that would add seconds to each start.
+// between two demotions of one machine, so it should be that of [Log.Since]. It does not check
+// signatures again: they were checked on arrival, and with ten thousand machines that would add seconds to each start.
 func LoadLog(g Genesis, records [][]byte) (*Log, error) {
 	log, err := NewLog(g)
 	if err != nil {

@@ -23,7 +23,8 @@ func (f *Follower) MayHold(key api.Key) error {
 // MayShare returns an error unless this machine may send the values of a secret to a machine with the rank member.
 func (f *Follower) MayShare(ctx context.Context, key api.Key, member crdt.MachineID) error {
 	var refusal error
-	if err := f.Core.Query(ctx, func(c *peer.Core) { refusal = share(c.Cluster(nil), c.SyncedWithManager(), key, nameOf(c, member)) }); err != nil {
+	decide := func(c *peer.Core) { refusal = share(c.Cluster(nil), c.SyncedWithManager(), key, nameOf(c, member)) }
+	if err := f.Core.Query(ctx, decide); err != nil {
 		return err
 	}
 	return refusal
