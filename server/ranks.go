@@ -17,7 +17,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// demotionPatience is how long a demotion waits for changes in progress, and how long its caller waits to learn of it.
+// demotionPatience is how long the caller of a demotion waits to learn of it.
 const demotionPatience = 5 * time.Second
 
 // DemoteMachine makes a manager a member. Only that machine can sign the record, so the call is passed on to it.
@@ -55,14 +55,7 @@ func demoteSelf(ctx context.Context, s *Server, req *apiv1.DemoteMachineRequest)
 
 	// A member can't write, so the record comes first. If another manager has taken the call, that one writes it.
 	s.trail.afterAs(ctx, req.GetAuthor(), demotionRecord(req))
-
-	for began := time.Now(); ; {
-		err := s.cfg.Driver.Demote(ctx)
-		isWriting := err != nil && api.CodeOf(err) == api.Conflict
-		if !isWriting || time.Since(began) > demotionPatience || !wake.After(ctx, 20*time.Millisecond) {
-			return err
-		}
-	}
+	return s.cfg.Driver.Demote(ctx)
 }
 
 func demoteOther(ctx context.Context, s *Server, id crdt.MachineID, req *apiv1.DemoteMachineRequest) error {
