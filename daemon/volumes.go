@@ -52,9 +52,8 @@ func (v *volumePeers) knownVolume(ctx context.Context, key api.Key) volumes.Know
 		default:
 			k.Live = new(volume.Of(seen.Object))
 			k.Home, _ = c.IDOf(k.Live.Claim.Machine)
-			k.Untrusted = !c.Trust().IsManager(k.Home)
-			if k.Untrusted {
-				k.Images = specImages(pod.Pods{}.Users(c.Cluster(nil), key))
+			if !c.Trust().IsManager(k.Home) {
+				k.Images = new(specImages(pod.Pods{}.Users(c.Cluster(nil), key)))
 			}
 			for _, id := range c.Trust().Successors() {
 				k.Restores += id.String() + " "

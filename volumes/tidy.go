@@ -25,9 +25,8 @@ type Known struct {
 	// Live is the volume that has the name, or nil.
 	Live *volume.State
 	Home crdt.MachineID
-	// Untrusted means that the home is no manager. Images, which the specs of the volume's pods name, then replace its list.
-	Untrusted bool
-	Images    []string
+	// Images is set if the home is no manager. The specs of the volume's pods name these images, which replace the home's list.
+	Images *[]string
 	// Wanted means that this machine should have its data or a copy.
 	Wanted bool
 	// Deleted is the ID of the volume that had the name last, if none has it now.

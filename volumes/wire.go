@@ -126,8 +126,8 @@ func (s *Store) authorize(ctx context.Context, from crdt.MachineID, r *round) er
 	for {
 		if k := s.Known(ctx, r.Volume.Key); k.Wanted && k.Home == from && k.Live.Version() == r.Volume.Claim.Version(r.Volume.ID) && r.Used <= 1<<50 {
 			r.Volume = k.Live.Volume
-			if k.Untrusted && len(r.Images) > 0 {
-				r.Images = k.Images
+			if k.Images != nil && len(r.Images) > 0 {
+				r.Images = *k.Images
 			}
 			return nil
 		}
