@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/login"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/turn"
@@ -239,8 +240,8 @@ func (g *mesh) joinAddresses(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	var list []string
-	for _, a := range addrs {
-		if !g.cluster.Contains(a) { // only members have a route there
+	for i, a := range addrs {
+		if !g.cluster.Contains(a) && (i == 0 || !clat.IsOwn(a)) { // only members have a route to the former, and all have the latter
 			list = append(list, netip.AddrPortFrom(a, g.cfg.StreamPort).String())
 		}
 	}

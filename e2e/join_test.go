@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"starling.dev/starling/identity"
 )
 
 // rows returns the number of machines in a list.
@@ -239,5 +241,14 @@ func (c *cluster) shell(t *testing.T, n int, script string) {
 	})
 	if err != nil {
 		t.Fatalf("%s: %v: %s", script, err, out)
+	}
+}
+
+// Every machine has the same address on the device of its NAT64, so that address leads to none of them.
+func TestAnInvitationLacksTheAddressOfTheNAT64(t *testing.T) {
+	token, err := identity.ParseToken(need(t).invite(t, 1))
+	check(t, err)
+	if addresses := strings.Join(token.Addresses, " "); strings.Contains(addresses, "10.62.0.1:") {
+		t.Errorf("the token leads to %s", addresses)
 	}
 }

@@ -101,3 +101,6 @@ func (p Pod) validate() error {
 	}
 	return nil
 }
+
+// IsOwn reports whether an address is the one that each machine has on the device of its NAT64.
+func IsOwn(a netip.Addr) bool { return a == own }
