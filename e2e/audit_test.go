@@ -38,6 +38,7 @@ func auditShowsWhoDidWhat(t *testing.T, alice, bob *laptop) {
 			when+"user:bob"+remote+"cp pod/shop/web reads app:/etc/hosts",
 			when+"user:bob"+remote+"reveal secret/shop/db password",
 			when+"user:root@m3 - m3 reveal secret/hidden password",
+			when+`user:root@m\d - m\d user add user/alice grants admin.*`,
 			when+"user:alice"+remote+`user add user/bob grants operator in shop, adds key SHA256:\S+`,
 			when+"user:alice"+remote+"user change user/bob revokes privileged",
 		)

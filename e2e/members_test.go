@@ -144,6 +144,7 @@ func rootOnMemberOnlyReads(t *testing.T, c *cluster, _ string) {
 
 	for _, command := range []string{
 		"scale deployment/edge 2", "delete pod/client", "machine label m4 place=office", "machine remove m2", "machine demote m2",
+		"machine remove m4",
 		"machine reset-quorum", "invite", "invite --member", "secret check till", "delete secret/till",
 		"logs client", "exec client -- /bin/hello", "image load -f " + c.archive(helloAgain),
 	} {

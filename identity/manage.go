@@ -89,8 +89,8 @@ func (l *Log) RemoveMachine(key ed25519.PrivateKey, clock uint64, r Remove) ([]R
 	if m.Removed {
 		return nil, api.Errorf(api.MachineRemoved, "remove machine %s: it was already removed", m.Name)
 	}
-	if s := l.Snapshot(); !m.Member && len(s.Managers()) == 1 && len(s.Members()) > 1 {
-		return nil, api.Errorf(api.Invalid, "%s is the cluster's last manager; add another manager, or remove the members first", m.Name)
+	if fault := l.Snapshot().RefuseLastManager(m.ID); fault != nil {
+		return nil, fault
 	}
 	rec, err := l.issue(key, clock, r)
 	if err != nil {

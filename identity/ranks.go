@@ -112,6 +112,14 @@ func (s *Snapshot) Managers() []Machine {
 	return slices.DeleteFunc(s.Members(), func(m Machine) bool { return m.Member })
 }
 
+// RefuseLastManager returns an error if the removal of a machine would leave only members.
+func (s *Snapshot) RefuseLastManager(id crdt.MachineID) *api.Error {
+	if managers := s.Managers(); len(managers) == 1 && managers[0].ID == id && len(s.Members()) > 1 {
+		return api.Errorf(api.Invalid, "%s is the cluster's last manager; add another manager, or remove the members first", managers[0].Name)
+	}
+	return nil
+}
+
 // FormerLogs returns the ends of the logs that a demoted machine wrote as a manager. It is empty for all other machines, and must
 // not be modified.
 func (s *Snapshot) FormerLogs(id crdt.MachineID) crdt.Heads { return s.members[id] }

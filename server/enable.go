@@ -45,7 +45,7 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 	case oldest.ID != s.self():
 		out, err := s.memberClient(oldest.ID, oldest.Name).EnableUsers(ctx, req)
 		if err == nil {
-			awaitUsers(ctx, s)
+			recordFirstUser(ctx, s, req)
 		}
 		return out, wire(err)
 	}
@@ -57,6 +57,7 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 	if err != nil {
 		return nil, wire(err)
 	}
+	recordFirstUser(ctx, s, req)
 	return changedUser(ctx, s, req.GetName())
 }
 
@@ -74,6 +75,13 @@ func lockOf(req *apiv1.EnableUsersRequest) (identity.Lock, error) {
 
 	admin := identity.UserChange{Name: req.GetName(), Create: true, AddKeys: keys, AddRoles: []identity.Role{{Name: identity.AdminRole}}}
 	return identity.Lock{Recovery: req.GetRecoveryKey(), Level: admit.UsersLevel, Admin: admin}, nil
+}
+
+// recordFirstUser begins the audit trail, which is written only once this machine knows of the users.
+func recordFirstUser(ctx context.Context, s *Server, req *apiv1.EnableUsersRequest) {
+	awaitUsers(ctx, s)
+	admin := []*apiv1.UserRole{{Role: identity.AdminRole}}
+	s.trail.after(ctx, userRecord(&apiv1.ChangeUserRequest{Name: req.GetName(), Create: true, AddKeys: req.GetKeys(), AddRoles: admin}))
 }
 
 // awaitUsers waits a moment for the Lock to reach this machine, so that the caller's next command finds it here.

@@ -156,12 +156,13 @@ func machineToRemove(c *peer.Core, req *apiv1.RemoveMachineRequest) (crdt.Machin
 	switch {
 	case !ok:
 		return id, api.Errorf(api.NotFound, "this cluster has no machine %q; list them with `peer machine ls`", name)
-	case id != c.Self().ID:
-		return id, peer.RefuseOnMember(c, "remove other machines")
-	case len(c.Members()) == 1 && !req.GetSelf():
+	case req.GetSelf():
+	case len(c.Members()) == 1:
 		return id, api.Errorf(api.Invalid, "%s is the cluster's last machine; to end the cluster, run `peer leave` there", name)
+	case !c.Trust().IsManager(c.Self().ID):
+		return id, peer.RefuseOnMember(c, "remove machines")
 	}
-	return id, nil
+	return id, c.Trust().RefuseLastManager(id) // before a removal of this machine is recorded
 }
 
 // ResetQuorum makes this machine the only voter. Other machines become voters again one by one.

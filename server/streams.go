@@ -92,7 +92,7 @@ func (s *Server) elsewhere(ctx context.Context, machine string) (apiv1connect.St
 	if other == nil {
 		return nil, err
 	}
-	if err := refuseOnMember(ctx, s, "ask "+machine+" for that"); err != nil {
+	if err := refuseOnMember(ctx, s, "reach into "+machine); err != nil {
 		return nil, err
 	}
 	return other, nil

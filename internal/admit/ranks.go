@@ -55,7 +55,10 @@ func Demotion(c *peer.Core, name string) (crdt.MachineID, *api.Error) {
 	return id, ReadyForRanks(c)
 }
 
-// DemotionWarnings names the pods of a machine whose role only works on managers.
+// minManagers is the smallest number of voters of which one may fail.
+const minManagers = 3
+
+// DemotionWarnings names the pods of a machine whose role only works on managers, and says if few managers remain.
 func DemotionWarnings(c *peer.Core, machine string) (warnings []string) {
 	for _, seen := range c.List("Pod") {
 		role := seen.Object.Fields.String(pod.FieldAccess)
@@ -64,6 +67,9 @@ func DemotionWarnings(c *peer.Core, machine string) (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("%s has the role %s, and can't change anything until it has moved to a manager; "+
 				"see `peer why %[1]s`", seen.Object.Key, role))
 		}
+	}
+	if left := len(c.Trust().Managers()) - 1; left < minManagers {
+		warnings = append(warnings, fmt.Sprintf("the cluster's managers are down to %d, so none of them may fail; add another", left))
 	}
 	return warnings
 }

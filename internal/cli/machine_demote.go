@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,7 +16,8 @@ func machineDemoteCommand(c *cli) *cobra.Command {
 	var agreed bool
 	cmd := &cobra.Command{
 		Use: "demote NAME", Short: "Make a manager a member, permanently",
-		Long: "A member runs pods, but can't change the cluster, vote, or reach into other machines. Its containers keep running.\n" +
+		Long: "A member runs pods, but can't change the cluster, vote, or reach into other machines.\n" +
+			"Its pods stay, unless their namespace or their access needs a manager.\n" +
 			"The machine must be reachable, since it signs its own demotion. To become a manager again, it must leave and join.",
 		Example:           "  peer machine demote m4",
 		Args:              exactArgs(1, "one machine"),
@@ -22,8 +25,8 @@ func machineDemoteCommand(c *cli) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := strings.TrimPrefix(args[0], "machine/")
 			warning := fmt.Sprintf("As a manager, %s has had the values of all secrets. Change those that it must not know.\n", name)
-			if !agreed && c.term.hasTerminal() {
-				c.term.note(warning)
+			if !agreed && c.term.hasTerminal() && !involvesMember(cmd.Context(), c, name) {
+				c.term.note(warning + "Its pods and volumes move if their namespace or their access needs a manager.\n")
 				if !c.term.confirm(cmd.Context(), "Make "+name+" a member permanently?") {
 					return &exitStatus{exitError, errors.New("nothing was changed")}
 				}
@@ -45,4 +48,12 @@ func machineDemoteCommand(c *cli) *cobra.Command {
 	}
 	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "don't ask. Without a terminal, the command never does")
 	return cmd
+}
+
+// involvesMember reports whether a machine, or the one that answers, has the rank member. The peer then refuses a demotion.
+func involvesMember(ctx context.Context, c *cli, name string) bool {
+	list, _ := c.conn.peer().Machines(ctx, &apiv1.MachinesRequest{}) // the demotion itself reports an error
+	return slices.ContainsFunc(list.GetMachines(), func(m *apiv1.MachineInfo) bool {
+		return m.GetRank() == apiv1.RankMember && (m.GetName() == name || m.GetSelf())
+	})
 }

@@ -85,3 +85,19 @@ func TestRemovalListsTheSecretsThatTheMachineHad(t *testing.T) {
 		}
 	}
 }
+
+func TestNoQuestionBeforeTheDemotionOfAMember(t *testing.T) {
+	f := &fake{machines: func() (*apiv1.MachinesResponse, error) {
+		return &apiv1.MachinesResponse{Machines: []*apiv1.MachineInfo{{Name: "m3"}, {Name: "m4", Rank: apiv1.RankMember}}}, nil
+	}}
+	for name, asks := range map[string]bool{"m3": true, "m4": false} {
+		keyboard, terminal := openTerminal(t)
+		if _, err := keyboard.WriteString("n\n"); err != nil {
+			t.Fatal(err)
+		}
+		o := execute(t, f.serve(t), typed{args: []string{"machine", "demote", name}, in: terminal})
+		if strings.Contains(o.errs, "permanently?") != asks {
+			t.Errorf("%s: it said %q", name, o.errs)
+		}
+	}
+}
