@@ -75,8 +75,8 @@ func robbedOfAuthority(c *checker, m *machine) {
 		if in.Voter && in.Member && !c.w.ranks.asked[o] {
 			c.w.fail(15, "the member %s is a voter, as %s sees it", o.name, m.name)
 		}
-		for actor := range trust.FormerLogs(o.id) { // the order has no effect
-			if _, refused := m.core.Refused(actor); refused && !c.hostile[actor] {
+		for actor, end := range trust.FormerLogs(o.id) { // the order has no effect
+			if from, refused := m.core.Refused(actor); refused && from <= end.Seq {
 				c.w.fail(15, "%s refuses a log that %s wrote as a manager", m.name, o.name)
 			}
 		}

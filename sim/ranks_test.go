@@ -294,3 +294,9 @@ func TestTheHeirOfACancelledFailoverCannotClaimLater(t *testing.T) {
 		t.Errorf("the home is %s", home)
 	}
 }
+
+// In this seed, a machine's disk loses its demotion, and the machine continues the log that it wrote as a manager.
+func TestAFormerLogCanContinue(t *testing.T) {
+	_, err := Run(withMembers(3444))
+	report(t, err)
+}

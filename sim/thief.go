@@ -260,7 +260,7 @@ func (t thief) forgeStub(o engine.Seen) {
 	)
 }
 
-// rewriteFormerLogs forks or continues a log that the machine wrote as a manager, or declares it compacted.
+// rewriteFormerLogs forks a log that the machine wrote as a manager, at its start or its end, or declares it compacted.
 func (t thief) rewriteFormerLogs(o engine.Seen) {
 	former := t.to.core.Trust().FormerLogs(t.m.id)
 	if len(former) == 0 {
@@ -275,7 +275,7 @@ func (t thief) rewriteFormerLogs(o engine.Seen) {
 
 	ch, end := t.specChange(o), former[actor]
 	fork := crdt.Batch{Actor: actor, First: 1, Birth: &birth, Changes: [][]byte{ch.Encode()}}
-	more := crdt.Batch{Actor: actor, First: end.Seq + 1, Prev: end.Hash, Changes: [][]byte{ch.Encode()}}
+	more := crdt.Batch{Actor: actor, First: end.Seq + 1, Prev: crdt.ID{1}, Changes: [][]byte{ch.Encode()}}
 	all := crdt.Compacted{PublicKey: birth.PublicKey, Nonce: birth.Nonce, Seqs: crdt.Seqs{{From: 1, To: end.Seq}}}
 	t.send(
 		wire.Push{Batches: [][]byte{crdt.SignBatch(random.Pick(t.random, []crdt.Batch{fork, more}), t.m.signer()).Encode()}, Fresh: true},

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"slices"
 
@@ -22,8 +23,8 @@ func (f formerLogs) end(machine crdt.MachineID, actor crdt.ActorID) (end crdt.He
 	return end, isFormer
 }
 
-// credible returns the batches that are accepted from a machine. From a member, those of a former log must form a chain that ends
-// in the demotion's hash.
+// credible returns the batches that are accepted from a machine. From a member, those of a former log must form a chain that leads
+// to the demotion's hash. Later entries, which a machine writes if its disk has lost the demotion, have only a member's authority.
 func (f formerLogs) credible(from crdt.MachineID, list []wire.Decoded) []wire.Decoded {
 	if !f.c.turn.Trust.Untrusted(from) {
 		return list
@@ -41,14 +42,15 @@ func (f formerLogs) credible(from crdt.MachineID, list []wire.Decoded) []wire.De
 	for _, in := range slices.Backward(list) {
 		b := in.Batch
 		end, isFormer := f.end(writers[b.Actor], b.Actor)
-		if before, began := proven[b.Actor]; began {
-			end = before
-		}
-		if isFormer && b.Head() != end {
+		before := crdt.Head{Seq: b.First - 1, Hash: b.Prev}
+
+		switch {
+		case !isFormer, before == end, before.Seq > end.Seq:
+		case slices.ContainsFunc(in.Changes, func(ch wire.Change) bool { return ch.At.Head == cmp.Or(proven[b.Actor], end) }):
+			proven[b.Actor] = before
+		default:
 			continue
 		}
-
-		proven[b.Actor] = crdt.Head{Seq: b.First - 1, Hash: b.Prev}
 		kept = append(kept, in)
 	}
 	slices.Reverse(kept)
