@@ -68,6 +68,7 @@ func (w *World) endStorm() {
 	w.chooseBroken()
 	w.upgradeAll()
 	w.keepBroken()
+	w.upgradeAll() // also the machines that are not left broken after all
 	for _, m := range w.members() {
 		m.mend()
 	}

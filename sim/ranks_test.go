@@ -300,3 +300,9 @@ func TestAFormerLogCanContinue(t *testing.T) {
 	_, err := Run(withMembers(3444))
 	report(t, err)
 }
+
+// In this seed, machines with the older program are first chosen to stay broken, and then are not.
+func TestAllWorkingMachinesAreUpgradedAfterTheStorm(t *testing.T) {
+	_, err := Run(withMembers(4551))
+	report(t, err)
+}
