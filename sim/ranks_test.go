@@ -306,3 +306,9 @@ func TestAllWorkingMachinesAreUpgradedAfterTheStorm(t *testing.T) {
 	_, err := Run(withMembers(4551))
 	report(t, err)
 }
+
+// In this seed, a volume is placed on a member for a moment, and its home must confirm its claim before all is at rest.
+func TestAHomeConfirmsItsClaimAtOnce(t *testing.T) {
+	_, err := Run(withMembers(10732))
+	report(t, err)
+}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -114,6 +115,9 @@ func (e *evaluator) adopts(t *tracked, name string) bool {
 	if step, ok := t.kind.Graph.Step(name); ok && step.Reserves {
 		old, held := e.held.byID[t.snap().ID]
 		return t.kind.Reserve != nil && !(held && old.Covers(t.kind.Reserve(t.snap().Fields)))
+	}
+	if step, _ := t.kind.Graph.Step(name); slices.Contains(step.Outputs, step.Own) && owesOwn(t) {
+		return true
 	}
 	if name == "container" && t.kind.Table.HasContainers && podkind.Unconfirmed(t.snap()) {
 		return true

@@ -91,8 +91,9 @@ func (e *recorder) write(t *tracked, step *lifecycle.Step, reg crdt.Register) {
 	replica.Fit(&reg)
 	same := lifecycle.Phase(reg.Phase) == old.Phase && reg.Reads == old.Reads && reg.Code == old.Code && reg.Message == old.Message &&
 		maps.Equal(reg.Outputs, old.Outputs) && reg.RetryAt == 0 && old.RetryAt.IsZero()
-	if floor := t.cached().tenure.Floor; floor > 0 && old.Attempt <= floor && t.kind.Graph.StepOwner(step.Name) == "" {
-		same = false // own outputs above the floor end the wait for those of a former host
+	if owesOwn(t) {
+		_, isOwn := ownPath(t.kind, step.Name, t.machine())
+		same = same && !isOwn
 	}
 	if same && (step.Where != lifecycle.OnMachine || old.Executor == e.turn.Self.Name) {
 		e.table.mark(t.ref)

@@ -184,6 +184,14 @@ func hasWrittenOwn(kind *registry.Compiled, results map[string]lifecycle.Result,
 	return false
 }
 
+// owesOwn reports whether an object's machine must write its [lifecycle.Step.Own] outputs, even unchanged ones. That ends the wait for
+// those of a former host.
+func owesOwn(t *tracked) bool {
+	w := t.cached()
+	isPending := slices.ContainsFunc(w.tenure.Former, func(f formerHost) bool { return f.Pending })
+	return isPending && !hasWrittenOwn(t.kind, w.snap.Results, w.machine, w.tenure.Floor)
+}
+
 // nextAttempt returns the number of a step's next attempt in a cluster with members. It exceeds all that count.
 func (e tenures) nextAttempt(t *tracked, o *crdt.Object, step string) uint64 {
 	next := max(o.NextAttempt(step), o.MemberAttempt(step, e.turn.Self.ID)+1)
