@@ -181,7 +181,7 @@ func (l *Log) Welcome(peers []Peer) JoinReply {
 	return JoinReply{Records: l.Since(0), Peers: slices.Clone(peers), Warning: JoinWarning(l.Snapshot())}
 }
 
-// JoinWarning returns a warning about what a cluster with two managers can't do. It is empty for
+// JoinWarning returns a warning about the limits of a cluster with two managers. It is empty for
 // other clusters.
 func JoinWarning(s *Snapshot) string {
 	if len(s.Managers()) != 2 {

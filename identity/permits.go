@@ -83,7 +83,7 @@ func (v *view) refuseSigner(m crdt.MachineID, seen past) string {
 
 // spares reports whether a change stays valid despite a removal. It does if it lies inside the
 // cut, or if a person wrote it and the machine is not distrusted. A member that leaves can't revoke
-// what it wrote as a manager.
+// its entries as a manager.
 func (s *Snapshot) spares(cut int, author string, at crdt.Place) bool {
 	nd := s.judge.nodes[cut]
 	r, _ := removal(nd.rec.Body)

@@ -15,7 +15,7 @@ func affectsPlacement(key api.Key) bool {
 	return selector.Is(key) || kinds.Catalog().Table(key.Kind).IsMachine
 }
 
-// effectsOfSelectors describes what an edit of a Namespace or a Machine does through spec.machines: the pods that have to leave
+// effectsOfSelectors describes the effects of an edit of a Namespace or a Machine through spec.machines: the pods that have to leave
 // their machines, and the members that gain or lose secrets.
 func effectsOfSelectors(c *Core, next preview, edited api.Key, together map[api.Key]*lifecycle.Object) (list []string) {
 	if !affectsPlacement(edited) {
@@ -62,7 +62,7 @@ func obstacle(c *Core, next preview, o *lifecycle.Object, together map[api.Key]*
 	steps, _ := c.engine.Plan(&kind, o, o, c.engine.GoalOf(&kind, o.Fields), together)
 	for _, s := range steps {
 		if s.Step == "schedule" && s.Blocked != "" {
-			return ", but would stay there for now: " + s.Blocked
+			return ", but would stay there until it can move: " + s.Blocked
 		}
 	}
 	return ""

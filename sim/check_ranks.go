@@ -32,9 +32,9 @@ func notePlacement(c *checker, ch *crdt.Change) {
 	}
 }
 
-// robbed checks what a peer believes after a turn that touched some objects.
+// robbed checks a peer's state after a turn that touched some objects.
 //
-// A peer with an old disk may not know of a demotion. It then trusts the machine as a manager, and may pass on what it was told.
+// A peer with an old disk may not know of a demotion. It then trusts the machine as a manager, and may pass on its lies.
 // That ends these checks, except for those at the end of the run.
 func robbed(c *checker, m *machine, touched map[crdt.Ref]bool) {
 	for thief := range c.w.ranks.stolen { // the order has no effect
@@ -135,7 +135,7 @@ func machineNamed(c *checker, name string) *machine {
 	return c.w.machines[slices.IndexFunc(c.w.machines, func(m *machine) bool { return m.name == name || m.id.String() == name })]
 }
 
-// robbedOfAction checks that no other machine acts on what a thief made up.
+// robbedOfAction checks that no other machine acts on a thief's values.
 func robbedOfAction(c *checker, m *machine, a turn.Action) {
 	if len(c.w.ranks.stolen) > 0 && !c.misled && !c.w.ranks.stolen[m] && isLoot(fmt.Sprint(a.Inputs.Fields, a.Inputs.Previous)) {
 		c.w.fail(15, "%s runs step %s of %s with a thief's values: %v", m.name, a.Step.Name, a.Inputs.Key, a.Inputs)

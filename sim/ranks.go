@@ -157,7 +157,7 @@ func knowsAsMember(m, o *machine) bool {
 	return in.Member
 }
 
-// removeStolen does what the documentation says: a person removes the stolen machines.
+// removeStolen follows the documentation: a person removes the stolen machines.
 func (r *ranks) removeStolen() {
 	w := r.w
 	for _, m := range w.machines {

@@ -39,7 +39,7 @@ func (s scenario) wantPodsOn(pods int, machines ...*machine) {
 	}
 }
 
-// planned returns what the plan for some specs says about other objects.
+// planned returns the effects on other objects that the plan for some specs lists.
 func (s scenario) planned(text string) string {
 	s.t.Helper()
 	specs, err := kinds.Catalog().ParseYAML("specs", []byte(text))
@@ -81,7 +81,8 @@ func TestPodsFollowTheSelectorOfTheirNamespace(t *testing.T) {
 func TestPodWithoutAnAllowedMachine(t *testing.T) {
 	s := newScenario(t, 2, "{kind: Pod, name: app1, spec: {"+plain+"}}")
 	m1, home := s.machines[0], s.hosts()[0]
-	says(t, s.planned(labelledOnly), "pod/app1 has to leave "+home.name+", but would stay there for now", "only machines with data=yes")
+	says(t, s.planned(labelledOnly), "pod/app1 has to leave "+home.name+", but would stay there until it can move",
+		"only machines with data=yes")
 
 	s.apply(m1, labelledOnly+"{kind: Pod, name: app2, spec: {"+plain+"}}")
 	s.want(1, 1)

@@ -44,7 +44,7 @@ func confine(dir string) error {
 	return nil
 }
 
-// enterEmptyRoot makes a removed directory the root and the working directory. Nobody can create a file in such a directory,
+// enterEmptyRoot makes a removed directory the root and the working directory. No file can be created in such a directory,
 // and nothing is left to clean up.
 func enterEmptyRoot(parent string) error {
 	parent, err := filepath.Abs(parent)

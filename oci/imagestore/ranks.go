@@ -13,7 +13,7 @@ const (
 	untrustedRate = 1 << 20
 )
 
-// trusted returns the machines that may say what a tag means.
+// trusted returns the machines that may resolve tags.
 func trusted(all []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.Untrusted })
 }

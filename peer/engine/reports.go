@@ -53,7 +53,7 @@ func (e *table) addReports(t *tracked, o *crdt.Object, w *warm) {
 	}
 	r.attested = w.snap.Status()
 
-	for _, ofHost := range []bool{true, false} { // the others depend on what the host has written
+	for _, ofHost := range []bool{true, false} { // the host's results come first, since they limit the others
 		for _, g := range registers {
 			if m, _ := e.turn.Trust.Known.ByID(g.Executor); (m.Name == r.host) == ofHost {
 				r.add(turn.Machine{ID: m.ID, Name: m.Name}, g)
@@ -142,7 +142,7 @@ func ownPath(kind *registry.Compiled, register, host string) (path string, ok bo
 	return "", false
 }
 
-// withoutReports returns the inputs of an undo without what other members have reported. The undo removes what this machine has made.
+// withoutReports returns the inputs of an undo without the outputs of other members. An undo concerns only this machine's work.
 func withoutReports(o *lifecycle.Object, step string, in lifecycle.Inputs) lifecycle.Inputs {
 	for name, r := range o.Results { // the order has no effect
 		if !r.Untrusted || r.Executor == in.Machine {

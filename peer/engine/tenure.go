@@ -43,7 +43,7 @@ type formerHost struct {
 	// Own are its [lifecycle.Step.Own] outputs at the time, by register. Later ones count only if it is Pending.
 	Own map[string]ownOutputs `json:",omitempty"`
 	// Pending means that the manager has seen no such outputs from its last stay. They may be on their way, and count until the present
-	// host has written its own. Otherwise a failover that is called off would lose what the new home has acknowledged.
+	// host has written its own. Otherwise a failover that is called off would lose the new home's acknowledged writes.
 	Pending bool `json:",omitempty"`
 }
 

@@ -119,7 +119,7 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 }
 
 // memberMay reports whether a machine with the rank member may make a proposal: for an object that is placed on it, or for a lease
-// that it holds. It needs that lease until the object has left. A lease that nobody can read would block all later holders.
+// that it holds. It needs that lease until the object has left. An unreadable lease would block all later holders.
 func memberMay(v *Voting, from crdt.MachineID, m wire.Propose) bool {
 	isLease := strings.HasPrefix(m.Key, LeaseKey(""))
 	if _, err := decodeGrant(m.Request.Value); m.Key == votersKey || (isLease && err != nil) {
