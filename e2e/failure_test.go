@@ -261,4 +261,13 @@ func TestDrainMovesThePodsAwayAndResumeTakesThemAgain(t *testing.T) {
 	if s := c.awaitReady(t, 2, "homeless"); s.status("machine") != home {
 		t.Errorf("it runs on %s", s.status("machine"))
 	}
+
+	// It can't leave in a second drain, and is restarted in place meanwhile.
+	pid := c.awaitReady(t, 2, "homeless").number("containers.app.pid")
+	c.must(t, 1, "machine", "drain", home)
+	c.awaitText(t, 3, "homeless", blockedBy(`schedule: no machine fits: .*`+home+` is drained`))
+	if err := syscall.Kill(int(pid), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	c.await(t, 3, "homeless", "started again", func(s seen) bool { return s.number("containers.app.restarts") == 1 })
 }

@@ -13,6 +13,7 @@
 //   - Steps run in the order of the graph, and are undone in reverse order.
 //   - A pod that moves stops on its old machine only after the new one has admitted it and fetched its
 //     image. If the new machine refuses, nothing was stopped.
+//   - A pod that fits on no machine is still restarted where it runs, unless that would apply an edit.
 //   - A step that another one only wants, or that is only ordered before it, may fail.
 //   - A feedback read runs a step at most eight times per edit by default, then with backoff. The
 //     executor counts, so a new executor allows a few more runs.

@@ -196,6 +196,7 @@ type evaluator struct {
 	held   set // made here, for an object that now belongs elsewhere
 	kept   set // held nodes that can't be undone yet
 	down   set // being undone, here or elsewhere
+	upheld set // blocked or waiting, but in order on the object's machine
 	strays set // left here by an object that has moved on without this machine
 
 	ranks [maxNodes]rank // of the nodes judged so far

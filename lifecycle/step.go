@@ -76,6 +76,9 @@ type Step struct {
 	// AfterUndo is true if the step can't finish until the object's old machine has undone its part. That machine
 	// otherwise waits for all that the new one can do in advance.
 	AfterUndo bool
+	// Stays reports whether the object may stay on its machine while this step, which places it, is blocked. The later steps
+	// then still repeat their work there, as after a crash, but apply no edit. Optional.
+	Stays func(Inputs) bool
 	// Reserves is true if the step reserves resources on its machine for the object. The machine
 	// keeps the reservation, outside the replicated state, until everything that requires the step
 	// is undone.

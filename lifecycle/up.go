@@ -24,10 +24,12 @@ func (v *evaluator) forward(n *node) {
 	case v.held.has(n.at):
 		v.letGo(n, s)
 	case v.waits(n, s):
+		keepUp(v, n, s)
 	case n.step == nil:
 		s.State = StateDone
 	default:
 		v.judge(n, s)
+		noteStay(v, n, s)
 	}
 	v.ranks[n.at] = v.rank(s)
 }

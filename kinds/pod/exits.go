@@ -16,10 +16,14 @@ import (
 // LastOutput is the code of the finding with which a machine quotes a failed container.
 const LastOutput = "LastOutput"
 
-const partlyEnded = "PartlyEnded"
+const (
+	partlyEnded  = "PartlyEnded"
+	downAndWaits = "DownAndWaits"
+)
 
 var exitDocs = []finding.Doc{
 	{Code: LastOutput, Means: "The last lines of a container that has failed and is not restarted, or an error of a job that exited with 0."},
+	{Code: downAndWaits, Means: "A container has failed while an earlier step of its pod is blocked or fails."},
 	{Code: partlyEnded, Means: "One container of a pod has ended permanently, and another one runs on. It is a warning after a minute."},
 }
 
@@ -76,6 +80,26 @@ func lingering(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	}
 	if s.Now.Sub(f.Since) > time.Minute {
 		f.Severity = finding.Warning
+	}
+	return []finding.Finding{f}
+}
+
+// hiddenFailure reports a failed container whose step waits for another one, which is then named as the pod's cause.
+func hiddenFailure(of lifecycle.Subject) []finding.Finding {
+	o, trouble := of.Object, of.Eval.Trouble()
+	step, _ := of.Eval.Step("container")
+	if step.State != lifecycle.StateWaiting || step.Result.Phase != lifecycle.PhaseFailed || trouble.Step == "" || of.Eval.Silent != "" {
+		return nil
+	}
+
+	f := finding.Finding{
+		Code: downAndWaits, Severity: finding.Critical, Since: step.Result.Finished,
+		Sentence: fmt.Sprintf("%s is down: %s", o.Key, step.Result.Message),
+		Remedy:   afterCrash(o, api.ContainerExited),
+	}
+	if step.Result.Reads != of.Graph.ReadsHash(o, "container", machineOf(o)) {
+		f.Remedy = finding.Run("It has changed since its start, so it starts again only after the step "+trouble.Step+
+			". If an edit is the cause, undo it with %s.", "peer rollback "+Owner(o))
 	}
 	return []finding.Finding{f}
 }

@@ -37,6 +37,7 @@ func scheduler() lifecycle.Loop {
 			Outputs:  []string{"status.machine", "status.refused"},
 			Timeout:  5 * time.Second,
 			Decide:   schedule,
+			Stays:    hasItsVolumes,
 		}},
 	}
 }
@@ -116,6 +117,14 @@ func stays(in lifecycle.Inputs) string {
 		return ""
 	}
 	return in.Previous.String("status.machine")
+}
+
+// hasItsVolumes reports whether all volumes of a pod, if it has any, are on the machine where it stays.
+func hasItsVolumes(in lifecycle.Inputs) bool {
+	if in.Fields.Has("home.missing") {
+		return false
+	}
+	return !in.Fields.Has("home.machine") || in.Fields.String("home.machine") == stays(in)
 }
 
 func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
