@@ -50,7 +50,9 @@ func TestADemotedKeyCannotPretendNotToKnow(t *testing.T) {
 	if err := w.backdate(t, l, "m1", before, w.lockOf("thief")); !errors.Is(err, ErrNonMember) {
 		t.Errorf("its Lock: %v", err)
 	}
-	must(t, w.backdate(t, l, "m1", before, Demote{}))
+	if err := w.backdate(t, l, "m1", before, Demote{}); !errors.Is(err, ErrRivalDemotion) {
+		t.Errorf("an earlier demotion: %v", err)
+	}
 	s := l.Snapshot()
 	if len(s.FormerLogs(w.id("m1"))) != 1 {
 		t.Error("an earlier demotion has replaced the first")
@@ -145,4 +147,42 @@ func TestAClusterKeepsAManager(t *testing.T) {
 	if api.CodeOf(demotion) != api.Invalid || api.CodeOf(removal) != api.Invalid {
 		t.Errorf("the last manager: %v; %v", demotion, removal)
 	}
+}
+
+// The side that sends a whole log, to a login or a newcomer, chooses its order.
+func TestASecondDemotionCannotBeServedFirst(t *testing.T) {
+	w, honest, before := demotedFounder(t)
+	records := honest.Since(0)
+	past, demotion := records[:len(records)-1], records[len(records)-1]
+
+	branch, err := OpenLog(honest.Genesis(), past)
+	must(t, err)
+	must(t, w.backdate(t, branch, "m1", before, Rename{Machine: w.id("m2"), Name: "stolen"}))
+	must(t, w.backdate(t, branch, "m1", branch.Heads(), Demote{}))
+
+	if _, err := OpenLog(honest.Genesis(), append(branch.Since(0), demotion)); !errors.Is(err, ErrRivalDemotion) {
+		t.Errorf("a log with both demotions: %v", err)
+	}
+}
+
+// The key can admit others in its past as a manager. Their records must split no log either.
+func TestRivalDemotionsOfAFalseManagerSplitNoLog(t *testing.T) {
+	w, honest, _ := demotedFounder(t)
+	records := honest.Since(0)
+	branch, err := OpenLog(honest.Genesis(), records[:len(records)-1])
+	must(t, err)
+
+	w.logs["m1"] = branch
+	must(t, w.invite("m1", "m1", "false", time.Hour))
+	_, err = w.join(joining{machine: "m9", token: "false", at: "m1"})
+	must(t, err)
+	for _, raw := range branch.Since(0) {
+		_, err := honest.Add(raw)
+		must(t, err)
+	}
+
+	must(t, w.backdate(t, honest, "m9", branch.Heads(), Demote{}))
+	must(t, w.backdate(t, honest, "m9", branch.Heads(), Demote{Cut: crdt.Heads{testActor("a"): testHead(3)}}))
+	_, err = OpenLog(honest.Genesis(), honest.Since(0))
+	must(t, err)
 }

@@ -24,6 +24,7 @@ type Log struct {
 	admits  map[crdt.MachineID][]int // by the admitted key, valid or not
 	lock    int                      // the position of the Lock, or noLock
 	waiting waiting
+	opening bool      // OpenLog is at work. It checks the demotions at its end, since their verdicts can change until then
 	view    *Snapshot // nil if the log has grown since the last call of Snapshot
 	// verdicts caches results of Permits: why a machine had no authority at a place in this log, or
 	// "". It is cleared when the log grows.
@@ -65,13 +66,22 @@ func OpenLog(g Genesis, records [][]byte) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	log.opening = true
 	for i, raw := range records {
 		if _, err := log.Add(raw); err != nil {
 			return nil, fmt.Errorf("open authorisation log: record %d: %w", i+1, err)
 		}
 	}
+	log.opening = false
+
 	if n := log.Waiting(); n > 0 {
 		return nil, fmt.Errorf("open authorisation log: %d records lack their parents", n)
+	}
+	for i, nd := range log.nodes {
+		if isRivalDemotion(log, i, nd) {
+			return nil, fmt.Errorf("open authorisation log: %w: record %s", ErrRivalDemotion, nd.rec.id)
+		}
 	}
 	return log, nil
 }
@@ -140,8 +150,8 @@ func (l *Log) Since(n int) [][]byte {
 
 // Add adds a record from any source, and reports whether the log grew. It returns false and nil for
 // a known record, and for one that must wait for its parents. An attached record that is not valid
-// stays visible without effect. An error (ErrMalformed, ErrForged, ErrNonMember, ErrRivalLock)
-// means that no replica will ever keep the record, and that its sender is faulty.
+// stays visible without effect. An error (ErrMalformed, ErrForged, ErrNonMember, ErrRivalLock,
+// ErrRivalDemotion) means that no replica will ever keep the record, and that its sender is faulty.
 func (l *Log) Add(raw []byte) (grew bool, err error) {
 	rec, err := ParseRecord(raw)
 	if err != nil {
@@ -195,8 +205,8 @@ func (l *Log) attachWaiting(arrived crdt.ID) {
 	}
 }
 
-// attach attaches a record whose parents are attached, if it is admissible. That depends only on
-// its past, so that all replicas keep the same records.
+// attach attaches a record whose parents are attached, if it is admissible. Except for a second Lock or demotion,
+// that depends only on its past, so that all replicas keep the same records.
 func (l *Log) attach(rec Record) error {
 	nd := l.place(rec)
 	byRoot := nd.issuer == l.rootAfter(nd.past) // also a retired one: other logs attached its record before the Lock
@@ -208,6 +218,9 @@ func (l *Log) attach(rec Record) error {
 	}
 	if b, ok := rec.Body.(Voters); ok && !l.signed(b, nd.past) {
 		return fmt.Errorf("%w: a vote in %s record %s is not signed by a machine that its issuer had seen", ErrForged, rec.Kind, rec.id)
+	}
+	if !l.opening && isRivalDemotion(l, len(l.nodes), nd) {
+		return fmt.Errorf("%w: record %s", ErrRivalDemotion, rec.id)
 	}
 	if b, ok := rec.Body.(Lock); ok {
 		if err := l.admitLock(nd, b); err != nil {

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"crypto/ed25519"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -13,11 +14,14 @@ import (
 // write results, which the fold keeps apart. A machine is a member if a [Grant] with Member admitted it, or after its [Demote].
 // See docs/adr/0360.
 
+// ErrRivalDemotion means that a former manager has signed a second [Demote].
+var ErrRivalDemotion = errors.New("the machine has been demoted already")
+
 // Demote makes its issuer a member, permanently. Its records outside this one's past, and its entries beyond the cut, are a member's.
 //
 // Only the machine itself can sign it, so it needs no other authority, and every view of the log sees it. Unlike a removed machine, a
-// demoted one therefore can't remove others by pretending not to know. Only the first one that a log attaches counts. Otherwise the key
-// could later sign an earlier one, and revoke all that the machine did as a manager. The others are kept, so that logs never split.
+// demoted one therefore can't remove others by pretending not to know. The first one that a log attaches is final. Otherwise the key
+// could later sign an earlier one, and revoke all that the machine did as a manager, or a later one, and act as a manager again.
 type Demote struct {
 	// Cut is the last entry of each log that the machine wrote as a manager.
 	Cut crdt.Heads
@@ -52,6 +56,18 @@ func (l *Log) Demote(key ed25519.PrivateKey, clock uint64, b Demote) (Record, er
 		return Record{}, api.Errorf(api.NoMajority, "no other manager is a voter yet; try again when `peer machine ls` shows one")
 	}
 	return l.issue(key, clock, b)
+}
+
+// isRivalDemotion reports whether the record at a position demotes a former manager once more. No log keeps such a record, since the
+// sender of a whole log could put it first. Those of a machine that never was a manager have no effect, and are kept: it could
+// otherwise split the log, by sending different ones to two managers.
+func isRivalDemotion(l *Log, i int, nd *node) bool {
+	if nd.rec.Kind != KindDemote {
+		return false
+	}
+	v := l.Snapshot().judge
+	first, demoted := v.demotions[nd.issuer]
+	return demoted && first != i && admittedAsManager(v, nd.issuer, v.limit)
 }
 
 // refuseRank applies rule 5.
