@@ -260,7 +260,7 @@ func (t thief) forgeStub(o engine.Seen) {
 	)
 }
 
-// rewriteFormerLogs forks a log that the machine wrote as a manager, at its start or its end, or declares it compacted.
+// rewriteFormerLogs forks or continues a log that the machine wrote as a manager, or declares it compacted.
 func (t thief) rewriteFormerLogs(o engine.Seen) {
 	former := t.to.core.Trust().FormerLogs(t.m.id)
 	if len(former) == 0 {
@@ -275,10 +275,40 @@ func (t thief) rewriteFormerLogs(o engine.Seen) {
 
 	ch, end := t.specChange(o), former[actor]
 	fork := crdt.Batch{Actor: actor, First: 1, Birth: &birth, Changes: [][]byte{ch.Encode()}}
-	more := crdt.Batch{Actor: actor, First: end.Seq + 1, Prev: crdt.ID{1}, Changes: [][]byte{ch.Encode()}}
+	astray := crdt.Batch{Actor: actor, First: end.Seq + 1, Prev: crdt.ID{1}, Changes: [][]byte{ch.Encode()}}
+	more := crdt.Batch{Actor: actor, First: end.Seq + 1, Prev: end.Hash, Changes: [][]byte{ch.Encode()}}
+	chosen := random.Pick(t.random, []crdt.Batch{fork, astray, more})
+	if chosen.Prev == end.Hash {
+		t.w.check.hostile[actor] = true
+	}
 	all := crdt.Compacted{PublicKey: birth.PublicKey, Nonce: birth.Nonce, Seqs: crdt.Seqs{{From: 1, To: end.Seq}}}
 	t.send(
-		wire.Push{Batches: [][]byte{crdt.SignBatch(random.Pick(t.random, []crdt.Batch{fork, more}), t.m.signer()).Encode()}, Fresh: true},
+		wire.Push{Batches: [][]byte{crdt.SignBatch(chosen, t.m.signer()).Encode()}, Fresh: true},
+		wire.Push{Batches: t.forkBesideTruth(actor, ch)},
 		wire.CompactedLogs{Statements: [][]byte{crdt.SignCompacted(all, t.m.signer()).Encode()}},
 	)
+}
+
+// forkBesideTruth returns the last true batch of a former log, after one that has the entry before it and then a false one. It
+// returns nil if the log is too short.
+func (t thief) forkBesideTruth(actor crdt.ActorID, forged crdt.Change) [][]byte {
+	stored := func(seq uint64) (b crdt.Batch, ok bool) {
+		raws := t.m.disk.ReadRange(crdt.Range{Actor: actor, From: seq, To: seq}, 1)
+		if len(raws) == 0 {
+			return b, false
+		}
+		b, err := crdt.DecodeBatch(raws[0])
+		return b, err == nil
+	}
+
+	last, ok := stored(t.to.core.Trust().FormerLogs(t.m.id)[actor].Seq)
+	if !ok || last.First < 2 {
+		return nil
+	}
+	fork, ok := stored(last.First - 1)
+	if !ok {
+		return nil
+	}
+	fork.Changes = append(slices.Clone(fork.Changes), forged.Encode())
+	return [][]byte{crdt.SignBatch(fork, t.m.signer()).Encode(), last.Encode()}
 }

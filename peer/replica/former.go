@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"slices"
 
@@ -46,7 +45,7 @@ func (f formerLogs) credible(from crdt.MachineID, list []wire.Decoded) []wire.De
 
 		switch {
 		case !isFormer, before == end, before.Seq > end.Seq:
-		case slices.ContainsFunc(in.Changes, func(ch wire.Change) bool { return ch.At.Head == cmp.Or(proven[b.Actor], end) }):
+		case b.Head() == proven[b.Actor], slices.ContainsFunc(in.Changes, func(ch wire.Change) bool { return ch.At.Head == end }):
 			proven[b.Actor] = before
 		default:
 			continue
