@@ -16,8 +16,12 @@ import (
 // farCounter is beyond any counter that honest machines reach within a voter set.
 const farCounter = 1 << 32
 
-// memberCounters is how far a machine with the rank member may get ahead of the others. It lasts for ten years of renewals.
+// memberCounters is how far a machine with the rank member may get ahead of the others. Half of it lasts for five years of renewals.
 const memberCounters = 1 << 26
+
+// wearAfter is the age from which a voter set is replaced because a member uses high counters. A member can't make the sets
+// change faster.
+const wearAfter = time.Minute
 
 // acceptor is one voter's state of one register.
 type acceptor struct {
@@ -107,6 +111,11 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 		if !memberMay(v, from, m) || !v.votes(v.set.Epoch) {
 			return
 		}
+		if m.Request.Ballot.Counter > memberCounters/2 && v.clock.Now.Sub(v.since).Abs() > wearAfter {
+			v.usedUp = true // the next member may need more counters than another voter grants
+			v.Touch()
+		}
+
 		a := cmp.Or(v.registers[m.Key], &acceptor{})
 		if m.Request.Ballot.Counter > a.limit(m.Request.Ballot)-farCounter+memberCounters {
 			v.core.Send(from, a.refusal(m.Key, m.Request))
