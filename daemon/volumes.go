@@ -53,7 +53,7 @@ func (v *volumePeers) knownVolume(ctx context.Context, key api.Key) volumes.Know
 			k.Live = new(volume.Of(seen.Object))
 			k.Home, _ = c.IDOf(k.Live.Claim.Machine)
 			if !c.Trust().IsManager(k.Home) {
-				k.Images = new(specImages(pod.Pods{}.Users(c.Cluster(nil), key)))
+				k.Images = new(imagesOf(pod.Pods{}.Users(c.Cluster(nil), key)))
 			}
 			for _, id := range c.Trust().Successors() {
 				k.Restores += id.String() + " "
@@ -69,12 +69,10 @@ func (v *volumePeers) knownVolume(ctx context.Context, key api.Key) volumes.Know
 	return k
 }
 
-// specImages returns the images that the specs of pods name. It leaves out what their machines have reported.
-func specImages(users []volume.User) (list []string) {
+// imagesOf returns the images of a volume's pods, in this machine's view.
+func imagesOf(users []volume.User) (list []string) {
 	for _, u := range users {
-		for _, name := range u.Pod.Fields.Keys("spec.containers") {
-			list = append(list, u.Pod.Fields.String(api.Child("spec.containers", name)+".image"))
-		}
+		list = append(list, u.Images...)
 	}
 	slices.Sort(list)
 	return slices.Compact(list)

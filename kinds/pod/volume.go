@@ -251,15 +251,25 @@ func asUser(o *lifecycle.Object) volume.User {
 	for _, need := range Volumes(o.Key, o.Fields) {
 		u.Volumes = append(u.Volumes, need.Key)
 	}
-	if o.Results["image"].Untrusted { // another machine would pull them
-		return u
-	}
-	images := o.Results["image"].Outputs
-	for _, name := range images.Keys("status.images") {
-		ref, _, _ := strings.Cut(strings.ReplaceAll(images.String("status.resolved."+name), "@", " "), " ")
-		u.Images = append(u.Images, ref+"@"+images.String("status.images."+name))
-	}
+	u.Images = imagesToPrefetch(o)
 	return u
+}
+
+// imagesToPrefetch returns the images that the next machine of a pod will need. It does not believe a member's report of them.
+func imagesToPrefetch(o *lifecycle.Object) (list []string) {
+	r := o.Results["image"]
+	if r.Untrusted {
+		for _, name := range o.Fields.Keys("spec.containers") {
+			list = append(list, o.Fields.String(api.Child("spec.containers", name)+".image"))
+		}
+		return list
+	}
+
+	for _, name := range r.Outputs.Keys("status.images") {
+		ref, _, _ := strings.Cut(strings.ReplaceAll(r.Outputs.String("status.resolved."+name), "@", " "), " ")
+		list = append(list, ref+"@"+r.Outputs.String("status.images."+name))
+	}
+	return list
 }
 
 // Fit implements [volume.Pods].
