@@ -59,6 +59,12 @@ type ImageNotes interface {
 	NotedImage(podID, container, resolution string) (digest string)
 }
 
+// Lookup is the part of [Containers] that finds existing containers. It is optional.
+type Lookup interface {
+	// HasContainer reports whether the machine has a container of a pod, running or not. It is false if that is unknown.
+	HasContainer(ctx context.Context, podID, container string) bool
+}
+
 // PodSandbox is the environment of a pod's containers.
 type PodSandbox struct {
 	ID        string // the object's identity, hex

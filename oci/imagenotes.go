@@ -1,8 +1,10 @@
 package oci
 
 import (
+	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/host"
@@ -10,7 +12,7 @@ import (
 
 var _ host.ImageNotes = (*Containers)(nil)
 
-func (c *Containers) imageNote(podID, container string) string {
+func imageNote(c *Containers, podID, container string) string {
 	return filepath.Join(c.podDir(podID), "images", container)
 }
 
@@ -20,7 +22,7 @@ func (c *Containers) NoteImage(podID, container, resolution, digest string) {
 		return
 	}
 
-	path := c.imageNote(podID, container)
+	path := imageNote(c, podID, container)
 	err := os.MkdirAll(filepath.Dir(path), 0o755)
 	if err == nil {
 		err = os.WriteFile(path, []byte(digest+"\n"+resolution+"\n"), 0o644)
@@ -32,10 +34,16 @@ func (c *Containers) NoteImage(podID, container, resolution, digest string) {
 
 // NotedImage implements [host.ImageNotes].
 func (c *Containers) NotedImage(podID, container, resolution string) (digest string) {
-	text, err := os.ReadFile(c.imageNote(podID, container))
+	text, err := os.ReadFile(imageNote(c, podID, container))
 	digest, noted, _ := strings.Cut(string(text), "\n")
 	if err != nil || noted != resolution+"\n" {
 		return ""
 	}
 	return digest
+}
+
+// HasContainer implements [host.Lookup].
+func (c *Containers) HasContainer(ctx context.Context, podID, container string) bool {
+	have, err := c.podRecords(c.in(ctx), podID)
+	return err == nil && slices.ContainsFunc(have, func(r record) bool { return r.Container == container })
 }

@@ -182,3 +182,9 @@ func TestPlanNoticesAPodWithAnotherImage(t *testing.T) {
 	w.checkPlan(w.spec("replicas: 2, labels: {tier: x},", ""))
 	w.want("after the next rollout", "0", "0")
 }
+
+// In this seed, a pod starts on both sides of a partition, and its tag moves in between.
+func TestTheSurvivorOfTwoKeepsItsImage(t *testing.T) {
+	_, err := Run(withMembers(18949))
+	report(t, err)
+}

@@ -41,6 +41,8 @@ type simHost struct {
 	made map[made]bool
 	// notes holds the resolution and the digest of each container's image, by pod ID and name.
 	notes map[string]map[string][2]string
+	// exited has the IDs of all containers that ever ended by themselves, for the checker.
+	exited []string
 	// detached is true while the programs of custom loops do not run here.
 	detached bool
 }
@@ -204,6 +206,7 @@ func (h *simHost) exit(in *instance, c *container, code uint32) {
 		return
 	}
 	c.status.Exited, c.status.ExitCode = true, code
+	h.exited = append(h.exited, c.status.ID)
 	h.m.w.sometimes("a container ends by itself")
 	if h.m.core == nil {
 		return
@@ -228,6 +231,11 @@ func (c hostContainers) Remove(_ context.Context, id string) error {
 	}
 	delete(c.h.notes, id)
 	return nil
+}
+
+// HasContainer implements [host.Lookup].
+func (c hostContainers) HasContainer(_ context.Context, podID, container string) bool {
+	return c.h.pods[podID] != nil && c.h.pods[podID].containers[container] != nil
 }
 
 // NoteImage implements [host.ImageNotes].

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,12 +53,8 @@ func pull(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outp
 	out := lifecycle.Outputs{}
 	notes, keepsNotes := h.Containers().(host.ImageNotes)
 	for _, name := range in.Fields.Keys("spec.containers") {
-		now, known := resolutionOf(in.Fields, name), knownDigest(in, name)
-		if known == "" && keepsNotes { // the last result may be lost or overwritten, while the container still runs
-			known = notes.NotedImage(in.ID, name, now.String())
-		}
-
-		digest, stale, err := resolve(ctx, h.Images(), in, name, known)
+		now := resolutionOf(in.Fields, name)
+		digest, stale, err := resolve(ctx, h.Images(), in, name, digestToKeep(ctx, h.Containers(), in, name))
 		if err != nil {
 			return nil, pullFailure(now.image, err)
 		}
@@ -73,6 +70,25 @@ func pull(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outp
 
 	recordDigests(in, out)
 	return out, nil
+}
+
+// digestToKeep is like knownDigest, but also consults the machine's note. The last result may be lost while the container still
+// runs, or replaced by that of a machine that has resolved the tag during a partition.
+func digestToKeep(ctx context.Context, containers host.Containers, in lifecycle.Inputs, container string) string {
+	known := knownDigest(in, container)
+	notes, keepsNotes := containers.(host.ImageNotes)
+	if !keepsNotes || in.Fields.Has(api.Child(derivedRestored, container)) {
+		return known
+	}
+
+	noted := notes.NotedImage(in.ID, container, resolutionOf(in.Fields, container).String())
+	if known == "" || noted == "" || known == noted {
+		return cmp.Or(known, noted)
+	}
+	if lookup, ok := containers.(host.Lookup); ok && lookup.HasContainer(ctx, in.ID, container) {
+		return noted
+	}
+	return known
 }
 
 // expectedImages returns the expected outputs of pull. A tag that is resolved again may mean another image.
