@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -193,7 +194,7 @@ func (c *checker) misplaced() string {
 	for _, o := range c.w.members()[0].core.List("Pod") {
 		at := where[o.Object.ID]
 		delete(where, o.Object.ID)
-		if why := wrongPlace(o, at); why != "" {
+		if why := wrongPlace(c.w, o, at); why != "" {
 			return why
 		}
 	}
@@ -204,12 +205,13 @@ func (c *checker) misplaced() string {
 }
 
 // wrongPlace returns what is wrong with the machines that run a pod, or "".
-func wrongPlace(o engine.Seen, at []string) string {
+func wrongPlace(w *World, o engine.Seen, at []string) string {
 	wanted, home := o.Kind.Graph.Takes(o.Eval.Goal, api.TargetRunning), o.Object.Status().String("status.machine")
 	switch {
 	case len(at) > 1:
 		return fmt.Sprintf("%s runs on %v", o.Object.Key, at)
 	case crashes(o.Object) || o.Eval.Verdict != lifecycle.Converged:
+	case wanted && len(at) == 0 && endedOnRemoved(o.Object, w): // it must not run again elsewhere
 	case wanted && len(at) == 0:
 		return fmt.Sprintf("%s is converged and runs nowhere", o.Object.Key)
 	case wanted && at[0] != home:
@@ -218,6 +220,18 @@ func wrongPlace(o engine.Seen, at []string) string {
 		return fmt.Sprintf("%s is stopped and runs on %v", o.Object.Key, at)
 	}
 	return ""
+}
+
+// endedOnRemoved reports whether a pod with restart: never has really ended, on a machine that was removed since.
+func endedOnRemoved(o *lifecycle.Object, w *World) bool {
+	status := o.Status()
+	i := slices.IndexFunc(w.machines, func(m *machine) bool { return m.removed && m.name == status.String("status.machine") })
+	if i < 0 || o.Fields.String("spec.restart") != host.RestartNever {
+		return false
+	}
+	return !slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
+		return !slices.Contains(w.machines[i].host.exited, status.String(api.Child("status.containers", name)+".id"))
+	})
 }
 
 // addresses checks invariant 8: no two pods use the same address, and a converged pod has left
