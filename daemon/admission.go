@@ -26,6 +26,10 @@ func (s admission) redeem(ctx context.Context, r identity.Redemption) (identity.
 		}
 		r.Replace = cut
 	}
+	if err := s.core.Query(ctx, func(c *peer.Core) { r.Labelled = hasLabels(c, r.Request.Name) }); err != nil {
+		return identity.JoinReply{}, err
+	}
+
 	reply, err := s.core.Redeem(ctx, s.key, r)
 	if err != nil {
 		return identity.JoinReply{}, err
@@ -33,6 +37,12 @@ func (s admission) redeem(ctx context.Context, r identity.Redemption) (identity.
 	s.log.Info("a machine joined", "machine", r.Request.Name)
 	s.beginReady(ctx, r.Request.Name)
 	return reply, nil
+}
+
+// hasLabels reports whether a machine that joins under a name would get labels.
+func hasLabels(c *peer.Core, name string) bool {
+	seen, known := c.See(api.Key{Kind: "Machine", Name: name})
+	return known && !seen.Object.Deleted && len(seen.Object.Fields.Map("spec.labels")) > 0
 }
 
 // beginReady undoes the drain of an earlier machine with this name. A machine that left in good order is still

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,6 +78,7 @@ func TestMembers(t *testing.T) {
 		{"pod moves off", podLeavesMember},
 		{"writes against the rules", memberWritesEverything},
 		{"leaves", membersLeave},
+		{"inherits no labels", newMemberInheritsNoLabels},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.run(t, c, dir) }) {
 			return
@@ -296,4 +298,18 @@ func membersLeave(t *testing.T, c *cluster, _ string) {
 	says(t, c.leaveLab(t, 1).String(), "exit code 0", "has left")
 	c.must(t, 2, "machine", "remove", "m4")
 	until(t, "the members are gone", func() bool { return c.machineInfo(t, 2, "m1") == nil && c.machineInfo(t, 2, "m4") == nil })
+}
+
+// m4 was removed with the label place=shop.
+func newMemberInheritsNoLabels(t *testing.T, c *cluster, _ string) {
+	token, data := c.invite(t, 2, "--member"), t.TempDir()
+	join := func() (a answer) {
+		cmd := exec.CommandContext(t.Context(), c.peer, "join", "--no-run", "--token", token, "--name=m4", "--data="+data, "--machine-id=new")
+		check(t, c.lab.Within(4, func() error { a = finish(t, cmd); return nil }))
+		return a
+	}
+
+	refuses(t, join(), "machine/m4 has labels", "peer machine label m4 KEY-")
+	c.must(t, 2, "machine", "label", "m4", "place-")
+	says(t, join().String(), "exit code 0", "has joined")
 }

@@ -49,6 +49,30 @@ func TestAMembersTokenReplacesOnlyMembers(t *testing.T) {
 	must(t, err)
 }
 
+func TestOnlyAManagerInheritsLabels(t *testing.T) {
+	w, _ := longChain(t, 1)
+	inviteAsMember(t, w, "t")
+	inviteAsMember(t, w, "u")
+	must(t, w.invite("m0", "m0", "v", time.Hour))
+
+	for _, step := range []struct {
+		what string
+		joining
+		want string
+	}{
+		{"a member", joining{machine: "a", token: "t", labelled: true}, api.NameTaken},
+		{"the same token, without labels", joining{machine: "a", token: "t"}, ""},
+		{"a repetition after a lost answer", joining{machine: "a", token: "t", labelled: true}, ""},
+		{"a member replaces it", joining{machine: "b", name: "a", token: "u", replace: true, silent: true, labelled: true}, api.NameTaken},
+		{"a manager replaces it", joining{machine: "c", name: "a", token: "v", replace: true, silent: true, labelled: true}, ""},
+	} {
+		step.at = "m0"
+		if _, err := w.join(step.joining); CodeOf(err) != step.want || (err == nil) != (step.want == "") {
+			t.Errorf("%s: %v, want %q", step.what, err, step.want)
+		}
+	}
+}
+
 func TestTheWarningAboutTwoMachinesCountsManagers(t *testing.T) {
 	for managers, want := range map[int]string{1: "", 2: "This cluster has two managers", 3: ""} {
 		w, last := longChain(t, managers)

@@ -23,6 +23,9 @@ type Redemption struct {
 	// Replace is set if the machine that the newcomer wants to replace was found silent. If it is
 	// nil, a replacement is refused.
 	Replace *Replacement
+	// Labelled reports that the Machine object with the requested name has labels. They may entitle a machine to secrets, and the
+	// newcomer chooses the name, so a member is refused.
+	Labelled bool
 }
 
 // Replacement holds the known heads of the replaced machine's actors. Entries beyond them become invalid.
@@ -51,13 +54,18 @@ func (l *Log) Redeem(sponsor ed25519.PrivateKey, r Redemption) ([]Record, error)
 		return nil, err
 	}
 	holder, taken := s.ByName(r.Request.Name)
-	if r.Request.Replace && taken && !holder.Member && s.judge.nodes[grant].rec.Kind == KindMemberGrant {
+	asMember := s.judge.nodes[grant].rec.Kind == KindMemberGrant
+	if r.Request.Replace && taken && !holder.Member && asMember {
 		return nil, api.Errorf(api.NameTaken, "machine %q is a manager, and a member's token can't replace one; "+
 			"run `peer machine remove %[1]s` on a manager, and join without --replace", holder.Name)
 	}
 	body, err := r.body(s, IDOf(publicOf(sponsor)), s.judge.nodes[grant].rec.id)
 	if err != nil {
 		return nil, err
+	}
+	if asMember && r.Labelled {
+		return nil, api.Errorf(api.NameTaken, "machine/%s has labels, which a new member must not inherit; on a manager, list them with "+
+			"`peer get machine/%[1]s -o yaml` and remove each with `peer machine label %[1]s KEY-`, then join again", r.Request.Name)
 	}
 	rec, err := l.issue(sponsor, ClockAt(r.Now), body)
 	if err != nil {

@@ -84,6 +84,7 @@ type joining struct {
 	machine, name, token, at string
 	replace                  bool
 	silent                   bool // the sponsor finds the replaced machine silent
+	labelled                 bool // the sponsor finds labels for the name
 	skew                     time.Duration
 }
 
@@ -121,7 +122,7 @@ func (w *world) answer(l *Log, sponsor ed25519.PrivateKey, j joining, raw []byte
 	if err != nil {
 		return JoinReply{Refusal: RefusalFor(err)}
 	}
-	r := Redemption{Request: req, PeerKey: publicOf(w.key(j.machine)), Binding: binding, Now: w.now}
+	r := Redemption{Request: req, PeerKey: publicOf(w.key(j.machine)), Binding: binding, Now: w.now, Labelled: j.labelled}
 	if j.silent {
 		r.Replace = &Replacement{Cut: crdt.Heads{}}
 	}

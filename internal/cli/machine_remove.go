@@ -24,7 +24,8 @@ func machineRemoveCommand(c *cli) *cobra.Command {
 		Use: "remove NAME", Short: "Remove a machine permanently",
 		Long: "Revoke a machine's key. The cluster ignores the machine from now on, and its pods run elsewhere. Pods that have\n" +
 			"volumes there wait for their data. To come back, the machine must join again. If it still runs, drain it first.\n" +
-			"A new machine with the same name gets its labels and settings, unless you run `peer delete machine/NAME`.",
+			"A new machine with the same name gets its labels and settings, unless you run `peer delete machine/NAME`.\n" +
+			"A member can't join under a name that has labels.",
 		Example:           "  peer machine remove m3 --reason 'its disk died'",
 		Args:              exactArgs(1, "one machine"),
 		ValidArgsFunction: c.complete.machine,
