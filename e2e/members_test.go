@@ -69,6 +69,7 @@ func TestMembers(t *testing.T) {
 	}{
 		{"runs a pod", memberRunsPod},
 		{"root only reads", rootOnMemberOnlyReads},
+		{"may still have a secret", silentMemberMayHoldASecret},
 		{"attaches a loop", memberAttachesDeclaredLoop},
 		{"keeps a volume", volumeVisitsMember},
 		{"demotion", managerIsDemoted},
@@ -161,6 +162,21 @@ func rootOnMemberOnlyReads(t *testing.T, c *cluster, _ string) {
 	check(t, err)
 	backup.Receive()
 	says(t, fmt.Sprint(backup.Err()), "m4 is a member")
+}
+
+func silentMemberMayHoldASecret(t *testing.T, c *cluster, _ string) {
+	isConfirmed := func() bool {
+		return c.ask(t, 1, "", "secret", "check", "depot/door").out == "secret/depot/door is up to date on all machines\n"
+	}
+	c.apply(t, 1, "alice", "{kind: Secret, name: door, namespace: depot, spec: {generate: {code: 32}}}")
+	until(t, "the member has the secret", isConfirmed)
+
+	check(t, c.lab.Stop(4))
+	c.apply(t, 1, "alice", "{kind: Namespace, name: depot, spec: {machines: {managersOnly: true}}}")
+	says(t, c.must(t, 1, "secret", "check", "depot/door"), "secret/depot/door may still be on m4", "namespace/depot rules out")
+
+	check(t, c.lab.Start(t.Context(), 4))
+	until(t, "the member has erased the secret", isConfirmed)
 }
 
 func memberAttachesDeclaredLoop(t *testing.T, c *cluster, _ string) {

@@ -42,9 +42,14 @@ func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "deleted" {
 			out.HeldBy = ""
 		}
-		if err != nil || len(got.GetBehind()) > 0 {
+
+		behind := got.GetBehind()
+		if got.GetDeleted() {
+			behind = append(behind, got.GetMayHold()...)
+		}
+		if err != nil || len(behind) > 0 {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s: not yet %s on %s; see `peer secret check %[1]s`",
-				key, o.GetResult(), cmp.Or(strings.Join(got.GetBehind(), ", "), "all machines")))
+				key, o.GetResult(), cmp.Or(strings.Join(behind, ", "), "all machines")))
 		}
 	}
 }
@@ -52,8 +57,8 @@ func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 // confirmTime is how long a machine may take to fetch or erase values.
 const confirmTime = 3 * time.Second
 
-// CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones. It skips the members
-// that may not have it.
+// CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones. Apart from those, it lists
+// the members that may not have the secret, but have not confirmed that they lack it.
 func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest) (*apiv1.CheckSecretResponse, error) {
 	key, out := keyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
@@ -61,47 +66,66 @@ func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 	if s.member {
 		return out, wire(s.awaitSecret(ctx, req))
 	}
-	var members []peer.MemberInfo
+	var machines, holders []peer.MemberInfo
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		if !admit.Sealed(key) || len(c.Incarnations(key)) == 0 {
 			return noSuch(c, key)
 		}
 		refs := vault.RefsOf(c.Incarnations(key))
 		req.Current, req.Erased = slices.Collect(maps.Values(refs.Current)), refs.Erased
-		members, out.View, out.Deleted = vault.Holders(c, key), view(c), refs.Current == nil
+		machines, holders = c.Members(), vault.Holders(c, key)
+		out.View, out.Deleted = view(c), refs.Current == nil
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	errs := make([]error, len(members))
+
+	isHolder := func(m peer.MemberInfo) bool {
+		return slices.ContainsFunc(holders, func(h peer.MemberInfo) bool { return h.ID == m.ID })
+	}
+	errs := make([]error, len(machines))
 	var asked sync.WaitGroup
-	for i, m := range members {
+	for i, m := range machines {
+		question := req
+		if !isHolder(m) {
+			question = &apiv1.CheckSecretRequest{Key: req.GetKey(), Withheld: true}
+		}
 		asked.Go(func() {
 			if m.ID == s.self() {
-				errs[i] = s.awaitSecret(ctx, req)
+				errs[i] = s.awaitSecret(ctx, question)
 			} else if m.Alive {
-				_, errs[i] = s.memberClient(m.ID, m.Name).CheckSecret(ctx, req)
+				_, errs[i] = s.memberClient(m.ID, m.Name).CheckSecret(ctx, question)
 			}
 		})
 	}
 	asked.Wait()
-	for i, m := range members {
-		if errs[i] != nil || !m.Alive {
+
+	for i, m := range machines {
+		switch {
+		case errs[i] == nil && m.Alive:
+		case isHolder(m):
 			out.Behind = append(out.Behind, m.Name)
+		default:
+			out.MayHold = append(out.MayHold, m.Name)
 		}
 	}
 	return out, nil
 }
 
-// awaitSecret waits until this machine has the current values, and has erased the others.
+// awaitSecret waits until this machine has the current values, and has erased the others. If the secret is withheld from it, it must
+// know that, and have erased all.
 func (s *Server) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest) error {
 	for key := keyOf(req.GetKey()); ; {
 		refs, err := s.cfg.Vault.Refs(ctx, key)
 		held := s.cfg.Vault.List()[key]
 		lacks := func(ref string) bool { _, intact := s.cfg.Vault.Get(key, ref); return !intact }
 		remains := func(ref string) bool { return slices.Contains(held, ref) || !slices.Contains(refs.Erased, ref) }
-		if err != nil || !slices.ContainsFunc(req.GetCurrent(), lacks) && !slices.ContainsFunc(req.GetErased(), remains) {
+		done := !slices.ContainsFunc(req.GetCurrent(), lacks) && !slices.ContainsFunc(req.GetErased(), remains)
+		if req.GetWithheld() {
+			done = s.cfg.Vault.MayHold(key) != nil && len(held) == 0
+		}
+		if err != nil || done {
 			return err
 		}
 		if !wake.After(ctx, 25*time.Millisecond) {

@@ -6787,8 +6787,9 @@ func (x *RevealResponse) GetValue() string {
 type CheckSecretRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Current       []string               `protobuf:"bytes,2,rep,name=current,proto3" json:"current,omitempty"` // between members: the references that must be held
-	Erased        []string               `protobuf:"bytes,3,rep,name=erased,proto3" json:"erased,omitempty"`   // and those that must not
+	Current       []string               `protobuf:"bytes,2,rep,name=current,proto3" json:"current,omitempty"`    // between members: the references that must be held
+	Erased        []string               `protobuf:"bytes,3,rep,name=erased,proto3" json:"erased,omitempty"`      // and those that must not
+	Withheld      bool                   `protobuf:"varint,4,opt,name=withheld,proto3" json:"withheld,omitempty"` // between members: the machine must know that it is ruled out, and hold no value
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6844,11 +6845,19 @@ func (x *CheckSecretRequest) GetErased() []string {
 	return nil
 }
 
+func (x *CheckSecretRequest) GetWithheld() bool {
+	if x != nil {
+		return x.Withheld
+	}
+	return false
+}
+
 type CheckSecretResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Behind        []string               `protobuf:"bytes,1,rep,name=behind,proto3" json:"behind,omitempty"` // machines that have not confirmed
 	Deleted       bool                   `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	View          *View                  `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
+	MayHold       []string               `protobuf:"bytes,4,rep,name=may_hold,json=mayHold,proto3" json:"may_hold,omitempty"` // members that the namespace rules out, and that have not confirmed that they hold no value
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6900,6 +6909,13 @@ func (x *CheckSecretResponse) GetDeleted() bool {
 func (x *CheckSecretResponse) GetView() *View {
 	if x != nil {
 		return x.View
+	}
+	return nil
+}
+
+func (x *CheckSecretResponse) GetMayHold() []string {
+	if x != nil {
+		return x.MayHold
 	}
 	return nil
 }
@@ -8654,15 +8670,17 @@ const file_starling_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\tR\x06author\"&\n" +
 	"\x0eRevealResponse\x12\x14\n" +
-	"\x05value\x18\x01 \x01(\tR\x05value\"j\n" +
+	"\x05value\x18\x01 \x01(\tR\x05value\"\x86\x01\n" +
 	"\x12CheckSecretRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
 	"\acurrent\x18\x02 \x03(\tR\acurrent\x12\x16\n" +
-	"\x06erased\x18\x03 \x03(\tR\x06erased\"n\n" +
+	"\x06erased\x18\x03 \x03(\tR\x06erased\x12\x1a\n" +
+	"\bwithheld\x18\x04 \x01(\bR\bwithheld\"\x89\x01\n" +
 	"\x13CheckSecretResponse\x12\x16\n" +
 	"\x06behind\x18\x01 \x03(\tR\x06behind\x12\x18\n" +
 	"\adeleted\x18\x02 \x01(\bR\adeleted\x12%\n" +
-	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"M\n" +
+	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x19\n" +
+	"\bmay_hold\x18\x04 \x03(\tR\amayHold\"M\n" +
 	"\x13ExportSecretRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\".\n" +

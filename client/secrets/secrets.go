@@ -135,18 +135,27 @@ func (s Secret) Reveal(ctx context.Context, name string) error {
 	return err
 }
 
-// Check fails unless every machine has the current values, and has erased the deleted ones.
+// Check fails unless every machine that may have the secret has the current values, and has erased the deleted ones. It also names
+// the other members that may still have values. They are no failure, since they may never have had any.
 func (s Secret) Check(ctx context.Context) error {
 	got, err := s.Peer.CheckSecret(ctx, &apiv1.CheckSecretRequest{Key: s.Key})
-	state := "up to date"
+	if err != nil {
+		return err
+	}
+
+	key, state, where, warning := client.KeyOf(s.Key), "up to date", "all machines", ""
 	if got.GetDeleted() {
 		state = "erased"
 	}
-	if behind := got.GetBehind(); len(behind) > 0 {
-		return fmt.Errorf("%s is not known to be %s on %s; machines catch up when they are reachable", client.KeyOf(s.Key), state, strings.Join(behind, ", "))
+	if members := got.GetMayHold(); len(members) > 0 {
+		where = "all machines that may have it"
+		warning = fmt.Sprintf("\nwarning: %s may still be on %s, which namespace/%s rules out; a member erases the values when it is "+
+			"reachable again. If it ever had them and must not know them, change them", key, strings.Join(members, ", "), key.Namespace)
 	}
-	if err == nil {
-		_, err = fmt.Fprintf(s.Out, "%s is %s on all machines\n", client.KeyOf(s.Key), state)
+
+	if behind := strings.Join(got.GetBehind(), ", "); behind != "" {
+		return fmt.Errorf("%s is not known to be %s on %s; machines catch up when they are reachable%s", key, state, behind, warning)
 	}
+	_, err = fmt.Fprintf(s.Out, "%s is %s on %s%s\n", key, state, where, warning)
 	return err
 }
