@@ -23,14 +23,36 @@ func TestPurgeLeavesNothing(t *testing.T) {
 		t.Fatal(a)
 	}
 	g.stop(t, syscall.SIGTERM)
-	if a := g.run(t, g.with("leave", "--purge")...); a.code != 0 {
-		t.Fatal(a)
-	}
+	says(t, g.run(t, g.with("leave", "--purge")...).String(), "exit code 0", "already out of the cluster")
 	if _, err := os.Stat(g.data); err == nil {
 		t.Errorf("%s is left", g.data)
 	}
 	if left := processesOf(t, g.data, c.lab.Namespace(guestNumber)); len(left) > 0 {
 		t.Errorf("processes are left: %q", left)
+	}
+}
+
+func TestOnePurgeEndsAPeerInTheForeground(t *testing.T) {
+	c := need(t)
+	for name, leavesFirst := range map[string]bool{"at once": false, "after it has left": true} {
+		t.Run(name, func(t *testing.T) {
+			g := c.guest(t)
+			says(t, g.join(t, c.invite(t, 1)).String(), "exit code 0")
+			g.start(t, "up")
+			c.awaitMachines(t, machines+1)
+			if leavesFirst {
+				says(t, g.run(t, g.with("leave")...).String(), "exit code 0", "you can stop it now")
+			}
+
+			a := g.run(t, g.with("leave", "--purge")...)
+			if a.code != 0 || strings.Contains(a.String(), "you can stop it now") || strings.Contains(a.String(), "peer machine remove") {
+				t.Fatal(a)
+			}
+			if _, err := os.Stat(g.data); err == nil || alive(int64(g.cmd.Process.Pid)) {
+				t.Errorf("the peer or %s is left", g.data)
+			}
+			c.awaitMachines(t, machines)
+		})
 	}
 }
 

@@ -47,10 +47,19 @@ func (l *dirLock) sign() error {
 	return nil
 }
 
+// Holder returns the ID of the process that opened a store's directory last, and has not closed it. That process may have crashed,
+// or be in another PID namespace.
+func Holder(dir string) (pid int, ok bool) {
+	data, err := os.ReadFile(filepath.Join(dir, "LOCK"))
+	if err == nil {
+		pid, err = strconv.Atoi(strings.TrimSpace(string(data)))
+	}
+	return pid, err == nil
+}
+
 func (l *dirLock) holder() string {
-	data, err := os.ReadFile(l.path)
-	pid, perr := strconv.Atoi(strings.TrimSpace(string(data)))
-	if err != nil || perr != nil {
+	pid, ok := Holder(filepath.Dir(l.path))
+	if !ok {
 		return "another process"
 	}
 	name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))

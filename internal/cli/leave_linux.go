@@ -31,7 +31,7 @@ func leaveCommand(build Build) *cobra.Command {
 		Long: `Leave moves this machine's pods, volumes and loaded images to other machines, revokes the machine's key,
 and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
 A member can't move anything, so run "peer machine drain NAME" on a manager first.
-With --purge, leave also removes the peer's data on this machine: keys,
+With --purge, leave also stops a peer that runs in the foreground, and removes the peer's data on this machine: keys,
 log, containers, networks and volumes.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -41,7 +41,7 @@ log, containers, networks and volumes.`,
 			}
 			if daemon.CheckClone(cfg) != nil {
 				fmt.Fprintln(c.ErrOrStderr(), "This computer is a clone. The original stays in the cluster; don't remove that machine.")
-			} else if err := leave(c, cfg.Socket, now, purge); err != nil {
+			} else if err := leave(c, cfg, now, purge); err != nil {
 				return err
 			}
 			if err := systemd.Uninstall(c.Context(), cfg.Data); err != nil {
@@ -50,9 +50,13 @@ log, containers, networks and volumes.`,
 			if !purge {
 				return nil
 			}
+			if err := daemon.Stop(c.Context(), cfg); err != nil {
+				return err
+			}
 			if err := daemon.Purge(c.Context(), cfg); err != nil {
 				return err
 			}
+			fmt.Fprintln(c.OutOrStdout(), "The peer's data on this machine is removed.")
 			fmt.Fprintln(c.ErrOrStderr(), "If you opened the firewall for the peer, as `peer doctor --fix` does, those rules remain.")
 			if saved := firewall.Saved("/"); saved != "" {
 				fmt.Fprintf(c.ErrOrStderr(), "warning: %s has the peer's tables, which would block forwarding and ports after the next boot; "+
@@ -68,12 +72,17 @@ log, containers, networks and volumes.`,
 }
 
 // leave asks the running peer to leave the cluster. If no peer runs, it does nothing but print a hint.
-func leave(c *cobra.Command, socket string, now, purge bool) error {
-	peer := client.New(socket)
+func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
+	peer := client.New(cfg.Socket)
 	defer peer.Close()
 	got, err := peer.Machines(c.Context(), &apiv1.MachinesRequest{})
 	var none *client.NoPeerError
-	if errors.As(err, &none) {
+	isStopped := errors.As(err, &none)
+	if (isStopped && daemon.HasLeft(cfg)) || (err == nil && got.Self() == nil) {
+		fmt.Fprintln(c.OutOrStdout(), "This machine is already out of the cluster.")
+		return nil
+	}
+	if isStopped {
 		fmt.Fprintln(c.ErrOrStderr(), "No peer is running here, so the other machines don't know that this one left. Run `peer machine remove NAME` on one of them.")
 		return nil
 	}
@@ -104,7 +113,12 @@ func leave(c *cobra.Command, socket string, now, purge bool) error {
 	if _, err := peer.RemoveMachine(c.Context(), &apiv1.RemoveMachineRequest{Self: true, Reason: "it left"}); err != nil {
 		return err
 	}
-	fmt.Fprintln(c.OutOrStdout(), "This machine has left the cluster. If the peer runs in the foreground, you can stop it now.")
+
+	said := "This machine has left the cluster."
+	if !purge {
+		said += " If the peer runs in the foreground, you can stop it now."
+	}
+	fmt.Fprintln(c.OutOrStdout(), said)
 	return nil
 }
 
