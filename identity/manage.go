@@ -22,15 +22,24 @@ func ClockAt(t time.Time) uint64 { return uint64(min(max(t.UnixMilli(), 0), maxM
 
 // issue signs and adds a record, if it is valid on top of this log.
 func (l *Log) issue(key ed25519.PrivateKey, clock uint64, body Body) (Record, error) {
+	rec, err := signPermitted(l, key, clock, body)
+	if err != nil {
+		return Record{}, err
+	}
+	if _, err := l.Add(rec.raw); err != nil {
+		return Record{}, fmt.Errorf("add own %s record: %w", rec.Kind, err)
+	}
+	return rec, nil
+}
+
+// signPermitted signs a record without adding it. It fails if the record would be invalid.
+func signPermitted(l *Log, key ed25519.PrivateKey, clock uint64, body Body) (Record, error) {
 	rec, err := l.Sign(key, clock, body)
 	if err != nil {
 		return Record{}, err
 	}
 	if why := l.Snapshot().judge.preview(l.place(rec)); why != "" {
 		return Record{}, api.Errorf(api.Unauthorized, "this %s is not permitted: %s", rec.Kind, why)
-	}
-	if _, err := l.Add(rec.raw); err != nil {
-		return Record{}, fmt.Errorf("add own %s record: %w", rec.Kind, err)
 	}
 	return rec, nil
 }

@@ -44,18 +44,28 @@ func (b Demote) encode(e *encoder) {
 
 // Demote makes the machine with this key a member. Another manager must be a voter, so that the seats can pass to it.
 func (l *Log) Demote(key ed25519.PrivateKey, clock uint64, b Demote) (Record, error) {
+	if err := CheckDemotion(l, key, clock, b); err != nil {
+		return Record{}, err
+	}
+	return l.issue(key, clock, b)
+}
+
+// CheckDemotion returns the error with which [Log.Demote] would refuse. It changes nothing.
+func CheckDemotion(l *Log, key ed25519.PrivateKey, clock uint64, b Demote) error {
 	s, self := l.Snapshot(), IDOf(publicOf(key))
 	m, _ := s.ByID(self)
 	isOtherManager := func(seat Seat) bool { return seat.Machine != self && s.IsManager(seat.Machine) }
 	switch {
 	case m.Member:
-		return Record{}, api.Errorf(api.AlreadyExists, "%s is a member already", m.Name)
+		return api.Errorf(api.AlreadyExists, "%s is a member already", m.Name)
 	case len(s.Managers()) == 1:
-		return Record{}, api.Errorf(api.Invalid, "%s is the cluster's last manager; add another machine first", m.Name)
+		return api.Errorf(api.Invalid, "%s is the cluster's last manager; add another machine first", m.Name)
 	case !slices.ContainsFunc(s.voters.Seats, isOtherManager):
-		return Record{}, api.Errorf(api.NoMajority, "no other manager is a voter yet; try again when `peer machine ls` shows one")
+		return api.Errorf(api.NoMajority, "no other manager is a voter yet; try again when `peer machine ls` shows one")
 	}
-	return l.issue(key, clock, b)
+
+	_, err := signPermitted(l, key, clock, b)
+	return err
 }
 
 // isRivalDemotion reports whether the record at a position demotes a former manager once more. No log keeps such a record, since the

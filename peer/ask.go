@@ -68,9 +68,12 @@ const (
 )
 
 // Demote gives this machine the rank member, and waits until that is durable.
-func (d *Driver) Demote(ctx context.Context) error {
+func (d *Driver) Demote(ctx context.Context) error { return d.DemoteAs(ctx, "", "") }
+
+// DemoteAs is like Demote. If it succeeds, it also writes an encoded record to the audit trail, unless that is empty.
+func (d *Driver) DemoteAs(ctx context.Context, author, record string) error {
 	for try := 1; ; try++ {
-		a, err := d.request(ctx, func(id uint64) Event { return Demote{Request: id} })
+		a, err := d.request(ctx, func(id uint64) Event { return Demote{Request: id, Author: author, Audit: record} })
 		if err != nil || a.Err == nil {
 			return err
 		}

@@ -146,7 +146,7 @@ func (c *Core) Step(now time.Time, e Event) {
 	case Manage:
 		c.manage(e)
 	case Demote:
-		c.answers = append(c.answers, Answer{Request: e.Request, Err: asError(demote(c))})
+		c.answers = append(c.answers, Answer{Request: e.Request, Err: asError(demote(c, e))})
 	default:
 		c.engine.Handle(e)
 	}

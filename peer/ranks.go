@@ -11,12 +11,14 @@ import (
 // Demote gives this machine the rank member, permanently.
 type Demote struct {
 	Request uint64
+	// Audit, if set, is an encoded record for the audit trail, by Author. It is written only if the demotion succeeds.
+	Author, Audit string `json:",omitempty"`
 }
 
 func (Demote) Event() {}
 
 // demote signs the demotion with the exact ends of this machine's logs, so that all it has acknowledged stays valid.
-func demote(c *Core) error {
+func demote(c *Core, req Demote) error {
 	holder, _ := c.replica.Holder(c.replica.OwnSeq())
 	isHeld := c.replica.OwnSeq() == 0 || c.turn.Trust.Known.IsManager(holder)
 
@@ -29,7 +31,16 @@ func demote(c *Core) error {
 		return api.Errorf(api.Conflict, "no other manager has confirmed the latest entries of %s; see `peer machine ls`, and try again", name)
 	}
 
-	_, err := c.turn.Trust.Demote(c.cfg.Key, identity.ClockAt(c.turn.Now), c.replica.Demotion())
+	clock := identity.ClockAt(c.turn.Now)
+	if req.Audit != "" { // a member can't write, so the record is the last entry before the cut, in the same commit
+		if err := identity.CheckDemotion(c.turn.Trust.Log, c.cfg.Key, clock, c.replica.Demotion()); err != nil {
+			return err
+		}
+		record := Write{Author: req.Author, Audit: req.Audit}
+		recordAudit(c, record, c.writes.newSet(record))
+	}
+
+	_, err := c.turn.Trust.Demote(c.cfg.Key, clock, c.replica.Demotion())
 	c.relearn()
 	return err
 }

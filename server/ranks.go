@@ -53,9 +53,9 @@ func demoteSelf(ctx context.Context, s *Server, req *apiv1.DemoteMachineRequest)
 		}
 	}
 
-	// A member can't write, so the record comes first. If another manager has taken the call, that one writes it.
-	s.trail.afterAs(ctx, req.GetAuthor(), demotionRecord(req))
-	return s.cfg.Driver.Demote(ctx)
+	// The record is empty if another manager has taken the call. That one writes it.
+	who, _ := s.callers.authorOf(ctx, req.GetAuthor()) // the name is valid
+	return s.cfg.Driver.DemoteAs(ctx, who, s.trail.message(ctx, demotionRecord(req)))
 }
 
 func demoteOther(ctx context.Context, s *Server, id crdt.MachineID, req *apiv1.DemoteMachineRequest) error {
