@@ -5,7 +5,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/peer/turn"
 )
 
 // Demote gives this machine the rank member, permanently.
@@ -52,14 +51,21 @@ func RefuseOnMember(c *Core, what string) *api.Error {
 	if !t.Trust.Untrusted(t.Self.ID) {
 		return nil
 	}
-	return api.Errorf(api.Unauthorized, "%s is a member, and only managers can %s; %s", t.Self.Name, what, managerRemedy(t))
+
+	remedy := "run the command on a manager. None can be reached from here"
+	if name, alive := AnyManager(c); alive {
+		remedy = fmt.Sprintf("run the command on %s, or use `peer login`", name)
+	}
+	return api.Errorf(api.Unauthorized, "%s is a member, and only managers can %s; %s", t.Self.Name, what, remedy)
 }
 
-func managerRemedy(t *turn.Turn) string {
-	for _, m := range t.Trust.Managers {
-		if t.Members.Alive(m.ID) {
-			return fmt.Sprintf("run the command on %s, or use `peer login`", m.Name)
+// AnyManager returns the name of the first manager that is alive, or else of the last one.
+func AnyManager(c *Core) (name string, alive bool) {
+	for _, m := range c.turn.Trust.Managers {
+		name = m.Name
+		if c.turn.Members.Alive(m.ID) {
+			return name, true
 		}
 	}
-	return "run the command on a manager. None can be reached from here"
+	return name, false
 }

@@ -22,7 +22,7 @@ func (s *Server) around(ctx context.Context, v **apiv1.View) (self string, o oth
 		return self, o, err
 	}
 	return self, others{}, s.read(ctx, func(c *peer.Core) *api.Error {
-		(*v).AskManager = anyManager(c)
+		(*v).AskManager, _ = peer.AnyManager(c)
 		return nil
 	})
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"connectrpc.com/connect"
@@ -111,14 +110,4 @@ func peopleGate(s *Server, kind access.Callers) access.Gate {
 	gate := s.callers.gate(kind)
 	gate.NeedManager = func(ctx context.Context, action string) error { return refuseOnMember(ctx, s, action) }
 	return gate
-}
-
-// anyManager returns the name of a manager, if possible of one that is alive.
-func anyManager(c *peer.Core) (name string) {
-	for _, m := range slices.Backward(c.Members()) {
-		if c.Trust().IsManager(m.ID) && (m.Alive || name == "") {
-			name = m.Name
-		}
-	}
-	return name
 }
