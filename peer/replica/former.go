@@ -2,7 +2,9 @@ package replica
 
 import (
 	"crypto/sha256"
+	"maps"
 	"slices"
+	"time"
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
@@ -14,7 +16,39 @@ import (
 // A demoted machine's key can still sign for the logs that it wrote as a manager. It could fork them, give a new machine a false
 // beginning, or declare their entries compacted. So members can't spread anything about these former logs that the demotion does
 // not prove, and a demoted machine no longer changes them.
-type formerLogs struct{ c *Replica }
+type formerLogs struct {
+	c *Replica
+	// unproven holds the time until which a log is not requested from a member, because its last answer was dropped.
+	unproven map[logSource]time.Time
+}
+
+// logSource is a log, as one machine serves it.
+type logSource struct {
+	actor crdt.ActorID
+	from  crdt.MachineID
+}
+
+// unprovenPause is the time between two requests for a former log to a member that could not prove it. A member can prove only as
+// much as fits one message. Without a pause, it would send the rest each second, and leave no room in its answers for other logs.
+const unprovenPause = time.Minute
+
+// isPaused reports whether a log must not be requested from a machine now.
+func (f formerLogs) isPaused(actor crdt.ActorID, from crdt.MachineID) bool {
+	return f.c.turn.Now.Before(f.unproven[logSource{actor, from}])
+}
+
+// pause stops the requests for a log to a member for a while.
+func (f formerLogs) pause(actor crdt.ActorID, from crdt.MachineID) {
+	if p, wanted := f.c.spread.pulls[actor]; wanted && p.of == from {
+		delete(f.c.spread.pulls, actor)
+		f.unproven[logSource{actor, from}] = f.c.turn.Now.Add(unprovenPause)
+	}
+}
+
+// forget ends the pauses of a member whose link is gone.
+func (f formerLogs) forget(member crdt.MachineID) {
+	maps.DeleteFunc(f.unproven, func(s logSource, _ time.Time) bool { return s.from == member })
+}
 
 // end returns the end of a log that a demoted machine wrote as a manager.
 func (f formerLogs) end(machine crdt.MachineID, actor crdt.ActorID) (end crdt.Head, isFormer bool) {
@@ -48,6 +82,7 @@ func (f formerLogs) credible(from crdt.MachineID, list []wire.Decoded) []wire.De
 		case b.Head() == proven[b.Actor], slices.ContainsFunc(in.Changes, func(ch wire.Change) bool { return ch.At.Head == end }):
 			proven[b.Actor] = before
 		default:
+			f.pause(b.Actor, from)
 			continue
 		}
 		kept = append(kept, in)

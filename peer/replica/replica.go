@@ -24,7 +24,7 @@ type Replica struct {
 // New returns an empty replica. Load fills it. The configuration has all optional fields set.
 func New(cfg Config, t *turn.Turn) (*Replica, error) {
 	c := &Replica{cfg: cfg, turn: t}
-	c.Reader, c.former = Reader{c}, formerLogs{c}
+	c.Reader, c.former = Reader{c}, formerLogs{c, map[logSource]time.Time{}}
 	c.spread, c.compaction = newReplicator(c), newCompaction(c)
 	var err error
 	c.journal, err = newJournal(c)

@@ -124,6 +124,7 @@ func (r *replicator) gone(p crdt.MachineID) {
 	delete(r.lacking, p)
 	delete(r.asking, p)
 	delete(r.c.compaction.told, p)
+	r.c.former.forget(p)
 	for actor, pl := range r.pulls {
 		if pl.of == p {
 			delete(r.pulls, actor)
@@ -262,6 +263,9 @@ func (r *replicator) pull(from crdt.MachineID, theirs crdt.Heads) int {
 			continue
 		}
 		lacking++
+		if r.c.former.isPaused(actor, from) {
+			continue
+		}
 		if p, asked := r.pulls[actor]; asked && p.of != from && p.to >= want && r.c.turn.Now.Before(r.asking[p.of].due) {
 			continue
 		}
