@@ -186,3 +186,31 @@ func TestRivalDemotionsOfAFalseManagerSplitNoLog(t *testing.T) {
 	_, err = OpenLog(honest.Genesis(), honest.Since(0))
 	must(t, err)
 }
+
+func TestABackdatedLockCannotBeServedFirst(t *testing.T) {
+	for _, issuer := range []string{"m1", "m9"} {
+		w, honest, _ := demotedFounder(t)
+		records := honest.Since(0)
+		branch, err := OpenLog(honest.Genesis(), records[:len(records)-1])
+		must(t, err)
+
+		w.logs["m1"] = branch
+		must(t, w.invite("m1", "m1", "false", time.Hour))
+		_, err = w.join(joining{machine: "m9", token: "false", at: "m1"})
+		must(t, err)
+		must(t, w.backdate(t, branch, issuer, branch.Heads(), w.lockOf("thief")))
+
+		if _, err := OpenLog(honest.Genesis(), append(branch.Since(0), records...)); !errors.Is(err, ErrNonMember) {
+			t.Errorf("a Lock by %s before the demotion: %v", issuer, err)
+		}
+	}
+}
+
+func TestALockOutlivesTheDemotionOfItsIssuer(t *testing.T) {
+	w, l := threeVoters(t)
+	must(t, w.backdate(t, l, "m1", l.Heads(), w.lockOf("alice")))
+	_, err := l.Demote(w.key("m1"), w.clock(), Demote{})
+	must(t, err)
+	_, err = OpenLog(l.Genesis(), l.Since(0))
+	must(t, err)
+}

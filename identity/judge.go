@@ -227,7 +227,7 @@ func (v *view) refuseBody(nd *node) string {
 	case Voters:
 		return v.refuseVoters(nd, b)
 	case Lock:
-		return v.refuseLock(nd, b)
+		return v.refuseLock(len(v.nodes), nd, b) // only a preview gets here
 	case UserChange:
 		if v.lock == noLock || !nd.past.has(v.lock) {
 			return "users were not turned on"

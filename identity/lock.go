@@ -57,21 +57,25 @@ func (l *Log) admitLock(nd *node, b Lock) error {
 	if l.lock != noLock {
 		return fmt.Errorf("%w: record %s", ErrRivalLock, nd.rec.id)
 	}
+	return judgeLock(l, len(l.nodes), nd, b)
+}
 
+// judgeLock refuses the Lock at a position if it is not valid in its own past, given the demotions that the log has.
+func judgeLock(l *Log, i int, nd *node, b Lock) error {
 	// The root's cuts outside the past must not count, since the Lock retires them.
 	own := newJudge(l.genesis, retireRoot(l.nodes, nd.past))
-	if why := own.view(nd.past).refuseLock(nd, b); why != "" {
+	if why := own.view(nd.past).refuseLock(i, nd, b); why != "" {
 		return fmt.Errorf("%w: lock record %s: %s", ErrNonMember, nd.rec.id, why)
 	}
 	return nil
 }
 
-func (v *view) refuseLock(nd *node, b Lock) string {
+func (v *view) refuseLock(i int, nd *node, b Lock) string {
 	recovery := IDOf(b.Recovery)
 	if v.genesis.isRoot(recovery) || slices.ContainsFunc(v.admits[recovery], nd.past.has) {
 		return "its recovery key is already in use"
 	}
-	return cmp.Or(v.refuseSigner(nd.issuer, nd.past), v.refuseRank(len(v.nodes), nd))
+	return cmp.Or(v.refuseSigner(nd.issuer, nd.past), v.refuseRank(i, nd))
 }
 
 // retireRoot returns a copy of the nodes in which the root's records outside a past have lost their rank. Snapshots share the originals.

@@ -78,12 +78,26 @@ func OpenLog(g Genesis, records [][]byte) (*Log, error) {
 	if n := log.Waiting(); n > 0 {
 		return nil, fmt.Errorf("open authorisation log: %d records lack their parents", n)
 	}
-	for i, nd := range log.nodes {
-		if isRivalDemotion(log, i, nd) {
-			return nil, fmt.Errorf("open authorisation log: %w: record %s", ErrRivalDemotion, nd.rec.id)
-		}
+	if err := checkOrder(log); err != nil {
+		return nil, fmt.Errorf("open authorisation log: %w", err)
 	}
 	return log, nil
+}
+
+// checkOrder judges again, with all records known, those whose verdict depends on the order of arrival. The sender of a whole
+// log chooses that order, and could put a machine's demotion after the records that it rules out.
+func checkOrder(l *Log) error {
+	for i, nd := range l.nodes {
+		if isRivalDemotion(l, i, nd) {
+			return fmt.Errorf("%w: record %s", ErrRivalDemotion, nd.rec.id)
+		}
+		if b, ok := nd.rec.Body.(Lock); ok {
+			if err := judgeLock(l, i, nd, b); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // LoadLog returns the log with the records that this machine stored. Their order only decides
@@ -150,8 +164,8 @@ func (l *Log) Since(n int) [][]byte {
 
 // Add adds a record from any source, and reports whether the log grew. It returns false and nil for
 // a known record, and for one that must wait for its parents. An attached record that is not valid
-// stays visible without effect. An error (ErrMalformed, ErrForged, ErrNonMember, ErrRivalLock,
-// ErrRivalDemotion) means that no replica will ever keep the record, and that its sender is faulty.
+// stays visible without effect. ErrMalformed, ErrForged and ErrNonMember mean that the sender is faulty.
+// ErrRivalLock and ErrRivalDemotion mean that too, or that the sender got the rival first. The two logs then never merge.
 func (l *Log) Add(raw []byte) (grew bool, err error) {
 	rec, err := ParseRecord(raw)
 	if err != nil {
