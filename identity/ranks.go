@@ -168,3 +168,11 @@ func within(cut crdt.Heads, at crdt.Place) bool {
 	end, listed := cut[at.Actor]
 	return listed && (at.Seq < end.Seq || at.Head == end)
 }
+
+// RemovedMemberAfterVoters reports whether a machine with the rank member was removed after the current voter set began.
+func RemovedMemberAfterVoters(s *Snapshot) bool {
+	return slices.ContainsFunc(s.machines, func(m Machine) bool {
+		at, known := s.judge.index[m.Removal]
+		return m.Member && m.Removed && known && !s.judge.nodes[s.votersRecord].past.has(at)
+	})
+}

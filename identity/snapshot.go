@@ -41,6 +41,8 @@ type Snapshot struct {
 	byID     map[crdt.MachineID]int
 	byName   map[string]int
 	voters   VoterSet
+	// votersRecord is the position of the first record that states the voters.
+	votersRecord int
 	// chosen are the voter sets that a majority of the previous voters signed.
 	chosen map[crdt.ID]bool
 	users  *Users // nil without a Lock

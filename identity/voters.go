@@ -252,7 +252,7 @@ func (s *Snapshot) findVoters() {
 	}
 	for next := after[crdt.ID{}]; len(next) > 0; {
 		best := slices.MinFunc(next, s.prefer)
-		s.voters, next = best.set, after[best.id]
+		s.voters, s.votersRecord, next = best.set, best.record, after[best.id]
 	}
 }
 

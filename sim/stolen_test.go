@@ -80,3 +80,20 @@ func TestAnEndedPodOfARemovedMemberNeedsNoPlace(t *testing.T) {
 	_, err := Run(withMembers(15297))
 	report(t, err)
 }
+
+// A new set drops the tickets of jobs, and a voter that misses two of them can't vote at once.
+func TestAMemberCannotChangeTheVoters(t *testing.T) {
+	s, anchor, member := rankedScenario(t, pinned("m3"))
+	epoch := anchor.core.Voters().Epoch
+	s.runFor(5 * time.Minute)
+
+	ballot := quorum.Ballot{Epoch: epoch, Counter: 1 << 26, Machine: member.id}
+	for _, voter := range s.running() {
+		voter.receive(member.id, wire.Propose{
+			Key: voters.LeaseKey(podAt(anchor).ID), Request: quorum.Request{Phase: quorum.Prepare, Ballot: ballot},
+		})
+	}
+	if s.want(1, 1); anchor.core.Voters().Epoch != epoch {
+		t.Error("the voters have changed")
+	}
+}

@@ -16,12 +16,8 @@ import (
 // farCounter is beyond any counter that honest machines reach within a voter set.
 const farCounter = 1 << 32
 
-// memberCounters is how far a machine with the rank member may get ahead of the others. Half of it lasts for five years of renewals.
+// memberCounters is how far a machine with the rank member may get ahead of the others. It lasts for ten years of renewals.
 const memberCounters = 1 << 26
-
-// wearAfter is the age from which a voter set is replaced because a member uses high counters. A member can't make the sets
-// change faster.
-const wearAfter = time.Minute
 
 // acceptor is one voter's state of one register.
 type acceptor struct {
@@ -111,8 +107,10 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 		if !memberMay(v, from, m) || !v.votes(v.set.Epoch) {
 			return
 		}
-		if m.Request.Ballot.Counter > memberCounters/2 && v.clock.Now.Sub(v.since).Abs() > wearAfter {
-			v.usedUp = true // the next member may need more counters than another voter grants
+		// A removed member may have left a promise that forces this one beyond the limit of another voter. Without a removal, a
+		// member must not cause a new set.
+		if m.Request.Ballot.Counter > memberCounters/2 && identity.RemovedMemberAfterVoters(v.trust.Known) {
+			v.usedUp = true
 			v.Touch()
 		}
 
