@@ -24,7 +24,13 @@ func keepUp(v *evaluator, n *node, s *StepState) {
 	r := &s.Result
 	ranHere := r.Phase != PhaseNever && r.Phase != PhaseUndone && v.holds(n, r)
 	onlyReports := n.step.Goal && !n.acts() // as readiness does, whose reads change with each restart
-	if !ranHere || (r.Reads != v.hash(n) && !onlyReports) {
+	switch {
+	case !ranHere:
+		return
+	case n.step.Reserves && r.Phase == PhaseDone && !v.adopts(n, r): // its reservation stands, even if the machine's capacity differs
+		v.upheld.add(n.at)
+		return
+	case r.Reads != v.hash(n) && !onlyReports:
 		return
 	}
 

@@ -59,6 +59,7 @@ func TestPodThatFitsNowhereReturnsAfterAPowerCut(t *testing.T) {
 			strand(s)
 
 			home.cutPower()
+			home.host.memory -= 4096 // as with another kernel
 			home.start()
 			s.want(1, 2)
 			s.wantServing("pod/app")
@@ -78,4 +79,16 @@ func TestEditThatFitsNowhereDoesNotStartByACrash(t *testing.T) {
 
 	s.apply(home, onePod)
 	s.want(1, 2)
+}
+
+func TestWhyNamesTheChangeThatKeepsAStrandedPodDown(t *testing.T) {
+	const reader = `{kind: Pod, name: app, spec: {containers: {app: {image: "localhost/hello:1", env: {A: "${config/c:a}"}}}}}`
+	s := newScenario(t, 2, "{kind: Config, name: c, spec: {values: {a: old}}}\n---\n"+reader)
+	home := s.hosts()[0]
+	s.apply(home, labelledOnly)
+	s.apply(home, "{kind: Config, name: c, spec: {values: {a: new}}}")
+
+	s.crash(home, 1, time.Minute)
+	s.want(0, 1)
+	says(t, s.why(home, "pod/app"), "pod/app is down", "Its step values has a change to apply")
 }

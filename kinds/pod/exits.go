@@ -97,11 +97,25 @@ func hiddenFailure(of lifecycle.Subject) []finding.Finding {
 		Sentence: fmt.Sprintf("%s is down: %s", o.Key, step.Result.Message),
 		Remedy:   afterCrash(o, api.ContainerExited),
 	}
-	if step.Result.Reads != of.Graph.ReadsHash(o, "container", machineOf(o)) {
-		f.Remedy = finding.Run("It has changed since its start, so it starts again only after the step "+trouble.Step+
-			". If an edit is the cause, undo it with %s.", "peer rollback "+Owner(o))
+	if changed := changedStep(of); changed != "" {
+		f.Remedy = finding.Advise("Its step %s has a change to apply, so it starts again only after the step %s. "+
+			"Resolve that, or undo the edit with `peer rollback`.", changed, trouble.Step)
 	}
 	return []finding.Finding{f}
+}
+
+// changedStep returns the first step on the way to a pod's containers whose reads have changed since it ran, or "".
+func changedStep(of lifecycle.Subject) string {
+	o := of.Object
+	for _, s := range of.Eval.Steps {
+		switch {
+		case s.Step == "container" && s.Result.Reads != of.Graph.ReadsHash(o, s.Step, machineOf(o)):
+			return s.Step
+		case s.Dirty && s.Loop != LoopAdmission && s.Loop != LoopReadiness:
+			return s.Step
+		}
+	}
+	return ""
 }
 
 // afterCrash returns the remedy for a container that has ended, or was killed by a probe, and is started again.
