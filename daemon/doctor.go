@@ -61,8 +61,8 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 	return out
 }
 
-// permitted reports whether the peer's sandbox leaves it a capability. The unit withholds those for confining others, unless an
-// administrator adds them, so their lack is no fault.
+// permitted reports whether the peer's sandbox leaves it a capability. The unit of 0.1.0 withholds those for confining others.
+// `peer upgrade` keeps that unit, so their lack is no fault.
 func permitted(capability uintptr) bool {
 	has, err := unix.PrctlRetInt(unix.PR_CAPBSET_READ, capability, 0, 0, 0)
 	return err == nil && has == 1
@@ -80,15 +80,16 @@ func siteFindings(r site.Report) []*apiv1.Finding {
 	}}
 }
 
-// appArmorFindings reports a machine that has AppArmor and may load profiles, but could not load that of containers.
+// appArmorFindings reports a machine that has AppArmor but not the profile of containers, although the peer or its unit
+// should have loaded it. A unit that permits CAP_SETUID also loads the profile.
 func appArmorFindings(failed error) []*apiv1.Finding {
-	if failed == nil || !permitted(unix.CAP_MAC_ADMIN) {
+	if failed == nil || (!permitted(unix.CAP_MAC_ADMIN) && !permitted(unix.CAP_SETUID)) {
 		return nil
 	}
 	return []*apiv1.Finding{{
 		What: "AppArmor", Severity: finding.Notice.String(),
 		Rule:   "new containers get no AppArmor profile: " + failed.Error(),
-		Remedy: "check AppArmor with `aa-status`, and restart the peer",
+		Remedy: "check AppArmor with `aa-status`, and restart the peer, which loads the profile",
 	}}
 }
 

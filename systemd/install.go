@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -102,7 +103,12 @@ func installUnit(ctx context.Context, out io.Writer, program, data string) error
 	if program == packagedProgram && exists(packagedUnit) {
 		return os.RemoveAll(localUnit)
 	}
-	return write(localUnit, []byte(unit), 0o644)
+	return write(localUnit, []byte(unitFor(program)), 0o644)
+}
+
+// unitFor returns the unit with its sandbox, for a program at any path.
+func unitFor(program string) string {
+	return strings.ReplaceAll(unit, packagedProgram+" ", program+" ")
 }
 
 // setUpContainerd makes containerd's shims keep the file of each exec in memory. In /tmp it would put the container's variables
@@ -126,8 +132,16 @@ func command(program, data string, flags []string) []byte {
 	for _, f := range flags {
 		text += " " + quote(f)
 	}
-	return []byte(text + "\n")
+	text += "\n"
+
+	// The sandbox lets the peer write only the cgroups of the default scope. The package's postinst adds the same line.
+	if slices.ContainsFunc(flags, isScope) {
+		text += "ProtectControlGroups=no\n"
+	}
+	return []byte(text)
 }
+
+func isScope(flag string) bool { return flag == "--scope" || strings.HasPrefix(flag, "--scope=") }
 
 // Uninstall stops and removes the service, if it runs the peer whose data directory is data. The program stays.
 func Uninstall(ctx context.Context, data string) error {

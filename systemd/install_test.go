@@ -106,3 +106,25 @@ func TestContainerdKeepsTheFilesOfExecInMemory(t *testing.T) {
 		t.Errorf("systemd does not pass the variable: %v", err)
 	}
 }
+
+// The step that loads the AppArmor profile may fail, so systemd would hide a wrong path.
+func TestUnitRunsOnlyTheInstalledProgram(t *testing.T) {
+	text := unitFor(localProgram)
+	if strings.Contains(text, packagedProgram) || !strings.Contains(text, "\nExecStartPre=-+"+localProgram+" load-apparmor\n") {
+		t.Errorf("the unit does not load the profile with %s:\n%s", localProgram, text)
+	}
+}
+
+// A peer that can't write the cgroups of its pods can neither limit nor pause them.
+func TestServiceMayWriteTheCgroupsOfItsScope(t *testing.T) {
+	if want := "\nReadWritePaths=-/sys/fs/cgroup/" + daemon.DefaultNamespace + "\n"; !strings.Contains(unit, want) {
+		t.Errorf("the unit lacks %q", want)
+	}
+
+	for flags, want := range map[string]bool{"": false, "--name=scope": false, "--scope=other": true, "--router --scope other": true} {
+		text := string(command(localProgram, daemon.DefaultData, strings.Fields(flags)))
+		if got := strings.HasSuffix(text, "\nProtectControlGroups=no\n"); got != want {
+			t.Errorf("with the flags %q, all cgroups are writable: %v, want %v", flags, got, want)
+		}
+	}
+}

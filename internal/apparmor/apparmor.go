@@ -14,6 +14,15 @@ import (
 // Name is the profile's name in the kernel.
 const Name = "starling-default"
 
+// Load loads the profile, unless the kernel has it already or the machine lacks AppArmor. Loading takes CAP_MAC_ADMIN.
+// A Loader needs no capability to find the profile afterwards.
+func Load() error {
+	if !kernel.HostSupports() {
+		return nil
+	}
+	return apparmor.LoadDefaultProfile(Name)
+}
+
 // Loader keeps the profile loaded. Its methods may be called concurrently.
 type Loader struct {
 	log *slog.Logger
@@ -41,12 +50,12 @@ func (l *Loader) Profile() string {
 		return ""
 	}
 
-	err := apparmor.LoadDefaultProfile(Name)
+	err := Load()
 	changed := first || (err == nil) != (l.failed == nil)
 	l.failed = err
 	if err != nil {
 		if changed {
-			l.log.Warn("containers get no AppArmor profile; loading it takes CAP_MAC_ADMIN", "error", err)
+			l.log.Warn("containers get no AppArmor profile; loading it takes CAP_MAC_ADMIN, or the systemd unit of this release", "error", err)
 		}
 		return ""
 	}

@@ -31,7 +31,9 @@ type restoreFunc func(backup io.Reader) (made time.Time, err error)
 type workstation struct{}
 
 // linuxOnly lists the commands that a workstation lacks.
-var linuxOnly = []string{"up", "join", "install", "leave", "lab", "sim", "logger", "guard", "reaper", "serve-sites", "demo-image"}
+var linuxOnly = []string{
+	"up", "join", "install", "leave", "lab", "sim", "logger", "guard", "reaper", "serve-sites", "load-apparmor", "demo-image",
+}
 
 func (workstation) addCommands(_ *cli, root *cobra.Command) {
 	for _, name := range linuxOnly {

@@ -24,7 +24,7 @@ func (linuxMachine) addCommands(c *cli, root *cobra.Command) {
 	addGroup(root, "Test", labCommand(), simCommand(c))
 	root.AddCommand(
 		helperCommand("logger ARG", oci.RunLogger), helperCommand("guard ARG", oci.RunGuard), serveSitesCommand(), demoImageCommand(),
-		helperCommand("reaper ARG...", reaper.Run),
+		helperCommand("reaper ARG...", reaper.Run), loadAppArmorCommand(),
 	)
 }
 

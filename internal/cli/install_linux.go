@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/daemon"
+	"starling.dev/starling/internal/apparmor"
 	"starling.dev/starling/systemd"
 )
 
@@ -19,4 +20,12 @@ func installCommand() *cobra.Command {
 	}
 	c.Flags().StringVar(&data, "data", daemon.DefaultData, "the peer's data directory")
 	return c
+}
+
+// loadAppArmorCommand loads the containers' AppArmor profile. The systemd unit runs it before the peer, outside of the sandbox.
+func loadAppArmorCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "load-apparmor", Hidden: true, Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error { return apparmor.Load() },
+	}
 }
