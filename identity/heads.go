@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"maps"
@@ -22,30 +23,51 @@ func (l *Log) Heads() []crdt.ID {
 // of them, up to the number that a change may name.
 func (l *Log) Seen(signer crdt.MachineID) []crdt.ID { return l.pick(signer, crdt.MaxParents) }
 
-// pick returns at most limit heads, ascending. If there are more, it prefers those that have the
-// issuer's admission in their past, since nothing is valid without it. That is rare: many heads
-// only come from partitions of the cluster, or from an attack.
+// pick returns at most limit heads, ascending. Many heads only come from partitions of the cluster, or from an attack. It then prefers
+// those that cover the records of managers and roots, so that a member can't crowd these out. Next it prefers those that have the
+// issuer's admission in their past, since nothing is valid without it.
 func (l *Log) pick(issuer crdt.MachineID, limit int) []crdt.ID {
 	heads := l.Heads()
 	if len(heads) <= limit {
 		return heads
 	}
-	shows := func(h crdt.ID) bool {
-		nd, i := l.nodes[l.index[h]], l.index[h]
-		return slices.ContainsFunc(l.admits[issuer], func(a int) bool { return a == i || nd.past.has(a) })
-	}
-	slices.SortStableFunc(heads, func(a, b crdt.ID) int {
-		switch x, y := shows(a), shows(b); {
-		case x && !y:
-			return -1
-		case y && !x:
-			return 1
+
+	needed := headsOfManagers(l, heads)
+	weights := map[crdt.ID]int{}
+	for _, h := range heads {
+		if needed[h] {
+			weights[h] += 2
 		}
-		return 0
-	})
+		if slices.ContainsFunc(l.admits[issuer], func(a int) bool { return covers(l, h, a) }) {
+			weights[h]++
+		}
+	}
+
+	slices.SortStableFunc(heads, func(a, b crdt.ID) int { return cmp.Compare(weights[b], weights[a]) })
 	heads = heads[:limit]
 	slices.SortFunc(heads, crdt.ID.Compare)
 	return heads
+}
+
+// covers reports whether a record is the one at a position, or has it in its past.
+func covers(l *Log, id crdt.ID, at int) bool {
+	i := l.index[id]
+	return i == at || l.nodes[i].past.has(at)
+}
+
+// headsOfManagers returns heads that together cover all records of managers and roots.
+func headsOfManagers(l *Log, heads []crdt.ID) map[crdt.ID]bool {
+	v, chosen := l.Snapshot().judge, map[crdt.ID]bool{}
+	var covered past
+	for i, nd := range slices.Backward(l.nodes) {
+		if covered.has(i) || !byManager(v, i, nd) {
+			continue
+		}
+		h := heads[slices.IndexFunc(heads, func(h crdt.ID) bool { return covers(l, h, i) })]
+		chosen[h] = true
+		covered = union([]past{covered, l.nodes[l.index[h]].past}, []int{l.index[h]})
+	}
+	return chosen
 }
 
 // Digest returns a hash that is equal for two logs exactly if they hold the same records.

@@ -100,6 +100,14 @@ func admittedAsManager(v *view, m crdt.MachineID, within past) bool {
 	return slices.ContainsFunc(v.admits[m], func(a int) bool { return within.has(a) && !v.admitsMember(a) && v.refuse(a) == "" })
 }
 
+// byManager reports whether a root signed the record at a position, or a manager up to its demotion.
+func byManager(v *view, i int, nd *node) bool {
+	if d, demoted := v.demotions[nd.issuer]; demoted && i != d && !v.nodes[d].past.has(i) {
+		return false
+	}
+	return nd.root || admittedAsManager(v, nd.issuer, nd.past)
+}
+
 // admitsMember reports whether an admission names a grant for a member.
 func (j *judge) admitsMember(admit int) bool {
 	a, _ := admission(j.nodes[admit].rec.Body)

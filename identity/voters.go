@@ -1,12 +1,10 @@
 package identity
 
 import (
-	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 
 	"starling.dev/starling/crdt"
@@ -223,91 +221,6 @@ func (v *view) majority(s VoterSet) int {
 // wasRemoved reports whether a machine was ever removed, even if a root restored it. Decisions that
 // followed from the removal stay valid.
 func (v *view) wasRemoved(m crdt.MachineID) bool { return len(v.cutsOf(m)) > 0 }
-
-// succession is a valid voter set and its support.
-type succession struct {
-	id     crdt.ID
-	set    VoterSet
-	record int  // the first record that states it
-	chosen bool // by a majority of the previous voters
-	// signers are the managers that signed the set or one that follows from it.
-	signers map[crdt.MachineID]bool
-}
-
-// findVoters follows the voter sets from the first to the last one. A set has several successors
-// only after a reset, or if a majority of the voters was dishonest. A chosen successor then wins
-// against a reset. Otherwise the one that more managers signed wins.
-func (s *Snapshot) findVoters() {
-	found := s.successions()
-	after := map[crdt.ID][]*succession{}
-	for _, n := range found {
-		after[n.set.Previous] = append(after[n.set.Previous], n)
-	}
-	if len(after) < len(found) { // a set has several successors
-		for _, n := range found {
-			for _, next := range after[n.id] {
-				maps.Copy(n.signers, next.signers)
-			}
-		}
-	}
-	for next := after[crdt.ID{}]; len(next) > 0; {
-		best := slices.MinFunc(next, s.prefer)
-		s.voters, s.votersRecord, next = best.set, best.record, after[best.id]
-	}
-}
-
-// prefer orders the successors of one set, the winner first.
-func (s *Snapshot) prefer(a, b *succession) int {
-	if a.chosen != b.chosen {
-		if a.chosen {
-			return -1
-		}
-		return 1
-	}
-	return cmp.Or(cmp.Compare(len(b.signers), len(a.signers)), s.judge.before(a.record, b.record))
-}
-
-// successions returns the valid voter sets, the latest epoch first.
-func (s *Snapshot) successions() []*succession {
-	var found []*succession
-	byID := map[crdt.ID]*succession{}
-	for _, i := range s.judge.voters {
-		if s.judge.refuse(i) != "" {
-			continue
-		}
-		nd := s.judge.nodes[i]
-		b := nd.rec.Body.(Voters)
-		n := byID[nd.voters]
-		if n == nil {
-			n = &succession{id: nd.voters, set: b.VoterSet, record: i, signers: map[crdt.MachineID]bool{}}
-			byID[n.id] = n
-			found = append(found, n)
-		}
-		if s.judge.before(i, n.record) < 0 {
-			n.record = i
-		}
-		n.chosen = n.chosen || len(b.Votes) > 0
-		s.chosen[n.id] = n.chosen
-		for _, m := range signersOf(nd, b) {
-			if _, removed := s.openCut(m); !removed && !s.ByMember(crdt.Place{Machine: m}) {
-				n.signers[m] = true
-			}
-		}
-	}
-	slices.SortStableFunc(found, func(a, b *succession) int { return cmp.Compare(b.set.Epoch, a.set.Epoch) })
-	return found
-}
-
-func signersOf(nd *node, b Voters) []crdt.MachineID {
-	if len(b.Votes) == 0 {
-		return []crdt.MachineID{nd.issuer}
-	}
-	var ids []crdt.MachineID
-	for _, v := range b.Votes {
-		ids = append(ids, v.Machine)
-	}
-	return ids
-}
 
 // Voters returns the current voter set, or epoch 0 if there never was one. A removed machine keeps
 // its seat, and so adds to the size of a majority, until the next epoch.

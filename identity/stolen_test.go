@@ -1,0 +1,97 @@
+package identity
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"starling.dev/starling/crdt"
+)
+
+// falseManagers lets the demoted m1 admit made-up keys, and returns their names and the heads of that branch.
+func falseManagers(t *testing.T, w *world, honest *Log, n int) (names []string, heads []crdt.ID) {
+	t.Helper()
+	records := honest.Since(0)
+	branch, err := OpenLog(honest.Genesis(), records[:len(records)-1])
+	must(t, err)
+	w.logs["m1"] = branch
+
+	for i := range n {
+		name := fmt.Sprint("false", i)
+		must(t, w.invite("m1", "m1", name, time.Hour))
+		_, err = w.join(joining{machine: name, token: name, at: "m1"})
+		must(t, err)
+		names = append(names, name)
+	}
+	for _, raw := range branch.Since(0) {
+		_, err := honest.Add(raw)
+		must(t, err)
+	}
+	return names, branch.Heads()
+}
+
+// rivalOfFirst returns a successor of the first voter set, in which the founder has the only seat.
+func rivalOfFirst(w *world, l *Log) VoterSet {
+	first := l.nodes[l.Snapshot().judge.voters[0]].rec.Body.(Voters)
+	return VoterSet{Epoch: 2, Previous: first.ID(), Seats: []Seat{{w.id("m1"), 99}}}
+}
+
+func TestMadeUpKeysOutvoteNoManagers(t *testing.T) {
+	w, l, _ := demotedFounder(t)
+	must(t, l.PublishVoters(w.key("m2"), w.clock(), w.voted(l.Snapshot().Voters().Next(), "m2", "m3")))
+	present := l.Snapshot().Voters()
+	records := l.Since(0)
+
+	upToDemotion, err := OpenLog(l.Genesis(), records[:len(records)-1])
+	must(t, err)
+	names, heads := falseManagers(t, w, upToDemotion, 6)
+	must(t, w.backdate(t, upToDemotion, "m1", heads, w.voted(rivalOfFirst(w, l), append(names, "m1")...)))
+	for _, raw := range upToDemotion.Since(0) {
+		_, err := l.Add(raw)
+		must(t, err)
+	}
+
+	if got := l.Snapshot().Voters(); !got.Equal(present) {
+		t.Errorf("the voters are %v, want %v", got, present)
+	}
+}
+
+func TestADemotedVoterCannotOverruleAReset(t *testing.T) {
+	w := twoMachines(t)
+	l := w.logs["m1"]
+	must(t, l.ResetVoters(w.key("m1"), w.clock(), 1))
+	must(t, l.ResetVoters(w.key("m2"), w.clock(), 2))
+	_, err := l.Demote(w.key("m1"), w.clock(), Demote{})
+	must(t, err)
+	present := l.Snapshot().Voters()
+
+	must(t, w.backdate(t, l, "m1", l.Heads(), w.voted(rivalOfFirst(w, l), "m1")))
+	if got := l.Snapshot().Voters(); !got.Equal(present) {
+		t.Errorf("the voters are %v, want %v", got, present)
+	}
+}
+
+func TestAMembersRecordsCrowdOutNoManagersRecord(t *testing.T) {
+	w := withMember(t)
+	l := w.logs["m1"]
+	old := l.Heads()
+	must(t, w.backdate(t, l, "m1", old, w.lockOf("alice")))
+	lock := l.Heads()[0]
+
+	for i, lower := 0, 0; lower < MaxParents; i++ {
+		rec, err := SignRecord(l.Cluster(), w.key("m3"), old, uint64(i), Demote{})
+		must(t, err)
+		if rec.id.Compare(lock) < 0 {
+			_, err = l.AddVerified(rec)
+			must(t, err)
+			lower++
+		}
+	}
+
+	next, err := l.Sign(w.key("m1"), w.clock(), Demote{})
+	must(t, err)
+	if !slices.Contains(next.Parents, lock) || !slices.Contains(l.Seen(w.id("m1")), lock) {
+		t.Error("the next record or change of a manager omits the Lock")
+	}
+}
