@@ -38,7 +38,7 @@ func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 		if !admit.Sealed(key) || o.GetResult() == "unchanged" {
 			continue
 		}
-		got, err := s.CheckSecret(ctx, &apiv1.CheckSecretRequest{Key: o.GetKey()})
+		got, err := checkSecret(ctx, s, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "deleted")
 		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "deleted" {
 			out.HeldBy = ""
 		}
@@ -60,6 +60,11 @@ const confirmTime = 3 * time.Second
 // CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones. Apart from those, it lists
 // the members that may not have the secret, but have not confirmed that they lack it.
 func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest) (*apiv1.CheckSecretResponse, error) {
+	return checkSecret(ctx, s, req, true)
+}
+
+// checkSecret asks the machines that are allowed to have a secret, and with everyone also the others.
+func checkSecret(ctx context.Context, s *Server, req *apiv1.CheckSecretRequest, everyone bool) (*apiv1.CheckSecretResponse, error) {
 	key, out := keyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
@@ -84,6 +89,10 @@ func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 	isHolder := func(m peer.MemberInfo) bool {
 		return slices.ContainsFunc(holders, func(h peer.MemberInfo) bool { return h.ID == m.ID })
 	}
+	if !everyone {
+		machines = holders
+	}
+
 	errs := make([]error, len(machines))
 	var asked sync.WaitGroup
 	for i, m := range machines {
