@@ -158,7 +158,7 @@ func (c *Core) receive(from crdt.MachineID, m wire.Message) {
 	case wire.AuthOffer:
 		c.receiveAuthOffer(from, m)
 	case wire.AuthRecords:
-		c.addRecords(m)
+		c.addRecords(from, m)
 	case wire.Ask:
 		c.silence.ReceiveAsk(from, m)
 	case wire.Vote:
@@ -229,15 +229,22 @@ func (c *Core) receiveAuthOffer(from crdt.MachineID, m wire.AuthOffer) {
 	}
 }
 
-// addRecords adds authorisation records from another member.
-func (c *Core) addRecords(m wire.AuthRecords) {
+// addRecords adds authorisation records from another machine.
+func (c *Core) addRecords(from crdt.MachineID, m wire.AuthRecords) {
+	trust := c.turn.Trust
+	var records []identity.Record
 	for _, raw := range m.Records {
-		// An invalid record has no effect. Its sender's own log refuses it as well.
-		if rec, err := identity.ParseRecord(raw); err == nil && m.Verified {
-			_, _ = c.turn.Trust.AddVerified(rec)
-		} else {
-			_, _ = c.turn.Trust.Add(raw)
+		rec, err := identity.ParseRecord(raw)
+		if err == nil && (m.Verified || trust.Has(rec.ID()) || trust.Known.CheckRecord(rec) == nil) {
+			records = append(records, rec)
 		}
+	}
+	if trust.Untrusted(from) {
+		records = identity.FromMember(trust.Log, c.turn.Self.ID, records)
+	}
+
+	for _, rec := range records {
+		_, _ = trust.AddVerified(rec) // a record that this log refuses has no effect
 	}
 	c.relearn()
 }
