@@ -23,6 +23,9 @@ func (l *Log) Heads() []crdt.ID {
 // of them, up to the number that a change may name.
 func (l *Log) Seen(signer crdt.MachineID) []crdt.ID { return l.pick(signer, crdt.MaxParents) }
 
+// SomeHeads returns at most limit heads, ascending. It prefers those that cover the records of managers.
+func SomeHeads(l *Log, limit int) []crdt.ID { return l.pick(crdt.MachineID{}, limit) }
+
 // pick returns at most limit heads, ascending. Many heads only come from partitions of the cluster, or from an attack. It then prefers
 // those that cover the records of managers and roots, so that a member can't crowd these out. Next it prefers those that have the
 // issuer's admission in their past, since nothing is valid without it.

@@ -91,7 +91,9 @@ func (j *judge) file(i int, nd *node) {
 		j.userChanges = append(j.userChanges, i)
 	case Voters:
 		j.voters = append(j.voters, i)
-		j.sets[nd.voters] = b.VoterSet
+		if b.Epoch > 0 { // the ID of epoch 0 stands for no set
+			j.sets[nd.voters] = b.VoterSet
+		}
 	}
 }
 

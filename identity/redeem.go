@@ -2,6 +2,7 @@ package identity
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"fmt"
 	"time"
@@ -134,12 +135,15 @@ func (s *Snapshot) notSponsor(sponsor crdt.MachineID) error {
 	}
 }
 
-// grantOf returns the position of the first grant with a token's key.
+// grantOf returns the position of the first grant with a token's key. It prefers valid ones, since a member can copy the key.
 func (v *view) grantOf(tokenKey ed25519.PublicKey) (int, bool) {
 	best, found := 0, false
 	for i, nd := range v.nodes {
 		g, ok := nd.rec.Body.(Grant)
-		if ok && bytes.Equal(g.TokenKey, tokenKey) && (!found || v.before(i, best) < 0) {
+		if !ok || !bytes.Equal(g.TokenKey, tokenKey) {
+			continue
+		}
+		if !found || cmp.Or(trueFirst(v.refuse(i) == "", v.refuse(best) == ""), v.before(i, best)) < 0 {
 			best, found = i, true
 		}
 	}

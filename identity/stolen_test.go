@@ -95,3 +95,74 @@ func TestAMembersRecordsCrowdOutNoManagersRecord(t *testing.T) {
 		t.Error("the next record or change of a manager omits the Lock")
 	}
 }
+
+func TestAMemberCannotMakeUpTheFirstVoters(t *testing.T) {
+	w := withMember(t)
+	l := w.logs["m1"]
+	present, own := l.Snapshot().Voters(), []Seat{{w.id("m3"), 1}}
+
+	must(t, w.backdate(t, l, "m3", l.Heads(), Voters{VoterSet: VoterSet{Seats: own}}))
+	must(t, w.backdate(t, l, "m3", l.Heads(), w.voted(VoterSet{Epoch: 1, Seats: own}, "m3")))
+	if got := l.Snapshot().Voters(); !got.Equal(present) {
+		t.Errorf("the voters are %v, want %v", got, present)
+	}
+}
+
+func TestAResetWaitsForNoMadeUpVoter(t *testing.T) {
+	w := withMember(t)
+	l := w.logs["m1"]
+	own := VoterSet{Epoch: 1000, Previous: crdt.ID{1}, Seats: []Seat{{w.id("m3"), 1}}}
+	must(t, w.backdate(t, l, "m3", l.Heads(), Voters{VoterSet: own}))
+	next := VoterSet{Epoch: 1001, Previous: own.ID(), Seats: []Seat{{w.id("nobody"), 1}}}
+	must(t, w.backdate(t, l, "m3", l.Heads(), w.voted(next, "m3")))
+
+	must(t, l.ResetVoters(w.key("m2"), w.clock(), 2))
+	if s := l.Snapshot(); slices.Contains(s.Replaced(s.Voters().ID()), w.id("nobody")) {
+		t.Error("the reset waits for a machine that never existed")
+	}
+}
+
+func TestARivalSetLosesAfterAllSignersAreGone(t *testing.T) {
+	w, l, _ := demotedFounder(t)
+	first := []crdt.ID{l.nodes[l.Snapshot().judge.voters[0]].rec.id}
+	must(t, w.backdate(t, l, "m1", first, w.voted(rivalOfFirst(w, l), "m1")))
+	present := l.Snapshot().Voters()
+
+	_, err := l.RemoveMachine(w.key("m3"), w.clock(), Remove{Machine: w.id("m2")})
+	must(t, err)
+	if got := l.Snapshot().Voters(); !got.Equal(present) {
+		t.Errorf("the voters are %v, want %v", got, present)
+	}
+}
+
+func TestAMemberCannotVoidAToken(t *testing.T) {
+	w := withMember(t)
+	l := w.logs["m1"]
+	before := l.Heads()
+	w.now = w.now.Add(time.Minute)
+	must(t, w.invite("m1", "m1", "next", time.Hour))
+	must(t, w.backdate(t, l, "m3", before, Grant{TokenKey: publicOf(w.tokens["next"].Key()), Sponsor: w.id("m3")}))
+
+	_, err := w.join(joining{machine: "m4", token: "next", at: "m1"})
+	must(t, err)
+}
+
+func TestAMembersRecordsChangeNoFiguresOrDates(t *testing.T) {
+	w := withMember(t)
+	l := w.logs["m1"]
+	late, err := SignRecord(l.Cluster(), w.key("m3"), l.Heads(), ClockAt(w.now.AddDate(100, 0, 0)), Demote{})
+	must(t, err)
+	_, err = l.Add(late.Bytes())
+	must(t, err)
+	_, err = l.Lock(w.key("m1"), w.clock(), w.lockOf("alice"))
+	must(t, err)
+	must(t, w.backdate(t, l, "m3", l.Heads(), UserChange{Name: "alice", Remove: true}))
+
+	users := l.Snapshot().users
+	if created := users.byName["alice"].Created; users.Records != 0 || created.After(w.now) {
+		t.Errorf("%d records count, and alice was created on %v", users.Records, created)
+	}
+	if _, demoted := DemotedAt(l.Snapshot(), w.id("m3")); demoted {
+		t.Error("a machine that never was a manager has a demotion")
+	}
+}

@@ -16,12 +16,23 @@ type succession struct {
 	chosen bool // by a majority of the previous voters
 	// signers are the managers that signed the set or one that follows from it.
 	signers map[crdt.MachineID]bool
-	// byDemoted is true if a machine signed it that is demoted now. Its key can still sign successors of the sets that it was in.
-	byDemoted bool
+	// sound is true if a machine signed it as a manager. A demoted key can still sign successors of the sets that it was in.
+	sound bool
 }
 
-// beatsResets reports whether the set was chosen, and does not rest on demoted machines alone.
-func (n *succession) beatsResets() bool { return n.chosen && (len(n.signers) > 0 || !n.byDemoted) }
+// beatsResets reports whether the set was chosen, and does not rest on members alone.
+func (n *succession) beatsResets() bool { return n.chosen && (n.sound || len(n.signers) > 0) }
+
+// trueFirst orders true before false.
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
 
 // findVoters follows the voter sets from the first to the last one. A set has several successors
 // only after a reset, or if a majority of the voters was dishonest. A chosen successor then wins
@@ -47,13 +58,10 @@ func (s *Snapshot) findVoters() {
 
 // prefer orders the successors of one set, the winner first.
 func (s *Snapshot) prefer(a, b *succession) int {
-	if a.beatsResets() != b.beatsResets() {
-		if a.beatsResets() {
-			return -1
-		}
-		return 1
-	}
-	return cmp.Or(cmp.Compare(len(b.signers), len(a.signers)), s.judge.before(a.record, b.record))
+	return cmp.Or(
+		trueFirst(a.beatsResets(), b.beatsResets()), cmp.Compare(len(b.signers), len(a.signers)),
+		trueFirst(a.sound, b.sound), s.judge.before(a.record, b.record),
+	)
 }
 
 // successions returns the valid voter sets, the latest epoch first.
@@ -79,12 +87,12 @@ func (s *Snapshot) successions() []*succession {
 		s.chosen[n.id] = n.chosen
 		for _, m := range signersOf(nd, b) {
 			_, removed := s.openCut(m)
-			_, demoted := s.judge.demotions[m]
+			d, demoted := s.judge.demotions[m]
 			wasManager := admittedAsManager(s.judge, m, s.judge.limit)
 			if wasManager && !demoted && !removed {
 				n.signers[m] = true
 			}
-			n.byDemoted = n.byDemoted || (wasManager && demoted)
+			n.sound = n.sound || !s.HasRanks() || (wasManager && (!demoted || s.judge.nodes[d].past.has(i)))
 		}
 	}
 	slices.SortStableFunc(found, func(a, b *succession) int { return cmp.Compare(b.set.Epoch, a.set.Epoch) })

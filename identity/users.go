@@ -30,7 +30,7 @@ func (u User) IsToken() bool {
 
 // Users holds the users of a cluster at one time. It is immutable.
 type Users struct {
-	// Records is the number of records about users, valid or not.
+	// Records is the number of valid records about users.
 	Records int
 	byName  map[string]User
 	byKey   map[string]string // the name of each key's holder
@@ -74,12 +74,13 @@ func (v *view) findUsers() *Users {
 	}
 	changes := map[string][]placedChange{lock.Admin.Name: {{lock.Admin, v.lock}}}
 	changes[RecoveryUser] = []placedChange{{recovery, v.lock}}
-	for _, i := range v.counting(v.userChanges) {
+	valid := v.counting(v.userChanges)
+	for _, i := range valid {
 		c := v.nodes[i].rec.Body.(UserChange)
 		changes[c.Name] = append(changes[c.Name], placedChange{c, i})
 	}
 
-	users := &Users{Records: len(v.userChanges), byName: map[string]User{}, byKey: map[string]string{}}
+	users := &Users{Records: len(valid), byName: map[string]User{}, byKey: map[string]string{}}
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(changes))) {
 		if user, exists := v.foldUser(changes[name]); exists {
 			users.byName[name] = user
@@ -106,7 +107,7 @@ func (v *view) foldUser(changes []placedChange) (User, bool) {
 	}
 
 	created, nd := changes[first], v.nodes[changes[first].at]
-	user := User{Name: created.Name, Record: nd.rec.id, Creator: created.By, Created: time.UnixMilli(crdt.Millis(nd.stamp))}
+	user := User{Name: created.Name, Record: nd.rec.id, Creator: created.By, Created: time.UnixMilli(crdt.Millis(nd.rec.Stamp))}
 	if created.ExpiresUnixMillis != 0 {
 		user.Expires = time.UnixMilli(int64(created.ExpiresUnixMillis))
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"starling.dev/starling/identity"
 )
 
 // maxOffer bounds the keys in an offer, maxAnchors the anchors of one kind from one log, and maxPinned all anchors of a login.
@@ -69,9 +71,8 @@ func SignIn(ctx context.Context, to Credential, signers []Signer, now time.Time,
 
 // resultOf pins the log that a machine has shown, and adds the addresses of the other machines.
 func resultOf(c Credential, s session) Result {
-	heads := s.log.Heads()
 	c.Anchors = nil
-	for _, head := range heads[:min(len(heads), maxAnchors)] {
+	for _, head := range identity.SomeHeads(s.log, maxAnchors) {
 		c.Anchors = append(c.Anchors, head[:])
 	}
 	c, _ = c.pin(s.log)
