@@ -113,12 +113,12 @@ func TestAResetWaitsForNoMadeUpVoter(t *testing.T) {
 	l := w.logs["m1"]
 	own := VoterSet{Epoch: 1000, Previous: crdt.ID{1}, Seats: []Seat{{w.id("m3"), 1}}}
 	must(t, w.backdate(t, l, "m3", l.Heads(), Voters{VoterSet: own}))
-	next := VoterSet{Epoch: 1001, Previous: own.ID(), Seats: []Seat{{w.id("nobody"), 1}}}
+	next := VoterSet{Epoch: 1001, Previous: own.ID(), Seats: []Seat{{w.id("m2"), 1}}}
 	must(t, w.backdate(t, l, "m3", l.Heads(), w.voted(next, "m3")))
 
-	must(t, l.ResetVoters(w.key("m2"), w.clock(), 2))
-	if s := l.Snapshot(); slices.Contains(s.Replaced(s.Voters().ID()), w.id("nobody")) {
-		t.Error("the reset waits for a machine that never existed")
+	must(t, l.ResetVoters(w.key("m1"), w.clock(), 2))
+	if s := l.Snapshot(); !slices.Equal(s.Replaced(s.Voters().ID()), []crdt.MachineID{w.id("m1")}) {
+		t.Error("the reset waits for a machine that never was a voter")
 	}
 }
 
@@ -164,5 +164,26 @@ func TestAMembersRecordsChangeNoFiguresOrDates(t *testing.T) {
 	}
 	if _, demoted := DemotedAt(l.Snapshot(), w.id("m3")); demoted {
 		t.Error("a machine that never was a manager has a demotion")
+	}
+}
+
+func TestADemotedKeyCannotReviveALosingReset(t *testing.T) {
+	w := twoMachines(t)
+	l := w.logs["m1"]
+	must(t, l.PublishVoters(w.key("m1"), w.clock(), w.voted(l.Snapshot().Voters().With(Seat{w.id("m2"), 2}), "m1")))
+	both, before := l.Snapshot().Voters(), l.Heads()
+	resetBy := func(name string) VoterSet {
+		return VoterSet{Epoch: both.Epoch + 1, Previous: both.ID(), Seats: []Seat{{w.id(name), 7}}}
+	}
+	for _, name := range []string{"m1", "m2"} {
+		must(t, w.backdate(t, l, name, before, Voters{VoterSet: resetBy(name)}))
+	}
+	must(t, w.backdate(t, l, "m1", l.Heads(), Demote{}))
+
+	must(t, w.backdate(t, l, "m1", l.Heads(), w.voted(resetBy("m1"), "m1")))
+	_, err := l.RemoveMachine(w.key("m2"), w.clock(), Remove{Machine: w.id("m1")})
+	must(t, err)
+	if got := l.Snapshot().Voters(); !got.Equal(resetBy("m2")) {
+		t.Errorf("the voters are %v", got)
 	}
 }

@@ -12,16 +12,21 @@ import (
 type succession struct {
 	id     crdt.ID
 	set    VoterSet
-	record int  // the first record that states it
-	chosen bool // by a majority of the previous voters
+	record int // the first record that states it
 	// signers are the managers that signed the set or one that follows from it.
 	signers map[crdt.MachineID]bool
-	// sound is true if a machine signed it as a manager. A demoted key can still sign successors of the sets that it was in.
-	sound bool
+	// reset is true if a record without votes states it, and managerVoted if one with the vote of a manager does.
+	reset, managerVoted bool
 }
 
+// chosen reports whether a majority of the previous voters signed the set. Members alone can't make a reset count as chosen.
+func (n *succession) chosen() bool { return n.managerVoted || !n.reset }
+
+// byManager reports whether a machine stated the set while it was a manager.
+func (n *succession) byManager() bool { return n.managerVoted || n.reset }
+
 // beatsResets reports whether the set was chosen, and does not rest on members alone.
-func (n *succession) beatsResets() bool { return n.chosen && (n.sound || len(n.signers) > 0) }
+func (n *succession) beatsResets() bool { return n.managerVoted || (n.chosen() && len(n.signers) > 0) }
 
 // trueFirst orders true before false.
 func trueFirst(a, b bool) int {
@@ -60,7 +65,7 @@ func (s *Snapshot) findVoters() {
 func (s *Snapshot) prefer(a, b *succession) int {
 	return cmp.Or(
 		trueFirst(a.beatsResets(), b.beatsResets()), cmp.Compare(len(b.signers), len(a.signers)),
-		trueFirst(a.sound, b.sound), s.judge.before(a.record, b.record),
+		trueFirst(a.byManager(), b.byManager()), s.judge.before(a.record, b.record),
 	)
 }
 
@@ -83,20 +88,41 @@ func (s *Snapshot) successions() []*succession {
 		if s.judge.before(i, n.record) < 0 {
 			n.record = i
 		}
-		n.chosen = n.chosen || len(b.Votes) > 0
-		s.chosen[n.id] = n.chosen
-		for _, m := range signersOf(nd, b) {
-			_, removed := s.openCut(m)
-			d, demoted := s.judge.demotions[m]
-			wasManager := admittedAsManager(s.judge, m, s.judge.limit)
-			if wasManager && !demoted && !removed {
-				n.signers[m] = true
-			}
-			n.sound = n.sound || !s.HasRanks() || (wasManager && (!demoted || s.judge.nodes[d].past.has(i)))
-		}
+		note(s, n, i)
+		s.chosen[n.id] = n.chosen()
 	}
 	slices.SortStableFunc(found, func(a, b *succession) int { return cmp.Compare(b.set.Epoch, a.set.Epoch) })
 	return found
+}
+
+// note adds the support of the record at a position to the set that it states.
+func note(s *Snapshot, n *succession, i int) {
+	nd := s.judge.nodes[i]
+	b := nd.rec.Body.(Voters)
+	switch {
+	case len(b.Votes) == 0:
+		n.reset = true
+	case signedAsManager(s, i):
+		n.managerVoted = true
+	}
+
+	for _, m := range signersOf(nd, b) {
+		_, removed := s.openCut(m)
+		_, demoted := s.judge.demotions[m]
+		if !demoted && !removed && admittedAsManager(s.judge, m, s.judge.limit) {
+			n.signers[m] = true
+		}
+	}
+}
+
+// signedAsManager reports whether a machine signed the voter set at a position while it was a manager. A demoted key can still sign
+// successors of the sets that it was in.
+func signedAsManager(s *Snapshot, i int) bool {
+	nd := s.judge.nodes[i]
+	return !s.HasRanks() || slices.ContainsFunc(signersOf(nd, nd.rec.Body.(Voters)), func(m crdt.MachineID) bool {
+		d, demoted := s.judge.demotions[m]
+		return admittedAsManager(s.judge, m, s.judge.limit) && (!demoted || s.judge.nodes[d].past.has(i))
+	})
 }
 
 func signersOf(nd *node, b Voters) []crdt.MachineID {

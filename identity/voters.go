@@ -237,14 +237,16 @@ func (s *Snapshot) VoterSet(id crdt.ID) (set VoterSet, reset bool) {
 // that they are off.
 func (s *Snapshot) Replaced(reset crdt.ID) []crdt.MachineID {
 	last := s.judge.sets[reset]
+	chain := map[crdt.ID]bool{reset: true}
 	for last.Epoch > 1 && !s.chosen[last.ID()] {
+		chain[last.Previous] = true
 		last = s.judge.sets[last.Previous]
 	}
 	var voters []crdt.MachineID
 	var before []past // of the records that state the reset
 	for _, i := range s.judge.voters {
 		nd := s.judge.nodes[i]
-		if s.judge.refuse(i) != "" {
+		if s.judge.refuse(i) != "" || (!chain[nd.voters] && !signedAsManager(s, i)) { // a member can make up sets
 			continue
 		}
 		if set := s.judge.sets[nd.voters]; set.Epoch >= last.Epoch {
@@ -256,9 +258,6 @@ func (s *Snapshot) Replaced(reset crdt.ID) []crdt.MachineID {
 	}
 	slices.SortFunc(voters, crdt.MachineID.Compare)
 	return slices.DeleteFunc(slices.Compact(voters), func(m crdt.MachineID) bool {
-		if s.HasRanks() && !admittedAsManager(s.judge, m, s.judge.limit) {
-			return true // a member has made up its set
-		}
 		cut, removed := s.openCut(m)
 		return removed && slices.ContainsFunc(before, func(p past) bool { return p.has(cut) })
 	})
