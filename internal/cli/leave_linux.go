@@ -119,7 +119,16 @@ func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
 		said += " If the peer runs in the foreground, you can stop it now."
 	}
 	fmt.Fprintln(c.OutOrStdout(), said)
+	if name := got.Self().GetName(); !reachesManager(got.GetMachines()) {
+		fmt.Fprintf(c.ErrOrStderr(), "No manager was connected. If a manager still lists %s, run `peer machine remove %[1]s` there.\n", name)
+	}
 	return nil
+}
+
+// reachesManager reports whether this machine is connected to another manager, or there is none. Members don't pass a departure on.
+func reachesManager(all []*apiv1.MachineInfo) bool {
+	managers := slices.DeleteFunc(slices.Clone(all), func(m *apiv1.MachineInfo) bool { return m.GetSelf() || m.IsMember() })
+	return len(managers) == 0 || slices.ContainsFunc(managers, (*apiv1.MachineInfo).GetConnected)
 }
 
 // drainPatience bounds how long a drain may be blocked or failing.
