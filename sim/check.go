@@ -149,9 +149,10 @@ func (c *checker) batch(m *machine, b crdt.Batch, touched map[crdt.Ref]bool) {
 	for i, raw := range b.Changes {
 		seq := b.First + uint64(i)
 		switch have := uint64(len(log)); {
+		case seq <= have && log[seq-1] == hashes[i]: // also a former log's true part, which a thief has continued
 		case c.hostile[b.Actor]:
 			c.change(b.Actor, seq, raw)
-		case seq <= have && log[seq-1] != hashes[i]:
+		case seq <= have:
 			c.w.fail(3, "actor %s has two entries %d, as %s sees it", b.Actor, seq, m.name)
 			return
 		case seq == have+1:
