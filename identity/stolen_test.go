@@ -187,3 +187,47 @@ func TestADemotedKeyCannotReviveALosingReset(t *testing.T) {
 		t.Errorf("the voters are %v", got)
 	}
 }
+
+// The removal of one of two voters lets the other's vote count alone, and so does that of the removed one.
+func TestAResetRecoversFromAPlantedSet(t *testing.T) {
+	w := twoMachines(t)
+	l := w.logs["m1"]
+	must(t, l.PublishVoters(w.key("m1"), w.clock(), w.voted(l.Snapshot().Voters().With(Seat{w.id("m2"), 2}), "m1")))
+	both := l.Snapshot().Voters()
+	must(t, w.backdate(t, l, "m1", l.Heads(), Demote{}))
+	planted := VoterSet{Epoch: both.Epoch + 1, Previous: both.ID(), Seats: []Seat{{w.id("nobody"), 1}}}
+	must(t, w.backdate(t, l, "m1", l.Heads(), w.voted(planted, "m1")))
+	_, err := l.RemoveMachine(w.key("m2"), w.clock(), Remove{Machine: w.id("m1")})
+	must(t, err)
+
+	must(t, l.ResetVoters(w.key("m2"), w.clock(), 3))
+	if s := l.Snapshot(); slices.Contains(s.Replaced(s.Voters().ID()), w.id("nobody")) {
+		t.Error("the reset waits for a machine that never existed")
+	}
+}
+
+func TestADemotedKeyCannotBackdateAnothersReset(t *testing.T) {
+	w := twoMachines(t)
+	l := w.logs["m1"]
+	first := []crdt.ID{l.nodes[l.Snapshot().judge.voters[0]].rec.id}
+	must(t, w.invite("m1", "m1", "third", time.Hour))
+	_, err := w.join(joining{machine: "m3", token: "third", at: "m1"})
+	must(t, err)
+	must(t, w.backdate(t, l, "m1", l.Heads(), Demote{}))
+
+	only, before := l.Snapshot().Voters(), l.Heads()
+	resets := map[string]VoterSet{}
+	for _, name := range []string{"m2", "m3"} {
+		resets[name] = VoterSet{Epoch: 2, Previous: only.ID(), Seats: []Seat{{w.id(name), 7}}}
+		must(t, w.backdate(t, l, name, before, Voters{VoterSet: resets[name]}))
+	}
+	winner, loser := l.Snapshot().Voters(), resets["m2"]
+	if loser.Equal(winner) {
+		loser = resets["m3"]
+	}
+
+	must(t, w.backdate(t, l, "m1", first, w.voted(loser, "m1")))
+	if got := l.Snapshot().Voters(); !got.Equal(winner) {
+		t.Errorf("the voters are %v, want %v", got, winner)
+	}
+}

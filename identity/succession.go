@@ -12,7 +12,7 @@ import (
 type succession struct {
 	id     crdt.ID
 	set    VoterSet
-	record int // the first record that states it
+	record int // the first record that states it; one that only members have signed comes last
 	// signers are the managers that signed the set or one that follows from it.
 	signers map[crdt.MachineID]bool
 	// reset is true if a record without votes states it, and managerVoted if one with the vote of a manager does.
@@ -85,7 +85,7 @@ func (s *Snapshot) successions() []*succession {
 			byID[n.id] = n
 			found = append(found, n)
 		}
-		if s.judge.before(i, n.record) < 0 {
+		if cmp.Or(trueFirst(signedAsManager(s, i), signedAsManager(s, n.record)), s.judge.before(i, n.record)) < 0 {
 			n.record = i
 		}
 		note(s, n, i)

@@ -258,6 +258,9 @@ func (s *Snapshot) Replaced(reset crdt.ID) []crdt.MachineID {
 	}
 	slices.SortFunc(voters, crdt.MachineID.Compare)
 	return slices.DeleteFunc(slices.Compact(voters), func(m crdt.MachineID) bool {
+		if s.HasRanks() && !admittedAsManager(s.judge, m, s.judge.limit) {
+			return true // a demoted voter has made up its seat
+		}
 		cut, removed := s.openCut(m)
 		return removed && slices.ContainsFunc(before, func(p past) bool { return p.has(cut) })
 	})
