@@ -110,6 +110,9 @@ func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
 			return errors.New("this machine is drained but has not left, because --purge would erase that data; save what you need, and add --now")
 		}
 	}
+	if got, err = peer.Machines(c.Context(), &apiv1.MachinesRequest{}); err != nil { // the connections after the drain
+		return err
+	}
 	if _, err := peer.RemoveMachine(c.Context(), &apiv1.RemoveMachineRequest{Self: true, Reason: "it left"}); err != nil {
 		return err
 	}
