@@ -10,7 +10,10 @@ import (
 	"starling.dev/starling/host"
 )
 
-var _ host.ImageNotes = (*Containers)(nil)
+var (
+	_ host.ImageNotes = (*Containers)(nil)
+	_ host.Lookup     = (*Containers)(nil)
+)
 
 func imageNote(c *Containers, podID, container string) string {
 	return filepath.Join(c.podDir(podID), "images", container)
