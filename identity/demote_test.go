@@ -168,36 +168,20 @@ func TestASecondDemotionCannotBeServedFirst(t *testing.T) {
 // The key can admit others in its past as a manager. Their records must split no log either.
 func TestRivalDemotionsOfAFalseManagerSplitNoLog(t *testing.T) {
 	w, honest, _ := demotedFounder(t)
-	records := honest.Since(0)
-	branch, err := OpenLog(honest.Genesis(), records[:len(records)-1])
-	must(t, err)
+	names, heads := falseManagers(t, w, honest, 1)
 
-	w.logs["m1"] = branch
-	must(t, w.invite("m1", "m1", "false", time.Hour))
-	_, err = w.join(joining{machine: "m9", token: "false", at: "m1"})
-	must(t, err)
-	for _, raw := range branch.Since(0) {
-		_, err := honest.Add(raw)
-		must(t, err)
-	}
-
-	must(t, w.backdate(t, honest, "m9", branch.Heads(), Demote{}))
-	must(t, w.backdate(t, honest, "m9", branch.Heads(), Demote{Cut: crdt.Heads{testActor("a"): testHead(3)}}))
-	_, err = OpenLog(honest.Genesis(), honest.Since(0))
+	must(t, w.backdate(t, honest, names[0], heads, Demote{}))
+	must(t, w.backdate(t, honest, names[0], heads, Demote{Cut: crdt.Heads{testActor("a"): testHead(3)}}))
+	_, err := OpenLog(honest.Genesis(), honest.Since(0))
 	must(t, err)
 }
 
 func TestABackdatedLockCannotBeServedFirst(t *testing.T) {
-	for _, issuer := range []string{"m1", "m9"} {
+	for _, issuer := range []string{"m1", "false0"} {
 		w, honest, _ := demotedFounder(t)
 		records := honest.Since(0)
-		branch, err := OpenLog(honest.Genesis(), records[:len(records)-1])
-		must(t, err)
-
-		w.logs["m1"] = branch
-		must(t, w.invite("m1", "m1", "false", time.Hour))
-		_, err = w.join(joining{machine: "m9", token: "false", at: "m1"})
-		must(t, err)
+		falseManagers(t, w, honest, 1)
+		branch := w.logs["m1"]
 		must(t, w.backdate(t, branch, issuer, branch.Heads(), w.lockOf("thief")))
 
 		if _, err := OpenLog(honest.Genesis(), append(branch.Since(0), records...)); !errors.Is(err, ErrNonMember) {

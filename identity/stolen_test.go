@@ -9,7 +9,8 @@ import (
 	"starling.dev/starling/crdt"
 )
 
-// falseManagers lets the demoted m1 admit made-up keys, and returns their names and the heads of that branch.
+// falseManagers lets the demoted m1 admit made-up keys, in a branch that becomes its log. It returns their names and the
+// branch's heads.
 func falseManagers(t *testing.T, w *world, honest *Log, n int) (names []string, heads []crdt.ID) {
 	t.Helper()
 	records := honest.Since(0)
@@ -93,6 +94,9 @@ func TestAMembersRecordsCrowdOutNoManagersRecord(t *testing.T) {
 	must(t, err)
 	if !slices.Contains(next.Parents, lock) || !slices.Contains(l.Seen(w.id("m1")), lock) {
 		t.Error("the next record or change of a manager omits the Lock")
+	}
+	if !slices.Contains(SomeHeads(l, 8), lock) {
+		t.Error("a login's anchors omit the Lock")
 	}
 }
 

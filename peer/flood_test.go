@@ -30,8 +30,8 @@ func TestAMemberCannotFloodTheAuthorisationLog(t *testing.T) {
 	}
 	c.run(time.Minute)
 
-	if grown := c.cores[0].core.AuthLog().Len() - before; grown > 32 {
-		t.Errorf("the log has grown by %d records", grown)
+	if grown := c.cores[0].core.AuthLog().Len() - before; grown != 2*16 {
+		t.Errorf("the log has grown by %d records, want 16 for each of the two managers", grown)
 	}
 	c.same("after the flood")
 
