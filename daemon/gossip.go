@@ -241,7 +241,8 @@ func (g *mesh) joinAddresses(ctx context.Context) ([]string, error) {
 	}
 	var list []string
 	for i, a := range addrs {
-		if !g.cluster.Contains(a) && (i == 0 || !clat.IsOwn(a)) { // only members have a route to the former, and all have the latter
+		// A newcomer has no route into the cluster's prefix, and the NAT64's own address is the same on every machine.
+		if !g.cluster.Contains(a) && (i == 0 || !clat.IsOwn(a)) {
 			list = append(list, netip.AddrPortFrom(a, g.cfg.StreamPort).String())
 		}
 	}

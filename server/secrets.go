@@ -63,7 +63,7 @@ func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 	return checkSecret(ctx, s, req, true)
 }
 
-// checkSecret asks the machines that are allowed to have a secret, and with everyone also the others.
+// checkSecret asks the machines that are allowed to have a secret. If everyone is true, it also asks the others.
 func checkSecret(ctx context.Context, s *Server, req *apiv1.CheckSecretRequest, everyone bool) (*apiv1.CheckSecretResponse, error) {
 	key, out := keyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
