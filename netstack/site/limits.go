@@ -47,6 +47,8 @@ func limit(places *lobby.Lobby, h http.Handler) http.Handler {
 			if r.ProtoMajor == 2 && (r.ContentLength < 0 || r.ContentLength > smallBody) {
 				b.stall = watchStall(ctx)
 				defer b.stall.set(ended)
+				// The server leaves unread bytes with the request, and a stopped timer can keep that alive for long.
+				defer b.Close()
 			}
 			r.Body = b
 		}

@@ -105,10 +105,10 @@ func (o *outcomes) historyLocked(t target) *history {
 	return o.of[t]
 }
 
-// forgetUnreachable drops the requests that did not reach the pod. One answer shows that the way is open again.
+// forgetUnreachable drops the requests that did not reach the pod. One answer shows that the way and the port are open again.
 func (h *history) forgetUnreachable() {
 	for i := range h.ring {
-		if h.ring[i].cause == CauseUnreachable {
+		if h.ring[i].cause == CauseUnreachable || h.ring[i].cause == CauseRefused {
 			h.ring[i].at, h.ring[i].cause = time.Time{}, ""
 		}
 	}

@@ -119,7 +119,9 @@ func TestCausesOfFailedRequests(t *testing.T) {
 }
 
 func TestWhenARouteFails(t *testing.T) {
-	causes := map[rune]Cause{'.': "", 't': CauseTimeout, '5': CauseServerError, 'u': CauseUnreachable, 'a': CauseAbandoned}
+	causes := map[rune]Cause{
+		'.': "", 't': CauseTimeout, '5': CauseServerError, 'u': CauseUnreachable, 'r': CauseRefused, 'a': CauseAbandoned,
+	}
 	for name, c := range map[string]struct {
 		pods  string // the outcomes of each pod, the oldest first
 		left  int    // the number of pods that have left the route
@@ -137,6 +139,8 @@ func TestWhenARouteFails(t *testing.T) {
 		"a few among many":        {pods: "t...t...t...t...t t ...."},
 		"requests succeed again":  {pods: "tttttttttttttttttttt....."},
 		"the way is open again":   {pods: "uuuuuuuuuuuu."},
+		"the port is open again":  {pods: "rrrrrrrrrrrr."},
+		"the port closed again":   {pods: "r.rrrrr", want: "refused at 1 pods, 5 of 6"},
 		"a rollout has ended it":  {pods: "tttttttt .", left: 1},
 		"there were no more hits": {pods: "tttttttt", later: outcomeAge},
 	} {

@@ -102,6 +102,28 @@ func TestFewConnectionsMayHaveABacklog(t *testing.T) {
 	eventually(t, "the places are free again", func() bool { return w.server.backlogs.Len() == 0 })
 }
 
+func TestEndedRequestKeepsNoBacklog(t *testing.T) {
+	ended := make(chan io.Reader, 1)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		limit(lobby.New(1), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_, _ = r.Body.Read(make([]byte, 1)) // the rest of a frame is buffered now
+		})).ServeHTTP(w, r)
+		ended <- r.Body
+	}))
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	defer server.Close()
+
+	answer, err := server.Client().Post(server.URL, "", io.NopCloser(zeros{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if n, _ := io.Copy(io.Discard, <-ended); n > 0 {
+		t.Errorf("the request still holds %d bytes", n)
+	}
+}
+
 // A client of HTTP/2 that opens no window keeps each response waiting, also one that is complete.
 func TestUnreadResponsesGiveWay(t *testing.T) {
 	const places, streams = 4, 40
