@@ -13,8 +13,11 @@ var (
 	// harmless matches the settings of middleware that refuses nobody for who they are.
 	harmless = regexp.MustCompile(`(?i)^(addprefix|buffering|circuitbreaker|compress|errors|headers|inflightreq|ratelimit|redirect\w+|` +
 		`replacepath\w*|retry|stripprefix\w*)\b`)
+	// harmlessInCaddy matches the like among Caddy's directives, also within a handle or a route. A matcher does nothing by itself.
+	harmlessInCaddy = regexp.MustCompile(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
+		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
+		`@|tls($|\.(dns|issuer|on_demand|protocols|resolvers))|$)`)
 	routerPrefix = regexp.MustCompile(`^traefik\.(http|tcp)\.routers\.[^.]+\.`)
-	caddyGuard   = regexp.MustCompile(`^(caddy(?:_\d+)?)\.(?:.*[._])?(?:basic_?auth|forward_auth|import)\b`)
 	hostMatcher  = regexp.MustCompile(`Host\([^)]*\)`)
 )
 
@@ -99,22 +102,54 @@ func refuseLostGuards(s *service, labels map[string]string, used []string) {
 	}
 }
 
-// refuseGuardElsewhere refuses a site of Caddy if another block may guard one of its addresses. Caddy would merge the two.
-func refuseGuardElsewhere(s *service, block, addresses string) {
+// refuseGuardElsewhere refuses a site of Caddy if another block may guard some of its requests, and this one lacks that guard.
+func refuseGuardElsewhere(s *service, block string, own map[string]string) {
 	services := s.source.AllServices()
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		labels := labelsOf(services[name])
 		for _, key := range slices.Sorted(maps.Keys(labels)) {
-			m := caddyGuard.FindStringSubmatch(key)
-			if m == nil || (name == s.in.Name && m[1] == block) {
+			other, setting, _ := strings.Cut(key, ".")
+			if !caddySite.MatchString(other) || setting == "" || harmlessInCaddy.MatchString(setting) {
+				continue
+			}
+			if value, has := own[block+"."+setting]; has && value == labels[key] {
 				continue
 			}
 
-			if slices.ContainsFunc(commaList(labels[m[1]]), func(other string) bool { return slices.Contains(commaList(addresses), other) }) {
+			_, active := s.source.Services[name]
+			options, _ := caddyOptions(name, other, labels)
+			served := active && options.problem == "" && caddyUpstream.MatchString(labels[other+".reverse_proxy"])
+			if takesRequests(own[block], labels[other], served) {
 				s.refuse("labels."+block, "the label %s of service %s also applies to %s, and would be lost; move it to this block",
-					key, name, addresses)
+					key, name, own[block])
 				return
 			}
 		}
 	}
+}
+
+// takesRequests reports whether the site for some addresses would get requests that Caddy gives to a block for others. A wildcard takes
+// none from a host that has a site of its own.
+func takesRequests(addresses, others string, othersServed bool) bool {
+	for _, address := range commaList(addresses) {
+		for _, other := range commaList(others) {
+			host, otherHost := caddyHost(address), caddyHost(other)
+			domain, wildcard := strings.CutPrefix(host, "*")
+			if host == otherHost || (wildcard && !othersServed && strings.HasSuffix(otherHost, domain)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// caddyHost returns an address of Caddy without its scheme, port and path.
+func caddyHost(address string) string {
+	if _, rest, found := strings.Cut(address, "://"); found {
+		address = rest
+	}
+	if end := strings.IndexAny(address, ":/"); end >= 0 {
+		address = address[:end]
+	}
+	return strings.ToLower(address)
 }

@@ -199,9 +199,14 @@ func (o *routeOptions) traefikHeader(setting, value string) bool {
 		"framedeny": {"X-Frame-Options", "DENY"}, "customframeoptionsvalue": {"X-Frame-Options"},
 		"contentsecuritypolicy": {"Content-Security-Policy"}, "permissionspolicy": {"Permissions-Policy"}, "referrerpolicy": {"Referrer-Policy"},
 	}[group]
-	overridden := group == "framedeny" && o.fields.Has("headers.response."+header[0]) // the custom value wins, and is read first
-	if ok && value != "false" && !overridden {
-		o.set("headers.response."+header[0], api.Str(cmp.Or(header[1], value)))
+	path := "headers.response." + header[0]
+	switch {
+	case !ok || value == "false" || value == "":
+	case group == "framedeny" && o.fields.Has(path): // the custom value wins, in either order
+	case group == "customframeoptionsvalue" && o.fields[path] == api.Str("DENY"):
+		o.fields[path] = api.Str(value)
+	default:
+		o.set(path, api.Str(cmp.Or(header[1], value)))
 	}
 	return ok || group == "forcestsheader"
 }

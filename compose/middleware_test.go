@@ -70,6 +70,13 @@ func TestLabelsBecomeOptionsOfRoutes(t *testing.T) {
 			[]string{hostRule, "R.a.middlewares=m", "M.m.headers.frameDeny=true", "M.m.headers.customFrameOptionsValue=SAMEORIGIN"},
 			[]string{"SAMEORIGIN"},
 		},
+		"the same in another order": {
+			[]string{hostRule, "R.a.middlewares=m", "M.m.headers.FrameDeny=true", "M.m.headers.customFrameOptionsValue=SAMEORIGIN"},
+			[]string{"SAMEORIGIN"},
+		},
+		"an empty value for frames": {
+			[]string{hostRule, "R.a.middlewares=m", "M.m.headers.frameDeny=true", "M.m.headers.customFrameOptionsValue="}, []string{"DENY"},
+		},
 		"a name in TLS": {
 			[]string{"traefik.tcp.routers.a.rule=HostSNI(`a.test`)", "traefik.tcp.routers.a.tls.passthrough=true"}, []string{"tls.passthrough=true"},
 		},
@@ -160,5 +167,30 @@ func TestLeavingOutARouterOpensNoPath(t *testing.T) {
 	}
 	if omitted := strings.Join(p.Omitted, "\n"); !strings.Contains(omitted, "not /admin.php") {
 		t.Errorf("omitted: %s", omitted)
+	}
+}
+
+func TestAnotherBlockOfCaddyLosesNoGuard(t *testing.T) {
+	const proxy, password = `caddy.reverse_proxy: "{{upstreams}}"`, `caddy.basic_auth.ada: "{SHA}x"`
+	for _, c := range []struct {
+		own, other string // the address and the further labels of two services
+		refused    bool
+	}{
+		{"c.test", `c.test, caddy.respond: "@out 403"`, true},
+		{"c.test", `c.test, caddy.tls.client_auth.mode: require`, true},
+		{"c.test", `c.test, caddy.handle_0.basic_auth.ada: x`, true},
+		{"c.test", `"https://C.test:443/admin*", caddy.forward_auth: login, ` + proxy, true},
+		{`"*.c.test"`, `admin.c.test, caddy.forward_auth: login, ` + proxy, true},
+		{`"*.c.test"`, "admin.c.test, " + password + ", " + proxy, false},
+		{"c.test, " + password, "c.test, " + password + ", " + proxy, false},
+		{"c.test", "c.test, " + password + ", " + proxy, true},
+		{"c.test", `c.test, caddy.handle_path: /api, caddy.handle_path.0_reverse_proxy: a`, false},
+		{"c.test", `d.test, caddy.forward_auth: login`, false},
+	} {
+		const services = `a: {image: a, labels: {caddy: %s, %s}}, b: {image: a, labels: {caddy: %s}}`
+		_, err := read(t, fmt.Sprintf(services, c.own, proxy, c.other), Options{})
+		if (err != nil) != c.refused || (err != nil && !strings.Contains(err.Error(), "would be lost")) {
+			t.Errorf("%s beside %s: %v", c.own, c.other, err)
+		}
 	}
 }

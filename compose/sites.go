@@ -146,15 +146,8 @@ func passthrough(s *service, router string, labels map[string]string) []string {
 
 // caddy is like traefik, for a site of caddy-docker-proxy.
 func (s *service) caddy(site string, labels map[string]string) []string {
-	proxy := site + ".reverse_proxy"
-	m := caddyUpstream.FindStringSubmatch(labels[proxy])
-	used, options := []string{site, proxy}, newRouteOptions("")
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		if setting, ok := strings.CutPrefix(key, site+"."); ok && key != proxy {
-			used = append(used, key)
-			options.check(options.caddySetting(s.in.Name+"-"+site, setting, labels[key]), "a site has no counterpart for %s", key)
-		}
-	}
+	m := caddyUpstream.FindStringSubmatch(labels[site+".reverse_proxy"])
+	options, used := caddyOptions(s.in.Name, site, labels)
 	if options.problem != "" {
 		s.omit("labels."+site, "no site serves these hosts: %s", options.problem)
 	}
@@ -162,7 +155,7 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 		return nil
 	}
 
-	refuseGuardElsewhere(s, site, labels[site])
+	refuseGuardElsewhere(s, site, labels)
 
 	port, _ := strconv.Atoi(cmp.Or(m[1], "80"))
 	for _, address := range commaList(labels[site]) {
@@ -170,6 +163,19 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 		s.route(name, options, port, !plain)
 	}
 	return used
+}
+
+// caddyOptions converts the directives of a service's block. It also returns the block's labels.
+func caddyOptions(service, site string, labels map[string]string) (*routeOptions, []string) {
+	proxy := site + ".reverse_proxy"
+	used, options := []string{site, proxy}, newRouteOptions("")
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		if setting, ok := strings.CutPrefix(key, site+"."); ok && key != proxy {
+			used = append(used, key)
+			options.check(options.caddySetting(service+"-"+site, setting, labels[key]), "a site has no counterpart for %s", key)
+		}
+	}
+	return options, used
 }
 
 // route sends a host's requests to a port of the service, or with 0 to the port that its image exposes. It returns the site.
