@@ -99,6 +99,11 @@ func TestTheAuthorityCanAskForAnEarlyRenewal(t *testing.T) {
 	w.authority.AskRenewal(t, w.leaf(), time.Now().Add(-2*time.Hour))
 	w.age = time.Hour
 	asks("if it asks again at once", 0)
+
+	w.age = 10 * 365 * day
+	if w.expect("after the expiry", "issued a.test"); w.sent("renewalInfo") > 1 { // the one question is about its successor
+		t.Errorf("it asked about an expired certificate: %q", w.requests)
+	}
 }
 
 // An earlier release stored only the certificate and the directory.

@@ -35,6 +35,8 @@ const (
 	changeTime = 30 * time.Second
 	// cleanUpTime bounds the removal of all records.
 	cleanUpTime = time.Minute
+	// One removal gets at least this fraction of the remaining time.
+	maxShares = 6
 )
 
 // Publisher publishes the records of one order. It is not safe for concurrent use.
@@ -117,8 +119,11 @@ func (p *Publisher) CleanUp(ctx context.Context) (failure error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTime)
 	defer cancel()
 
-	for i, r := range slices.Concat(p.added, p.doubtful) {
-		one, cancel := context.WithTimeout(ctx, changeTime) // a call that hangs must leave time for the others
+	end, _ := ctx.Deadline()
+	records := slices.Concat(p.added, p.doubtful)
+	for i, r := range records {
+		share := time.Until(end) / time.Duration(min(len(records)-i, maxShares)) // a call that hangs must leave time for the others
+		one, cancel := context.WithTimeout(ctx, min(share, changeTime))
 		err := p.provider.Remove(one, r)
 		cancel()
 		if err != nil && i < len(p.added) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -174,4 +175,28 @@ func TestARecordIsRemovedEvenIfItsAdditionSeemedToFail(t *testing.T) {
 	if left := server.TXT(t, "a.example.com"); len(left) > 0 {
 		t.Errorf("the failure has left %q", left)
 	}
+}
+
+// hanging is a provider whose removals take all the time that they get.
+type hanging struct {
+	Provider
+	tried *[]string
+}
+
+func (h hanging) Remove(ctx context.Context, r Record) error {
+	if ctx.Err() == nil {
+		*h.tried = append(*h.tried, r.Name)
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestHangingRemovalsLeaveTimeForTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var tried []string
+		p := &Publisher{provider: hanging{tried: &tried}, added: []Record{{Name: "a"}, {Name: "b"}, {Name: "c"}, {Name: "d"}}}
+		if err := p.CleanUp(t.Context()); err == nil || len(tried) != 4 {
+			t.Errorf("tried %q: %v", tried, err)
+		}
+	})
 }

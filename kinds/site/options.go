@@ -3,6 +3,7 @@ package site
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -91,7 +92,10 @@ func reserved(f api.Fields) (names []string) {
 // Ranges returns the addresses in a field. An invalid entry matches no address.
 func Ranges(f api.Fields, path string) (list routing.Ranges) {
 	for _, text := range f.Strings(path) {
-		p, _ := routing.ParseRange(text)
+		p, err := routing.ParseRange(text)
+		if err != nil {
+			p = netip.Prefix{}
+		}
 		list = append(list, p)
 	}
 	return list

@@ -83,3 +83,10 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoredInvalidRangeMatchesNoAddress(t *testing.T) {
+	ranges := Ranges(api.Fields{"spec.allow": api.List("10.1.2.3/8")}, "spec.allow")
+	if len(ranges) != 1 || ranges[0].IsValid() {
+		t.Errorf("got %v", ranges)
+	}
+}
