@@ -5,6 +5,7 @@ import "starling.dev/starling/api"
 // The codes of findings that belong to no single kind. A kind declares its own in its folder.
 const (
 	ChecksUnavailable = "ChecksUnavailable"
+	HeldUp            = "HeldUp"
 	MachineCheck      = "MachineCheck"
 	PathBroken        = "PathBroken"
 	PeerDead          = "PeerDead"
@@ -22,11 +23,15 @@ const FigureAffected = "affected"
 // FigureOtherEnd is a figure of a machine's finding about a path: the machine at its other end, which has the problem too.
 const FigureOtherEnd = "otherEnd"
 
+// FigureCheck is the figure of a [MachineCheck] that names the check.
+const FigureCheck = "check"
+
 // General documents the codes above.
 func General() []Doc {
 	return []Doc{
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
+		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
 		{MachineCheck, "A check of `peer doctor` has failed. The figure `check` names it: firewall, forwarding, disk, clone and others."},
 		{PathBroken, "A machine has been silent for the one that answers for 15 seconds, while others are connected to it."},
 		{PeerDead, "A silent machine refuses connections to its peer's port, so its peer has probably died. Only `why` looks for that."},

@@ -24,8 +24,10 @@ const (
 	Ranks = 5
 	// Traffic adds the options of sites, autoscaling, and pods that sleep.
 	Traffic = 6
+	// Operations adds alerts, and the settings for metrics and logs.
+	Operations = 7
 	// Current is the level of this program.
-	Current = Traffic
+	Current = Operations
 )
 
 // Field has the feature level in the status of a machine.

@@ -117,7 +117,7 @@ func completed(found, before []*apiv1.Finding, self string, now time.Time) []*ap
 			f.Object = &apiv1.Key{Kind: "Machine", Name: self}
 		}
 		if f.Code == "" {
-			f.Code, f.Figures = finding.MachineCheck, map[string]string{"check": f.What}
+			f.Code, f.Figures = finding.MachineCheck, map[string]string{finding.FigureCheck: f.What}
 		}
 		f.Severity = cmp.Or(f.Severity, finding.Warning.String())
 		f.Machine, f.ObservedMs = self, now.UnixMilli()
