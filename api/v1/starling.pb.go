@@ -3452,13 +3452,21 @@ func (x *WatchRequest) GetNotBy() []string {
 }
 
 type LogsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Container     string                 `protobuf:"bytes,2,opt,name=container,proto3" json:"container,omitempty"` // empty: the only one
-	Follow        bool                   `protobuf:"varint,3,opt,name=follow,proto3" json:"follow,omitempty"`
-	Previous      bool                   `protobuf:"varint,4,opt,name=previous,proto3" json:"previous,omitempty"`
-	Tail          int32                  `protobuf:"varint,5,opt,name=tail,proto3" json:"tail,omitempty"` // 0: all
-	SinceMs       int64                  `protobuf:"varint,6,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Key       *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Container string                 `protobuf:"bytes,2,opt,name=container,proto3" json:"container,omitempty"` // empty: the only one
+	Follow    bool                   `protobuf:"varint,3,opt,name=follow,proto3" json:"follow,omitempty"`
+	Previous  bool                   `protobuf:"varint,4,opt,name=previous,proto3" json:"previous,omitempty"`
+	Tail      int32                  `protobuf:"varint,5,opt,name=tail,proto3" json:"tail,omitempty"` // 0: all
+	SinceMs   int64                  `protobuf:"varint,6,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
+	// All merges the output of several pods in the order of time, also of pods that ended within a day. The key is then that of a
+	// deployment, a job or a pod, or has only a namespace. An empty container selects all containers. Tail counts the lines of the
+	// whole stream, and a negative one selects none of the existing lines.
+	All    bool              `protobuf:"varint,7,opt,name=all,proto3" json:"all,omitempty"`
+	Labels map[string]string `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with all: only the pods that have these labels
+	Grep   string            `protobuf:"bytes,9,opt,name=grep,proto3" json:"grep,omitempty"`                                                                               // only the lines that match this regular expression (RE2); tail counts the matches
+	// Local is for machines: it limits all to the pods of the machine that is asked, and adds lines of the stream "mark".
+	Local         bool `protobuf:"varint,10,opt,name=local,proto3" json:"local,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3535,12 +3543,42 @@ func (x *LogsRequest) GetSinceMs() int64 {
 	return 0
 }
 
+func (x *LogsRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *LogsRequest) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *LogsRequest) GetGrep() string {
+	if x != nil {
+		return x.Grep
+	}
+	return ""
+}
+
+func (x *LogsRequest) GetLocal() bool {
+	if x != nil {
+		return x.Local
+	}
+	return false
+}
+
 type LogLine struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TimeNs        int64                  `protobuf:"varint,1,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`
-	Stream        string                 `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"` // for a site: access, or notice for a line that says what is missing
+	Stream        string                 `protobuf:"bytes,2,opt,name=stream,proto3" json:"stream,omitempty"` // stdout or stderr; access for a site; notice for a line that says what is missing
 	Line          []byte                 `protobuf:"bytes,3,opt,name=line,proto3" json:"line,omitempty"`
-	Machine       string                 `protobuf:"bytes,4,opt,name=machine,proto3" json:"machine,omitempty"` // for a site
+	Machine       string                 `protobuf:"bytes,4,opt,name=machine,proto3" json:"machine,omitempty"`     // for a site, and with LogsRequest.all
+	Pod           string                 `protobuf:"bytes,5,opt,name=pod,proto3" json:"pod,omitempty"`             // with LogsRequest.all
+	Container     string                 `protobuf:"bytes,6,opt,name=container,proto3" json:"container,omitempty"` // with LogsRequest.all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3599,6 +3637,20 @@ func (x *LogLine) GetLine() []byte {
 func (x *LogLine) GetMachine() string {
 	if x != nil {
 		return x.Machine
+	}
+	return ""
+}
+
+func (x *LogLine) GetPod() string {
+	if x != nil {
+		return x.Pod
+	}
+	return ""
+}
+
+func (x *LogLine) GetContainer() string {
+	if x != nil {
+		return x.Container
 	}
 	return ""
 }
@@ -8862,19 +8914,29 @@ const file_starling_proto_rawDesc = "" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02by\x18\x04 \x03(\tR\x02by\x12\x15\n" +
-	"\x06not_by\x18\x05 \x03(\tR\x05notBy\"\xb2\x01\n" +
+	"\x06not_by\x18\x05 \x03(\tR\x05notBy\"\xe7\x02\n" +
 	"\vLogsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x16\n" +
 	"\x06follow\x18\x03 \x01(\bR\x06follow\x12\x1a\n" +
 	"\bprevious\x18\x04 \x01(\bR\bprevious\x12\x12\n" +
 	"\x04tail\x18\x05 \x01(\x05R\x04tail\x12\x19\n" +
-	"\bsince_ms\x18\x06 \x01(\x03R\asinceMs\"h\n" +
+	"\bsince_ms\x18\x06 \x01(\x03R\asinceMs\x12\x10\n" +
+	"\x03all\x18\a \x01(\bR\x03all\x12<\n" +
+	"\x06labels\x18\b \x03(\v2$.starling.v1.LogsRequest.LabelsEntryR\x06labels\x12\x12\n" +
+	"\x04grep\x18\t \x01(\tR\x04grep\x12\x14\n" +
+	"\x05local\x18\n" +
+	" \x01(\bR\x05local\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x01\n" +
 	"\aLogLine\x12\x17\n" +
 	"\atime_ns\x18\x01 \x01(\x03R\x06timeNs\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x12\n" +
 	"\x04line\x18\x03 \x01(\fR\x04line\x12\x18\n" +
-	"\amachine\x18\x04 \x01(\tR\amachine\"\xa3\x01\n" +
+	"\amachine\x18\x04 \x01(\tR\amachine\x12\x10\n" +
+	"\x03pod\x18\x05 \x01(\tR\x03pod\x12\x1c\n" +
+	"\tcontainer\x18\x06 \x01(\tR\tcontainer\"\xa3\x01\n" +
 	"\tExecInput\x12,\n" +
 	"\x05start\x18\x01 \x01(\v2\x16.starling.v1.ExecStartR\x05start\x12\x14\n" +
 	"\x05stdin\x18\x02 \x01(\fR\x05stdin\x12\x1f\n" +
@@ -9365,7 +9427,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 134)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                 // 0: starling.v1.EditKind
 	(*Key)(nil),                   // 1: starling.v1.Key
@@ -9492,15 +9554,16 @@ var file_starling_proto_goTypes = []any{
 	nil,                           // 122: starling.v1.Object.FieldsEntry
 	nil,                           // 123: starling.v1.Object.StatusEntry
 	nil,                           // 124: starling.v1.Traffic.MissingEntry
-	nil,                           // 125: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 126: starling.v1.MeasureRequest.CursorsEntry
-	nil,                           // 127: starling.v1.Finding.FiguresEntry
-	nil,                           // 128: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 129: starling.v1.StepCall.FieldsEntry
-	nil,                           // 130: starling.v1.StepCall.PreviousEntry
-	nil,                           // 131: starling.v1.StepResult.OutputsEntry
-	nil,                           // 132: starling.v1.ChildSpec.FieldsEntry
-	nil,                           // 133: starling.v1.HealthResponse.ChecksEntry
+	nil,                           // 125: starling.v1.LogsRequest.LabelsEntry
+	nil,                           // 126: starling.v1.MachineInfo.LabelsEntry
+	nil,                           // 127: starling.v1.MeasureRequest.CursorsEntry
+	nil,                           // 128: starling.v1.Finding.FiguresEntry
+	nil,                           // 129: starling.v1.DebugResponse.FiguresEntry
+	nil,                           // 130: starling.v1.StepCall.FieldsEntry
+	nil,                           // 131: starling.v1.StepCall.PreviousEntry
+	nil,                           // 132: starling.v1.StepResult.OutputsEntry
+	nil,                           // 133: starling.v1.ChildSpec.FieldsEntry
+	nil,                           // 134: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
 	120, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
@@ -9556,172 +9619,173 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 50: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
 	1,   // 51: starling.v1.Event.key:type_name -> starling.v1.Key
 	1,   // 52: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	46,  // 53: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	49,  // 54: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 55: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	49,  // 56: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 57: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	47,  // 58: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 59: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	125, // 60: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	53,  // 61: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 62: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 63: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 64: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 65: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	68,  // 66: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 67: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 68: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	71,  // 69: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 70: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	106, // 71: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	1,   // 72: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 73: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	126, // 74: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	75,  // 75: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	71,  // 76: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	44,  // 77: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	1,   // 78: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 79: starling.v1.Finding.object:type_name -> starling.v1.Key
-	127, // 80: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	79,  // 81: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	77,  // 82: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	77,  // 83: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 84: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	128, // 85: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 86: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	84,  // 87: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 88: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	129, // 89: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	130, // 90: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	131, // 91: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	87,  // 92: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	132, // 93: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 94: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 95: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	133, // 96: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 97: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 98: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 99: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 100: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	106, // 101: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 102: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 103: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 104: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 105: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	110, // 106: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	111, // 107: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	111, // 108: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	115, // 109: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 110: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	111, // 111: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	115, // 112: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 113: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 114: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	96,  // 115: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 116: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 117: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 118: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 119: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 120: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	27,  // 121: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	37,  // 122: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	40,  // 123: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	42,  // 124: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	43,  // 125: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	45,  // 126: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	48,  // 127: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	51,  // 128: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	52,  // 129: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	55,  // 130: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	57,  // 131: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	59,  // 132: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	61,  // 133: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	112, // 134: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	113, // 135: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	116, // 136: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	118, // 137: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	63,  // 138: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	67,  // 139: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	64,  // 140: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	66,  // 141: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	70,  // 142: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	73,  // 143: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	31,  // 144: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	34,  // 145: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	76,  // 146: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	78,  // 147: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	12,  // 148: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	91,  // 149: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	89,  // 150: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	83,  // 151: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	86,  // 152: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	63,  // 153: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	93,  // 154: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	94,  // 155: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	97,  // 156: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	98,  // 157: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	100, // 158: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	102, // 159: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	104, // 160: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	63,  // 161: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	108, // 162: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	106, // 163: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	81,  // 164: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 165: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 166: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 167: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 168: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 169: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	29,  // 170: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	39,  // 171: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	41,  // 172: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 173: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	44,  // 174: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	50,  // 175: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	48,  // 176: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	51,  // 177: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	54,  // 178: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	56,  // 179: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	58,  // 180: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	60,  // 181: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	62,  // 182: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	114, // 183: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	114, // 184: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	117, // 185: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	119, // 186: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	69,  // 187: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	69,  // 188: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	65,  // 189: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	69,  // 190: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	72,  // 191: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	74,  // 192: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	32,  // 193: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	35,  // 194: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	80,  // 195: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	79,  // 196: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	15,  // 197: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	92,  // 198: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	90,  // 199: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	85,  // 200: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	88,  // 201: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	93,  // 202: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	63,  // 203: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	95,  // 204: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	63,  // 205: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	99,  // 206: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	101, // 207: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	103, // 208: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	105, // 209: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	63,  // 210: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	109, // 211: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	107, // 212: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	82,  // 213: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	165, // [165:214] is the sub-list for method output_type
-	116, // [116:165] is the sub-list for method input_type
-	116, // [116:116] is the sub-list for extension type_name
-	116, // [116:116] is the sub-list for extension extendee
-	0,   // [0:116] is the sub-list for field type_name
+	125, // 53: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	46,  // 54: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	49,  // 55: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	1,   // 56: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	49,  // 57: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	1,   // 58: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	47,  // 59: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	1,   // 60: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	126, // 61: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	53,  // 62: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 63: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 64: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 65: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 66: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	68,  // 67: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 68: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 69: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	71,  // 70: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 71: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	106, // 72: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	1,   // 73: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 74: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	127, // 75: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	75,  // 76: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	71,  // 77: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	44,  // 78: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	1,   // 79: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 80: starling.v1.Finding.object:type_name -> starling.v1.Key
+	128, // 81: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	79,  // 82: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	77,  // 83: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	77,  // 84: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 85: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	129, // 86: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 87: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	84,  // 88: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 89: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	130, // 90: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	131, // 91: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	132, // 92: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	87,  // 93: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	133, // 94: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 95: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 96: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	134, // 97: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 98: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 99: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 100: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 101: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	106, // 102: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 103: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 104: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 105: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 106: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	110, // 107: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	111, // 108: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	111, // 109: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	115, // 110: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 111: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	111, // 112: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	115, // 113: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 114: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 115: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	96,  // 116: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 117: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 118: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 119: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	17,  // 120: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	23,  // 121: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	27,  // 122: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	37,  // 123: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	40,  // 124: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	42,  // 125: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	43,  // 126: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	45,  // 127: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	48,  // 128: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	51,  // 129: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	52,  // 130: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	55,  // 131: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	57,  // 132: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	59,  // 133: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	61,  // 134: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	112, // 135: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	113, // 136: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	116, // 137: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	118, // 138: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	63,  // 139: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	67,  // 140: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	64,  // 141: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	66,  // 142: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	70,  // 143: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	73,  // 144: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	31,  // 145: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	34,  // 146: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	76,  // 147: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	78,  // 148: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	12,  // 149: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	91,  // 150: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	89,  // 151: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	83,  // 152: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	86,  // 153: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	63,  // 154: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	93,  // 155: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	94,  // 156: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	97,  // 157: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	98,  // 158: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	100, // 159: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	102, // 160: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	104, // 161: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	63,  // 162: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	108, // 163: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	106, // 164: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	81,  // 165: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 166: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 167: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	7,   // 168: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	20,  // 169: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	24,  // 170: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	29,  // 171: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	39,  // 172: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	41,  // 173: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	22,  // 174: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	44,  // 175: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	50,  // 176: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	48,  // 177: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	51,  // 178: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	54,  // 179: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	56,  // 180: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	58,  // 181: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	60,  // 182: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	62,  // 183: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	114, // 184: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	114, // 185: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	117, // 186: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	119, // 187: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	69,  // 188: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	69,  // 189: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	65,  // 190: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	69,  // 191: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	72,  // 192: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	74,  // 193: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	32,  // 194: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	35,  // 195: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	80,  // 196: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	79,  // 197: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	15,  // 198: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	92,  // 199: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	90,  // 200: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	85,  // 201: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	88,  // 202: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	93,  // 203: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	63,  // 204: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	95,  // 205: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	63,  // 206: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	99,  // 207: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	101, // 208: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	103, // 209: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	105, // 210: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	63,  // 211: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	109, // 212: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	107, // 213: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	82,  // 214: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	166, // [166:215] is the sub-list for method output_type
+	117, // [117:166] is the sub-list for method input_type
+	117, // [117:117] is the sub-list for extension type_name
+	117, // [117:117] is the sub-list for extension extendee
+	0,   // [0:117] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -9735,7 +9799,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   133,
+			NumMessages:   134,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
