@@ -5234,6 +5234,11 @@ type ContainerUsage struct {
 	CpuLimitMilli int64                  `protobuf:"varint,5,opt,name=cpu_limit_milli,json=cpuLimitMilli,proto3" json:"cpu_limit_milli,omitempty"`
 	Memory        int64                  `protobuf:"varint,6,opt,name=memory,proto3" json:"memory,omitempty"`
 	MemoryLimit   int64                  `protobuf:"varint,7,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`
+	// The following are in bytes per second. The containers of a pod share its network, and each reports the pod's figures.
+	Received      int64 `protobuf:"varint,8,opt,name=received,proto3" json:"received,omitempty"`
+	Sent          int64 `protobuf:"varint,9,opt,name=sent,proto3" json:"sent,omitempty"`
+	DiskRead      int64 `protobuf:"varint,10,opt,name=disk_read,json=diskRead,proto3" json:"disk_read,omitempty"`
+	DiskWritten   int64 `protobuf:"varint,11,opt,name=disk_written,json=diskWritten,proto3" json:"disk_written,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5317,18 +5322,156 @@ func (x *ContainerUsage) GetMemoryLimit() int64 {
 	return 0
 }
 
+func (x *ContainerUsage) GetReceived() int64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
+func (x *ContainerUsage) GetSent() int64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *ContainerUsage) GetDiskRead() int64 {
+	if x != nil {
+		return x.DiskRead
+	}
+	return 0
+}
+
+func (x *ContainerUsage) GetDiskWritten() int64 {
+	if x != nil {
+		return x.DiskWritten
+	}
+	return 0
+}
+
+// MachineUsage is what a whole machine uses, inside and outside of containers.
+type MachineUsage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Machine       string                 `protobuf:"bytes,1,opt,name=machine,proto3" json:"machine,omitempty"`
+	CpuMilli      int64                  `protobuf:"varint,2,opt,name=cpu_milli,json=cpuMilli,proto3" json:"cpu_milli,omitempty"`
+	CpuSizeMilli  int64                  `protobuf:"varint,3,opt,name=cpu_size_milli,json=cpuSizeMilli,proto3" json:"cpu_size_milli,omitempty"`
+	Memory        int64                  `protobuf:"varint,4,opt,name=memory,proto3" json:"memory,omitempty"`
+	MemorySize    int64                  `protobuf:"varint,5,opt,name=memory_size,json=memorySize,proto3" json:"memory_size,omitempty"`
+	Received      int64                  `protobuf:"varint,6,opt,name=received,proto3" json:"received,omitempty"` // bytes per second
+	Sent          int64                  `protobuf:"varint,7,opt,name=sent,proto3" json:"sent,omitempty"`
+	DiskUsed      int64                  `protobuf:"varint,8,opt,name=disk_used,json=diskUsed,proto3" json:"disk_used,omitempty"` // of the file system with the peer's data
+	DiskSize      int64                  `protobuf:"varint,9,opt,name=disk_size,json=diskSize,proto3" json:"disk_size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MachineUsage) Reset() {
+	*x = MachineUsage{}
+	mi := &file_starling_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MachineUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MachineUsage) ProtoMessage() {}
+
+func (x *MachineUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
+func (*MachineUsage) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *MachineUsage) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *MachineUsage) GetCpuMilli() int64 {
+	if x != nil {
+		return x.CpuMilli
+	}
+	return 0
+}
+
+func (x *MachineUsage) GetCpuSizeMilli() int64 {
+	if x != nil {
+		return x.CpuSizeMilli
+	}
+	return 0
+}
+
+func (x *MachineUsage) GetMemory() int64 {
+	if x != nil {
+		return x.Memory
+	}
+	return 0
+}
+
+func (x *MachineUsage) GetMemorySize() int64 {
+	if x != nil {
+		return x.MemorySize
+	}
+	return 0
+}
+
+func (x *MachineUsage) GetReceived() int64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
+func (x *MachineUsage) GetSent() int64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *MachineUsage) GetDiskUsed() int64 {
+	if x != nil {
+		return x.DiskUsed
+	}
+	return 0
+}
+
+func (x *MachineUsage) GetDiskSize() int64 {
+	if x != nil {
+		return x.DiskSize
+	}
+	return 0
+}
+
 type TopResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Containers    []*ContainerUsage      `protobuf:"bytes,1,rep,name=containers,proto3" json:"containers,omitempty"`
 	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
 	Volumes       []*VolumeData          `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"` // only homes
+	Machines      []*MachineUsage        `protobuf:"bytes,4,rep,name=machines,proto3" json:"machines,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5340,7 +5483,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5353,7 +5496,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -5377,6 +5520,264 @@ func (x *TopResponse) GetVolumes() []*VolumeData {
 	return nil
 }
 
+func (x *TopResponse) GetMachines() []*MachineUsage {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+type SeriesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                         // a machine, deployment, job, pod, site or volume; none: the whole cluster
+	SinceMs       int64                  `protobuf:"varint,2,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"` // Unix milliseconds, at most a week ago; 0: an hour ago. The steps are fine up to an hour, and coarse beyond
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeriesRequest) Reset() {
+	*x = SeriesRequest{}
+	mi := &file_starling_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeriesRequest) ProtoMessage() {}
+
+func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
+func (*SeriesRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{73}
+}
+
+func (x *SeriesRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *SeriesRequest) GetSinceMs() int64 {
+	if x != nil {
+		return x.SinceMs
+	}
+	return 0
+}
+
+type SeriesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	StartMs       int64                  `protobuf:"varint,1,opt,name=start_ms,json=startMs,proto3" json:"start_ms,omitempty"` // value i of each series covers the step that begins at start_ms + i * step_ms; the last one is still open
+	StepMs        int64                  `protobuf:"varint,2,opt,name=step_ms,json=stepMs,proto3" json:"step_ms,omitempty"`
+	Series        []*Series              `protobuf:"bytes,3,rep,name=series,proto3" json:"series,omitempty"`                                                                             // those that fit the object, all of the same length
+	Missing       map[string]string      `protobuf:"bytes,4,rep,name=missing,proto3" json:"missing,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the machines whose figures are left out, each with the reason
+	View          *View                  `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeriesResponse) Reset() {
+	*x = SeriesResponse{}
+	mi := &file_starling_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeriesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeriesResponse) ProtoMessage() {}
+
+func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
+func (*SeriesResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *SeriesResponse) GetStartMs() int64 {
+	if x != nil {
+		return x.StartMs
+	}
+	return 0
+}
+
+func (x *SeriesResponse) GetStepMs() int64 {
+	if x != nil {
+		return x.StepMs
+	}
+	return 0
+}
+
+func (x *SeriesResponse) GetSeries() []*Series {
+	if x != nil {
+		return x.Series
+	}
+	return nil
+}
+
+func (x *SeriesResponse) GetMissing() map[string]string {
+	if x != nil {
+		return x.Missing
+	}
+	return nil
+}
+
+func (x *SeriesResponse) GetView() *View {
+	if x != nil {
+		return x.View
+	}
+	return nil
+}
+
+type Series struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// cpu (cores), memory (bytes), received and sent (bytes per second), restarts (in the step), requests and errors (per second),
+	// latency_p50 and latency_p99 (seconds), disk_used and disk_size (bytes)
+	Name          string    `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Values        []float64 `protobuf:"fixed64,2,rep,packed,name=values,proto3" json:"values,omitempty"` // NaN for a gap
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Series) Reset() {
+	*x = Series{}
+	mi := &file_starling_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Series) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Series) ProtoMessage() {}
+
+func (x *Series) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Series.ProtoReflect.Descriptor instead.
+func (*Series) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *Series) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Series) GetValues() []float64 {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+// HistoryQuery asks one machine for its share of an object's series.
+type HistoryQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // none: the whole cluster
+	StartMs       int64                  `protobuf:"varint,2,opt,name=start_ms,json=startMs,proto3" json:"start_ms,omitempty"`
+	StepMs        int64                  `protobuf:"varint,3,opt,name=step_ms,json=stepMs,proto3" json:"step_ms,omitempty"`
+	Points        uint32                 `protobuf:"varint,4,opt,name=points,proto3" json:"points,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryQuery) Reset() {
+	*x = HistoryQuery{}
+	mi := &file_starling_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryQuery) ProtoMessage() {}
+
+func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
+func (*HistoryQuery) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *HistoryQuery) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *HistoryQuery) GetStartMs() int64 {
+	if x != nil {
+		return x.StartMs
+	}
+	return 0
+}
+
+func (x *HistoryQuery) GetStepMs() int64 {
+	if x != nil {
+		return x.StepMs
+	}
+	return 0
+}
+
+func (x *HistoryQuery) GetPoints() uint32 {
+	if x != nil {
+		return x.Points
+	}
+	return 0
+}
+
 type MeasureRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WindowMs      int64                  `protobuf:"varint,1,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"`
@@ -5385,13 +5786,14 @@ type MeasureRequest struct {
 	CpuIn         []string               `protobuf:"bytes,4,rep,name=cpu_in,json=cpuIn,proto3" json:"cpu_in,omitempty"`                                                                   // namespaces; needs wait
 	AccessLogOf   *Key                   `protobuf:"bytes,5,opt,name=access_log_of,json=accessLogOf,proto3" json:"access_log_of,omitempty"`                                               // a site
 	Cursors       map[string]int64       `protobuf:"bytes,6,rep,name=cursors,proto3" json:"cursors,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by machine, of its last answer about that log
+	History       *HistoryQuery          `protobuf:"bytes,7,opt,name=history,proto3" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5403,7 +5805,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5416,7 +5818,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -5461,6 +5863,13 @@ func (x *MeasureRequest) GetCursors() map[string]int64 {
 	return nil
 }
 
+func (x *MeasureRequest) GetHistory() *HistoryQuery {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
 type Measurements struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WindowMs      int64                  `protobuf:"varint,1,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"` // the time that the counts cover
@@ -5469,15 +5878,17 @@ type Measurements struct {
 	Accesses      []*LogLine             `protobuf:"bytes,4,rep,name=accesses,proto3" json:"accesses,omitempty"`
 	Skipped       int64                  `protobuf:"varint,5,opt,name=skipped,proto3" json:"skipped,omitempty"` // entries between the cursor and accesses
 	Cursor        int64                  `protobuf:"varint,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	Incomplete    bool                   `protobuf:"varint,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`            // some requests or containers did not fit into the answer
-	CpuError      string                 `protobuf:"bytes,8,opt,name=cpu_error,json=cpuError,proto3" json:"cpu_error,omitempty"` // why containers is empty, if they could not be measured
+	Incomplete    bool                   `protobuf:"varint,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                    // some requests or containers did not fit into the answer
+	CpuError      string                 `protobuf:"bytes,8,opt,name=cpu_error,json=cpuError,proto3" json:"cpu_error,omitempty"`         // why containers is empty, if they could not be measured
+	History       []*Series              `protobuf:"bytes,9,rep,name=history,proto3" json:"history,omitempty"`                           // latencies come as the rate of each bucket, so that they can be added
+	HasHistory    bool                   `protobuf:"varint,10,opt,name=has_history,json=hasHistory,proto3" json:"has_history,omitempty"` // false from an older peer, which ignores the query
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5489,7 +5900,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5502,7 +5913,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -5561,6 +5972,20 @@ func (x *Measurements) GetCpuError() string {
 	return ""
 }
 
+func (x *Measurements) GetHistory() []*Series {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+func (x *Measurements) GetHasHistory() bool {
+	if x != nil {
+		return x.HasHistory
+	}
+	return false
+}
+
 // RequestCounts counts the requests of a site's route, or the attempts at a deployment's pod.
 type RequestCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5577,7 +6002,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5589,7 +6014,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5602,7 +6027,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -5662,7 +6087,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5674,7 +6099,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5687,7 +6112,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -5711,7 +6136,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5723,7 +6148,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5736,7 +6161,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Finding) GetWhat() string {
@@ -5833,7 +6258,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5845,7 +6270,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5858,7 +6283,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -5888,7 +6313,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5900,7 +6325,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5913,7 +6338,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -5961,7 +6386,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5973,7 +6398,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5986,7 +6411,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -6011,7 +6436,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6023,7 +6448,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6036,7 +6461,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 type DebugResponse struct {
@@ -6050,7 +6475,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6062,7 +6487,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6075,7 +6500,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -6109,7 +6534,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6121,7 +6546,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6134,7 +6559,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -6181,7 +6606,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6193,7 +6618,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6206,7 +6631,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *LoopStep) GetName() string {
@@ -6379,7 +6804,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6391,7 +6816,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6404,7 +6829,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StepCall) GetSession() string {
@@ -6515,7 +6940,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6527,7 +6952,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6540,7 +6965,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StepResult) GetSession() string {
@@ -6617,7 +7042,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6629,7 +7054,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6642,7 +7067,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -6667,7 +7092,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6679,7 +7104,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6692,7 +7117,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 type ExplainRequest struct {
@@ -6705,7 +7130,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6717,7 +7142,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6730,7 +7155,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -6760,7 +7185,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6772,7 +7197,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6785,7 +7210,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -6833,7 +7258,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6845,7 +7270,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6858,7 +7283,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -6887,7 +7312,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6899,7 +7324,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6912,7 +7337,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -6954,7 +7379,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6966,7 +7391,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6979,7 +7404,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Release) GetVersion() string {
@@ -7011,7 +7436,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7023,7 +7448,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7036,7 +7461,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 type HealthResponse struct {
@@ -7050,7 +7475,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7062,7 +7487,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7075,7 +7500,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -7110,7 +7535,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7122,7 +7547,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7135,7 +7560,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Check) GetFault() string {
@@ -7167,7 +7592,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7179,7 +7604,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7192,7 +7617,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 type RevealRequest struct {
@@ -7206,7 +7631,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7218,7 +7643,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7231,7 +7656,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -7264,7 +7689,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7276,7 +7701,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7289,7 +7714,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -7311,7 +7736,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7323,7 +7748,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7336,7 +7761,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -7379,7 +7804,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7391,7 +7816,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7404,7 +7829,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -7445,7 +7870,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7457,7 +7882,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7470,7 +7895,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -7496,7 +7921,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7508,7 +7933,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7521,7 +7946,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -7539,7 +7964,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7551,7 +7976,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7564,7 +7989,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 type VolumesResponse struct {
@@ -7577,7 +8002,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7589,7 +8014,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7602,7 +8027,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -7640,7 +8065,7 @@ type VolumeData struct {
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7652,7 +8077,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7665,7 +8090,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -7760,7 +8185,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7772,7 +8197,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7785,7 +8210,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 type BackupsRequest struct {
@@ -7801,7 +8226,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7813,7 +8238,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7826,7 +8251,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -7874,7 +8299,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7886,7 +8311,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7899,7 +8324,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -7927,7 +8352,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7939,7 +8364,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7952,7 +8377,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -7986,7 +8411,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7998,7 +8423,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8011,7 +8436,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *UserRole) GetRole() string {
@@ -8039,7 +8464,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8051,7 +8476,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8064,7 +8489,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -8105,7 +8530,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8117,7 +8542,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8130,7 +8555,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -8208,7 +8633,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8220,7 +8645,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8233,7 +8658,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -8280,7 +8705,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8292,7 +8717,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8305,7 +8730,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *UserInfo) GetName() string {
@@ -8372,7 +8797,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8384,7 +8809,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8397,7 +8822,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 type UsersResponse struct {
@@ -8411,7 +8836,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8423,7 +8848,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8436,7 +8861,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -8474,7 +8899,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8486,7 +8911,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8499,7 +8924,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -8548,7 +8973,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8560,7 +8985,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8573,7 +8998,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -9051,7 +9476,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\")\n" +
 	"\n" +
 	"TopRequest\x12\x1b\n" +
-	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\"\xec\x01\n" +
+	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\"\xdc\x02\n" +
 	"\x0eContainerUsage\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x18\n" +
@@ -9059,13 +9484,50 @@ const file_starling_proto_rawDesc = "" +
 	"\tcpu_milli\x18\x04 \x01(\x03R\bcpuMilli\x12&\n" +
 	"\x0fcpu_limit_milli\x18\x05 \x01(\x03R\rcpuLimitMilli\x12\x16\n" +
 	"\x06memory\x18\x06 \x01(\x03R\x06memory\x12!\n" +
-	"\fmemory_limit\x18\a \x01(\x03R\vmemoryLimit\"\xa4\x01\n" +
+	"\fmemory_limit\x18\a \x01(\x03R\vmemoryLimit\x12\x1a\n" +
+	"\breceived\x18\b \x01(\x03R\breceived\x12\x12\n" +
+	"\x04sent\x18\t \x01(\x03R\x04sent\x12\x1b\n" +
+	"\tdisk_read\x18\n" +
+	" \x01(\x03R\bdiskRead\x12!\n" +
+	"\fdisk_written\x18\v \x01(\x03R\vdiskWritten\"\x8e\x02\n" +
+	"\fMachineUsage\x12\x18\n" +
+	"\amachine\x18\x01 \x01(\tR\amachine\x12\x1b\n" +
+	"\tcpu_milli\x18\x02 \x01(\x03R\bcpuMilli\x12$\n" +
+	"\x0ecpu_size_milli\x18\x03 \x01(\x03R\fcpuSizeMilli\x12\x16\n" +
+	"\x06memory\x18\x04 \x01(\x03R\x06memory\x12\x1f\n" +
+	"\vmemory_size\x18\x05 \x01(\x03R\n" +
+	"memorySize\x12\x1a\n" +
+	"\breceived\x18\x06 \x01(\x03R\breceived\x12\x12\n" +
+	"\x04sent\x18\a \x01(\x03R\x04sent\x12\x1b\n" +
+	"\tdisk_used\x18\b \x01(\x03R\bdiskUsed\x12\x1b\n" +
+	"\tdisk_size\x18\t \x01(\x03R\bdiskSize\"\xdb\x01\n" +
 	"\vTopResponse\x12;\n" +
 	"\n" +
 	"containers\x18\x01 \x03(\v2\x1b.starling.v1.ContainerUsageR\n" +
 	"containers\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x121\n" +
-	"\avolumes\x18\x03 \x03(\v2\x17.starling.v1.VolumeDataR\avolumes\"\xc1\x02\n" +
+	"\avolumes\x18\x03 \x03(\v2\x17.starling.v1.VolumeDataR\avolumes\x125\n" +
+	"\bmachines\x18\x04 \x03(\v2\x19.starling.v1.MachineUsageR\bmachines\"N\n" +
+	"\rSeriesRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x19\n" +
+	"\bsince_ms\x18\x02 \x01(\x03R\asinceMs\"\x98\x02\n" +
+	"\x0eSeriesResponse\x12\x19\n" +
+	"\bstart_ms\x18\x01 \x01(\x03R\astartMs\x12\x17\n" +
+	"\astep_ms\x18\x02 \x01(\x03R\x06stepMs\x12+\n" +
+	"\x06series\x18\x03 \x03(\v2\x13.starling.v1.SeriesR\x06series\x12B\n" +
+	"\amissing\x18\x04 \x03(\v2(.starling.v1.SeriesResponse.MissingEntryR\amissing\x12%\n" +
+	"\x04view\x18\x05 \x01(\v2\x11.starling.v1.ViewR\x04view\x1a:\n" +
+	"\fMissingEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
+	"\x06Series\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06values\x18\x02 \x03(\x01R\x06values\"~\n" +
+	"\fHistoryQuery\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x19\n" +
+	"\bstart_ms\x18\x02 \x01(\x03R\astartMs\x12\x17\n" +
+	"\astep_ms\x18\x03 \x01(\x03R\x06stepMs\x12\x16\n" +
+	"\x06points\x18\x04 \x01(\rR\x06points\"\xf6\x02\n" +
 	"\x0eMeasureRequest\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x12\n" +
 	"\x04wait\x18\x02 \x01(\bR\x04wait\x121\n" +
@@ -9073,10 +9535,11 @@ const file_starling_proto_rawDesc = "" +
 	"requestsOf\x12\x15\n" +
 	"\x06cpu_in\x18\x04 \x03(\tR\x05cpuIn\x124\n" +
 	"\raccess_log_of\x18\x05 \x01(\v2\x10.starling.v1.KeyR\vaccessLogOf\x12B\n" +
-	"\acursors\x18\x06 \x03(\v2(.starling.v1.MeasureRequest.CursorsEntryR\acursors\x1a:\n" +
+	"\acursors\x18\x06 \x03(\v2(.starling.v1.MeasureRequest.CursorsEntryR\acursors\x123\n" +
+	"\ahistory\x18\a \x01(\v2\x19.starling.v1.HistoryQueryR\ahistory\x1a:\n" +
 	"\fCursorsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xc1\x02\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x91\x03\n" +
 	"\fMeasurements\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x126\n" +
 	"\brequests\x18\x02 \x03(\v2\x1a.starling.v1.RequestCountsR\brequests\x12;\n" +
@@ -9089,7 +9552,11 @@ const file_starling_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\a \x01(\bR\n" +
 	"incomplete\x12\x1b\n" +
-	"\tcpu_error\x18\b \x01(\tR\bcpuError\"\xbf\x01\n" +
+	"\tcpu_error\x18\b \x01(\tR\bcpuError\x12-\n" +
+	"\ahistory\x18\t \x03(\v2\x13.starling.v1.SeriesR\ahistory\x12\x1f\n" +
+	"\vhas_history\x18\n" +
+	" \x01(\bR\n" +
+	"hasHistory\"\xbf\x01\n" +
 	"\rRequestCounts\x12 \n" +
 	"\x02of\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x02of\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x10\n" +
@@ -9359,7 +9826,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\x97\x1a\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xda\x1a\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12D\n" +
@@ -9389,6 +9856,7 @@ const file_starling_proto_rawDesc = "" +
 	"\vExportImage\x12\x1f.starling.v1.ExportImageRequest\x1a\x17.starling.v1.ImageChunk0\x01\x12M\n" +
 	"\fRemoveImages\x12 .starling.v1.RemoveImagesRequest\x1a\x1b.starling.v1.ImagesResponse\x128\n" +
 	"\x03Top\x12\x17.starling.v1.TopRequest\x1a\x18.starling.v1.TopResponse\x12A\n" +
+	"\x06Series\x12\x1a.starling.v1.SeriesRequest\x1a\x1b.starling.v1.SeriesResponse\x12A\n" +
 	"\aMeasure\x12\x1b.starling.v1.MeasureRequest\x1a\x19.starling.v1.Measurements\x12D\n" +
 	"\aTunnels\x12\x1b.starling.v1.TunnelsRequest\x1a\x1c.starling.v1.TunnelsResponse\x12M\n" +
 	"\n" +
@@ -9427,7 +9895,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 134)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                 // 0: starling.v1.EditKind
 	(*Key)(nil),                   // 1: starling.v1.Key
@@ -9501,75 +9969,81 @@ var file_starling_proto_goTypes = []any{
 	(*ImagesResponse)(nil),        // 69: starling.v1.ImagesResponse
 	(*TopRequest)(nil),            // 70: starling.v1.TopRequest
 	(*ContainerUsage)(nil),        // 71: starling.v1.ContainerUsage
-	(*TopResponse)(nil),           // 72: starling.v1.TopResponse
-	(*MeasureRequest)(nil),        // 73: starling.v1.MeasureRequest
-	(*Measurements)(nil),          // 74: starling.v1.Measurements
-	(*RequestCounts)(nil),         // 75: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),         // 76: starling.v1.DoctorRequest
-	(*Finding)(nil),               // 77: starling.v1.Finding
-	(*ObserveRequest)(nil),        // 78: starling.v1.ObserveRequest
-	(*Observations)(nil),          // 79: starling.v1.Observations
-	(*DoctorResponse)(nil),        // 80: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),          // 81: starling.v1.DebugRequest
-	(*DebugResponse)(nil),         // 82: starling.v1.DebugResponse
-	(*AttachRequest)(nil),         // 83: starling.v1.AttachRequest
-	(*LoopStep)(nil),              // 84: starling.v1.LoopStep
-	(*StepCall)(nil),              // 85: starling.v1.StepCall
-	(*StepResult)(nil),            // 86: starling.v1.StepResult
-	(*ChildSpec)(nil),             // 87: starling.v1.ChildSpec
-	(*FinishResponse)(nil),        // 88: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),        // 89: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),       // 90: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),         // 91: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),        // 92: starling.v1.VerifyResponse
-	(*Release)(nil),               // 93: starling.v1.Release
-	(*HealthRequest)(nil),         // 94: starling.v1.HealthRequest
-	(*HealthResponse)(nil),        // 95: starling.v1.HealthResponse
-	(*Check)(nil),                 // 96: starling.v1.Check
-	(*BackupRequest)(nil),         // 97: starling.v1.BackupRequest
-	(*RevealRequest)(nil),         // 98: starling.v1.RevealRequest
-	(*RevealResponse)(nil),        // 99: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),    // 100: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),   // 101: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),   // 102: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),  // 103: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),        // 104: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),       // 105: starling.v1.VolumesResponse
-	(*VolumeData)(nil),            // 106: starling.v1.VolumeData
-	(*DiscardDataResponse)(nil),   // 107: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),        // 108: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),       // 109: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),          // 110: starling.v1.VolumeBackup
-	(*UserRole)(nil),              // 111: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),    // 112: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),     // 113: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),    // 114: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),              // 115: starling.v1.UserInfo
-	(*UsersRequest)(nil),          // 116: starling.v1.UsersRequest
-	(*UsersResponse)(nil),         // 117: starling.v1.UsersResponse
-	(*CanRequest)(nil),            // 118: starling.v1.CanRequest
-	(*CanResponse)(nil),           // 119: starling.v1.CanResponse
-	nil,                           // 120: starling.v1.View.SilentSinceMsEntry
-	nil,                           // 121: starling.v1.Edit.FieldsEntry
-	nil,                           // 122: starling.v1.Object.FieldsEntry
-	nil,                           // 123: starling.v1.Object.StatusEntry
-	nil,                           // 124: starling.v1.Traffic.MissingEntry
-	nil,                           // 125: starling.v1.LogsRequest.LabelsEntry
-	nil,                           // 126: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 127: starling.v1.MeasureRequest.CursorsEntry
-	nil,                           // 128: starling.v1.Finding.FiguresEntry
-	nil,                           // 129: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 130: starling.v1.StepCall.FieldsEntry
-	nil,                           // 131: starling.v1.StepCall.PreviousEntry
-	nil,                           // 132: starling.v1.StepResult.OutputsEntry
-	nil,                           // 133: starling.v1.ChildSpec.FieldsEntry
-	nil,                           // 134: starling.v1.HealthResponse.ChecksEntry
+	(*MachineUsage)(nil),          // 72: starling.v1.MachineUsage
+	(*TopResponse)(nil),           // 73: starling.v1.TopResponse
+	(*SeriesRequest)(nil),         // 74: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),        // 75: starling.v1.SeriesResponse
+	(*Series)(nil),                // 76: starling.v1.Series
+	(*HistoryQuery)(nil),          // 77: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),        // 78: starling.v1.MeasureRequest
+	(*Measurements)(nil),          // 79: starling.v1.Measurements
+	(*RequestCounts)(nil),         // 80: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),         // 81: starling.v1.DoctorRequest
+	(*Finding)(nil),               // 82: starling.v1.Finding
+	(*ObserveRequest)(nil),        // 83: starling.v1.ObserveRequest
+	(*Observations)(nil),          // 84: starling.v1.Observations
+	(*DoctorResponse)(nil),        // 85: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),          // 86: starling.v1.DebugRequest
+	(*DebugResponse)(nil),         // 87: starling.v1.DebugResponse
+	(*AttachRequest)(nil),         // 88: starling.v1.AttachRequest
+	(*LoopStep)(nil),              // 89: starling.v1.LoopStep
+	(*StepCall)(nil),              // 90: starling.v1.StepCall
+	(*StepResult)(nil),            // 91: starling.v1.StepResult
+	(*ChildSpec)(nil),             // 92: starling.v1.ChildSpec
+	(*FinishResponse)(nil),        // 93: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),        // 94: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),       // 95: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),         // 96: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),        // 97: starling.v1.VerifyResponse
+	(*Release)(nil),               // 98: starling.v1.Release
+	(*HealthRequest)(nil),         // 99: starling.v1.HealthRequest
+	(*HealthResponse)(nil),        // 100: starling.v1.HealthResponse
+	(*Check)(nil),                 // 101: starling.v1.Check
+	(*BackupRequest)(nil),         // 102: starling.v1.BackupRequest
+	(*RevealRequest)(nil),         // 103: starling.v1.RevealRequest
+	(*RevealResponse)(nil),        // 104: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),    // 105: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),   // 106: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),   // 107: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),  // 108: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),        // 109: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),       // 110: starling.v1.VolumesResponse
+	(*VolumeData)(nil),            // 111: starling.v1.VolumeData
+	(*DiscardDataResponse)(nil),   // 112: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),        // 113: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),       // 114: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),          // 115: starling.v1.VolumeBackup
+	(*UserRole)(nil),              // 116: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),    // 117: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),     // 118: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),    // 119: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),              // 120: starling.v1.UserInfo
+	(*UsersRequest)(nil),          // 121: starling.v1.UsersRequest
+	(*UsersResponse)(nil),         // 122: starling.v1.UsersResponse
+	(*CanRequest)(nil),            // 123: starling.v1.CanRequest
+	(*CanResponse)(nil),           // 124: starling.v1.CanResponse
+	nil,                           // 125: starling.v1.View.SilentSinceMsEntry
+	nil,                           // 126: starling.v1.Edit.FieldsEntry
+	nil,                           // 127: starling.v1.Object.FieldsEntry
+	nil,                           // 128: starling.v1.Object.StatusEntry
+	nil,                           // 129: starling.v1.Traffic.MissingEntry
+	nil,                           // 130: starling.v1.LogsRequest.LabelsEntry
+	nil,                           // 131: starling.v1.MachineInfo.LabelsEntry
+	nil,                           // 132: starling.v1.SeriesResponse.MissingEntry
+	nil,                           // 133: starling.v1.MeasureRequest.CursorsEntry
+	nil,                           // 134: starling.v1.Finding.FiguresEntry
+	nil,                           // 135: starling.v1.DebugResponse.FiguresEntry
+	nil,                           // 136: starling.v1.StepCall.FieldsEntry
+	nil,                           // 137: starling.v1.StepCall.PreviousEntry
+	nil,                           // 138: starling.v1.StepResult.OutputsEntry
+	nil,                           // 139: starling.v1.ChildSpec.FieldsEntry
+	nil,                           // 140: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	120, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	125, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	121, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	126, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -9587,27 +10061,27 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 18: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	1,   // 19: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
 	1,   // 20: starling.v1.Object.key:type_name -> starling.v1.Key
-	122, // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	123, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	127, // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	128, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	19,  // 23: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	18,  // 24: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	2,   // 25: starling.v1.GetResponse.view:type_name -> starling.v1.View
 	18,  // 26: starling.v1.ObjectState.object:type_name -> starling.v1.Object
 	21,  // 27: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	77,  // 28: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	82,  // 28: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
 	1,   // 29: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
 	22,  // 30: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
 	2,   // 31: starling.v1.StatusResponse.view:type_name -> starling.v1.View
 	25,  // 32: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
 	26,  // 33: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	124, // 34: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	129, // 34: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	1,   // 35: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	21,  // 36: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	28,  // 37: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
 	2,   // 38: starling.v1.WhyResponse.view:type_name -> starling.v1.View
 	30,  // 39: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	77,  // 40: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	77,  // 41: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	82,  // 40: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	82,  // 41: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
 	33,  // 42: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
 	36,  // 43: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
 	2,   // 44: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
@@ -9619,7 +10093,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 50: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
 	1,   // 51: starling.v1.Event.key:type_name -> starling.v1.Key
 	1,   // 52: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	125, // 53: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	130, // 53: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	46,  // 54: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	49,  // 55: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	1,   // 56: starling.v1.ExecStart.key:type_name -> starling.v1.Key
@@ -9627,7 +10101,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 58: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	47,  // 59: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	1,   // 60: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	126, // 61: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	131, // 61: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	53,  // 62: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	2,   // 63: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	2,   // 64: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -9638,154 +10112,164 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 69: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
 	71,  // 70: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
 	2,   // 71: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	106, // 72: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	1,   // 73: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 74: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	127, // 75: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	75,  // 76: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	71,  // 77: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	44,  // 78: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	1,   // 79: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 80: starling.v1.Finding.object:type_name -> starling.v1.Key
-	128, // 81: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	79,  // 82: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	77,  // 83: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	77,  // 84: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 85: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	129, // 86: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 87: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	84,  // 88: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 89: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	130, // 90: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	131, // 91: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	132, // 92: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	87,  // 93: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	133, // 94: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 95: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 96: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	134, // 97: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 98: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 99: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 100: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 101: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	106, // 102: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 103: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 104: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 105: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 106: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	110, // 107: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	111, // 108: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	111, // 109: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	115, // 110: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 111: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	111, // 112: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	115, // 113: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 114: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 115: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	96,  // 116: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 117: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 118: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 119: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 120: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 121: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	27,  // 122: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	37,  // 123: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	40,  // 124: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	42,  // 125: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	43,  // 126: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	45,  // 127: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	48,  // 128: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	51,  // 129: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	52,  // 130: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	55,  // 131: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	57,  // 132: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	59,  // 133: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	61,  // 134: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	112, // 135: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	113, // 136: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	116, // 137: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	118, // 138: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	63,  // 139: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	67,  // 140: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	64,  // 141: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	66,  // 142: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	70,  // 143: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	73,  // 144: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	31,  // 145: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	34,  // 146: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	76,  // 147: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	78,  // 148: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	12,  // 149: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	91,  // 150: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	89,  // 151: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	83,  // 152: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	86,  // 153: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	63,  // 154: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	93,  // 155: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	94,  // 156: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	97,  // 157: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	98,  // 158: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	100, // 159: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	102, // 160: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	104, // 161: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	63,  // 162: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	108, // 163: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	106, // 164: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	81,  // 165: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 166: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 167: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 168: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 169: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 170: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	29,  // 171: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	39,  // 172: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	41,  // 173: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 174: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	44,  // 175: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	50,  // 176: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	48,  // 177: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	51,  // 178: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	54,  // 179: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	56,  // 180: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	58,  // 181: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	60,  // 182: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	62,  // 183: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	114, // 184: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	114, // 185: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	117, // 186: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	119, // 187: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	69,  // 188: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	69,  // 189: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	65,  // 190: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	69,  // 191: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	72,  // 192: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	74,  // 193: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	32,  // 194: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	35,  // 195: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	80,  // 196: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	79,  // 197: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	15,  // 198: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	92,  // 199: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	90,  // 200: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	85,  // 201: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	88,  // 202: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	93,  // 203: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	63,  // 204: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	95,  // 205: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	63,  // 206: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	99,  // 207: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	101, // 208: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	103, // 209: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	105, // 210: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	63,  // 211: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	109, // 212: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	107, // 213: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	82,  // 214: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	166, // [166:215] is the sub-list for method output_type
-	117, // [117:166] is the sub-list for method input_type
-	117, // [117:117] is the sub-list for extension type_name
-	117, // [117:117] is the sub-list for extension extendee
-	0,   // [0:117] is the sub-list for field type_name
+	111, // 72: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	72,  // 73: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	1,   // 74: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	76,  // 75: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	132, // 76: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	2,   // 77: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	1,   // 78: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	1,   // 79: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 80: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	133, // 81: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	77,  // 82: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	80,  // 83: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	71,  // 84: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	44,  // 85: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	76,  // 86: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	1,   // 87: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 88: starling.v1.Finding.object:type_name -> starling.v1.Key
+	134, // 89: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	84,  // 90: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	82,  // 91: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	82,  // 92: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 93: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	135, // 94: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 95: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	89,  // 96: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 97: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	136, // 98: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	137, // 99: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	138, // 100: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	92,  // 101: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	139, // 102: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 103: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 104: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	140, // 105: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 106: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 107: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 108: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 109: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	111, // 110: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 111: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 112: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 113: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 114: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	115, // 115: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	116, // 116: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	116, // 117: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	120, // 118: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 119: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	116, // 120: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	120, // 121: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 122: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 123: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	101, // 124: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 125: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 126: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 127: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	17,  // 128: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	23,  // 129: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	27,  // 130: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	37,  // 131: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	40,  // 132: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	42,  // 133: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	43,  // 134: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	45,  // 135: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	48,  // 136: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	51,  // 137: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	52,  // 138: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	55,  // 139: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	57,  // 140: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	59,  // 141: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	61,  // 142: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	117, // 143: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	118, // 144: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	121, // 145: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	123, // 146: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	63,  // 147: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	67,  // 148: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	64,  // 149: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	66,  // 150: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	70,  // 151: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	74,  // 152: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	78,  // 153: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	31,  // 154: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	34,  // 155: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	81,  // 156: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	83,  // 157: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	12,  // 158: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	96,  // 159: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	94,  // 160: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	88,  // 161: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	91,  // 162: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	63,  // 163: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	98,  // 164: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	99,  // 165: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	102, // 166: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	103, // 167: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	105, // 168: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	107, // 169: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	109, // 170: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	63,  // 171: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	113, // 172: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	111, // 173: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	86,  // 174: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 175: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 176: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	7,   // 177: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	20,  // 178: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	24,  // 179: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	29,  // 180: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	39,  // 181: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	41,  // 182: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	22,  // 183: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	44,  // 184: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	50,  // 185: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	48,  // 186: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	51,  // 187: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	54,  // 188: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	56,  // 189: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	58,  // 190: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	60,  // 191: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	62,  // 192: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	119, // 193: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	119, // 194: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	122, // 195: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	124, // 196: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	69,  // 197: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	69,  // 198: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	65,  // 199: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	69,  // 200: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	73,  // 201: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	75,  // 202: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	79,  // 203: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	32,  // 204: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	35,  // 205: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	85,  // 206: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	84,  // 207: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	15,  // 208: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	97,  // 209: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	95,  // 210: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	90,  // 211: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	93,  // 212: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	98,  // 213: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	63,  // 214: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	100, // 215: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	63,  // 216: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	104, // 217: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	106, // 218: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	108, // 219: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	110, // 220: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	63,  // 221: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	114, // 222: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	112, // 223: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	87,  // 224: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	175, // [175:225] is the sub-list for method output_type
+	125, // [125:175] is the sub-list for method input_type
+	125, // [125:125] is the sub-list for extension type_name
+	125, // [125:125] is the sub-list for extension extendee
+	0,   // [0:125] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -9799,7 +10283,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   134,
+			NumMessages:   140,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

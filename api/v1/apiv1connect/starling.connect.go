@@ -91,6 +91,8 @@ const (
 	StarlingRemoveImagesProcedure = "/starling.v1.Starling/RemoveImages"
 	// StarlingTopProcedure is the fully-qualified name of the Starling's Top RPC.
 	StarlingTopProcedure = "/starling.v1.Starling/Top"
+	// StarlingSeriesProcedure is the fully-qualified name of the Starling's Series RPC.
+	StarlingSeriesProcedure = "/starling.v1.Starling/Series"
 	// StarlingMeasureProcedure is the fully-qualified name of the Starling's Measure RPC.
 	StarlingMeasureProcedure = "/starling.v1.Starling/Measure"
 	// StarlingTunnelsProcedure is the fully-qualified name of the Starling's Tunnels RPC.
@@ -184,6 +186,8 @@ type StarlingClient interface {
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
 	// Top measures what containers use now, on all reachable machines.
 	Top(context.Context, *v1.TopRequest) (*v1.TopResponse, error)
+	// Series returns the history of an object's use of resources and of its requests, summed over all machines.
+	Series(context.Context, *v1.SeriesRequest) (*v1.SeriesResponse, error)
 	// Measure returns what one machine has measured. Only managers call it.
 	Measure(context.Context, *v1.MeasureRequest) (*v1.Measurements, error)
 	// Tunnels tells how a machine's WireGuard tunnels are, as that machine sees them.
@@ -406,6 +410,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Top")),
 			connect.WithClientOptions(opts...),
 		),
+		series: connect.NewClient[v1.SeriesRequest, v1.SeriesResponse](
+			httpClient,
+			baseURL+StarlingSeriesProcedure,
+			connect.WithSchema(starlingMethods.ByName("Series")),
+			connect.WithClientOptions(opts...),
+		),
 		measure: connect.NewClient[v1.MeasureRequest, v1.Measurements](
 			httpClient,
 			baseURL+StarlingMeasureProcedure,
@@ -570,6 +580,7 @@ type starlingClient struct {
 	exportImage   *connect.Client[v1.ExportImageRequest, v1.ImageChunk]
 	removeImages  *connect.Client[v1.RemoveImagesRequest, v1.ImagesResponse]
 	top           *connect.Client[v1.TopRequest, v1.TopResponse]
+	series        *connect.Client[v1.SeriesRequest, v1.SeriesResponse]
 	measure       *connect.Client[v1.MeasureRequest, v1.Measurements]
 	tunnels       *connect.Client[v1.TunnelsRequest, v1.TunnelsResponse]
 	roundTrips    *connect.Client[v1.RoundTripsRequest, v1.RoundTripsResponse]
@@ -805,6 +816,15 @@ func (c *starlingClient) Top(ctx context.Context, req *v1.TopRequest) (*v1.TopRe
 	return nil, err
 }
 
+// Series calls starling.v1.Starling.Series.
+func (c *starlingClient) Series(ctx context.Context, req *v1.SeriesRequest) (*v1.SeriesResponse, error) {
+	response, err := c.series.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Measure calls starling.v1.Starling.Measure.
 func (c *starlingClient) Measure(ctx context.Context, req *v1.MeasureRequest) (*v1.Measurements, error) {
 	response, err := c.measure.CallUnary(ctx, connect.NewRequest(req))
@@ -1030,6 +1050,8 @@ type StarlingHandler interface {
 	RemoveImages(context.Context, *v1.RemoveImagesRequest) (*v1.ImagesResponse, error)
 	// Top measures what containers use now, on all reachable machines.
 	Top(context.Context, *v1.TopRequest) (*v1.TopResponse, error)
+	// Series returns the history of an object's use of resources and of its requests, summed over all machines.
+	Series(context.Context, *v1.SeriesRequest) (*v1.SeriesResponse, error)
 	// Measure returns what one machine has measured. Only managers call it.
 	Measure(context.Context, *v1.MeasureRequest) (*v1.Measurements, error)
 	// Tunnels tells how a machine's WireGuard tunnels are, as that machine sees them.
@@ -1248,6 +1270,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Top")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingSeriesHandler := connect.NewUnaryHandlerSimple(
+		StarlingSeriesProcedure,
+		svc.Series,
+		connect.WithSchema(starlingMethods.ByName("Series")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingMeasureHandler := connect.NewUnaryHandlerSimple(
 		StarlingMeasureProcedure,
 		svc.Measure,
@@ -1436,6 +1464,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingRemoveImagesHandler.ServeHTTP(w, r)
 		case StarlingTopProcedure:
 			starlingTopHandler.ServeHTTP(w, r)
+		case StarlingSeriesProcedure:
+			starlingSeriesHandler.ServeHTTP(w, r)
 		case StarlingMeasureProcedure:
 			starlingMeasureHandler.ServeHTTP(w, r)
 		case StarlingTunnelsProcedure:
@@ -1595,6 +1625,10 @@ func (UnimplementedStarlingHandler) RemoveImages(context.Context, *v1.RemoveImag
 
 func (UnimplementedStarlingHandler) Top(context.Context, *v1.TopRequest) (*v1.TopResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Top is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Series(context.Context, *v1.SeriesRequest) (*v1.SeriesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Series is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Measure(context.Context, *v1.MeasureRequest) (*v1.Measurements, error) {
