@@ -28,10 +28,13 @@ const (
 	holdConflict = 2 * holdLife
 	// holdRetry is the pause between probes until then. A handover takes up to this pause and one probe.
 	holdRetry = 100 * time.Millisecond
+	// holdRepeat is the number of renewals after which an address is advertised again. Another machine may have answered for it
+	// meanwhile, while this one was cut off, and neighbours would send to that machine until their caches expire.
+	holdRepeat = 3
 )
 
 // Holder makes the machine answer for the addresses of load balancers in the LAN. It adds them to
-// the uplink with a short lifetime, and advertises each new one. It takes no address that this
+// the uplink with a short lifetime, and keeps advertising them. It takes no address that this
 // machine or another computer uses. Its methods may be called concurrently.
 type Holder struct {
 	n       *Network
@@ -50,7 +53,7 @@ type conflict struct {
 
 type holding struct {
 	link string
-	due  int // advertisements still to send
+	age  int // in renewals
 }
 
 // NewHolder returns a Holder without addresses.
@@ -248,8 +251,8 @@ func (h *Holder) tick() {
 		if err := h.set(a, have.link); err != nil {
 			h.n.log.Warn("renew the address of a load balancer", "address", a, "err", err)
 		}
-		if have.due > 0 {
-			have.due--
+		have.age++
+		if have.age <= int(holdLife/holdRenew) || have.age%holdRepeat == 0 {
 			if err := h.tell(a, have.link); err != nil {
 				h.n.log.Warn("advertise the address of a load balancer", "address", a, "err", err)
 			}
@@ -265,7 +268,7 @@ func (h *Holder) take(a netip.Addr) error {
 	if err := h.set(a, link); err != nil {
 		return fmt.Errorf("answer for %s: %w", a, err)
 	}
-	h.held[a] = &holding{link: link, due: int(holdLife / holdRenew)}
+	h.held[a] = &holding{link: link}
 	h.n.log.Info("this machine answers for the address of a load balancer", "address", a, "link", link)
 	return h.tell(a, link)
 }

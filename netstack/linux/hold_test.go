@@ -1,10 +1,15 @@
 package linux_test
 
 import (
+	"context"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // TestHolderLeavesAddressesInUseAlone shows that a machine takes neither its own address nor a neighbour's, and takes
@@ -43,5 +48,28 @@ func TestHolderLeavesAddressesInUseAlone(t *testing.T) {
 				t.Errorf("the machine has lost its address:\n%s", got)
 			}
 		})
+	}
+}
+
+// After a partition, a neighbour may know the machine that answered meanwhile.
+func TestHolderWinsNeighboursBack(t *testing.T) {
+	c := newCluster(t, 2)
+	m, neighbour := c.machines[0], c.machines[1]
+	h := m.NewHolder()
+	check(t, h.Set([]netip.Addr{netip.MustParseAddr("10.64.7.3")}))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	var running sync.WaitGroup
+	running.Go(func() { _ = h.Run(ctx) }) // it never fails
+	defer running.Wait()
+	defer cancel()
+
+	const other = "02:00:00:00:00:99"
+	for round := range 6 { // more than the advertisements of a new address
+		neighbour.sh(t, "ip neighbour replace 10.64.7.3 dev eth0 nud reachable lladdr "+other)
+		for strings.Contains(neighbour.sh(t, "ip neighbour show 10.64.7.3"), other) {
+			if !wake.After(ctx, 100*time.Millisecond) {
+				t.Fatalf("in round %d, the neighbour keeps the other machine's address", round)
+			}
+		}
 	}
 }
