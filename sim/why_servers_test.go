@@ -51,6 +51,17 @@ func TestWhyFollowsAClientToTheServersThatItLookedUp(t *testing.T) {
 	says(t, s.why(at, "pod/app", needs), "warning ServerAtFault", "deleted deployment/web", "peer rollback deployment/web")
 }
 
+func TestWhyFollowsAClientThroughAnInternalSite(t *testing.T) {
+	s := newScenario(t, 3, web+caller+`{kind: Site, name: orders, spec: {internal: true, to: "web:http"}}`)
+	at, needs := s.machines[1], lookedUp(t, "orders.default", "orders.default")
+	s.runFor(time.Minute)
+	says(t, s.why(at, "pod/app", needs), "!ServerAtFault")
+
+	s.apply(at, strings.Replace(web, "labels:", "replicas: 0, labels:", 1))
+	s.runFor(time.Minute)
+	says(t, s.why(at, "pod/app", needs), "pod/app uses site/orders", "scaled to 0", "peer scale deployment/web 1")
+}
+
 func TestWhyOfAServerQuotesItsClients(t *testing.T) {
 	s := newScenario(t, 3, web+webService+caller)
 	s.runFor(time.Minute)

@@ -173,6 +173,10 @@ func (e *evidence) problems(s subject) []problem {
 	if s.routed && !s.isolated && !s.sides.previousReady {
 		p.why += fmt.Sprintf("; it can still go back if nearly all its requests fail, and the previous one has served %d", traffic.Enough)
 	}
+	if newest, _ := latest(e.alone, traffic.Enough); newest.Requests >= lastWords && newest.ErrorRate() >= 0.9 {
+		p.severity, p.why = finding.Warning, p.why+"; so far its pods have failed "+share(newest)
+		p.remedy = fmt.Sprintf("to go back now, run `peer rollback %s`", s.key)
+	}
 	p.why = fmt.Sprintf("revision %d is not judged by its requests, because %s", s.trial.Revision, p.why)
 	return []problem{p}
 }

@@ -90,6 +90,7 @@ func TestRevisionThatIsNotJudgedSaysWhy(t *testing.T) {
 		"none leads to its pods": {subject{}, evidence{}},
 		"rank member":            {subject{routed: true}, evidence{hearsay: true}},
 		"30 of the 200 requests": {subject{routed: true}, evidence{shared: shared(30)}},
+		"have failed 50 of 50":   {subject{routed: true}, evidence{alone: []traffic.Counts{attempts(50, 50)}}},
 		"majority":               {subject{routed: true, isolated: true}, evidence{shared: shared(200)}},
 		"":                       {subject{routed: true}, evidence{shared: shared(200), hearsay: true}},
 	} {

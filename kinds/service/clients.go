@@ -23,7 +23,7 @@ const (
 
 var clientDocs = []finding.Doc{
 	{Code: clientErrors, Means: "A pod that has looked up the service or deployment keeps writing an error, which may concern it."},
-	{Code: serverAtFault, Means: "The pod has looked up a service or deployment that is down, was deleted, or has a warning."},
+	{Code: serverAtFault, Means: "The pod has looked up a service, deployment or internal site that is down, was deleted, or has a warning."},
 }
 
 // affects implements [lifecycle.Explainer.Affects].
@@ -44,7 +44,7 @@ func affects(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) 
 	return list
 }
 
-// server is a service or a deployment that a pod has looked up.
+// server is a service, a deployment or an internal site that a pod has looked up.
 type server struct {
 	key          api.Key
 	exists, down bool
@@ -86,6 +86,10 @@ func named(s *lifecycle.Scene, full string) []server {
 	}
 	if o, ok := s.Cluster.Object(asDeployment); ok && !o.Deleted {
 		return []server{serverOf(s, service.Spec{Key: o.Key, Parent: o.Key.String()})}
+	}
+	asSite := api.Key{Kind: "Site", Namespace: namespace, Name: name}
+	if o, ok := s.Cluster.Object(asSite); ok && !o.Deleted && o.Fields.Bool("spec.internal") {
+		return []server{{key: asSite, exists: true}} // its own findings say whether it is down
 	}
 	return []server{{key: asService, down: true}, {key: asDeployment, down: true}}
 }
