@@ -96,7 +96,7 @@ func (s *Scene) Silence(machine string) (finding.Finding, bool) {
 
 // Ago returns the time since t, for a sentence.
 func (s *Scene) Ago(t time.Time) string {
-	d := s.Now.Sub(t)
+	d := max(s.Now.Sub(t), 0) // a clock may have been set back
 	if d < time.Minute {
 		return d.Round(100 * time.Millisecond).String()
 	}

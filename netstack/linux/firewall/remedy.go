@@ -297,6 +297,9 @@ func (o opening) forNFTables() string {
 	if o.number == 0 {
 		protocol = "meta l4proto %s"
 	}
+	if o.number == 0 && o.protocolName != "" { // nft looks its name up in /etc/protocols, which a minimal system lacks
+		o.protocolName = fmt.Sprint(protocols[o.protocolName])
+	}
 	return strings.ReplaceAll(o.format(`iifname "%s"`, `oifname "%s"`, "ip6 daddr %s", protocol, "dport %d"), "+", "*")
 }
 

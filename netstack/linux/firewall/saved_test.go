@@ -26,3 +26,9 @@ func TestSavedTablesAreFound(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesNeedNoFileOfProtocols(t *testing.T) {
+	if got := (opening{protocolName: "ipv6-icmp"}).forNFTables(); got != "meta l4proto 58" {
+		t.Errorf("the rule matches %q", got)
+	}
+}
