@@ -15,7 +15,7 @@ var (
 		`replacepath\w*|retry|stripprefix\w*)\b`)
 	// harmlessInCaddy matches the like among Caddy's directives, also within a handle or a route. A matcher does nothing by itself.
 	harmlessInCaddy = regexp.MustCompile(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
-		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
+		`((\d+_)?(encode|file_server|header|log|php_fastcgi|redir|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
 		`@|tls($|\.(dns|issuer|on_demand|protocols|resolvers))|$)`)
 	routerPrefix = regexp.MustCompile(`^traefik\.(http|tcp)\.routers\.[^.]+\.`)
 	hostMatcher  = regexp.MustCompile(`Host\([^)]*\)`)
@@ -112,7 +112,7 @@ func refuseGuardElsewhere(s *service, block string, own map[string]string) {
 			if !caddySite.MatchString(other) || setting == "" || harmlessInCaddy.MatchString(setting) {
 				continue
 			}
-			if value, has := own[block+"."+setting]; has && value == labels[key] {
+			if value, has := own[block+"."+setting]; has && value == labels[key] && own[block] == labels[other] { // twins
 				continue
 			}
 

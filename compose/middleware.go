@@ -79,6 +79,11 @@ func labelsOf(s types.ServiceConfig) map[string]string {
 
 func commaList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
 
+// compareFolded orders labels regardless of their case, which Traefik ignores.
+func compareFolded(a, b string) int {
+	return cmp.Or(cmp.Compare(strings.ToLower(a), strings.ToLower(b)), cmp.Compare(a, b))
+}
+
 // middlewareName returns the name of a middleware as labels define it.
 func middlewareName(text string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(text, "@docker"), "@swarm")
@@ -93,7 +98,7 @@ func (o *routeOptions) middleware(p *conversion, list string, depth int) {
 	for _, name := range commaList(list) {
 		name = middlewareName(name)
 		defined := false
-		for _, key := range slices.Sorted(maps.Keys(labels)) {
+		for _, key := range slices.SortedFunc(maps.Keys(labels), compareFolded) {
 			setting, ok := strings.CutPrefix(key, middlewares+name+".")
 			if !ok {
 				continue
@@ -202,9 +207,7 @@ func (o *routeOptions) traefikHeader(setting, value string) bool {
 	path := "headers.response." + header[0]
 	switch {
 	case !ok || value == "false" || value == "":
-	case group == "framedeny" && o.fields.Has(path): // the custom value wins, in either order
-	case group == "customframeoptionsvalue" && o.fields[path] == api.Str("DENY"):
-		o.fields[path] = api.Str(value)
+	case group == "framedeny" && o.fields.Has(path): // the custom value wins, and is read first
 	default:
 		o.set(path, api.Str(cmp.Or(header[1], value)))
 	}

@@ -185,6 +185,8 @@ func TestAnotherBlockOfCaddyLosesNoGuard(t *testing.T) {
 		{"c.test, " + password, "c.test, " + password + ", " + proxy, false},
 		{"c.test", "c.test, " + password + ", " + proxy, true},
 		{"c.test", `c.test, caddy.handle_path: /api, caddy.handle_path.0_reverse_proxy: a`, false},
+		{`"*.c.test", caddy.basic_auth.bob: "{SHA}y", ` + password, "admin.c.test, caddy.log: x, " + password + ", " + proxy, true},
+		{`"https://c.test"`, `"http://c.test", caddy.redir: "https://c.test{uri}"`, false},
 		{"c.test", `d.test, caddy.forward_auth: login`, false},
 	} {
 		const services = `a: {image: a, labels: {caddy: %s, %s}}, b: {image: a, labels: {caddy: %s}}`

@@ -60,6 +60,10 @@ func TestWhyFollowsAClientThroughAnInternalSite(t *testing.T) {
 	s.apply(at, strings.Replace(web, "labels:", "replicas: 0, labels:", 1))
 	s.runFor(time.Minute)
 	says(t, s.why(at, "pod/app", needs), "pod/app uses site/orders", "scaled to 0", "peer scale deployment/web 1")
+
+	s.write(at, peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "site/orders")})
+	s.runFor(time.Minute)
+	says(t, s.why(at, "pod/app", needs), "deleted site/orders")
 }
 
 func TestWhyOfAServerQuotesItsClients(t *testing.T) {

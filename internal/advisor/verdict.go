@@ -175,7 +175,9 @@ func (e *evidence) problems(s subject) []problem {
 	}
 	if newest, _ := latest(e.alone, traffic.Enough); newest.Requests >= lastWords && newest.ErrorRate() >= 0.9 {
 		p.severity, p.why = finding.Warning, p.why+"; so far its pods have failed "+share(newest)
-		p.remedy = fmt.Sprintf("to go back now, run `peer rollback %s`", s.key)
+		if last, _ := e.baseline(lastWords); last.ErrorRate() < 0.1 { // otherwise the fault is elsewhere
+			p.remedy = fmt.Sprintf("to go back now, run `peer rollback %s`", s.key)
+		}
 	}
 	p.why = fmt.Sprintf("revision %d is not judged by its requests, because %s", s.trial.Revision, p.why)
 	return []problem{p}

@@ -100,3 +100,12 @@ func TestRevisionThatIsNotJudgedSaysWhy(t *testing.T) {
 		}
 	}
 }
+
+func TestNoRollbackIsAdvisedToARevisionThatFailedToo(t *testing.T) {
+	for failed, advised := range map[int]bool{0: true, 500: false} {
+		e := evidence{before: attempts(500, failed), alone: []traffic.Counts{attempts(50, 50)}}
+		if got := e.problems(subject{routed: true})[0].remedy; strings.Contains(got, "peer rollback") != advised {
+			t.Errorf("after %d failures: %s", failed, got)
+		}
+	}
+}

@@ -75,7 +75,7 @@ func serversOf(s *lifecycle.Scene, client *lifecycle.Object) (list []server) {
 	return list
 }
 
-// named returns the server with a name of the form NAME.NAMESPACE. If there is none, it returns both that may have been deleted.
+// named returns the server with a name of the form NAME.NAMESPACE. If there is none, it returns all that may have been deleted.
 func named(s *lifecycle.Scene, full string) []server {
 	name, namespace, _ := strings.Cut(full, ".")
 	asService := api.Key{Kind: "Service", Namespace: namespace, Name: name}
@@ -88,10 +88,14 @@ func named(s *lifecycle.Scene, full string) []server {
 		return []server{serverOf(s, service.Spec{Key: o.Key, Parent: o.Key.String()})}
 	}
 	asSite := api.Key{Kind: "Site", Namespace: namespace, Name: name}
-	if o, ok := s.Cluster.Object(asSite); ok && !o.Deleted && o.Fields.Bool("spec.internal") {
+	gone := []server{{key: asService, down: true}, {key: asDeployment, down: true}}
+	switch o, ok := s.Cluster.Object(asSite); {
+	case !ok || o.Deleted:
+		return append(gone, server{key: asSite, down: true})
+	case o.Fields.Bool("spec.internal"):
 		return []server{{key: asSite, exists: true}} // its own findings say whether it is down
 	}
-	return []server{{key: asService, down: true}, {key: asDeployment, down: true}}
+	return gone
 }
 
 func serverOf(s *lifecycle.Scene, spec service.Spec) server {

@@ -65,8 +65,8 @@ func routeOptionFields(at, inherited string) []api.Field {
 			Doc: "A deployment or service that is asked about each request, as in login:http/verify, or login.NAMESPACE:http/verify. " +
 				"A status of 200 to 299 admits the request, and any other response goes to the visitor."},
 		{Path: at + ".auth.copyHeaders", Type: api.TypeStrings,
-			Doc: "The headers that the pod gets from the response of forward, as in [Remote-User]. The pod never gets a visitor's " +
-				"own values of them."},
+			Doc: "The headers that the pod gets from the response of forward, as in [Remote-User]. No visitor can send them, " +
+				"except for Authorization and Cookie on a route without forward."},
 		{Path: at + ".headers.request.*", Type: api.TypeString,
 			Doc: "The value that this header has in each request to a pod. An empty one removes it." + inherited},
 		{Path: at + ".headers.response.*", Type: api.TypeString,

@@ -78,7 +78,7 @@ func (o *outcomes) record(t target, cause Cause, now time.Time) {
 	defer o.mu.Unlock()
 
 	h := o.historyLocked(t)
-	if cause == "" {
+	if cause == "" || cause == CauseServerError {
 		h.forgetUnreachable()
 	}
 

@@ -140,6 +140,7 @@ func TestWhenARouteFails(t *testing.T) {
 		"requests succeed again":  {pods: "tttttttttttttttttttt....."},
 		"the way is open again":   {pods: "uuuuuuuuuuuu."},
 		"the port is open again":  {pods: "rrrrrrrrrrrr."},
+		"it has begun to answer":  {pods: "rrrrrrrrrrrr5"},
 		"the port closed again":   {pods: "r.rrrrr", want: "refused at 1 pods, 5 of 6"},
 		"a rollout has ended it":  {pods: "tttttttt .", left: 1},
 		"there were no more hits": {pods: "tttttttt", later: outcomeAge},
