@@ -17,8 +17,11 @@ func (m *machine) problems(observed ...finding.Finding) (lines []string) {
 		return []string{m.w.violation.Error()}
 	}
 
-	e := explain.New(m.core, explain.Input{Now: m.clock(), Observed: observed})
-	for _, p := range explain.Problems(e, m.core.List("")) {
+	x := explain.NewExamination(explain.New(m.core, explain.Input{Now: m.clock(), Observed: observed}))
+	for !x.Done() {
+		x.Next()
+	}
+	for _, p := range explain.Problems(x.Explainer, x.Seen) {
 		if p.Severity >= finding.Warning {
 			lines = append(lines, fmt.Sprintf("%s %s %d", p.Severity, p.ID(), len(p.Affected)))
 		}

@@ -74,7 +74,10 @@ func (e steps) general(s engine.Seen, st lifecycle.StepState) (string, finding.R
 // remedyFor returns the remedy for an error code, with the object's name in the command that shows its output.
 func remedyFor(key api.Key, code string) finding.Remedy {
 	r := finding.ForCode(code)
-	r.Text = strings.Replace(r.Text, "peer logs", "peer logs "+key.String(), 1)
+	if before, after, found := strings.Cut(r.Text, "`peer logs"); found {
+		flags, _, _ := strings.Cut(after, "`")
+		r.Command, r.Text = "peer logs "+key.String()+flags, before+"`peer logs "+key.String()+after
+	}
 	return r
 }
 

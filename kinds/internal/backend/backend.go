@@ -20,8 +20,13 @@ func Of(s *lifecycle.Scene, spec service.Spec) Pods {
 		return Labelled(s, spec.Namespace, spec.Select)
 	}
 
-	var list Pods
-	if parent, ok := s.See(spec.Key); ok {
+	type memoKey api.Key
+	return slices.Clone(s.Memo(memoKey(spec.Key), func() any { return childrenOf(s, spec.Key) }).(Pods))
+}
+
+// childrenOf returns the pods of a workload. It evaluates each of them.
+func childrenOf(s *lifecycle.Scene, key api.Key) (list Pods) {
+	if parent, ok := s.See(key); ok {
 		for _, child := range s.Cluster.Children(parent.Object, parent.Kind.Table.Parent) {
 			if !child.Object.Deleted {
 				list = append(list, child.Object)
