@@ -3451,6 +3451,393 @@ func (x *WatchRequest) GetNotBy() []string {
 	return nil
 }
 
+type OverviewRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OverviewRequest) Reset() {
+	*x = OverviewRequest{}
+	mi := &file_starling_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OverviewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OverviewRequest) ProtoMessage() {}
+
+func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OverviewRequest.ProtoReflect.Descriptor instead.
+func (*OverviewRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{42}
+}
+
+type OverviewResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Objects       []*Summary             `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`                                // sorted by key; without the pods of deployments and jobs
+	Problems      []*Problem             `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`                              // the worst first
+	MoreProblems  uint32                 `protobuf:"varint,3,opt,name=more_problems,json=moreProblems,proto3" json:"more_problems,omitempty"` // that were left out
+	Machines      []*MachineInfo         `protobuf:"bytes,4,rep,name=machines,proto3" json:"machines,omitempty"`
+	View          *View                  `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
+	Partial       bool                   `protobuf:"varint,6,opt,name=partial,proto3" json:"partial,omitempty"` // objects and problems are missing; only in the first message about a large cluster
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OverviewResponse) Reset() {
+	*x = OverviewResponse{}
+	mi := &file_starling_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OverviewResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OverviewResponse) ProtoMessage() {}
+
+func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OverviewResponse.ProtoReflect.Descriptor instead.
+func (*OverviewResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *OverviewResponse) GetObjects() []*Summary {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetProblems() []*Problem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetMoreProblems() uint32 {
+	if x != nil {
+		return x.MoreProblems
+	}
+	return 0
+}
+
+func (x *OverviewResponse) GetMachines() []*MachineInfo {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetView() *View {
+	if x != nil {
+		return x.View
+	}
+	return nil
+}
+
+func (x *OverviewResponse) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+// Summary describes an object in short. One whose key has no name stands for the single pods of a namespace that has many.
+type Summary struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Object        *Object                `protobuf:"bytes,1,opt,name=object,proto3" json:"object,omitempty"`     // workloads have only the fields that lists show, configs and secrets none
+	Severity      string                 `protobuf:"bytes,2,opt,name=severity,proto3" json:"severity,omitempty"` // of the worst finding
+	Pods          []*PodGroup            `protobuf:"bytes,3,rep,name=pods,proto3" json:"pods,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Summary) Reset() {
+	*x = Summary{}
+	mi := &file_starling_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Summary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Summary) ProtoMessage() {}
+
+func (x *Summary) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Summary.ProtoReflect.Descriptor instead.
+func (*Summary) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *Summary) GetObject() *Object {
+	if x != nil {
+		return x.Object
+	}
+	return nil
+}
+
+func (x *Summary) GetSeverity() string {
+	if x != nil {
+		return x.Severity
+	}
+	return ""
+}
+
+func (x *Summary) GetPods() []*PodGroup {
+	if x != nil {
+		return x.Pods
+	}
+	return nil
+}
+
+// PodGroup counts the pods of a workload that are in the same state.
+type PodGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Verdict       string                 `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Phase         string                 `protobuf:"bytes,2,opt,name=phase,proto3" json:"phase,omitempty"`
+	Severity      string                 `protobuf:"bytes,3,opt,name=severity,proto3" json:"severity,omitempty"`
+	Revision      int64                  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"` // of the workload
+	Count         uint32                 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	First         []*GroupedPod          `protobuf:"bytes,6,rep,name=first,proto3" json:"first,omitempty"` // by name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PodGroup) Reset() {
+	*x = PodGroup{}
+	mi := &file_starling_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PodGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PodGroup) ProtoMessage() {}
+
+func (x *PodGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PodGroup.ProtoReflect.Descriptor instead.
+func (*PodGroup) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *PodGroup) GetVerdict() string {
+	if x != nil {
+		return x.Verdict
+	}
+	return ""
+}
+
+func (x *PodGroup) GetPhase() string {
+	if x != nil {
+		return x.Phase
+	}
+	return ""
+}
+
+func (x *PodGroup) GetSeverity() string {
+	if x != nil {
+		return x.Severity
+	}
+	return ""
+}
+
+func (x *PodGroup) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *PodGroup) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *PodGroup) GetFirst() []*GroupedPod {
+	if x != nil {
+		return x.First
+	}
+	return nil
+}
+
+type GroupedPod struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
+	Restarts      int64                  `protobuf:"varint,3,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupedPod) Reset() {
+	*x = GroupedPod{}
+	mi := &file_starling_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupedPod) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupedPod) ProtoMessage() {}
+
+func (x *GroupedPod) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupedPod.ProtoReflect.Descriptor instead.
+func (*GroupedPod) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *GroupedPod) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GroupedPod) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *GroupedPod) GetRestarts() int64 {
+	if x != nil {
+		return x.Restarts
+	}
+	return 0
+}
+
+// Problem is one thing that is wrong, however many pods and machines show it.
+type Problem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // the same on every machine, for as long as it lasts
+	Finding       *Finding               `protobuf:"bytes,2,opt,name=finding,proto3" json:"finding,omitempty"`
+	Affected      uint32                 `protobuf:"varint,3,opt,name=affected,proto3" json:"affected,omitempty"` // the pods that show it, or the objects that wait for a silent machine
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Problem) Reset() {
+	*x = Problem{}
+	mi := &file_starling_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Problem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Problem) ProtoMessage() {}
+
+func (x *Problem) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Problem.ProtoReflect.Descriptor instead.
+func (*Problem) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *Problem) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Problem) GetFinding() *Finding {
+	if x != nil {
+		return x.Finding
+	}
+	return nil
+}
+
+func (x *Problem) GetAffected() uint32 {
+	if x != nil {
+		return x.Affected
+	}
+	return 0
+}
+
 type LogsRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Key       *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -3473,7 +3860,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3485,7 +3872,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3498,7 +3885,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{42}
+	return file_starling_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LogsRequest) GetKey() *Key {
@@ -3585,7 +3972,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3597,7 +3984,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3610,7 +3997,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{43}
+	return file_starling_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LogLine) GetTimeNs() int64 {
@@ -3667,7 +4054,7 @@ type ExecInput struct {
 
 func (x *ExecInput) Reset() {
 	*x = ExecInput{}
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +4066,7 @@ func (x *ExecInput) String() string {
 func (*ExecInput) ProtoMessage() {}
 
 func (x *ExecInput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +4079,7 @@ func (x *ExecInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecInput.ProtoReflect.Descriptor instead.
 func (*ExecInput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{44}
+	return file_starling_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ExecInput) GetStart() *ExecStart {
@@ -3740,7 +4127,7 @@ type ExecStart struct {
 
 func (x *ExecStart) Reset() {
 	*x = ExecStart{}
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3752,7 +4139,7 @@ func (x *ExecStart) String() string {
 func (*ExecStart) ProtoMessage() {}
 
 func (x *ExecStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3765,7 +4152,7 @@ func (x *ExecStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecStart.ProtoReflect.Descriptor instead.
 func (*ExecStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{45}
+	return file_starling_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ExecStart) GetKey() *Key {
@@ -3836,7 +4223,7 @@ type CopyStart struct {
 
 func (x *CopyStart) Reset() {
 	*x = CopyStart{}
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3848,7 +4235,7 @@ func (x *CopyStart) String() string {
 func (*CopyStart) ProtoMessage() {}
 
 func (x *CopyStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3861,7 +4248,7 @@ func (x *CopyStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStart.ProtoReflect.Descriptor instead.
 func (*CopyStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{46}
+	return file_starling_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CopyStart) GetKey() *Key {
@@ -3902,7 +4289,7 @@ type CopyData struct {
 
 func (x *CopyData) Reset() {
 	*x = CopyData{}
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3914,7 +4301,7 @@ func (x *CopyData) String() string {
 func (*CopyData) ProtoMessage() {}
 
 func (x *CopyData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3927,7 +4314,7 @@ func (x *CopyData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyData.ProtoReflect.Descriptor instead.
 func (*CopyData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{47}
+	return file_starling_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CopyData) GetStart() *CopyStart {
@@ -3954,7 +4341,7 @@ type TerminalSize struct {
 
 func (x *TerminalSize) Reset() {
 	*x = TerminalSize{}
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3966,7 +4353,7 @@ func (x *TerminalSize) String() string {
 func (*TerminalSize) ProtoMessage() {}
 
 func (x *TerminalSize) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3979,7 +4366,7 @@ func (x *TerminalSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminalSize.ProtoReflect.Descriptor instead.
 func (*TerminalSize) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{48}
+	return file_starling_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *TerminalSize) GetWidth() uint32 {
@@ -4008,7 +4395,7 @@ type ExecOutput struct {
 
 func (x *ExecOutput) Reset() {
 	*x = ExecOutput{}
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4020,7 +4407,7 @@ func (x *ExecOutput) String() string {
 func (*ExecOutput) ProtoMessage() {}
 
 func (x *ExecOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4033,7 +4420,7 @@ func (x *ExecOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecOutput.ProtoReflect.Descriptor instead.
 func (*ExecOutput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{49}
+	return file_starling_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ExecOutput) GetStdout() []byte {
@@ -4076,7 +4463,7 @@ type ForwardData struct {
 
 func (x *ForwardData) Reset() {
 	*x = ForwardData{}
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4088,7 +4475,7 @@ func (x *ForwardData) String() string {
 func (*ForwardData) ProtoMessage() {}
 
 func (x *ForwardData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4101,7 +4488,7 @@ func (x *ForwardData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardData.ProtoReflect.Descriptor instead.
 func (*ForwardData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{50}
+	return file_starling_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ForwardData) GetKey() *Key {
@@ -4140,7 +4527,7 @@ type MachinesRequest struct {
 
 func (x *MachinesRequest) Reset() {
 	*x = MachinesRequest{}
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4539,7 @@ func (x *MachinesRequest) String() string {
 func (*MachinesRequest) ProtoMessage() {}
 
 func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4552,7 @@ func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesRequest.ProtoReflect.Descriptor instead.
 func (*MachinesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{51}
+	return file_starling_proto_rawDescGZIP(), []int{57}
 }
 
 type MachineInfo struct {
@@ -4194,7 +4581,7 @@ type MachineInfo struct {
 
 func (x *MachineInfo) Reset() {
 	*x = MachineInfo{}
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4206,7 +4593,7 @@ func (x *MachineInfo) String() string {
 func (*MachineInfo) ProtoMessage() {}
 
 func (x *MachineInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4219,7 +4606,7 @@ func (x *MachineInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineInfo.ProtoReflect.Descriptor instead.
 func (*MachineInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{52}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *MachineInfo) GetName() string {
@@ -4359,7 +4746,7 @@ type MachinesResponse struct {
 
 func (x *MachinesResponse) Reset() {
 	*x = MachinesResponse{}
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4371,7 +4758,7 @@ func (x *MachinesResponse) String() string {
 func (*MachinesResponse) ProtoMessage() {}
 
 func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4384,7 +4771,7 @@ func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesResponse.ProtoReflect.Descriptor instead.
 func (*MachinesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{53}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MachinesResponse) GetMachines() []*MachineInfo {
@@ -4419,7 +4806,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4431,7 +4818,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4444,7 +4831,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{54}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *InviteRequest) GetTtlMs() int64 {
@@ -4480,7 +4867,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4492,7 +4879,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4505,7 +4892,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{55}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *InviteResponse) GetToken() string {
@@ -4548,7 +4935,7 @@ type RemoveMachineRequest struct {
 
 func (x *RemoveMachineRequest) Reset() {
 	*x = RemoveMachineRequest{}
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4560,7 +4947,7 @@ func (x *RemoveMachineRequest) String() string {
 func (*RemoveMachineRequest) ProtoMessage() {}
 
 func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4573,7 +4960,7 @@ func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RemoveMachineRequest) GetName() string {
@@ -4613,7 +5000,7 @@ type RemoveMachineResponse struct {
 
 func (x *RemoveMachineResponse) Reset() {
 	*x = RemoveMachineResponse{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4625,7 +5012,7 @@ func (x *RemoveMachineResponse) String() string {
 func (*RemoveMachineResponse) ProtoMessage() {}
 
 func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4638,7 +5025,7 @@ func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RemoveMachineResponse) GetView() *View {
@@ -4658,7 +5045,7 @@ type DemoteMachineRequest struct {
 
 func (x *DemoteMachineRequest) Reset() {
 	*x = DemoteMachineRequest{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4670,7 +5057,7 @@ func (x *DemoteMachineRequest) String() string {
 func (*DemoteMachineRequest) ProtoMessage() {}
 
 func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4683,7 +5070,7 @@ func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
 func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DemoteMachineRequest) GetName() string {
@@ -4710,7 +5097,7 @@ type DemoteMachineResponse struct {
 
 func (x *DemoteMachineResponse) Reset() {
 	*x = DemoteMachineResponse{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4722,7 +5109,7 @@ func (x *DemoteMachineResponse) String() string {
 func (*DemoteMachineResponse) ProtoMessage() {}
 
 func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4735,7 +5122,7 @@ func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
 func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DemoteMachineResponse) GetView() *View {
@@ -4760,7 +5147,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4772,7 +5159,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4785,7 +5172,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 type ResetQuorumResponse struct {
@@ -4797,7 +5184,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4809,7 +5196,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4822,7 +5209,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -4841,7 +5228,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +5240,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +5253,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -4885,7 +5272,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +5284,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5297,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -4929,7 +5316,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +5328,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5341,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -4973,7 +5360,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4985,7 +5372,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4998,7 +5385,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -5016,7 +5403,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5028,7 +5415,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5041,7 +5428,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 type Image struct {
@@ -5058,7 +5445,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5070,7 +5457,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5083,7 +5470,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Image) GetName() string {
@@ -5138,7 +5525,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5150,7 +5537,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5163,7 +5550,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -5189,7 +5576,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5201,7 +5588,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5214,7 +5601,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -5245,7 +5632,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5644,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5657,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -5368,7 +5755,7 @@ type MachineUsage struct {
 
 func (x *MachineUsage) Reset() {
 	*x = MachineUsage{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5380,7 +5767,7 @@ func (x *MachineUsage) String() string {
 func (*MachineUsage) ProtoMessage() {}
 
 func (x *MachineUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5393,7 +5780,7 @@ func (x *MachineUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
 func (*MachineUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *MachineUsage) GetMachine() string {
@@ -5471,7 +5858,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5483,7 +5870,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5496,7 +5883,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -5537,7 +5924,7 @@ type SeriesRequest struct {
 
 func (x *SeriesRequest) Reset() {
 	*x = SeriesRequest{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5549,7 +5936,7 @@ func (x *SeriesRequest) String() string {
 func (*SeriesRequest) ProtoMessage() {}
 
 func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5562,7 +5949,7 @@ func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
 func (*SeriesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SeriesRequest) GetKey() *Key {
@@ -5592,7 +5979,7 @@ type SeriesResponse struct {
 
 func (x *SeriesResponse) Reset() {
 	*x = SeriesResponse{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5604,7 +5991,7 @@ func (x *SeriesResponse) String() string {
 func (*SeriesResponse) ProtoMessage() {}
 
 func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5617,7 +6004,7 @@ func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
 func (*SeriesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SeriesResponse) GetStartMs() int64 {
@@ -5667,7 +6054,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5679,7 +6066,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5692,7 +6079,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Series) GetName() string {
@@ -5722,7 +6109,7 @@ type HistoryQuery struct {
 
 func (x *HistoryQuery) Reset() {
 	*x = HistoryQuery{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +6121,7 @@ func (x *HistoryQuery) String() string {
 func (*HistoryQuery) ProtoMessage() {}
 
 func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5747,7 +6134,7 @@ func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
 func (*HistoryQuery) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *HistoryQuery) GetKey() *Key {
@@ -5793,7 +6180,7 @@ type MeasureRequest struct {
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5805,7 +6192,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5818,7 +6205,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -5888,7 +6275,7 @@ type Measurements struct {
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5900,7 +6287,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5913,7 +6300,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -6002,7 +6389,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6014,7 +6401,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6027,7 +6414,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -6087,7 +6474,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6099,7 +6486,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6112,7 +6499,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -6136,7 +6523,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6148,7 +6535,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6161,7 +6548,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Finding) GetWhat() string {
@@ -6258,7 +6645,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6270,7 +6657,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6283,7 +6670,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -6313,7 +6700,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6325,7 +6712,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6338,7 +6725,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -6386,7 +6773,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6398,7 +6785,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6411,7 +6798,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -6436,7 +6823,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6448,7 +6835,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6461,7 +6848,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 type DebugResponse struct {
@@ -6475,7 +6862,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6487,7 +6874,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6500,7 +6887,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -6534,7 +6921,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6546,7 +6933,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6559,7 +6946,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -6606,7 +6993,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6618,7 +7005,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6631,7 +7018,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *LoopStep) GetName() string {
@@ -6804,7 +7191,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6816,7 +7203,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6829,7 +7216,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *StepCall) GetSession() string {
@@ -6940,7 +7327,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6952,7 +7339,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6965,7 +7352,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *StepResult) GetSession() string {
@@ -7042,7 +7429,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7054,7 +7441,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7067,7 +7454,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -7092,7 +7479,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7104,7 +7491,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7117,7 +7504,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 type ExplainRequest struct {
@@ -7130,7 +7517,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7142,7 +7529,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7155,7 +7542,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -7185,7 +7572,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7197,7 +7584,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7210,7 +7597,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -7258,7 +7645,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7270,7 +7657,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7283,7 +7670,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -7312,7 +7699,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7324,7 +7711,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7337,7 +7724,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -7379,7 +7766,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7391,7 +7778,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7404,7 +7791,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Release) GetVersion() string {
@@ -7436,7 +7823,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7448,7 +7835,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7461,7 +7848,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 type HealthResponse struct {
@@ -7475,7 +7862,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7487,7 +7874,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7500,7 +7887,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -7535,7 +7922,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7547,7 +7934,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7560,7 +7947,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Check) GetFault() string {
@@ -7592,7 +7979,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7604,7 +7991,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7617,7 +8004,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 type RevealRequest struct {
@@ -7631,7 +8018,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7643,7 +8030,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7656,7 +8043,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -7689,7 +8076,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7701,7 +8088,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7714,7 +8101,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -7736,7 +8123,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7748,7 +8135,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7761,7 +8148,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -7804,7 +8191,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7816,7 +8203,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7829,7 +8216,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -7870,7 +8257,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7882,7 +8269,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7895,7 +8282,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -7921,7 +8308,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7933,7 +8320,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7946,7 +8333,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -7964,7 +8351,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7976,7 +8363,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7989,7 +8376,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 type VolumesResponse struct {
@@ -8002,7 +8389,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8014,7 +8401,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8027,7 +8414,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -8065,7 +8452,7 @@ type VolumeData struct {
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8077,7 +8464,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8090,7 +8477,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -8185,7 +8572,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8197,7 +8584,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8210,7 +8597,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 type BackupsRequest struct {
@@ -8226,7 +8613,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8238,7 +8625,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8251,7 +8638,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -8299,7 +8686,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8311,7 +8698,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8324,7 +8711,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -8352,7 +8739,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8364,7 +8751,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8377,7 +8764,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -8411,7 +8798,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8423,7 +8810,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8436,7 +8823,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *UserRole) GetRole() string {
@@ -8464,7 +8851,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8476,7 +8863,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8489,7 +8876,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -8530,7 +8917,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8542,7 +8929,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8555,7 +8942,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -8633,7 +9020,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8645,7 +9032,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8658,7 +9045,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -8705,7 +9092,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8717,7 +9104,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8730,7 +9117,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{119}
+	return file_starling_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *UserInfo) GetName() string {
@@ -8797,7 +9184,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8809,7 +9196,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8822,7 +9209,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{120}
+	return file_starling_proto_rawDescGZIP(), []int{126}
 }
 
 type UsersResponse struct {
@@ -8836,7 +9223,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8848,7 +9235,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8861,7 +9248,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{121}
+	return file_starling_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -8899,7 +9286,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8911,7 +9298,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8924,7 +9311,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{122}
+	return file_starling_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -8973,7 +9360,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8985,7 +9372,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8998,7 +9385,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{123}
+	return file_starling_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -9339,7 +9726,35 @@ const file_starling_proto_rawDesc = "" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02by\x18\x04 \x03(\tR\x02by\x12\x15\n" +
-	"\x06not_by\x18\x05 \x03(\tR\x05notBy\"\xe7\x02\n" +
+	"\x06not_by\x18\x05 \x03(\tR\x05notBy\"\x11\n" +
+	"\x0fOverviewRequest\"\x90\x02\n" +
+	"\x10OverviewResponse\x12.\n" +
+	"\aobjects\x18\x01 \x03(\v2\x14.starling.v1.SummaryR\aobjects\x120\n" +
+	"\bproblems\x18\x02 \x03(\v2\x14.starling.v1.ProblemR\bproblems\x12#\n" +
+	"\rmore_problems\x18\x03 \x01(\rR\fmoreProblems\x124\n" +
+	"\bmachines\x18\x04 \x03(\v2\x18.starling.v1.MachineInfoR\bmachines\x12%\n" +
+	"\x04view\x18\x05 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x18\n" +
+	"\apartial\x18\x06 \x01(\bR\apartial\"}\n" +
+	"\aSummary\x12+\n" +
+	"\x06object\x18\x01 \x01(\v2\x13.starling.v1.ObjectR\x06object\x12\x1a\n" +
+	"\bseverity\x18\x02 \x01(\tR\bseverity\x12)\n" +
+	"\x04pods\x18\x03 \x03(\v2\x15.starling.v1.PodGroupR\x04pods\"\xb7\x01\n" +
+	"\bPodGroup\x12\x18\n" +
+	"\averdict\x18\x01 \x01(\tR\averdict\x12\x14\n" +
+	"\x05phase\x18\x02 \x01(\tR\x05phase\x12\x1a\n" +
+	"\bseverity\x18\x03 \x01(\tR\bseverity\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x03R\brevision\x12\x14\n" +
+	"\x05count\x18\x05 \x01(\rR\x05count\x12-\n" +
+	"\x05first\x18\x06 \x03(\v2\x17.starling.v1.GroupedPodR\x05first\"V\n" +
+	"\n" +
+	"GroupedPod\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\x12\x1a\n" +
+	"\brestarts\x18\x03 \x01(\x03R\brestarts\"e\n" +
+	"\aProblem\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12.\n" +
+	"\afinding\x18\x02 \x01(\v2\x14.starling.v1.FindingR\afinding\x12\x1a\n" +
+	"\baffected\x18\x03 \x01(\rR\baffected\"\xe7\x02\n" +
 	"\vLogsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x16\n" +
@@ -9826,7 +10241,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xda\x1a\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xa5\x1b\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12D\n" +
@@ -9836,7 +10251,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x03Why\x12\x17.starling.v1.WhyRequest\x1a\x18.starling.v1.WhyResponse\x12D\n" +
 	"\aHistory\x12\x1b.starling.v1.HistoryRequest\x1a\x1c.starling.v1.HistoryResponse\x12:\n" +
 	"\x06Events\x12\x1a.starling.v1.EventsRequest\x1a\x12.starling.v1.Event0\x01\x12>\n" +
-	"\x05Watch\x12\x19.starling.v1.WatchRequest\x1a\x18.starling.v1.ObjectState0\x01\x128\n" +
+	"\x05Watch\x12\x19.starling.v1.WatchRequest\x1a\x18.starling.v1.ObjectState0\x01\x12I\n" +
+	"\bOverview\x12\x1c.starling.v1.OverviewRequest\x1a\x1d.starling.v1.OverviewResponse0\x01\x128\n" +
 	"\x04Logs\x12\x18.starling.v1.LogsRequest\x1a\x14.starling.v1.LogLine0\x01\x12;\n" +
 	"\x04Exec\x12\x16.starling.v1.ExecInput\x1a\x17.starling.v1.ExecOutput(\x010\x01\x128\n" +
 	"\x04Copy\x12\x15.starling.v1.CopyData\x1a\x15.starling.v1.CopyData(\x010\x01\x12A\n" +
@@ -9895,7 +10311,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 146)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                 // 0: starling.v1.EditKind
 	(*Key)(nil),                   // 1: starling.v1.Key
@@ -9940,110 +10356,116 @@ var file_starling_proto_goTypes = []any{
 	(*EventsRequest)(nil),         // 40: starling.v1.EventsRequest
 	(*Event)(nil),                 // 41: starling.v1.Event
 	(*WatchRequest)(nil),          // 42: starling.v1.WatchRequest
-	(*LogsRequest)(nil),           // 43: starling.v1.LogsRequest
-	(*LogLine)(nil),               // 44: starling.v1.LogLine
-	(*ExecInput)(nil),             // 45: starling.v1.ExecInput
-	(*ExecStart)(nil),             // 46: starling.v1.ExecStart
-	(*CopyStart)(nil),             // 47: starling.v1.CopyStart
-	(*CopyData)(nil),              // 48: starling.v1.CopyData
-	(*TerminalSize)(nil),          // 49: starling.v1.TerminalSize
-	(*ExecOutput)(nil),            // 50: starling.v1.ExecOutput
-	(*ForwardData)(nil),           // 51: starling.v1.ForwardData
-	(*MachinesRequest)(nil),       // 52: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),           // 53: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),      // 54: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),         // 55: starling.v1.InviteRequest
-	(*InviteResponse)(nil),        // 56: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),  // 57: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil), // 58: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),  // 59: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil), // 60: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),    // 61: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),   // 62: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                 // 63: starling.v1.Chunk
-	(*ExportImageRequest)(nil),    // 64: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),            // 65: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),   // 66: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),         // 67: starling.v1.ImagesRequest
-	(*Image)(nil),                 // 68: starling.v1.Image
-	(*ImagesResponse)(nil),        // 69: starling.v1.ImagesResponse
-	(*TopRequest)(nil),            // 70: starling.v1.TopRequest
-	(*ContainerUsage)(nil),        // 71: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),          // 72: starling.v1.MachineUsage
-	(*TopResponse)(nil),           // 73: starling.v1.TopResponse
-	(*SeriesRequest)(nil),         // 74: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),        // 75: starling.v1.SeriesResponse
-	(*Series)(nil),                // 76: starling.v1.Series
-	(*HistoryQuery)(nil),          // 77: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),        // 78: starling.v1.MeasureRequest
-	(*Measurements)(nil),          // 79: starling.v1.Measurements
-	(*RequestCounts)(nil),         // 80: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),         // 81: starling.v1.DoctorRequest
-	(*Finding)(nil),               // 82: starling.v1.Finding
-	(*ObserveRequest)(nil),        // 83: starling.v1.ObserveRequest
-	(*Observations)(nil),          // 84: starling.v1.Observations
-	(*DoctorResponse)(nil),        // 85: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),          // 86: starling.v1.DebugRequest
-	(*DebugResponse)(nil),         // 87: starling.v1.DebugResponse
-	(*AttachRequest)(nil),         // 88: starling.v1.AttachRequest
-	(*LoopStep)(nil),              // 89: starling.v1.LoopStep
-	(*StepCall)(nil),              // 90: starling.v1.StepCall
-	(*StepResult)(nil),            // 91: starling.v1.StepResult
-	(*ChildSpec)(nil),             // 92: starling.v1.ChildSpec
-	(*FinishResponse)(nil),        // 93: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),        // 94: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),       // 95: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),         // 96: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),        // 97: starling.v1.VerifyResponse
-	(*Release)(nil),               // 98: starling.v1.Release
-	(*HealthRequest)(nil),         // 99: starling.v1.HealthRequest
-	(*HealthResponse)(nil),        // 100: starling.v1.HealthResponse
-	(*Check)(nil),                 // 101: starling.v1.Check
-	(*BackupRequest)(nil),         // 102: starling.v1.BackupRequest
-	(*RevealRequest)(nil),         // 103: starling.v1.RevealRequest
-	(*RevealResponse)(nil),        // 104: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),    // 105: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),   // 106: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),   // 107: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),  // 108: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),        // 109: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),       // 110: starling.v1.VolumesResponse
-	(*VolumeData)(nil),            // 111: starling.v1.VolumeData
-	(*DiscardDataResponse)(nil),   // 112: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),        // 113: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),       // 114: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),          // 115: starling.v1.VolumeBackup
-	(*UserRole)(nil),              // 116: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),    // 117: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),     // 118: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),    // 119: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),              // 120: starling.v1.UserInfo
-	(*UsersRequest)(nil),          // 121: starling.v1.UsersRequest
-	(*UsersResponse)(nil),         // 122: starling.v1.UsersResponse
-	(*CanRequest)(nil),            // 123: starling.v1.CanRequest
-	(*CanResponse)(nil),           // 124: starling.v1.CanResponse
-	nil,                           // 125: starling.v1.View.SilentSinceMsEntry
-	nil,                           // 126: starling.v1.Edit.FieldsEntry
-	nil,                           // 127: starling.v1.Object.FieldsEntry
-	nil,                           // 128: starling.v1.Object.StatusEntry
-	nil,                           // 129: starling.v1.Traffic.MissingEntry
-	nil,                           // 130: starling.v1.LogsRequest.LabelsEntry
-	nil,                           // 131: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 132: starling.v1.SeriesResponse.MissingEntry
-	nil,                           // 133: starling.v1.MeasureRequest.CursorsEntry
-	nil,                           // 134: starling.v1.Finding.FiguresEntry
-	nil,                           // 135: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 136: starling.v1.StepCall.FieldsEntry
-	nil,                           // 137: starling.v1.StepCall.PreviousEntry
-	nil,                           // 138: starling.v1.StepResult.OutputsEntry
-	nil,                           // 139: starling.v1.ChildSpec.FieldsEntry
-	nil,                           // 140: starling.v1.HealthResponse.ChecksEntry
+	(*OverviewRequest)(nil),       // 43: starling.v1.OverviewRequest
+	(*OverviewResponse)(nil),      // 44: starling.v1.OverviewResponse
+	(*Summary)(nil),               // 45: starling.v1.Summary
+	(*PodGroup)(nil),              // 46: starling.v1.PodGroup
+	(*GroupedPod)(nil),            // 47: starling.v1.GroupedPod
+	(*Problem)(nil),               // 48: starling.v1.Problem
+	(*LogsRequest)(nil),           // 49: starling.v1.LogsRequest
+	(*LogLine)(nil),               // 50: starling.v1.LogLine
+	(*ExecInput)(nil),             // 51: starling.v1.ExecInput
+	(*ExecStart)(nil),             // 52: starling.v1.ExecStart
+	(*CopyStart)(nil),             // 53: starling.v1.CopyStart
+	(*CopyData)(nil),              // 54: starling.v1.CopyData
+	(*TerminalSize)(nil),          // 55: starling.v1.TerminalSize
+	(*ExecOutput)(nil),            // 56: starling.v1.ExecOutput
+	(*ForwardData)(nil),           // 57: starling.v1.ForwardData
+	(*MachinesRequest)(nil),       // 58: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),           // 59: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),      // 60: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),         // 61: starling.v1.InviteRequest
+	(*InviteResponse)(nil),        // 62: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),  // 63: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil), // 64: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),  // 65: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil), // 66: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),    // 67: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),   // 68: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                 // 69: starling.v1.Chunk
+	(*ExportImageRequest)(nil),    // 70: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),            // 71: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),   // 72: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),         // 73: starling.v1.ImagesRequest
+	(*Image)(nil),                 // 74: starling.v1.Image
+	(*ImagesResponse)(nil),        // 75: starling.v1.ImagesResponse
+	(*TopRequest)(nil),            // 76: starling.v1.TopRequest
+	(*ContainerUsage)(nil),        // 77: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),          // 78: starling.v1.MachineUsage
+	(*TopResponse)(nil),           // 79: starling.v1.TopResponse
+	(*SeriesRequest)(nil),         // 80: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),        // 81: starling.v1.SeriesResponse
+	(*Series)(nil),                // 82: starling.v1.Series
+	(*HistoryQuery)(nil),          // 83: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),        // 84: starling.v1.MeasureRequest
+	(*Measurements)(nil),          // 85: starling.v1.Measurements
+	(*RequestCounts)(nil),         // 86: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),         // 87: starling.v1.DoctorRequest
+	(*Finding)(nil),               // 88: starling.v1.Finding
+	(*ObserveRequest)(nil),        // 89: starling.v1.ObserveRequest
+	(*Observations)(nil),          // 90: starling.v1.Observations
+	(*DoctorResponse)(nil),        // 91: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),          // 92: starling.v1.DebugRequest
+	(*DebugResponse)(nil),         // 93: starling.v1.DebugResponse
+	(*AttachRequest)(nil),         // 94: starling.v1.AttachRequest
+	(*LoopStep)(nil),              // 95: starling.v1.LoopStep
+	(*StepCall)(nil),              // 96: starling.v1.StepCall
+	(*StepResult)(nil),            // 97: starling.v1.StepResult
+	(*ChildSpec)(nil),             // 98: starling.v1.ChildSpec
+	(*FinishResponse)(nil),        // 99: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),        // 100: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),       // 101: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),         // 102: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),        // 103: starling.v1.VerifyResponse
+	(*Release)(nil),               // 104: starling.v1.Release
+	(*HealthRequest)(nil),         // 105: starling.v1.HealthRequest
+	(*HealthResponse)(nil),        // 106: starling.v1.HealthResponse
+	(*Check)(nil),                 // 107: starling.v1.Check
+	(*BackupRequest)(nil),         // 108: starling.v1.BackupRequest
+	(*RevealRequest)(nil),         // 109: starling.v1.RevealRequest
+	(*RevealResponse)(nil),        // 110: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),    // 111: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),   // 112: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),   // 113: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),  // 114: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),        // 115: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),       // 116: starling.v1.VolumesResponse
+	(*VolumeData)(nil),            // 117: starling.v1.VolumeData
+	(*DiscardDataResponse)(nil),   // 118: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),        // 119: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),       // 120: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),          // 121: starling.v1.VolumeBackup
+	(*UserRole)(nil),              // 122: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),    // 123: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),     // 124: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),    // 125: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),              // 126: starling.v1.UserInfo
+	(*UsersRequest)(nil),          // 127: starling.v1.UsersRequest
+	(*UsersResponse)(nil),         // 128: starling.v1.UsersResponse
+	(*CanRequest)(nil),            // 129: starling.v1.CanRequest
+	(*CanResponse)(nil),           // 130: starling.v1.CanResponse
+	nil,                           // 131: starling.v1.View.SilentSinceMsEntry
+	nil,                           // 132: starling.v1.Edit.FieldsEntry
+	nil,                           // 133: starling.v1.Object.FieldsEntry
+	nil,                           // 134: starling.v1.Object.StatusEntry
+	nil,                           // 135: starling.v1.Traffic.MissingEntry
+	nil,                           // 136: starling.v1.LogsRequest.LabelsEntry
+	nil,                           // 137: starling.v1.MachineInfo.LabelsEntry
+	nil,                           // 138: starling.v1.SeriesResponse.MissingEntry
+	nil,                           // 139: starling.v1.MeasureRequest.CursorsEntry
+	nil,                           // 140: starling.v1.Finding.FiguresEntry
+	nil,                           // 141: starling.v1.DebugResponse.FiguresEntry
+	nil,                           // 142: starling.v1.StepCall.FieldsEntry
+	nil,                           // 143: starling.v1.StepCall.PreviousEntry
+	nil,                           // 144: starling.v1.StepResult.OutputsEntry
+	nil,                           // 145: starling.v1.ChildSpec.FieldsEntry
+	nil,                           // 146: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	125, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	131, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	126, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	132, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -10061,27 +10483,27 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 18: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
 	1,   // 19: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
 	1,   // 20: starling.v1.Object.key:type_name -> starling.v1.Key
-	127, // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	128, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	133, // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	134, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	19,  // 23: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	18,  // 24: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	2,   // 25: starling.v1.GetResponse.view:type_name -> starling.v1.View
 	18,  // 26: starling.v1.ObjectState.object:type_name -> starling.v1.Object
 	21,  // 27: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	82,  // 28: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	88,  // 28: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
 	1,   // 29: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
 	22,  // 30: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
 	2,   // 31: starling.v1.StatusResponse.view:type_name -> starling.v1.View
 	25,  // 32: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
 	26,  // 33: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	129, // 34: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	135, // 34: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	1,   // 35: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	21,  // 36: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	28,  // 37: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
 	2,   // 38: starling.v1.WhyResponse.view:type_name -> starling.v1.View
 	30,  // 39: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	82,  // 40: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	82,  // 41: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	88,  // 40: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	88,  // 41: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
 	33,  // 42: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
 	36,  // 43: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
 	2,   // 44: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
@@ -10092,184 +10514,194 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 49: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
 	1,   // 50: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
 	1,   // 51: starling.v1.Event.key:type_name -> starling.v1.Key
-	1,   // 52: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	130, // 53: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	46,  // 54: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	49,  // 55: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 56: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	49,  // 57: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 58: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	47,  // 59: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 60: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	131, // 61: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	53,  // 62: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 63: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 64: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 65: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 66: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	68,  // 67: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 68: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 69: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	71,  // 70: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 71: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	111, // 72: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	72,  // 73: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	1,   // 74: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	76,  // 75: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	132, // 76: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	2,   // 77: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	1,   // 78: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	1,   // 79: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 80: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	133, // 81: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	77,  // 82: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	80,  // 83: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	71,  // 84: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	44,  // 85: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	76,  // 86: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	1,   // 87: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 88: starling.v1.Finding.object:type_name -> starling.v1.Key
-	134, // 89: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	84,  // 90: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	82,  // 91: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	82,  // 92: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 93: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	135, // 94: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 95: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	89,  // 96: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 97: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	136, // 98: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	137, // 99: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	138, // 100: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	92,  // 101: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	139, // 102: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 103: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 104: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	140, // 105: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 106: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 107: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 108: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 109: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	111, // 110: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 111: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 112: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 113: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 114: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	115, // 115: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	116, // 116: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	116, // 117: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	120, // 118: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 119: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	116, // 120: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	120, // 121: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 122: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 123: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	101, // 124: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 125: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 126: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 127: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 128: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 129: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	27,  // 130: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	37,  // 131: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	40,  // 132: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	42,  // 133: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	43,  // 134: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	45,  // 135: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	48,  // 136: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	51,  // 137: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	52,  // 138: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	55,  // 139: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	57,  // 140: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	59,  // 141: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	61,  // 142: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	117, // 143: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	118, // 144: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	121, // 145: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	123, // 146: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	63,  // 147: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	67,  // 148: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	64,  // 149: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	66,  // 150: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	70,  // 151: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	74,  // 152: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	78,  // 153: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	31,  // 154: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	34,  // 155: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	81,  // 156: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	83,  // 157: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	12,  // 158: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	96,  // 159: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	94,  // 160: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	88,  // 161: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	91,  // 162: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	63,  // 163: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	98,  // 164: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	99,  // 165: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	102, // 166: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	103, // 167: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	105, // 168: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	107, // 169: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	109, // 170: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	63,  // 171: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	113, // 172: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	111, // 173: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	86,  // 174: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 175: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 176: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 177: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 178: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 179: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	29,  // 180: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	39,  // 181: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	41,  // 182: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 183: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	44,  // 184: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	50,  // 185: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	48,  // 186: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	51,  // 187: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	54,  // 188: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	56,  // 189: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	58,  // 190: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	60,  // 191: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	62,  // 192: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	119, // 193: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	119, // 194: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	122, // 195: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	124, // 196: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	69,  // 197: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	69,  // 198: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	65,  // 199: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	69,  // 200: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	73,  // 201: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	75,  // 202: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	79,  // 203: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	32,  // 204: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	35,  // 205: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	85,  // 206: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	84,  // 207: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	15,  // 208: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	97,  // 209: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	95,  // 210: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	90,  // 211: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	93,  // 212: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	98,  // 213: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	63,  // 214: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	100, // 215: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	63,  // 216: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	104, // 217: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	106, // 218: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	108, // 219: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	110, // 220: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	63,  // 221: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	114, // 222: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	112, // 223: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	87,  // 224: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	175, // [175:225] is the sub-list for method output_type
-	125, // [125:175] is the sub-list for method input_type
-	125, // [125:125] is the sub-list for extension type_name
-	125, // [125:125] is the sub-list for extension extendee
-	0,   // [0:125] is the sub-list for field type_name
+	45,  // 52: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	48,  // 53: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	59,  // 54: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 55: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
+	18,  // 56: starling.v1.Summary.object:type_name -> starling.v1.Object
+	46,  // 57: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	47,  // 58: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	88,  // 59: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	1,   // 60: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	136, // 61: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	52,  // 62: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	55,  // 63: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	1,   // 64: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	55,  // 65: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	1,   // 66: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	53,  // 67: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	1,   // 68: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	137, // 69: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	59,  // 70: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 71: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 72: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 73: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 74: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	74,  // 75: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 76: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 77: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	77,  // 78: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 79: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	117, // 80: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	78,  // 81: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	1,   // 82: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	82,  // 83: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	138, // 84: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	2,   // 85: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	1,   // 86: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	1,   // 87: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 88: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	139, // 89: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	83,  // 90: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	86,  // 91: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	77,  // 92: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	50,  // 93: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	82,  // 94: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	1,   // 95: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 96: starling.v1.Finding.object:type_name -> starling.v1.Key
+	140, // 97: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	90,  // 98: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	88,  // 99: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	88,  // 100: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 101: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	141, // 102: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 103: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	95,  // 104: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 105: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	142, // 106: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	143, // 107: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	144, // 108: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	98,  // 109: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	145, // 110: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 111: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 112: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	146, // 113: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 114: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 115: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 116: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 117: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	117, // 118: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 119: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 120: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 121: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 122: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	121, // 123: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	122, // 124: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	122, // 125: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	126, // 126: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 127: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	122, // 128: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	126, // 129: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 130: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 131: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	107, // 132: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 133: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 134: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 135: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	17,  // 136: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	23,  // 137: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	27,  // 138: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	37,  // 139: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	40,  // 140: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	42,  // 141: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	43,  // 142: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	49,  // 143: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	51,  // 144: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	54,  // 145: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	57,  // 146: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	58,  // 147: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	61,  // 148: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	63,  // 149: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	65,  // 150: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	67,  // 151: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	123, // 152: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	124, // 153: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	127, // 154: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	129, // 155: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	69,  // 156: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	73,  // 157: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	70,  // 158: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	72,  // 159: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	76,  // 160: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	80,  // 161: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	84,  // 162: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	31,  // 163: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	34,  // 164: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	87,  // 165: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	89,  // 166: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	12,  // 167: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	102, // 168: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	100, // 169: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	94,  // 170: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	97,  // 171: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	69,  // 172: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	104, // 173: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	105, // 174: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	108, // 175: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	109, // 176: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	111, // 177: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	113, // 178: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	115, // 179: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	69,  // 180: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	119, // 181: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	117, // 182: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	92,  // 183: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 184: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 185: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	7,   // 186: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	20,  // 187: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	24,  // 188: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	29,  // 189: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	39,  // 190: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	41,  // 191: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	22,  // 192: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	44,  // 193: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	50,  // 194: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	56,  // 195: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	54,  // 196: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	57,  // 197: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	60,  // 198: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	62,  // 199: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	64,  // 200: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	66,  // 201: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	68,  // 202: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	125, // 203: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	125, // 204: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	128, // 205: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	130, // 206: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	75,  // 207: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	75,  // 208: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	71,  // 209: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	75,  // 210: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	79,  // 211: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	81,  // 212: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	85,  // 213: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	32,  // 214: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	35,  // 215: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	91,  // 216: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	90,  // 217: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	15,  // 218: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	103, // 219: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	101, // 220: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	96,  // 221: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	99,  // 222: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	104, // 223: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	69,  // 224: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	106, // 225: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	69,  // 226: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	110, // 227: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	112, // 228: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	114, // 229: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	116, // 230: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	69,  // 231: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	120, // 232: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	118, // 233: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	93,  // 234: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	184, // [184:235] is the sub-list for method output_type
+	133, // [133:184] is the sub-list for method input_type
+	133, // [133:133] is the sub-list for extension type_name
+	133, // [133:133] is the sub-list for extension extendee
+	0,   // [0:133] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -10283,7 +10715,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   140,
+			NumMessages:   146,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -68,6 +68,7 @@ var table = map[string]rule{
 	"History":  people("reading the history", Read, named),
 	"Events":   people("reading events", Read, named),
 	"Watch":    people("watching objects", Read, named),
+	"Overview": people("watching the cluster", Read, anywhere),
 	"Machines": people("listing the machines", Read, anywhere),
 	"Analyze":  people("analyzing steps", Read, everywhere),
 	"Verify":   people("verifying lifecycles", Read, anywhere),

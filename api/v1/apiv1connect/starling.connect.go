@@ -55,6 +55,8 @@ const (
 	StarlingEventsProcedure = "/starling.v1.Starling/Events"
 	// StarlingWatchProcedure is the fully-qualified name of the Starling's Watch RPC.
 	StarlingWatchProcedure = "/starling.v1.Starling/Watch"
+	// StarlingOverviewProcedure is the fully-qualified name of the Starling's Overview RPC.
+	StarlingOverviewProcedure = "/starling.v1.Starling/Overview"
 	// StarlingLogsProcedure is the fully-qualified name of the Starling's Logs RPC.
 	StarlingLogsProcedure = "/starling.v1.Starling/Logs"
 	// StarlingExecProcedure is the fully-qualified name of the Starling's Exec RPC.
@@ -157,6 +159,8 @@ type StarlingClient interface {
 	Events(context.Context, *v1.EventsRequest) (*connect.ServerStreamForClient[v1.Event], error)
 	// Watch sends the state of the selected objects now and at each change.
 	Watch(context.Context, *v1.WatchRequest) (*connect.ServerStreamForClient[v1.ObjectState], error)
+	// Overview sends a summary of the whole cluster now, after changes, and every few seconds.
+	Overview(context.Context, *v1.OverviewRequest) (*connect.ServerStreamForClient[v1.OverviewResponse], error)
 	Logs(context.Context, *v1.LogsRequest) (*connect.ServerStreamForClient[v1.LogLine], error)
 	Exec(context.Context) (*connect.BidiStreamForClientSimple[v1.ExecInput, v1.ExecOutput], error)
 	// Copy carries files into or out of a running container, as a tar archive.
@@ -300,6 +304,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			httpClient,
 			baseURL+StarlingWatchProcedure,
 			connect.WithSchema(starlingMethods.ByName("Watch")),
+			connect.WithClientOptions(opts...),
+		),
+		overview: connect.NewClient[v1.OverviewRequest, v1.OverviewResponse](
+			httpClient,
+			baseURL+StarlingOverviewProcedure,
+			connect.WithSchema(starlingMethods.ByName("Overview")),
 			connect.WithClientOptions(opts...),
 		),
 		logs: connect.NewClient[v1.LogsRequest, v1.LogLine](
@@ -562,6 +572,7 @@ type starlingClient struct {
 	history       *connect.Client[v1.HistoryRequest, v1.HistoryResponse]
 	events        *connect.Client[v1.EventsRequest, v1.Event]
 	watch         *connect.Client[v1.WatchRequest, v1.ObjectState]
+	overview      *connect.Client[v1.OverviewRequest, v1.OverviewResponse]
 	logs          *connect.Client[v1.LogsRequest, v1.LogLine]
 	exec          *connect.Client[v1.ExecInput, v1.ExecOutput]
 	copy          *connect.Client[v1.CopyData, v1.CopyData]
@@ -676,6 +687,11 @@ func (c *starlingClient) Events(ctx context.Context, req *v1.EventsRequest) (*co
 // Watch calls starling.v1.Starling.Watch.
 func (c *starlingClient) Watch(ctx context.Context, req *v1.WatchRequest) (*connect.ServerStreamForClient[v1.ObjectState], error) {
 	return c.watch.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// Overview calls starling.v1.Starling.Overview.
+func (c *starlingClient) Overview(ctx context.Context, req *v1.OverviewRequest) (*connect.ServerStreamForClient[v1.OverviewResponse], error) {
+	return c.overview.CallServerStream(ctx, connect.NewRequest(req))
 }
 
 // Logs calls starling.v1.Starling.Logs.
@@ -1021,6 +1037,8 @@ type StarlingHandler interface {
 	Events(context.Context, *v1.EventsRequest, *connect.ServerStream[v1.Event]) error
 	// Watch sends the state of the selected objects now and at each change.
 	Watch(context.Context, *v1.WatchRequest, *connect.ServerStream[v1.ObjectState]) error
+	// Overview sends a summary of the whole cluster now, after changes, and every few seconds.
+	Overview(context.Context, *v1.OverviewRequest, *connect.ServerStream[v1.OverviewResponse]) error
 	Logs(context.Context, *v1.LogsRequest, *connect.ServerStream[v1.LogLine]) error
 	Exec(context.Context, *connect.BidiStream[v1.ExecInput, v1.ExecOutput]) error
 	// Copy carries files into or out of a running container, as a tar archive.
@@ -1160,6 +1178,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		StarlingWatchProcedure,
 		svc.Watch,
 		connect.WithSchema(starlingMethods.ByName("Watch")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingOverviewHandler := connect.NewServerStreamHandlerSimple(
+		StarlingOverviewProcedure,
+		svc.Overview,
+		connect.WithSchema(starlingMethods.ByName("Overview")),
 		connect.WithHandlerOptions(opts...),
 	)
 	starlingLogsHandler := connect.NewServerStreamHandlerSimple(
@@ -1428,6 +1452,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingEventsHandler.ServeHTTP(w, r)
 		case StarlingWatchProcedure:
 			starlingWatchHandler.ServeHTTP(w, r)
+		case StarlingOverviewProcedure:
+			starlingOverviewHandler.ServeHTTP(w, r)
 		case StarlingLogsProcedure:
 			starlingLogsHandler.ServeHTTP(w, r)
 		case StarlingExecProcedure:
@@ -1553,6 +1579,10 @@ func (UnimplementedStarlingHandler) Events(context.Context, *v1.EventsRequest, *
 
 func (UnimplementedStarlingHandler) Watch(context.Context, *v1.WatchRequest, *connect.ServerStream[v1.ObjectState]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Watch is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) Overview(context.Context, *v1.OverviewRequest, *connect.ServerStream[v1.OverviewResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Overview is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Logs(context.Context, *v1.LogsRequest, *connect.ServerStream[v1.LogLine]) error {

@@ -1,0 +1,86 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"connectrpc.com/connect"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
+)
+
+const (
+	// An overview follows a change after at least overviewPause. Findings change without the core, so one is sent after overviewAge.
+	overviewPause = 250 * time.Millisecond
+	overviewAge   = 3 * time.Second
+	// overviewRest is how many times longer the core is left alone than an overview has taken.
+	overviewRest = 10
+	maxProblems  = 200
+)
+
+// Overview sends a summary of the cluster now, after changes, and every few seconds.
+func (s *Server) Overview(ctx context.Context, _ *apiv1.OverviewRequest, out *connect.ServerStream[apiv1.OverviewResponse]) error {
+	for first := true; ; first = false {
+		if !first { // a machine that hangs must not delay the first answer
+			if err := s.board.Refresh(ctx, observe.Scope{}); err != nil {
+				return err
+			}
+		}
+
+		turned, began := s.cfg.Driver.Turned(), time.Now()
+		if err := sendOverview(ctx, s, out, first); err != nil {
+			return err
+		}
+
+		wake.After(ctx, max(overviewPause, overviewRest*time.Since(began)))
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-turned:
+		case <-time.After(overviewAge):
+		}
+	}
+}
+
+// sendOverview sends one overview. With early, it sends a part of it first if the whole takes long.
+func sendOverview(ctx context.Context, s *Server, out *connect.ServerStream[apiv1.OverviewResponse], early bool) error {
+	var answer *apiv1.OverviewResponse
+	due := time.Now().Add(overviewPause)
+	prepare := func(c *peer.Core, x *explain.Examination) {
+		if x.Done() || (early && time.Now().After(due)) {
+			answer, early = overviewOf(c, x), false
+		}
+	}
+
+	return examine(ctx, s, prepare, func() (err error) {
+		if answer != nil {
+			err, answer = out.Send(answer), nil
+		}
+		return err
+	})
+}
+
+func overviewOf(c *peer.Core, x *explain.Examination) *apiv1.OverviewResponse {
+	problems := explain.Problems(x.Explainer, x.Seen)
+	shown := min(len(problems), maxProblems)
+	out := &apiv1.OverviewResponse{
+		View: view(c), Objects: summaries(x.Explainer, x.Seen), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),
+	}
+	for _, p := range problems[:shown] {
+		out.Problems = append(out.Problems, &apiv1.Problem{Id: p.ID(), Finding: observe.Encode(p.Finding), Affected: uint32(len(p.Affected))})
+	}
+	for _, m := range c.Members() {
+		out.Machines = append(out.Machines, machineTo(c, m))
+	}
+	return out
+}
+
+func severityOf(e *explain.Explainer, s engine.Seen) string {
+	return finding.Worst(e.Findings(s.Object.Key)).String()
+}
