@@ -52,13 +52,14 @@ apps: ## Run real software from its Compose files, or the tests that match APPS 
 vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; VM=DIRECTORY, see docs/testing.md)
 	@scripts/vm-test '$(VM)' $(STAGES)
 
-lint: ## Check format, vet, staticcheck and the project's own rules
-	@unformatted=$$(gofmt -l .); \
+lint: ## Check format, vet, staticcheck, the project's own rules, and the dashboard's JavaScript
+	@unformatted=$$(gofmt -l . | grep -v node_modules || true); \
 	  if [[ -n $$unformatted ]]; then echo "Not formatted (run gofmt -w):"; echo "$$unformatted"; exit 1; fi
 	go vet -tags apps ./...
 	go vet -tags planted ./sim
 	go tool staticcheck -tags apps ./...
 	go test -count=1 ./internal/lint
+	scripts/web lint
 
 # Each target compiles all libraries again, so the default has each system and each processor once, without optimisation.
 TARGETS := darwin/arm64 windows/amd64

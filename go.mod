@@ -2,6 +2,8 @@ module starling.dev/starling
 
 go 1.26.6
 
+ignore node_modules
+
 require (
 	aead.dev/minisign v0.3.0
 	cel.dev/cel-go v0.33.2
@@ -62,6 +64,8 @@ require (
 )
 
 require github.com/GehirnInc/crypt v0.0.0-20230320061759-8cc1b52080c5
+
+require github.com/coder/websocket v1.8.17
 
 require (
 	cel.dev/expr v0.25.2 // indirect

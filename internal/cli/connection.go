@@ -24,6 +24,8 @@ type connection struct {
 	term *terminal // is told about hosts that don't answer
 
 	socket, lab, on, as string
+	// inherited is the author of the command that has started this one, or "".
+	inherited string
 
 	client *client.Client // nil until a command needs it
 }
@@ -136,8 +138,8 @@ func (c *connection) dialAsUser(ctx context.Context) (conn net.Conn, err error) 
 // author returns the author of a change. People use sudo to work as root, so the name of the user who called
 // sudo is recorded.
 func (c *connection) author() string {
-	if c.as != "" {
-		return c.as
+	if name := cmp.Or(c.as, c.inherited); name != "" {
+		return name
 	}
 	if name := c.env("SUDO_USER"); name != "" {
 		return name

@@ -39,7 +39,8 @@ func rootCommand(c *cli) *cobra.Command {
 // addCommands adds the commands, in the groups and the order of the help.
 func addCommands(c *cli, root *cobra.Command) {
 	addGroup(root, "Everyday",
-		deployCommand(c), applyCommand(c), planCommand(c), getCommand(c), statusCommand(c), whyCommand(c), logsCommand(c), rollbackCommand(c))
+		deployCommand(c), applyCommand(c), planCommand(c), getCommand(c), statusCommand(c), whyCommand(c), logsCommand(c), rollbackCommand(c),
+		dashboardCommand(c))
 	addGroup(root, "Workload",
 		runCommand(c), editCommand(c), deleteCommand(c), restartCommand(c), switchCommand(c), rollCommand(c), waitCommand(c), jobCommand(c))
 	addGroup(root, "Container", execCommand(c), copyCommand(c), forwardCommand(c), topCommand(c))

@@ -160,6 +160,7 @@ func programRules() []Rule {
 			"api", "api/v1", "internal/finding", "internal/measure", "internal/traffic", "internal/wake", "kinds/deployment", "kinds/site",
 			"lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
+		{Of: "internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
 		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/metrics", Own: []string{"kinds/volume", "lifecycle", "peer", "peer/replica"}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},

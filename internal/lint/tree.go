@@ -44,8 +44,8 @@ func (f *File) Package() string { return path.Dir(f.Path) }
 // Test reports whether the file is a test.
 func (f *File) Test() bool { return strings.HasSuffix(f.Path, "_test.go") }
 
-// Load reads the module with root fsys. It skips build output (bin, dist) and tools' directories (.git, .vagrant). Go
-// files in testdata are only text.
+// Load reads the module with root fsys. It skips build output (bin, dist), tools' directories (.git, .vagrant), and the
+// libraries of others (node_modules, third_party). Go files in testdata are only text.
 func Load(fsys fs.FS) (*Tree, error) {
 	t := &Tree{fset: token.NewFileSet(), names: map[string]bool{}}
 	err := fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
@@ -54,10 +54,13 @@ func Load(fsys fs.FS) (*Tree, error) {
 			return err
 		case name == ".git" && !d.IsDir():
 			return nil // a worktree's pointer to the repository
-		case d.IsDir() && slices.Contains([]string{".git", ".vagrant", "bin", "dist"}, name):
+		case d.IsDir() && slices.Contains([]string{".git", ".vagrant", "bin", "dist", "internal/web/node_modules"}, name):
 			return fs.SkipDir
 		}
 		t.names[name] = true
+		if name == "internal/web/assets/third_party" {
+			return fs.SkipDir
+		}
 		if d.IsDir() {
 			return nil
 		}

@@ -1,0 +1,26 @@
+// Addresses of pages: #/apps for a list, and #/Deployment/default/web/logs for a tab of an object.
+import { useEffect, useState } from "preact/hooks";
+
+/** @typedef {{page: string, key?: import("./types.js").Key, tab?: string}} Route */
+
+/**
+ * @param {import("./types.js").Key} key
+ * @param {string} [tab]
+ */
+export const hrefOf = (key, tab) => ["#", key.kind, key.namespace || "-", key.name, tab].filter(Boolean).join("/");
+
+/** @returns {Route} */
+function current() {
+  const [, page = "", namespace, name, tab] = location.hash.split("/");
+  return name ? { page, key: { kind: page, namespace: namespace === "-" ? "" : namespace, name }, tab } : { page };
+}
+
+export function useRoute() {
+  const [route, setRoute] = useState(current);
+  useEffect(() => {
+    const follow = () => setRoute(current());
+    addEventListener("hashchange", follow);
+    return () => removeEventListener("hashchange", follow);
+  }, []);
+  return route;
+}

@@ -1,0 +1,83 @@
+// The first page: what is wrong now, and then the cluster at a glance.
+import { useState } from "preact/hooks";
+import { useCluster } from "../core/cluster.js";
+import { count } from "../core/format.js";
+import { html } from "../core/html.js";
+import { Charts } from "../panels/charts.js";
+import { RecentChanges } from "../panels/history.js";
+import { podCount } from "../panels/pods.js";
+import { FindingNote, toneOfFinding } from "../parts/finding.js";
+import { Card, Heading, Table } from "../parts/layout.js";
+import { Badge, Empty } from "../parts/notes.js";
+import { appColumns, lists, nameAndState, rowKey, rowsOf } from "./lists.js";
+
+const firstProblems = 5;
+const firstApps = 8;
+
+function Problems() {
+  const { troubles, moreProblems } = useCluster();
+  const [all, setAll] = useState(false);
+  const shown = all ? troubles : troubles.slice(0, firstProblems);
+
+  return troubles.length > 0 && html`<section class="findings" aria-label="Problems">
+    ${shown.map((p) => html`
+      <${FindingNote} key=${p.id} named finding=${p.finding} tone=${toneOfFinding(p.finding)} affected=${p.affected} />`)}
+    ${shown.length < troubles.length && html`<div>
+      <button onClick=${() => setAll(true)}>Show ${troubles.length - shown.length} more</button>
+    </div>`}
+    ${all && moreProblems > 0 && html`<p class="muted"><code>peer status</code> lists the rest.</p>`}
+  </section>`;
+}
+
+function Remarks() {
+  const { remarks } = useCluster();
+  return remarks.length > 0 && html`<details>
+    <summary>${count(remarks.length, "notice")}</summary>
+    <div class="findings">
+      ${remarks.map((p) => html`<${FindingNote} key=${p.id} named finding=${p.finding} tone="idle" affected=${p.affected} />`)}
+    </div>
+  </details>`;
+}
+
+function Tiles() {
+  const cluster = useCluster();
+  return html`<ul class="tiles">
+    ${lists.filter((l) => l.kinds).map((list) => {
+      const rows = rowsOf(cluster, list);
+      const troubled = rows.map(cluster.tone).filter((tone) => tone === "critical" || tone === "warning");
+      const pods = list.page === "apps" ? rows.reduce((sum, s) => sum + podCount(s), 0) : 0;
+      return html`<li><a href="#/${list.page}">
+        <span class="muted">${list.title}</span>
+        <b>${rows.length.toLocaleString("en")}${cluster.partial && "+"}</b>
+        <span class=${troubled.length > 0 ? `${troubled[0]} ink` : "muted"}>
+          ${troubled.length > 0 ? `${troubled.length} in trouble` : pods > 0 && count(pods, "pod")}
+        </span>
+      </a></li>`;
+    })}
+  </ul>`;
+}
+
+export function Home() {
+  const cluster = useCluster();
+  const { troubles, remarks, moreProblems } = cluster;
+  const apps = rowsOf(cluster, lists[0]).filter((s) => s.object.key.name);
+
+  const problems = troubles.length + (remarks.length === 0 ? moreProblems : 0);
+  let verdict = html`<${Badge} tone="good">No problems<//>`;
+  if (cluster.partial) verdict = html`<${Badge} tone="busy">Checking…<//>`;
+  else if (problems > 0) verdict = html`<${Badge} tone=${toneOfFinding(troubles[0].finding)}>${count(problems, "problem")}<//>`;
+
+  return html`<${Heading} title="Overview" beside=${html`<span role="status">${verdict}</span>`}><a class="button" href="#/new">New</a><//>
+    <${Problems} />
+    <${Tiles} />
+    <div class="columns">
+      <${Card} title="Apps" aside=${apps.length > firstApps && html`<a href="#/apps">All ${apps.length.toLocaleString("en")}</a>`}>
+        ${apps.length > 0
+          ? html`<${Table} label="Apps" columns=${[...nameAndState, ...appColumns]} rows=${apps.slice(0, firstApps)} keyOf=${rowKey} />`
+          : html`<${Empty} title="No apps yet"><a href="#/new">Write a spec</a>, or run <code>peer apply -f compose.yaml</code>.<//>`}
+      <//>
+      <${RecentChanges} />
+    </div>
+    <${Charts} />
+    <${Remarks} />`;
+}

@@ -1,0 +1,93 @@
+// The merged output of an object's pods, or the requests of a site.
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { html } from "../core/html.js";
+import { bytesOf, open } from "../core/server.js";
+import { Card } from "../parts/layout.js";
+import { Failed } from "../parts/notes.js";
+
+/**
+ * @import { Key, LogLine } from "../core/types.js"
+ * @typedef {{id: number, time: string, source: string, text: string, stream: string}} Line
+ */
+
+const firstLines = 300;
+const keptLines = 2000;
+const longestLine = 4000;
+
+// eslint-disable-next-line no-control-regex -- these are the escape sequences of a terminal
+const colours = /\u001b\[[0-9;?]*[A-Za-z]/g;
+
+/**
+ * @param {LogLine} line
+ * @param {number} id
+ * @returns {Line}
+ */
+function lineOf(line, id) {
+  const text = new TextDecoder().decode(bytesOf(line.line)).replace(colours, "").trimEnd();
+  const time = Number(line.timeNs) ? new Date(Number(line.timeNs) / 1e6).toLocaleTimeString("en-GB") : "";
+  const source = [line.pod || line.machine, line.container !== "app" && line.container].filter(Boolean).join("/");
+  return { id, time, source, stream: line.stream, text: text.length > longestLine ? `${text.slice(0, longestLine)}…` : text };
+}
+
+/**
+ * Follows a log. Lines are shown in batches, so a flood does not freeze the page.
+ * @param {object} request
+ */
+function useLines(request) {
+  const [state, setState] = useState(/** @type {{lines: Line[], failure?: Error, ended?: boolean}} */ ({ lines: [] }));
+  useEffect(() => {
+    /** @type {LogLine[]} */
+    const arrived = [];
+    let ids = 0;
+    const flush = () => {
+      const added = arrived.splice(0).slice(-keptLines).map((line) => lineOf(line, ids++));
+      if (added.length > 0) setState((s) => ({ ...s, lines: [...s.lines, ...added].slice(-keptLines) }));
+    };
+
+    setState({ lines: [] });
+    const timer = setInterval(flush, 150);
+    const stream = open("logs", request, (line) => arrived.push(line), (failure) => setState((s) => ({ ...s, failure, ended: true })));
+    return () => {
+      clearInterval(timer);
+      stream.close();
+    };
+  }, [JSON.stringify(request)]);
+  return state;
+}
+
+/** @param {string} source */
+const hueOf = (source) => [...source].reduce((sum, c) => (sum * 31 + c.charCodeAt(0)) % 997, 0) % 5;
+
+/** @param {{target: Key}} props */
+export function Logs({ target }) {
+  const [grep, setGrep] = useState("");
+  const [held, setHeld] = useState(/** @type {Line[] | undefined} */ (undefined));
+  const { lines, failure, ended } = useLines({ key: target, all: target.kind !== "Site", follow: true, tail: firstLines, grep });
+
+  const box = useRef(/** @type {HTMLElement | null} */ (null));
+  useLayoutEffect(() => void (!held && box.current?.scrollTo(0, box.current.scrollHeight)), [lines, held]);
+  const scrolled = () => {
+    const { scrollTop = 0, clientHeight = 0, scrollHeight = 0 } = box.current ?? {};
+    if (!held && scrollHeight - scrollTop - clientHeight > 40) setHeld(lines);
+  };
+  /** @param {any} event */
+  const filter = (event) => {
+    event.preventDefault();
+    setHeld(undefined);
+    setGrep(event.target.elements.grep.value);
+  };
+
+  const controls = html`<form onSubmit=${filter}>
+      <input name="grep" type="search" aria-label="Filter" placeholder="Regular expression ⏎" />
+    </form>
+    <button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`;
+  return html`<${Card} title=${target.kind === "Site" ? "Requests" : "Logs"} aside=${controls}>
+    <${Failed} failure=${failure} />
+    <div class="logs" role="log" aria-live="off" aria-label="Lines" tabindex="0" ref=${box} onScroll=${scrolled}>
+      ${(held ?? lines).map((line) => html`<div key=${line.id} class=${line.stream}>
+        <span class="muted">${line.time}</span><span class="hue${hueOf(line.source)}">${line.source}</span><span>${line.text}</span>
+      </div>`)}
+      ${lines.length === 0 && !failure && html`<p class="muted">${grep ? "No line matches" : "No lines"}${ended ? "." : " yet."}</p>`}
+    </div>
+  <//>`;
+}

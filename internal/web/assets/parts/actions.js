@@ -1,0 +1,51 @@
+// The buttons of each kind of object.
+import { html } from "../core/html.js";
+import { field, keyText, shortName } from "../core/keys.js";
+import { CommandButton } from "./command.js";
+
+/**
+ * @import { Item } from "../core/types.js"
+ * @typedef {Omit<import("./command.js").Command, "title"> & {label: string}} Action
+ */
+
+/**
+ * @param {Item} o
+ * @returns {Action[]}
+ */
+function ofWorkload(o) {
+  const key = keyText(o.key);
+  if (o.phase === "stopped") return [{ label: "Start", args: ["start", key] }];
+  return [
+    { label: "Restart", args: ["restart", key], effect: "The containers restart in place, one pod after the other." },
+    { label: "Stop", args: ["stop", key], effect: "The containers stop. Addresses and data stay.", danger: true },
+  ];
+}
+
+/** @type {Record<string, (o: Item) => Action[]>} */
+const byKind = {
+  Deployment: ofWorkload,
+  Pod: ofWorkload,
+  Job: (o) => [
+    { label: "Run now", args: ["job", "run", shortName(o.key)] },
+    ...(field(o.status, "status.last") === "running" ? [{ label: "Cancel", args: ["job", "cancel", shortName(o.key)], danger: true }] : []),
+  ],
+  Machine: (o) => [
+    field(o.fields, "lifecycle.target") === "drained"
+      ? { label: "Resume", args: ["machine", "resume", o.key.name], effect: "The machine accepts pods again." }
+      : { label: "Drain", args: ["machine", "drain", o.key.name], effect: "Its pods and volumes move to other machines.", plans: true },
+  ],
+  Volume: (o) => ("spec.backup.to" in o.fields ? [{ label: "Back up now", args: ["volume", "backup", shortName(o.key)] }] : []),
+  Alert: (o) => [{ label: "Send a test", args: ["alert", "test", shortName(o.key)] }],
+};
+
+/**
+ * Shows the buttons of an object. On its own page, it can be deleted too.
+ * @param {{of: Item, all?: boolean}} props
+ */
+export function Actions({ of, all }) {
+  const actions = byKind[of.key.kind]?.(of) ?? [];
+  if (all && of.key.kind !== "Machine") actions.push({ label: "Delete", args: ["delete", keyText(of.key)], danger: true });
+
+  return actions.map(({ label, ...command }) => html`
+    <${CommandButton} key=${label} command=${{ ...command, title: `${label}: ${keyText(of.key)}` }}>${label}<//>`);
+}

@@ -1,0 +1,67 @@
+// Small pieces of text: states, times, links, and what stands in for missing content.
+import { useCluster } from "../core/cluster.js";
+import { capital, relative } from "../core/format.js";
+import { html } from "../core/html.js";
+import { machineKey, shortName } from "../core/keys.js";
+import { hrefOf } from "../core/route.js";
+
+/** @import { Children, Key, Summary, Tone } from "../core/types.js" */
+
+/** @param {{tone: Tone, children: Children}} props */
+export const Badge = ({ tone, children }) => html`<span class="badge ${tone}">${children}</span>`;
+
+/**
+ * Shows the phase of an object, unless that would hide its trouble.
+ * @param {{of: Summary}} props
+ */
+export function State({ of }) {
+  const tone = useCluster().tone(of);
+  const { verdict, phase } = of.object;
+  const hidden = verdict === "converged" && { critical: "not serving", warning: `${phase} with warning` }[/** @type {string} */ (tone)];
+  const step = verdict === "progressing" && /^\w+$/.test(phase) && !phase.endsWith("ing"); // the bare name of a step says little
+  return html`<${Badge} tone=${tone}>${hidden || (step ? verdict : phase)}<//>`;
+}
+
+/** @param {{ms: number | string | undefined}} props */
+export function Time({ ms }) {
+  const { now } = useCluster();
+  const date = new Date(Number(ms) || String(ms));
+  if (!Number(ms) && !/^\d{4}-/.test(String(ms))) return html`<${None} />`;
+  return html`<time datetime=${date.toISOString()} title=${date.toLocaleString()}>${relative(date.getTime(), now)}</time>`;
+}
+
+export const None = () => html`<span class="muted">–</span>`;
+
+/** @param {{to: Key, tab?: string, children?: Children}} props */
+export const Link = ({ to, tab, children }) => html`<a href=${hrefOf(to, tab)}>${children ?? shortName(to)}</a>`;
+
+/** @param {{name?: string}} props */
+export const MachineLink = ({ name }) => (name ? html`<${Link} to=${machineKey(name)} />` : html`<${None} />`);
+
+/**
+ * Shows a sentence of the peer. The parts in backticks are commands.
+ * @param {{text: string}} props
+ */
+export const Sentence = ({ text }) => html`${text.split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part))}`;
+
+/** @param {{title: string, children?: Children}} props */
+export const Empty = ({ title, children }) => html`<div class="empty">
+  <strong>${title}</strong>${children && html`<p>${children}</p>`}
+</div>`;
+
+export const Waiting = () => html`<p class="waiting" role="status">Loading…</p>`;
+
+/** @param {{failure?: Error}} props */
+export const Failed = ({ failure }) => failure && html`
+  <p class="failure" role="alert"><${Sentence} text=${capital(failure.message)} /></p>`;
+
+/**
+ * Shows the value of an answer, or why there is none.
+ * @template T
+ * @param {import("../core/answer.js").Answer<T>} answer
+ * @param {(value: T) => Children} show
+ */
+export function answered({ value, failure }, show) {
+  if (failure) return html`<${Failed} failure=${failure} />`;
+  return value === undefined ? html`<${Waiting} />` : show(value);
+}

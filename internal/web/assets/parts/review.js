@@ -1,0 +1,77 @@
+// The dialog that shows the plan of a change, and then applies it.
+import { useState } from "preact/hooks";
+import { useAnswer } from "../core/answer.js";
+import { capital } from "../core/format.js";
+import { html } from "../core/html.js";
+import { keyText } from "../core/keys.js";
+import { call } from "../core/server.js";
+import { Diff } from "./diff.js";
+import { Dialog } from "./layout.js";
+import { answered, Failed, Sentence } from "./notes.js";
+
+/**
+ * @import { Applied, Fields, Key, ObjectPlan, Plan } from "../core/types.js"
+ * @typedef {{key?: Key, base?: string, text?: string, set?: Fields, unset?: string[]}} Change
+ */
+
+/** @param {{plan: ObjectPlan}} props */
+function Planned({ plan }) {
+  const staying = plan.steps.filter((s) => s.action === "stay").map((s) => s.step);
+  const moves = plan.fromMachine && plan.toMachine && plan.fromMachine !== plan.toMachine;
+
+  return html`<section class="planned">
+    <h3>${keyText(plan.key)} <span class="muted">${plan.result}</span></h3>
+    ${plan.result !== "unchanged" && html`<${Diff} of=${plan.diff} />
+      <ul>
+        ${plan.steps.filter((s) => s.action !== "stay" && (plan.result !== "created" || s.blocked)).map((s) => html`<li>
+          ${capital(s.action)} <b>${s.step}</b>${s.machine && ` on ${s.machine}`}
+          ${s.blocked && html`<span class="warning ink">: ${s.blocked}</span>`}
+        </li>`)}
+        ${staying.length > 0 && html`<li class="muted">Not run again: ${staying.join(", ")}</li>`}
+        ${moves && html`<li>It moves from ${plan.fromMachine} to ${plan.toMachine}</li>`}
+        ${[...plan.concerns, plan.gap].filter(Boolean).map((text) => html`<li><${Sentence} text=${text} /></li>`)}
+      </ul>`}
+  </section>`;
+}
+
+/** @param {{of: string[]}} props */
+const Warnings = ({ of }) => of.map((text) => html`<p class="caution"><${Sentence} text=${text} /></p>`);
+
+/** @param {{applied: Applied}} props */
+function Outcome({ applied }) {
+  const held = applied.heldBy ? `${applied.heldBy} holds the change too.` : "The change is on one disk only.";
+  return html`<div role="status">
+    ${applied.outcomes.map((o) => html`<p><b>${keyText(o.key)}</b> ${o.result}${o.rev && ` (revision ${o.rev})`}</p>`)}
+    ${!applied.alone && html`<p class="muted">${held}</p>`}
+    <${Warnings} of=${applied.warnings} />
+  </div>`;
+}
+
+/** @param {{change: Change, onClose: (applied?: Applied) => void}} props */
+export function Review({ change, onClose }) {
+  /** @type {import("../core/answer.js").Answer<Plan>} */
+  const plan = useAnswer("plan", change);
+  const [result, setResult] = useState(/** @type {import("../core/answer.js").Answer<Applied> | undefined} */ (undefined));
+  const [note, setNote] = useState("");
+
+  const apply = () => {
+    setResult({});
+    call("apply", { ...change, note }).then((value) => setResult({ value }), (failure) => setResult({ failure }));
+  };
+  const close = () => onClose(result?.value);
+  const open = plan.value?.objects.some((o) => o.result !== "unchanged") && !result?.value;
+
+  return html`<${Dialog} title=${result?.value ? "Applied" : "The plan"} onClose=${close}>
+    ${result?.value
+      ? html`<${Outcome} applied=${result.value} />`
+      : answered(plan, (p) => html`${p.objects.map((o) => html`<${Planned} plan=${o} />`)}<${Warnings} of=${p.warnings} />`)}
+    ${open && html`<label class="stacked">Note for the history
+      <input value=${note} onInput=${(/** @type {any} */ e) => setNote(e.target.value)} />
+    </label>`}
+    <${Failed} failure=${result?.failure} />
+    <footer>
+      <button onClick=${close}>${open ? "Cancel" : "Close"}</button>
+      ${open && html`<button class="primary" disabled=${result && !result.failure} onClick=${apply}>Apply</button>`}
+    </footer>
+  <//>`;
+}
