@@ -18,6 +18,7 @@ import (
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/internal/advisor"
 	"starling.dev/starling/internal/apparmor"
+	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/internal/machine/probes"
 	"starling.dev/starling/internal/machine/sleep"
@@ -52,6 +53,7 @@ type Daemon struct {
 	tunnels    *wireguard.Device
 	follower   *follower.Follower
 	runtime    *oci.Runtime
+	logs       *podlogs.Store
 	podSockets *podsocket.Sockets
 	apparmor   *apparmor.Loader
 	containerd *oci.Supervisor // this peer's own containerd; nil if the system's is used
@@ -191,7 +193,7 @@ func (d *Daemon) connect(context.Context) error {
 
 	d.pressure = pressure.NewMonitor(pressure.Config{
 		Data: d.cfg.Data, Core: d.core, Runtime: d.runtime, Images: d.runtime.Images(),
-		Self: d.home.selfKey, Pod: d.placed.podByID, Volumes: d.volumes.Dirs, Log: d.cfg.Logger,
+		Self: d.home.selfKey, Pod: d.placed.podByID, Volumes: d.volumes.Dirs, Reclaim: d.logs.Expire, Log: d.cfg.Logger,
 	})
 	d.facts.faults = d.pressure.Faults
 	d.prober, d.sleeper = newProberAndSleeper(d)
@@ -270,7 +272,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: registryFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
-		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower),
+		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.home.selfKey().Name, d.runtime.Images())
 		},

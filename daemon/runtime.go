@@ -40,10 +40,10 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	d.apparmor = apparmor.NewLoader(log)
 	d.apparmor.Profile() // so that the log and `peer doctor` know of a failure before the first container
 
-	d.podSockets = newPodSockets(d)
+	d.podSockets, d.logs = newPodSockets(d), newLogStore(d)
 	d.runtime, err = oci.New(oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
-		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile,
+		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile, LogOpened: d.logs.Opened, KeepLogs: d.logs.Keep,
 		Sources: imagestore.Sources{
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.login, Settings: d.puller.registrySettings,
 			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers, Untrusted: d.mesh.isMember,

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"starling.dev/starling/host"
 	"starling.dev/starling/oci/imagestore"
 )
 
@@ -33,6 +34,11 @@ type Config struct {
 	// BeforeStop is called before a running container of a pod is asked to stop, and the
 	// stop waits for it. It can remove the pod from services that send it work. Optional.
 	BeforeStop func(ctx context.Context, podID string) error
+	// LogOpened is called when a container is about to start, once the directory of its log exists. Optional.
+	LogOpened func()
+	// KeepLogs is called before a pod's files are removed, and may move the directory of its logs elsewhere. The pod has an ID, and
+	// a namespace and a name if it still had containers. Optional.
+	KeepLogs func(ctx context.Context, pod host.PodSandbox, dir string)
 	// APISockets is required only for pods with access to the API.
 	APISockets APISockets
 	// Memory limits the memory of all pods together, in bytes. The default is no limit.

@@ -206,7 +206,7 @@ func (c *Containers) retire(ctx context.Context, old []record) error {
 }
 
 // Remove implements host.Containers. It also ends the pod's guard, and removes the pod's
-// directory, with its logs.
+// directory, with the logs that [Config.KeepLogs] leaves.
 func (c *Containers) Remove(ctx context.Context, podID string) error {
 	if !namePattern.MatchString(podID) {
 		return fmt.Errorf("%q is not a pod ID", podID)
@@ -226,6 +226,13 @@ func (c *Containers) Remove(ctx context.Context, podID string) error {
 	}
 	if err := removeAPISockets(c.cfg.APISockets, podID); err != nil {
 		return err // the pod's directory stays, so that a sweep finds the pod
+	}
+	if c.cfg.KeepLogs != nil {
+		pod := host.PodSandbox{ID: podID}
+		if len(have) > 0 {
+			pod.Namespace, pod.Name = have[0].PodNamespace, have[0].PodName
+		}
+		c.cfg.KeepLogs(ctx, pod, c.logDir(podID, ""))
 	}
 	return errors.Join(endGuard(c.cfg.Namespace, podID), removePodCgroups(ctx, c.cfg.Namespace, podID), c.removePodFiles(podID))
 }

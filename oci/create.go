@@ -62,6 +62,9 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 	if err := os.MkdirAll(c.logDir(pod.ID, spec.Name), 0o755); err != nil {
 		return nil, fmt.Errorf("make the container's log directory: %w", err)
 	}
+	if c.cfg.LogOpened != nil {
+		c.cfg.LogOpened()
+	}
 	volumes, err := c.imageVolumes(ctx, pod.ID, spec, image)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,9 @@
 package oci
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // maxJoinedLine is the length of the longest line that readers get whole. A longer one comes in parts, so that a program
 // that writes no line ends can't exhaust a reader's memory.
@@ -12,6 +15,8 @@ const gapNote = "[lines of output may be missing: the log was rotated before the
 // lineJoiner joins the parts into which the logger has cut long lines.
 type lineJoiner struct {
 	run uint64
+	// limit replaces maxJoinedLine, unless it is 0.
+	limit int
 	// begun means that a part was added. gap means that parts after it were deleted before they could be read.
 	begun, gap bool
 	// open holds the unfinished line of Stdout and of Stderr: its last part, and its text so far.
@@ -47,7 +52,7 @@ func (j *lineJoiner) add(part LogLine, each func(LogLine) error) error {
 
 	open.last = part
 	open.text.WriteString(part.Text)
-	if part.Partial && open.text.Len() < maxJoinedLine {
+	if part.Partial && open.text.Len() < cmp.Or(j.limit, maxJoinedLine) {
 		return nil
 	}
 	return j.emit(stream, part.Partial, each)

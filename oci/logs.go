@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 )
@@ -26,6 +27,8 @@ type LogOptions struct {
 	Tail int
 	// Since selects only lines at or after this time.
 	Since time.Time
+	// Grep selects only the lines that it matches. Tail counts these.
+	Grep *regexp.Regexp
 }
 
 // ErrNoLog means that the container has not run on this machine since its pod was last stopped.
@@ -93,6 +96,7 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 			return nil
 		}
 	}
+	take = matching(o.Grep, take)
 	at := cursor{joiner: &lineJoiner{}}
 	for _, s := range list {
 		if err := ctx.Err(); err != nil {
@@ -114,6 +118,16 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 		}
 	}
 	return at, nil
+}
+
+// matching passes on the lines that a pattern matches, or all without one.
+func matching(pattern *regexp.Regexp, each func(LogLine) error) func(LogLine) error {
+	return func(l LogLine) error {
+		if pattern != nil && !pattern.MatchString(l.Text) {
+			return nil
+		}
+		return each(l)
+	}
 }
 
 // read continues from the cursor to the current end of its segment. It leaves an incomplete

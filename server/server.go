@@ -24,6 +24,7 @@ import (
 	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/traffic"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
@@ -99,6 +100,8 @@ type Config struct {
 	// Traffic and Accesses hold the recent requests of this machine's sites.
 	Traffic  *traffic.Recorder
 	Accesses *traffic.AccessLog
+	// Logs has the output of this machine's pods, also of those that have ended. Without it, a merged stream lacks this machine.
+	Logs *podlogs.Store
 }
 
 // Server implements the service. Its only state is a cache of answers, and the machines' findings.

@@ -3,11 +3,9 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"connectrpc.com/connect"
 
@@ -118,52 +116,6 @@ func clientOf(ctx context.Context, s *Server, machine string) (apiv1connect.Star
 		return nil, wire(api.Errorf(api.MachineUnreachable, "the pod has left the machine that received this request; try again"))
 	}
 	return s.memberClient(id, machine), nil
-}
-
-// Logs sends a container's output, or a site's access log.
-func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
-	p, err := s.locate(ctx, keyOf(req.GetKey()), req.GetContainer())
-	if err != nil && isSite(ctx, s, keyOf(req.GetKey())) {
-		return sendAccessLog(ctx, s, req, out.Send)
-	}
-	if err != nil {
-		return err
-	}
-	if p.other != nil {
-		return passLogs(ctx, p.other, req, out)
-	}
-	o := oci.LogOptions{Follow: req.GetFollow(), Previous: req.GetPrevious(), Tail: int(req.GetTail())}
-	if ms := req.GetSinceMs(); ms > 0 {
-		o.Since = time.UnixMilli(ms)
-	}
-	err = s.cfg.Runtime.Logs(ctx, p.id, p.container, o, func(l oci.LogLine) error {
-		return out.Send(&apiv1.LogLine{TimeNs: l.At.UnixNano(), Stream: l.Stream, Line: []byte(l.Text)})
-	})
-	if errors.Is(err, oci.ErrNoLog) {
-		return wire(api.Errorf(api.NotFound, "%s: the pod is stopped, or container %s has not run yet: %w",
-			keyOf(req.GetKey()), p.container, err))
-	}
-	if ctx.Err() != nil && o.Follow {
-		return nil
-	}
-	return wire(err)
-}
-
-func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
-	in, err := other.Logs(ctx, req)
-	if err != nil {
-		return wire(err)
-	}
-	defer in.Close()
-	for in.Receive() {
-		if err := out.Send(in.Msg()); err != nil {
-			return err
-		}
-	}
-	if ctx.Err() != nil {
-		return nil
-	}
-	return wire(in.Err())
 }
 
 // Exec runs a command in a container.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"time"
 
@@ -51,13 +52,13 @@ func trafficOf(ctx context.Context, s *Server, key api.Key) (*apiv1.Traffic, err
 }
 
 // sendAccessLog sends the requests of a site on all machines, in the order of their times.
-func sendAccessLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, send func(*apiv1.LogLine) error) error {
+func sendAccessLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, grep *regexp.Regexp, send sendLine) error {
 	key := keyOf(req.GetKey())
 	if req.GetPrevious() || req.GetContainer() != "" {
 		return wire(api.Errorf(api.Invalid, "%s has no containers; leave out --previous and --container to see its requests", key))
 	}
 
-	reader := measure.AccessReader{Since: time.UnixMilli(req.GetSinceMs()), Tail: int(req.GetTail())}
+	reader := measure.AccessReader{Since: time.UnixMilli(req.GetSinceMs()), Tail: int(req.GetTail()), Grep: grep}
 	for {
 		result, err := Gather(ctx, s, &apiv1.MeasureRequest{AccessLogOf: req.GetKey(), Cursors: reader.Cursors()})
 		if ctx.Err() != nil && req.GetFollow() {

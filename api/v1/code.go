@@ -8,6 +8,9 @@ const CodeHeader = "Starling-Code"
 // The namespace may be empty.
 const ObjectHeader = "Starling-Object"
 
+// LogsHeader is in the answer to Logs of a peer that knows the fields all, labels and grep. An older peer ignores them.
+const LogsHeader = "Starling-Logs"
+
 // UsersCheck is the check in a HealthResponse by which a peer shows that it enforces the cluster's users. An upgrade to a
 // release without it fails its trial.
 const UsersCheck = "users"

@@ -57,7 +57,8 @@ var (
 // flagHabits says what to use here in place of flags that other tools have.
 var flagHabits = map[string]string{
 	"logs -p":          "write --previous",
-	"logs -n":          "write --tail N; an object of another namespace is pod/shop/web",
+	"logs -n":          "write --tail N; an object of another namespace is pod/shop/web, and all its pods are namespace/shop",
+	"logs --selector":  "write --label KEY=VALUE, or -l",
 	"get --selector":   "write --label KEY=VALUE, or -l",
 	"-n":               "write an object of another namespace as KIND/NAMESPACE/NAME, as in pod/shop/web",
 	"--namespace":      "write an object of another namespace as KIND/NAMESPACE/NAME, as in pod/shop/web",

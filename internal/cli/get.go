@@ -98,11 +98,11 @@ func markAsleep(ctx context.Context, p *client.Client, req *apiv1.GetRequest, li
 
 // labelled returns the objects that have all the labels.
 func labelled(list []*apiv1.Object, labels []string) ([]*apiv1.Object, error) {
-	for _, l := range labels {
-		key, value, ok := strings.Cut(l, "=")
-		if !ok || key == "" {
-			return nil, fmt.Errorf("--label %q: write KEY=VALUE", l)
-		}
+	wanted, err := parseLabels(labels)
+	if err != nil {
+		return nil, err
+	}
+	for key, value := range wanted {
 		path := api.Join("spec", "labels", key)
 		list = slices.DeleteFunc(list, func(o *apiv1.Object) bool {
 			have, ok := o.GetFields()[path]
@@ -110,6 +110,22 @@ func labelled(list []*apiv1.Object, labels []string) ([]*apiv1.Object, error) {
 		})
 	}
 	return list, nil
+}
+
+// parseLabels parses the values of --label.
+func parseLabels(list []string) (map[string]string, error) {
+	labels := map[string]string{}
+	for _, l := range list {
+		key, value, ok := strings.Cut(l, "=")
+		if !ok || key == "" {
+			return nil, fmt.Errorf("--label %q: write KEY=VALUE", l)
+		}
+		if other, twice := labels[key]; twice && other != value {
+			return nil, fmt.Errorf("--label: nothing has both %s=%s and %s; give one of them", key, other, l)
+		}
+		labels[key] = value
+	}
+	return labels, nil
 }
 
 // getRequest parses the arguments: nothing, KIND, OBJ, or KIND NAME.

@@ -2,158 +2,172 @@ package cli
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"io"
-	"sync"
 	"time"
 
+	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/measure"
-	"starling.dev/starling/kinds"
 )
 
+const logsHelp = `Print the output of a container, on any machine of the cluster; for a deployment or job, of one of its pods.
+
+With --all, for namespace/NAME (a Compose project) and with --label, print the output of all pods as one stream, in the order
+of time. That includes pods which moved, were stopped or were deleted within a day, and with -f, pods that start later.
+
+For a site, print the last requests of all machines.`
+
 func logsCommand(c *cli) *cobra.Command {
-	req := &apiv1.LogsRequest{}
+	r := &logReader{c: c, req: &apiv1.LogsRequest{}}
 	var since string
-	var stamps, all bool
+	var labels []string
 	cmd := &cobra.Command{
-		Use: "logs OBJ", Short: "Print the output of a container, or the requests of a site",
-		Long: "Print the output of a container, on any machine of the cluster; for a deployment, of one of its pods, or with --all of each.\n" +
-			"For a site, print the last requests of all machines.",
-		Example:           "  peer logs web -f --tail 20\n  peer logs web --previous\n  peer logs site/shop -f",
-		Args:              objectArgs(1, 1),
+		Use: "logs OBJ", Short: "Print the output of containers, or the requests of a site", Long: logsHelp,
+		Example: "  peer logs web -f --tail 20\n  peer logs web --previous\n  peer logs web --all --since 1h --grep 'error|panic'\n" +
+			"  peer logs namespace/shop -f\n  peer logs -l tier=backend\n  peer logs site/shop -f",
+		Args:              func(cmd *cobra.Command, args []string) error { return objectArgs(1-min(len(labels), 1), 1)(cmd, args) },
 		ValidArgsFunction: c.complete.object,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.SinceMs, err = c.clock.since(since); err != nil {
+			if r.req.SinceMs, err = c.clock.since(since); err != nil {
+				return err
+			}
+			if r.req.Labels, err = parseLabels(labels); err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("tail") {
-				req.Tail = allLines
+				r.req.Tail = allLines
 			}
-			if all {
-				return allLogs(cmd.Context(), c, args, req, stamps)
-			}
-			if req.Key, err = c.keys.onePod(cmd.Context(), args, &req.Container); err != nil {
-				return err
-			}
-			err = readLogs(cmd.Context(), c, req, func(l *apiv1.LogLine) {
-				_, _ = io.WriteString(c.term.out, logLine(l, stamps)) // as the container wrote it, with its colors
-			})
-			return c.keys.withSuggestion(cmd.Context(), req.GetKey(), err)
+			return r.run(cmd.Context(), args)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&req.Container, "container", "c", "", "the container, if the pod has several")
-	f.BoolVarP(&req.Follow, "follow", "f", false, "keep printing new output, also after restarts")
-	f.BoolVar(&req.Previous, "previous", false, "print the output from before the last restart")
-	f.Int32Var(&req.Tail, "tail", 0, "only the last `N` lines (default: all); with 0 and -f, only new lines")
+	f.StringVarP(&r.req.Container, "container", "c", "", "the container, if the pod has several; with --all, '*' selects all")
+	f.BoolVarP(&r.req.Follow, "follow", "f", false, "keep printing new output, also after restarts")
+	f.BoolVar(&r.req.Previous, "previous", false, "print the output from before the last restart")
+	f.Int32Var(&r.req.Tail, "tail", 0, "only the last `N` lines (default: all); with 0 and -f, only new lines")
 	f.StringVar(&since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
-	f.BoolVarP(&stamps, "timestamps", "t", false, "print the time before each line")
-	f.BoolVar(&all, "all", false, "print the output of all pods of a deployment or job, each line after its pod's name")
+	f.StringVar(&r.req.Grep, "grep", "", "only the lines that match this regular expression; a `PATTERN` that begins with (?i) ignores case")
+	f.BoolVarP(&r.stamps, "timestamps", "t", false, "print the time before each line")
+	f.BoolVar(&r.req.All, "all", false, "print the output of all pods, also of ended ones, each line after its pod's name")
+	f.StringSliceVarP(&labels, "label", "l", nil, "print the output of all pods with this label, `KEY=VALUE`; may be repeated")
 	return cmd
 }
 
 // allLines is the value of --tail that selects all lines. To the API, so does 0.
 const allLines = -1
 
-// readLogs calls each for the lines of one container. A tail of 0 selects none of the existing lines.
-func readLogs(ctx context.Context, c *cli, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
-	req = proto.CloneOf(req)
+// logReader runs `peer logs`.
+type logReader struct {
+	c      *cli
+	req    *apiv1.LogsRequest // its tail is that of the flag
+	stamps bool
+}
+
+// printOne prints the output of one container, or the requests of a site.
+func (r *logReader) printOne(ctx context.Context) error {
+	printed := false
+	err := r.readOne(ctx, func(l *apiv1.LogLine) {
+		printed = true
+		r.print("", l)
+	})
+	if err == nil && !printed && r.req.GetPrevious() && r.c.term.hasTerminal() {
+		r.c.term.say("No output from before a restart. If the pod has moved or was replaced, `peer logs %s --all` has its earlier output.",
+			client.KeyOf(r.req.GetKey()))
+	}
+	return err
+}
+
+// readOne calls each for the lines of one container. A tail of 0 selects none of the existing lines.
+func (r *logReader) readOne(ctx context.Context, each func(*apiv1.LogLine)) error {
+	req := proto.CloneOf(r.req)
 	if req.GetTail() != 0 {
 		req.Tail = max(req.GetTail(), 0)
-		return receiveLogs(ctx, c, req, each)
+		return r.receive(ctx, req, r.withNotices(each))
 	}
 
 	// The last line says where the new ones begin, by the clock of the pod's machine.
 	follow, last := req.GetFollow() && !req.GetPrevious(), int64(0)
 	req.Tail, req.Follow = 1, false
-	if err := receiveLogs(ctx, c, req, func(l *apiv1.LogLine) { last = l.GetTimeNs() }); err != nil || !follow {
+	if err := r.receive(ctx, req, r.withNotices(func(l *apiv1.LogLine) { last = l.GetTimeNs() })); err != nil || !follow {
 		return err
 	}
 
 	req.Tail, req.Follow, req.SinceMs = 0, true, max(req.GetSinceMs(), last/int64(time.Millisecond))
-	return receiveLogs(ctx, c, req, func(l *apiv1.LogLine) {
+	return r.receive(ctx, req, r.withNotices(func(l *apiv1.LogLine) {
 		if l.GetTimeNs() > last {
 			each(l)
 		}
-	})
+	}))
 }
 
-func receiveLogs(ctx context.Context, c *cli, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
-	lines, err := c.conn.peer().Logs(ctx, req)
-	if err != nil {
-		return err
+// printMerged prints the output of all selected pods. With named, each line follows its pod's name.
+func (r *logReader) printMerged(ctx context.Context, named bool) error {
+	req := proto.CloneOf(r.req)
+	req.All, req.Tail = true, max(req.GetTail(), 0)
+	if r.req.GetTail() == 0 {
+		req.Tail = -1
 	}
-	defer lines.Close()
-	for lines.Receive() {
-		if l := lines.Msg(); l.GetStream() == measure.StreamNotice {
-			c.term.say("%s", l.GetLine())
+
+	return r.receive(ctx, req, r.withNotices(func(l *apiv1.LogLine) {
+		switch {
+		case req.GetContainer() == "" && l.GetContainer() != usualContainer:
+			r.print(l.GetPod()+"/"+l.GetContainer()+" | ", l)
+		case named || l.GetPod() != req.GetKey().GetName():
+			r.print(l.GetPod()+" | ", l)
+		default:
+			r.print("", l)
+		}
+	}))
+}
+
+// usualContainer is the name that Compose files and `peer run` give to a pod's container. Lines don't repeat it.
+const usualContainer = "app"
+
+// withNotices says the lines that tell what is missing, and passes the others on.
+func (r *logReader) withNotices(each func(*apiv1.LogLine)) func(*apiv1.LogLine) {
+	return func(l *apiv1.LogLine) {
+		if l.GetStream() == logs.StreamNotice {
+			r.c.term.say("%s", l.GetLine())
 		} else {
 			each(l)
 		}
 	}
-	return lines.Err()
 }
 
-// allLogs prints the output of an object's current pods. It fails at the end if it lacks the output of a pod that has run.
-func allLogs(ctx context.Context, c *cli, args []string, req *apiv1.LogsRequest, stamps bool) error {
-	key, err := c.keys.oneWorkload(ctx, args, &req.Container)
+func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
+	lines, err := r.c.conn.peer().Logs(ctx, req)
 	if err != nil {
 		return err
 	}
-	pods := []*apiv1.Object{{Key: key}}
-	if !kinds.Catalog().Table(key.GetKind()).HasContainers {
-		pods, err = client.PodsOf(ctx, c.conn.peer(), key)
-	}
-	var running sync.WaitGroup
-	var printing sync.Mutex
-	failed, notRun := 0, 0
-	for _, pod := range pods {
-		own := proto.CloneOf(req)
-		own.Key = pod.GetKey()
-		running.Go(func() {
-			err := readLogs(ctx, c, own, func(l *apiv1.LogLine) {
-				printing.Lock()
-				defer printing.Unlock()
-				_, _ = io.WriteString(c.term.out, own.GetKey().GetName()+" | "+logLine(l, stamps))
-			})
-			printing.Lock()
-			defer printing.Unlock()
-			if err != nil && ctx.Err() == nil {
-				c.term.say("%s: %v", client.KeyOf(own.GetKey()), client.AsError(err))
-				failed++
-			}
-			if client.Is(err, api.NotFound) {
-				notRun++
-			}
-		})
-	}
-	running.Wait()
+	defer lines.Close()
 
-	if failed == len(pods) {
-		err = cmp.Or(err, fmt.Errorf("no output of %s could be read", client.KeyOf(key)))
-		return cmp.Or(c.keys.mistyped(ctx, key), err)
+	more := lines.Receive()
+	answered := lines.Err() == nil || (connect.IsWireError(lines.Err()) && connect.CodeOf(lines.Err()) != connect.CodePermissionDenied)
+	if answered && (req.GetAll() || req.GetGrep() != "") && lines.ResponseHeader().Get(apiv1.LogsHeader) == "" {
+		return errors.New("the peer runs an older release, which can't merge or search logs; run `peer upgrade`, " +
+			"or read one pod without --all, --label and --grep")
 	}
-	if failed > notRun {
-		return fmt.Errorf("the output of %d of the %d pods of %s is incomplete", failed-notRun, len(pods), client.KeyOf(key))
+
+	for ; more; more = lines.Receive() {
+		each(lines.Msg())
 	}
-	return ctx.Err()
+	return lines.Err()
 }
 
-func logLine(l *apiv1.LogLine, stamps bool) string {
-	line := string(bytes.TrimSuffix(l.GetLine(), []byte("\n"))) + "\n"
+// print prints a line as the container wrote it, with its colors.
+func (r *logReader) print(prefix string, l *apiv1.LogLine) {
+	if r.stamps {
+		prefix += time.Unix(0, l.GetTimeNs()).UTC().Format("2006-01-02T15:04:05.000Z") + " "
+	}
 	if l.GetStream() == measure.StreamAccess {
-		line = l.GetMachine() + " | " + line
+		prefix += l.GetMachine() + " | "
 	}
-	if stamps {
-		line = time.Unix(0, l.GetTimeNs()).UTC().Format("2006-01-02T15:04:05.000Z") + " " + line
-	}
-	return line
+	_, _ = io.WriteString(r.c.term.out, prefix+string(bytes.TrimSuffix(l.GetLine(), []byte("\n")))+"\n") // execute reports an error
 }

@@ -239,17 +239,6 @@ func TestLogsOfADeployment(t *testing.T) {
 	if want := "deployment/web has 2 pods; this is pod/web-1\n"; o.code != exitOK || o.errs != want || got.GetKey().GetName() != "web-1" {
 		t.Errorf("got %+v, and the logs of %v; want %q", o, got.GetKey(), want)
 	}
-	f.logs = func(r *apiv1.LogsRequest, s *connect.ServerStream[apiv1.LogLine]) error {
-		if r.GetKey().GetName() == "web-0" {
-			return errors.New("its machine is silent")
-		}
-		return s.Send(&apiv1.LogLine{Line: []byte("hello")})
-	}
-	if o := f.run(t, "logs", "deployment/web", "--all"); o.code != exitError || o.out != "web-1 | hello\n" ||
-		!strings.Contains(o.errs, "pod/web-0: ") {
-		t.Errorf("with --all: %+v", o)
-	}
-	f.run(t, "logs", "pod/web-1", "--all").wantOut(t, "web-1 | hello\n")
 	if o := f.run(t, "cp", "deployment/web:/data", "-"); !strings.Contains(o.errs, "this is pod/web-1") {
 		t.Errorf("cp chooses no pod: %+v", o)
 	}

@@ -144,6 +144,7 @@ func programRules() []Rule {
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
 			"internal/measure", "internal/traffic",
+			"internal/logs", "internal/machine/podlogs", "kinds/selector",
 			"internal/access", "internal/admit", "internal/explain", "internal/finding",
 			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
@@ -153,7 +154,7 @@ func programRules() []Rule {
 			"peer", "peer/engine", "vault",
 		}},
 		{
-			Of: "internal/measure", Own: []string{"api", "api/v1", "internal/printable", "internal/traffic"},
+			Of: "internal/measure", Own: []string{"api", "api/v1", "internal/logs", "internal/printable", "internal/traffic"},
 			Libraries: []string{"google.golang.org/protobuf"},
 		},
 		{Of: "internal/advisor", Own: []string{
@@ -171,6 +172,7 @@ func programRules() []Rule {
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/advisor", "internal/measure",
+			"internal/logs",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
 			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
 			"internal/machine/...", "internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",
@@ -220,6 +222,14 @@ func machineRules() []Rule {
 			"lifecycle", "peer", "peer/engine",
 		}},
 		{Of: "internal/machine/images", Own: []string{"internal/machine/pressure", "internal/wake", "oci/imagestore"}},
+		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/wake", "kinds"}},
+		{Of: "internal/machine/podlogs", Libraries: system, Own: []string{"api/v1", "host", "internal/logs", "internal/wake", "oci"}},
+		{Of: "internal/machine/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/machine/podlogs"}},
+		{Of: "internal/machine/shipping", Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts"},
+			Own: []string{
+				"api/v1", "internal/finding", "internal/fsync", "internal/logs", "internal/machine/podlogs", "internal/printable",
+				"internal/wake", "oci",
+			}},
 		{Of: "internal/machine/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
 		{Of: "internal/machine/pressure", Libraries: system, Own: []string{
 			"api", "host", "internal/wake", "oci", "oci/imagestore", "peer", "peer/engine",

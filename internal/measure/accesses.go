@@ -4,28 +4,27 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/internal/traffic"
 )
 
-// The streams of the lines of an access log.
-const (
-	StreamAccess = "access"
-	// StreamNotice says which lines are missing.
-	StreamNotice = "notice"
-)
+// StreamAccess is the stream of the lines of an access log.
+const StreamAccess = "access"
 
 // maxLine limits the bytes of a line.
 const maxLine = 4 << 10
 
 // AccessReader merges the access logs of all machines, over a series of requests.
 type AccessReader struct {
-	// Since and Tail select lines. Tail applies to the first result, and 0 selects all.
+	// Since, Grep and Tail select lines. Tail applies to the first result, and 0 selects all.
 	Since time.Time
+	Grep  *regexp.Regexp // may be nil
 	Tail  int
 
 	cursors map[string]int64
@@ -54,7 +53,9 @@ func (a *AccessReader) Take(r Result, now time.Time) []*apiv1.LogLine {
 		fresh = append(fresh, lines...)
 		a.cursors[machine] = r.Answers[machine].GetCursor()
 	}
-	fresh = slices.DeleteFunc(fresh, func(l *apiv1.LogLine) bool { return time.Unix(0, l.GetTimeNs()).Before(a.Since) })
+	fresh = slices.DeleteFunc(fresh, func(l *apiv1.LogLine) bool {
+		return time.Unix(0, l.GetTimeNs()).Before(a.Since) || (a.Grep != nil && !a.Grep.Match(l.GetLine()))
+	})
 
 	all := slices.Concat(a.held, fresh)
 	slices.SortStableFunc(all, func(x, y *apiv1.LogLine) int { return cmp.Compare(x.GetTimeNs(), y.GetTimeNs()) })
@@ -77,7 +78,7 @@ func (a *AccessReader) Take(r Result, now time.Time) []*apiv1.LogLine {
 // notices reports the machines with gaps, and those that have stopped or begun to answer.
 func (a *AccessReader) notices(r Result, skipped map[string]*apiv1.LogLine, now time.Time) (list []*apiv1.LogLine) {
 	say := func(machine, text string) {
-		list = append(list, &apiv1.LogLine{TimeNs: now.UnixNano(), Stream: StreamNotice, Machine: machine, Line: []byte(text)})
+		list = append(list, &apiv1.LogLine{TimeNs: now.UnixNano(), Stream: logs.StreamNotice, Machine: machine, Line: []byte(text)})
 	}
 
 	for _, machine := range slices.Sorted(maps.Keys(r.Missing)) {

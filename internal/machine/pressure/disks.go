@@ -102,6 +102,8 @@ type Config struct {
 	Pod func(ctx context.Context, id string) (api.Key, api.Fields, bool)
 	// Volumes returns the directories of the volumes on this machine.
 	Volumes func() iter.Seq2[api.Key, string]
+	// Reclaim deletes files that may go when the disk is short. It is called before each look at the disks.
+	Reclaim func()
 	Log     *slog.Logger
 }
 
@@ -136,6 +138,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 				dirs, asked = []string{m.cfg.Data, root}, time.Now()
 			}
 		}
+		m.cfg.Reclaim()
 		found.Disk = m.lookAtDisks(ctx, dirs, known.Disk)
 		m.faults.Store(&found)
 		if (found.Runtime == "") != (known.Runtime == "") || found.Disk != known.Disk {

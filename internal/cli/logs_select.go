@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/kinds/selector"
+)
+
+// run finds out whose output the arguments ask for, and prints it.
+func (r *logReader) run(ctx context.Context, args []string) (err error) {
+	if len(args) == 0 {
+		return r.printNamespace(ctx, api.DefaultNamespace)
+	}
+
+	keys, merged := r.c.keys, r.req.GetAll() || len(r.req.GetLabels()) > 0
+	if merged {
+		r.req.Key, err = keys.oneWorkload(ctx, args, &r.req.Container)
+	} else {
+		r.req.Key, err = keys.onePod(ctx, args, &r.req.Container)
+	}
+
+	switch {
+	case err != nil:
+	case selector.Is(client.KeyOf(r.req.GetKey())):
+		return r.printNamespace(ctx, r.req.GetKey().GetName())
+	case merged:
+		r.chooseContainer(ctx)
+		err = r.printMerged(ctx, true)
+	default:
+		err = r.printOne(ctx)
+	}
+	if !client.Is(err, api.NotFound) {
+		return err
+	}
+
+	if r.findEnded(ctx, args) {
+		if !merged {
+			r.c.term.say("%s is not running; this is its output from before", client.KeyOf(r.req.GetKey()))
+		}
+		return r.printMerged(ctx, merged)
+	}
+	if r.isProject(ctx, args) {
+		return r.printNamespace(ctx, args[0])
+	}
+	return keys.withSuggestion(ctx, r.req.GetKey(), err)
+}
+
+func (r *logReader) printNamespace(ctx context.Context, name string) error {
+	r.req.Key = &apiv1.Key{Namespace: name}
+	if r.req.GetContainer() == "*" {
+		r.req.Container = ""
+	}
+	return r.printMerged(ctx, true)
+}
+
+// chooseContainer selects the main container of a workload that has one, beside its sidecars and init containers.
+func (r *logReader) chooseContainer(ctx context.Context) {
+	switch r.req.GetContainer() {
+	case "*":
+		r.req.Container = ""
+	case "":
+		o, _ := r.c.conn.getOne(ctx, r.req.GetKey()) // without it, all containers are selected
+		spec := api.Fields(o.GetFields())
+		main := slices.DeleteFunc(spec.Keys("spec.containers"), func(name string) bool {
+			return spec.Has(api.Child("spec.containers", name) + ".role")
+		})
+		if len(main) == 1 {
+			r.req.Container = main[0]
+		}
+	}
+}
+
+// findEnded reports whether a machine still has output of a workload that is stopped or deleted, and then selects that workload.
+func (r *logReader) findEnded(ctx context.Context, args []string) bool {
+	probe := proto.CloneOf(r.req)
+	probe.All, probe.Follow, probe.Tail, probe.Grep, probe.SinceMs, probe.Previous = true, false, 1, "", 0, false
+
+	if key, ok := r.c.keys.withoutKind(ctx, args); ok && !r.exists(ctx, probe.GetKey()) {
+		if deleted, ok := r.c.keys.deletedWorkload(ctx, key); ok {
+			probe.Key = client.KeyTo(deleted)
+		}
+	}
+	if probe.GetKey() == nil {
+		return false
+	}
+
+	found := false
+	_ = r.receive(ctx, probe, func(l *apiv1.LogLine) { found = found || l.GetStream() != logs.StreamNotice }) // the first error stands
+	if found {
+		r.req.Key = probe.GetKey()
+	}
+	return found
+}
+
+func (r *logReader) exists(ctx context.Context, key *apiv1.Key) bool {
+	if key == nil {
+		return false
+	}
+	_, err := r.c.conn.getOne(ctx, key)
+	return err == nil
+}
+
+// isProject reports whether the argument names no workload, but a namespace with pods.
+func (r *logReader) isProject(ctx context.Context, args []string) bool {
+	if len(args) != 1 || strings.Contains(args[0], "/") || r.exists(ctx, r.req.GetKey()) {
+		return false
+	}
+	got, _ := r.c.conn.peer().Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: args[0]}) // the first error stands
+	return slices.ContainsFunc(got.GetObjects(), func(o *apiv1.Object) bool { return o.GetKey().GetNamespace() == args[0] })
+}

@@ -1,0 +1,162 @@
+package podlogs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/logs"
+)
+
+const (
+	// keepFor is how long the logs of a stay remain after its end.
+	keepFor = 24 * time.Hour
+	// maxStays limits the archive's directories, which a job that runs each minute would multiply.
+	maxStays = 2000
+	// share is the part of the archive's limit to which the logs of one stay are cut, so that it displaces few others.
+	share = 4
+	// block is the least room that a file takes.
+	block = 4 << 10
+	// describeWithin bounds the delay of a pod's removal.
+	describeWithin = 2 * time.Second
+
+	// stayFile holds a stay as JSON, in its directory. No container can have this name.
+	stayFile = "pod.json"
+)
+
+// stay is an entry of the archive.
+type stay struct {
+	Pod   logs.Pod
+	Ended time.Time
+	Bytes int64
+
+	name string // of its directory
+}
+
+func (s *Store) archived(name string) string { return filepath.Join(s.cfg.StateDir, "ended", name) }
+
+// loadArchive reads the entries from the disk, and removes the damaged ones.
+func (s *Store) loadArchive() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	entries, _ := os.ReadDir(s.archived("")) // it is missing until a pod has ended
+	for _, entry := range entries {
+		e := stay{name: entry.Name()}
+		text, err := os.ReadFile(filepath.Join(s.archived(e.name), stayFile))
+		if err != nil || json.Unmarshal(text, &e) != nil {
+			s.remove(e)
+			continue
+		}
+		s.ended = append(s.ended, e)
+	}
+	slices.SortFunc(s.ended, func(a, b stay) int { return a.Ended.Compare(b.Ended) })
+}
+
+// Keep moves the logs of a pod that leaves this machine into the archive. If it can't, they are removed with the pod.
+func (s *Store) Keep(ctx context.Context, pod host.PodSandbox, dir string) {
+	name, exists := stayOf(pod.ID, dir)
+	if !exists {
+		return
+	}
+	s.load.Do(s.loadArchive)
+
+	ctx, cancel := context.WithTimeout(ctx, describeWithin)
+	defer cancel()
+	known, _ := s.cfg.Describe(ctx, []string{pod.ID}) // without an answer, only its name finds the pod
+	e := stay{Pod: known[pod.ID], Ended: s.cfg.Now(), name: name}
+	if e.Pod.Name == "" {
+		e.Pod = logs.Pod{Namespace: pod.Namespace, Name: pod.Name}
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.announce()
+
+	e.Bytes = cut(dir, s.cfg.Limit/share)
+	if e.Pod.Name == "" || e.Bytes > s.cfg.Limit {
+		return
+	}
+	if err := s.moveIn(e, dir); err != nil {
+		s.cfg.Log.Warn("can't keep the output of a pod that has ended", "pod", e.Pod.Name, "error", err)
+		return
+	}
+	s.ended = append(s.ended, e)
+	s.expire()
+}
+
+func (s *Store) moveIn(e stay, dir string) error {
+	text, err := json.Marshal(e)
+	err = errors.Join(err, os.WriteFile(filepath.Join(dir, stayFile), text, 0o600), os.MkdirAll(s.archived(""), 0o700))
+	if err != nil {
+		return err
+	}
+	return os.Rename(dir, s.archived(e.name))
+}
+
+// cut removes the oldest segments of a stay until it has at most limit bytes, and returns its size. Each container's last one stays.
+func cut(dir string, limit int64) (size int64) {
+	type file struct {
+		path string
+		os.FileInfo
+	}
+	var older []file
+	containers, _ := os.ReadDir(dir) // a failure shows when the directory is moved
+	for _, c := range containers {
+		segments, _ := os.ReadDir(filepath.Join(dir, c.Name()))
+		for i, entry := range segments {
+			info, err := entry.Info()
+			if err != nil {
+				continue
+			}
+			size += max(info.Size(), block)
+			if i < len(segments)-1 {
+				older = append(older, file{filepath.Join(dir, c.Name(), entry.Name()), info})
+			}
+		}
+	}
+
+	slices.SortStableFunc(older, func(a, b file) int { return a.ModTime().Compare(b.ModTime()) })
+	for _, f := range older {
+		if size > limit && os.Remove(f.path) == nil {
+			size -= max(f.Size(), block)
+		}
+	}
+	return size
+}
+
+// Expire removes the oldest logs of the archive while they are too old, the archive is too large, or the disk is short.
+func (s *Store) Expire() {
+	s.load.Do(s.loadArchive)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expire()
+}
+
+func (s *Store) expire() {
+	var total int64
+	for _, e := range s.ended {
+		total += e.Bytes
+	}
+
+	for len(s.ended) > 0 {
+		oldest := s.ended[0]
+		if s.cfg.Now().Sub(oldest.Ended) < keepFor && total <= s.cfg.Limit && len(s.ended) <= maxStays && !s.cfg.Short() {
+			return
+		}
+		s.remove(oldest)
+		s.ended, total = slices.Delete(s.ended, 0, 1), total-oldest.Bytes
+		s.announce()
+	}
+}
+
+func (s *Store) remove(e stay) {
+	if err := os.RemoveAll(s.archived(e.name)); err != nil {
+		s.cfg.Log.Warn("can't remove the output of a pod that has ended", "error", err)
+	}
+}

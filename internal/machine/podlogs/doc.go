@@ -1,0 +1,5 @@
+// Package podlogs lists and reads the logs on one machine, and keeps those of pods that have ended for a day.
+//
+// A stay is the time that a pod spends on a machine until it is stopped, moves or is deleted. Its logs are one directory, which is
+// renamed into the archive when the stay ends. The pod's ID and the directory's inode identify the stay before and after.
+package podlogs

@@ -1,0 +1,143 @@
+package podlogs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/oci"
+)
+
+// Config configures a [Store].
+type Config struct {
+	// StateDir is that of the container runtime.
+	StateDir string
+	// Describe returns those of some pods that the cluster knows, by ID.
+	Describe func(ctx context.Context, ids []string) (map[string]logs.Pod, error)
+	// Short reports whether the disk lacks room.
+	Short func() bool
+	// Limit is the most bytes that the archive holds.
+	Limit int64
+	Now   func() time.Time
+	Log   *slog.Logger
+}
+
+// Store holds the logs of a machine.
+type Store struct {
+	cfg  Config
+	load sync.Once
+
+	mu      sync.RWMutex  // guards the fields below; a reader holds it so that no directory moves meanwhile
+	ended   []stay        // the archive, oldest first
+	changed chan struct{} // closed and replaced when a log may have appeared or gone
+}
+
+// New returns a store. It starts nothing.
+func New(cfg Config) *Store { return &Store{cfg: cfg, changed: make(chan struct{})} }
+
+// Log is the output of one container during one stay.
+type Log struct {
+	Pod       logs.Pod
+	Container string
+	// Ended says that the log is in the archive, and grows no more.
+	Ended bool
+
+	stay string
+	live string // the stay's directory before it ends
+}
+
+// ID identifies the log on its machine, also across restarts of the peer.
+func (l Log) ID() string { return l.stay + "/" + l.Container }
+
+// Opened tells the readers that a container has a new log.
+func (s *Store) Opened() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.announce()
+}
+
+func (s *Store) announce() {
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+// Changed returns a channel that is closed when the result of [Store.List] may have changed.
+func (s *Store) Changed() <-chan struct{} {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.changed
+}
+
+// List returns the logs of the selected pods, sorted by ID.
+func (s *Store) List(ctx context.Context, selects func(logs.Pod) bool) ([]Log, error) {
+	s.load.Do(s.loadArchive)
+	dirs, err := oci.LogDirs(s.cfg.StateDir)
+	if err != nil {
+		return nil, err
+	}
+	pods, err := s.cfg.Describe(ctx, slices.Collect(maps.Keys(dirs)))
+	if err != nil {
+		return nil, err
+	}
+
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	var list []Log
+	for id, pod := range pods {
+		if !selects(pod) {
+			continue
+		}
+		if name, ok := stayOf(id, dirs[id]); ok {
+			list = appendLogs(list, dirs[id], Log{Pod: pod, stay: name, live: dirs[id]})
+		}
+	}
+	for _, e := range s.ended {
+		if selects(e.Pod) {
+			list = appendLogs(list, s.archived(e.name), Log{Pod: e.Pod, Ended: true, stay: e.name})
+		}
+	}
+
+	slices.SortFunc(list, func(a, b Log) int { return cmp.Compare(a.ID(), b.ID()) })
+	return list, nil
+}
+
+func appendLogs(list []Log, dir string, l Log) []Log {
+	entries, _ := os.ReadDir(dir) // it may have been removed
+	for _, e := range entries {
+		if e.IsDir() {
+			l.Container = e.Name()
+			list = append(list, l)
+		}
+	}
+	return list
+}
+
+// stayOf returns the name of the stay whose logs are in dir, if that exists.
+func stayOf(podID, dir string) (string, bool) {
+	var info syscall.Stat_t
+	err := syscall.Stat(dir, &info)
+	return fmt.Sprintf("%s-%d", podID, info.Ino), err == nil
+}
+
+// In calls do with the current directory of a log, which stays in place meanwhile. The directory is missing if the log has expired.
+func (s *Store) In(l Log, do func(dir string) error) error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+
+	if !l.Ended {
+		podID := filepath.Base(filepath.Dir(l.live))
+		if name, ok := stayOf(podID, l.live); ok && name == l.stay {
+			return do(filepath.Join(l.live, l.Container))
+		}
+	}
+	return do(filepath.Join(s.archived(l.stay), l.Container))
+}

@@ -1,0 +1,188 @@
+package oci
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+)
+
+// LogDirs returns, by pod ID, the directories that hold the logs of the pods below a [Config.StateDir]. Each has a directory for
+// each container that has run, and does not exist before the first.
+func LogDirs(stateDir string) (map[string]string, error) {
+	r := &Runtime{cfg: Config{StateDir: stateDir}}
+	ids, err := r.podDirs()
+
+	dirs := map[string]string{}
+	for _, id := range ids {
+		dirs[id] = r.logDir(id, "")
+	}
+	return dirs, err
+}
+
+// LogPosition is a place in a container's log. The zero value is the beginning.
+type LogPosition struct {
+	Run, Part uint64
+	Offset    int64
+	// Ended says that the position is after the closing line of its run.
+	Ended bool
+}
+
+// LogReader reads a container's log in portions. It holds no file between them, so one process can read thousands of logs, and
+// the log's directory may move.
+type LogReader struct {
+	// MaxLine is the length beyond which a line comes in parts. The default is 16 MiB.
+	MaxLine int
+	// Gaps counts the places at which lines were deleted before they were read. A line says so at each.
+	Gaps int
+
+	at     LogPosition
+	joiner lineJoiner
+	inLine bool   // the position may be inside a line, whose rest is skipped
+	only   uint64 // the only run that is read, or 0
+}
+
+// ResumeLog returns a reader that continues at a position, and reports a gap if lines after it are gone.
+func ResumeLog(at LogPosition) *LogReader {
+	return &LogReader{at: at, joiner: lineJoiner{run: at.Run, begun: true}}
+}
+
+// LastOfLog returns a reader for about the last bytes of a log, or of the run before the latest. whole says that it skips nothing.
+func LastOfLog(dir string, bytes int64, previous bool) (r *LogReader, whole bool, err error) {
+	list, err := segments(dir)
+	r = &LogReader{}
+	if previous {
+		list, r.only = previousRun(list), ^uint64(0)
+	}
+
+	for _, s := range slices.Backward(list) {
+		r.at = LogPosition{Run: s.Run, Part: s.Part}
+		if previous {
+			r.only = s.Run
+		}
+		if s.Size > bytes {
+			r.at.Offset, r.inLine = s.Size-bytes-1, true // the byte before tells whether a line begins here
+			return r, false, nil
+		}
+		bytes -= s.Size
+	}
+	return r, true, err
+}
+
+// Position returns the place after the lines that were read. It reports false while the reader is in the middle of a line.
+func (r *LogReader) Position() (LogPosition, bool) {
+	return r.at, !r.inLine && r.joiner.open[0].text.Len()+r.joiner.open[1].text.Len() == 0
+}
+
+// LogState says why [LogReader.Read] has returned.
+type LogState int
+
+// The states of a reader.
+const (
+	// LogMore means that the portion is used up.
+	LogMore LogState = iota
+	// LogAtEnd means that all lines have been read.
+	LogAtEnd
+	// LogWaiting means that a later run has lines, but the last lines of this one may still arrive. Read again soon.
+	LogWaiting
+)
+
+// Read calls each for the next lines, and stops after about portion bytes. With final, no further lines are expected, so it passes
+// on an unfinished line at the end, and never waits for a run.
+func (r *LogReader) Read(dir string, portion int, final bool, each func(LogLine)) (LogState, error) {
+	r.joiner.limit = r.MaxLine
+	pass := func(l LogLine) error {
+		each(l)
+		return nil
+	}
+
+	for {
+		list, err := segments(dir) // first, so that the lines from before the next segment are read
+		if err != nil {
+			return LogAtEnd, err
+		}
+		list = slices.DeleteFunc(list, func(s segment) bool { return r.only != 0 && s.Run != r.only })
+
+		written, err := r.readSegment(dir, &portion, pass)
+		if err != nil || portion <= 0 {
+			return LogMore, err
+		}
+
+		current := segment{Run: r.at.Run, Part: r.at.Part}
+		later := slices.DeleteFunc(list, func(s segment) bool { return s.compare(current) <= 0 })
+		switch {
+		case !slices.ContainsFunc(later, func(s segment) bool { return s.Size > 0 }):
+			if final {
+				return LogAtEnd, r.joiner.flush(pass)
+			}
+			return LogAtEnd, nil
+		case later[0].Run != current.Run && !r.at.Ended && !final && time.Since(written).Abs() < followPatience:
+			return LogWaiting, nil
+		}
+
+		vanished := written.IsZero() && !r.at.Ended && current.Run != 0
+		if (vanished || !later[0].follows(current)) && r.joiner.begun {
+			r.joiner.skip()
+			r.Gaps++
+		}
+		r.at, r.inLine = LogPosition{Run: later[0].Run, Part: later[0].Part}, false
+	}
+}
+
+// segmentBuffers holds the *bufio.Reader of [LogReader].
+var segmentBuffers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 8<<10) }}
+
+// readSegment reads until the segment or the portion ends. It returns the time of the segment's last write, which is zero if
+// the segment is gone.
+func (r *LogReader) readSegment(dir string, portion *int, each func(LogLine) error) (time.Time, error) {
+	file, err := os.Open(filepath.Join(dir, segment{Run: r.at.Run, Part: r.at.Part}.name()))
+	if errors.Is(err, fs.ErrNotExist) {
+		return time.Time{}, nil
+	}
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read a log segment: %w", err)
+	}
+	defer file.Close()
+
+	info, err := file.Stat()
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read a log segment: %w", err)
+	}
+	lines := segmentBuffers.Get().(*bufio.Reader)
+	defer segmentBuffers.Put(lines)
+	lines.Reset(io.NewSectionReader(file, r.at.Offset, max(0, info.Size()-r.at.Offset)))
+
+	for *portion > 0 {
+		line, err := lines.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return time.Time{}, fmt.Errorf("read a log segment: %w", err)
+		}
+		r.at.Offset += int64(len(line))
+		*portion -= len(line)
+
+		parsed, ended, err := parseLogLine(bytes.TrimSuffix(line, []byte("\n")))
+		if r.inLine || err != nil {
+			r.inLine = false
+			continue
+		}
+		if ended {
+			r.at.Ended = true
+			continue
+		}
+		parsed.Run = r.at.Run
+		if err := r.joiner.add(parsed, each); err != nil {
+			return time.Time{}, err
+		}
+	}
+	return info.ModTime(), nil
+}

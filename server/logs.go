@@ -1,0 +1,99 @@
+package server
+
+import (
+	"context"
+	"errors"
+
+	"connectrpc.com/connect"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/oci"
+)
+
+// sendLine sends a line of a log to the caller.
+type sendLine = func(*apiv1.LogLine) error
+
+// Logs sends a container's output, the merged output of several pods, or a site's access log.
+func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
+	out.ResponseHeader().Set(apiv1.LogsHeader, "1")
+	q, err := logs.Parse(req)
+	switch {
+	case err != nil:
+	case req.GetAll() && s.member:
+		err = sendOwnLogs(ctx, s, q, out.Send)
+	case req.GetAll():
+		err = sendMergedLogs(ctx, s, q, out.Send)
+	default:
+		err = sendOneLog(ctx, s, req, q, out.Send)
+	}
+
+	if ctx.Err() != nil && req.GetFollow() {
+		return nil
+	}
+	return wire(err)
+}
+
+func sendOneLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, q logs.Query, send sendLine) error {
+	p, err := s.locate(ctx, q.Key, q.Container)
+	if err != nil && isSite(ctx, s, q.Key) {
+		return sendAccessLog(ctx, s, req, q.Grep, send)
+	}
+	if err != nil {
+		return err
+	}
+	if p.other != nil {
+		return passLogs(ctx, p.other, req, send)
+	}
+
+	o := oci.LogOptions{Follow: req.GetFollow(), Previous: q.Previous, Tail: q.Tail, Since: q.Since, Grep: q.Grep}
+	err = s.cfg.Runtime.Logs(ctx, p.id, p.container, o, func(l oci.LogLine) error {
+		return send(&apiv1.LogLine{TimeNs: l.At.UnixNano(), Stream: l.Stream, Line: []byte(l.Text)})
+	})
+	if errors.Is(err, oci.ErrNoLog) {
+		return api.Errorf(api.NotFound, "%s: the pod is stopped, or container %s has not run yet: %w", q.Key, p.container, err)
+	}
+	return err
+}
+
+// errOldLogs means that a machine has ignored the fields all and grep.
+var errOldLogs = api.Errorf(api.Invalid, "its release can't merge or search logs; run `peer upgrade`, or read one pod without --grep")
+
+// passLogs passes on the answer of another machine.
+func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1.LogsRequest, send sendLine) error {
+	in, err := other.Logs(ctx, req)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+
+	more := in.Receive()
+	answered := in.Err() == nil || connect.IsWireError(in.Err())
+	if answered && (req.GetAll() || req.GetGrep() != "") && in.ResponseHeader().Get(apiv1.LogsHeader) == "" {
+		if req.GetAll() {
+			return errOldLogs
+		}
+		return api.Errorf(api.Invalid, "the machine of %s: %w", keyOf(req.GetKey()), errOldLogs)
+	}
+
+	for ; more; more = in.Receive() {
+		if err := send(in.Msg()); err != nil {
+			return err
+		}
+	}
+	return in.Err()
+}
+
+// requestOf returns the request for a machine's part of a merged stream.
+func requestOf(q logs.Query) *apiv1.LogsRequest {
+	req := &apiv1.LogsRequest{
+		All: true, Key: keyTo(q.Key), Labels: q.Labels, Container: q.Container, Follow: q.Follow, Previous: q.Previous, Tail: int32(q.Tail),
+		SinceMs: max(0, q.Since.UnixMilli()),
+	}
+	if q.Grep != nil {
+		req.Grep = q.Grep.String()
+	}
+	return req
+}
