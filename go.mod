@@ -68,6 +68,11 @@ require github.com/GehirnInc/crypt v0.0.0-20230320061759-8cc1b52080c5
 require github.com/coder/websocket v1.8.17
 
 require (
+	github.com/grpc-ecosystem/grpc-gateway/v2 v2.30.0 // indirect
+	go.opentelemetry.io/proto/otlp v1.11.0
+)
+
+require (
 	cel.dev/expr v0.25.2 // indirect
 	filippo.io/edwards25519 v1.2.0 // indirect
 	filippo.io/hpke v0.4.0 // indirect

@@ -21,6 +21,7 @@ import (
 	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/internal/machine/probes"
+	"starling.dev/starling/internal/machine/shipping"
 	"starling.dev/starling/internal/machine/sleep"
 	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/netstack"
@@ -54,6 +55,7 @@ type Daemon struct {
 	follower   *follower.Follower
 	runtime    *oci.Runtime
 	logs       *podlogs.Store
+	shipper    *shipping.Shipper
 	podSockets *podsocket.Sockets
 	apparmor   *apparmor.Loader
 	containerd *oci.Supervisor // this peer's own containerd; nil if the system's is used
@@ -196,6 +198,7 @@ func (d *Daemon) connect(context.Context) error {
 		Self: d.home.selfKey, Pod: d.placed.podByID, Volumes: d.volumes.Dirs, Reclaim: d.logs.Expire, Log: d.cfg.Logger,
 	})
 	d.facts.faults = d.pressure.Faults
+	d.shipper = newShipper(d)
 	d.prober, d.sleeper = newProberAndSleeper(d)
 	return nil
 }
@@ -271,7 +274,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Network: serverNetwork{d}, Members: d.mesh.transport, Ping: d.mesh.ping,
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
-		Warn: registryFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
+		Warn: settingFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
 		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.home.selfKey().Name, d.runtime.Images())

@@ -2,12 +2,19 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/machine/pressure"
+	"starling.dev/starling/internal/machine/shipping"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
 
@@ -22,6 +29,41 @@ func newLogStore(d *Daemon) *podlogs.Store {
 			return err == nil && room.Lacks(true) != "" // before the disk counts as full
 		},
 	})
+}
+
+func newShipper(d *Daemon) *shipping.Shipper {
+	return shipping.New(shipping.Config{
+		Logs: d.logs, Dir: filepath.Join(d.cfg.Data, "pods"), Machine: func() string { return d.home.selfKey().Name },
+		Permit: func(ctx context.Context) error { return mayShip(ctx, d.core) }, Log: d.cfg.Logger,
+		Headers: func(ctx context.Context) (map[string]string, error) {
+			return d.secrets.secretValues(ctx, secret.Key(api.DefaultNamespace, shipping.Name))
+		},
+	})
+}
+
+// mayShip returns an error while a peer would let people without privileges name a receiver.
+func mayShip(ctx context.Context, core *peer.Driver) error {
+	var old string
+	err := core.Query(ctx, func(c *peer.Core) { old = features.Behind(c.Cluster(nil), features.Operations) })
+	if old != "" {
+		return fmt.Errorf("%s runs an older release, which does not protect config/%s; run `peer upgrade`", old, shipping.Name)
+	}
+	return err
+}
+
+func shippingSettings(s *shipping.Shipper) setting {
+	return setting{
+		keys:    []api.Key{config.Key(api.DefaultNamespace, shipping.Name), secret.Key(api.DefaultNamespace, shipping.Name)},
+		changed: func(_ context.Context, now []api.Fields, _ bool) { s.Configure(config.Entries(now[0])) },
+	}
+}
+
+// shippingFaults warns of faulty settings for the shipping of logs.
+func shippingFaults(r lifecycle.Edited) []string {
+	if r.Key != config.Key(api.DefaultNamespace, shipping.Name) {
+		return nil
+	}
+	return shipping.Check(config.Entries(r.After))
 }
 
 // describe returns those of some pods that the core knows, by ID. A peer that is being purged has no core.

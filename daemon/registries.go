@@ -2,21 +2,15 @@ package daemon
 
 import (
 	"context"
-	"maps"
 	"slices"
-	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
-
-// registriesPause is the time between two looks at the logins and settings of registries. A burst of turns leads to one.
-const registriesPause = 250 * time.Millisecond
 
 // pullStep is the step of a pod that gets its images.
 const pullStep = "image"
@@ -46,33 +40,15 @@ func liveFields(c *peer.Core, key api.Key) api.Fields {
 	return seen.Object.Fields
 }
 
-// watchRegistries retries the failed pulls whenever the logins or settings of registries change.
-func (p *puller) watchRegistries(ctx context.Context) error {
-	var before []api.Fields
-	for {
-		turned := p.core.Turned()
-
-		var now []api.Fields
-		err := p.core.Query(ctx, func(c *peer.Core) {
-			now = []api.Fields{
-				liveFields(c, secret.Key(api.DefaultNamespace, imagestore.LoginSecret)),
-				liveFields(c, config.Key(api.DefaultNamespace, imagestore.SettingsConfig)),
-			}
-		})
-		if err == nil {
-			if before != nil && !slices.EqualFunc(before, now, maps.Equal) {
+// settings retries the failed pulls whenever the logins or settings of registries change.
+func (p *puller) settings() setting {
+	return setting{
+		keys: []api.Key{secret.Key(api.DefaultNamespace, imagestore.LoginSecret), config.Key(api.DefaultNamespace, imagestore.SettingsConfig)},
+		changed: func(ctx context.Context, _ []api.Fields, first bool) {
+			if !first {
 				p.retryPulls(ctx, func(string) bool { return true })
 			}
-			before = now
-		}
-
-		select {
-		case <-ctx.Done():
-		case <-turned:
-		}
-		if !wake.After(ctx, registriesPause) {
-			return nil
-		}
+		},
 	}
 }
 

@@ -126,6 +126,9 @@ func memberRunsPod(t *testing.T, c *cluster, _ string) {
 	if c.must(t, 2, "logs", "deployment/edge") == "" {
 		t.Error("a manager gets no logs from the member")
 	}
+	if got := c.must(t, 2, "logs", "deployment/edge", "--all"); !strings.Contains(got, " | hello") || strings.Contains(got, "@") {
+		t.Errorf("the member's part of the merged logs is %q", got)
+	}
 	if c.machineInfo(t, 1, "m4").GetVoter() {
 		t.Error("the member votes")
 	}

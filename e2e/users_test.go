@@ -272,6 +272,8 @@ func operatorDeploys(t *testing.T, alice *laptop) {
 		t.Errorf("an operator has set a tag:\n%s", images)
 	}
 	refuses(t, ci.run(t, "x", "secret set registries example.com"), "all machines pull images", "peer user token NAME --role privileged")
+	refuses(t, ci.run(t, "{kind: Config, name: log-shipping, spec: {values: {syslog: 'tcp://127.0.0.1'}}}", "apply -f -"),
+		"send the logs of all namespaces away")
 }
 
 func adminOfANamespace(t *testing.T, alice *laptop) {
@@ -280,6 +282,9 @@ func adminOfANamespace(t *testing.T, alice *laptop) {
 	refuses(t, dave.run(t, "", "get pods"), "dave may not read", "alice, carol")
 	carol.works(t, "", "user grant dave viewer --namespace shop")
 	dave.works(t, "", "get pods", "web")
+	dave.works(t, "", "logs namespace/shop", "web | ")
+	refuses(t, dave.run(t, "", "logs namespace/default"), "dave may not read")
+	refuses(t, dave.run(t, "", "logs -l app=web"), "dave may not read")
 	refuses(t, dave.run(t, "", "exec pod/shop/web -- /bin/hello"), "dave may not enter containers")
 
 	carol.works(t, "", "user token nightly --role viewer --namespace shop")

@@ -17,8 +17,11 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// registries is the name of the config and the secret, in the default namespace, that decide where all machines get their images.
-const registries = "registries"
+// clusterSettings are the pairs of a config and a secret, in the default namespace, that all machines obey.
+var clusterSettings = []struct{ name, purpose string }{
+	{"registries", "pull images"},
+	{"log-shipping", "send the logs of all namespaces away"},
+}
 
 // Privilege returns why prepared edits equal root on a machine, or reach into another namespace. It returns "" if they don't.
 func Privilege(c *peer.Core, w *Weakened, edits []peer.Edit) string {
@@ -54,7 +57,7 @@ func privilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifecycle.Edited
 	if why := cmp.Or(earlierPrivilege(c, w, d, e.Key), sharedWithPrivileged(c, w, d, e)); why != "" {
 		return why
 	}
-	if why := reachesRegistries(d, e); why != "" {
+	if why := reachesSettings(d, e); why != "" {
 		return why
 	}
 	for _, k := range builtin() {
@@ -161,18 +164,19 @@ func uses(d *lifecycle.Draft, kind string, spec api.Fields, source api.Key) bool
 	return effects != nil && len(effects(spec, source, func(string) bool { return true })) > 0
 }
 
-// reachesRegistries reports an edit of the cluster's settings for registries, or a spec that would get their logins.
-func reachesRegistries(d *lifecycle.Draft, e lifecycle.Edited) string {
+// reachesSettings reports an edit of the cluster's settings, or a spec that would get their logins.
+func reachesSettings(d *lifecycle.Draft, e lifecycle.Edited) string {
 	if e.Key.Namespace != api.DefaultNamespace {
 		return ""
 	}
-	if e.Key.Name == registries && kinds.Catalog().Table(e.Key.Kind).HoldsValues {
-		return fmt.Sprintf("all machines pull images with %s", e.Key)
-	}
 
-	logins := secret.Key(api.DefaultNamespace, registries)
-	if uses(d, e.Key.Kind, e.After, logins) {
-		return fmt.Sprintf("%s uses %s, which has the logins of the whole cluster", e.Key, logins)
+	for _, s := range clusterSettings {
+		if e.Key.Name == s.name && kinds.Catalog().Table(e.Key.Kind).HoldsValues {
+			return fmt.Sprintf("all machines %s with %s", s.purpose, e.Key)
+		}
+		if logins := secret.Key(api.DefaultNamespace, s.name); uses(d, e.Key.Kind, e.After, logins) {
+			return fmt.Sprintf("%s uses %s, which has the logins of the whole cluster", e.Key, logins)
+		}
 	}
 	return ""
 }

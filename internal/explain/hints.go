@@ -70,7 +70,7 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 	return list
 }
 
-// configuresCluster reports whether a config or secret is the one from which all machines take the settings of registries.
+// configuresCluster reports whether a config or secret is one from which all machines take their settings.
 func configuresCluster(key api.Key) bool {
-	return key.Namespace == api.DefaultNamespace && key.Name == "registries"
+	return key.Namespace == api.DefaultNamespace && (key.Name == "registries" || key.Name == "log-shipping")
 }

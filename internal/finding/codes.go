@@ -6,6 +6,8 @@ import "starling.dev/starling/api"
 const (
 	ChecksUnavailable = "ChecksUnavailable"
 	HeldUp            = "HeldUp"
+	LogLinesLost      = "LogLinesLost"
+	LogShippingFailed = "LogShippingFailed"
 	MachineCheck      = "MachineCheck"
 	PathBroken        = "PathBroken"
 	PeerDead          = "PeerDead"
@@ -32,6 +34,8 @@ func General() []Doc {
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
+		{LogLinesLost, "In the last hour, a receiver of config/log-shipping rejected lines, or a log was deleted before it was sent."},
+		{LogShippingFailed, "A machine can't send logs to a receiver of config/log-shipping. It keeps trying, and the lines wait."},
 		{MachineCheck, "A check of `peer doctor` has failed. The figure `check` names it: firewall, forwarding, disk, clone and others."},
 		{PathBroken, "A machine has been silent for the one that answers for 15 seconds, while others are connected to it."},
 		{PeerDead, "A silent machine refuses connections to its peer's port, so its peer has probably died. Only `why` looks for that."},

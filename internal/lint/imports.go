@@ -172,7 +172,7 @@ func programRules() []Rule {
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/advisor", "internal/measure",
-			"internal/logs",
+			"internal/logs", "kinds/features",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
 			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
 			"internal/machine/...", "internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",

@@ -1,0 +1,144 @@
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	collector "go.opentelemetry.io/proto/otlp/collector/logs/v1"
+	"google.golang.org/protobuf/proto"
+)
+
+// talkers returns a deployment whose pods print numbered lines.
+func talkers(name, more string) string {
+	return fmt.Sprintf(`{kind: Deployment, name: %s, namespace: talk, spec: {%s, labels: {says: %[1]s},
+  containers: {app: {image: %[3]q, args: [--listen=, --lines-per-second=20]}}}}`, name, more, helloImage)
+}
+
+// podsIn returns the pods that have lines in merged output, sorted.
+func podsIn(output string) (pods []string) {
+	for line := range strings.Lines(output) {
+		pod, _, _ := strings.Cut(line, " | ")
+		pods = append(pods, pod)
+	}
+	slices.Sort(pods)
+	return slices.Compact(pods)
+}
+
+func TestLogsOfAllMachinesAreOneStream(t *testing.T) {
+	c := need(t)
+	c.remove(t, "deployment/talk/each", "deployment/talk/late")
+	c.whole(t)
+	c.apply(t, 1, "alice", talkers("each", "perMachine: true"))
+	c.awaitReady(t, 1, "deployment/talk/each")
+	until(t, "each pod has ten lines", func() bool {
+		return len(podsIn(c.must(t, 2, "logs", "talk/each", "--all", "--grep", "line 10$"))) == machines
+	})
+
+	stamps := regexp.MustCompile(`\d{4}-\S+Z`).FindAllString(c.must(t, 2, "logs", "talk", "-t", "--tail", "25"), -1)
+	if len(stamps) != 25 || !slices.IsSorted(stamps) {
+		t.Errorf("the project's last 25 lines have the times %q", stamps)
+	}
+	one := podsIn(c.must(t, 3, "logs", "namespace/talk", "-l", "says=each"))[0]
+	for n := 1; n <= machines; n++ {
+		if got := c.must(t, n, "logs", "pod/talk/"+one, "--grep", "line [1-3]$", "--tail", "2"); got != "hello: line 2\nhello: line 3\n" {
+			t.Errorf("the search of one pod at m%d finds %q", n, got)
+		}
+	}
+	refuses(t, c.ask(t, 1, "", "logs", "talk/each", "--all", "--grep", "("), "--grep", "missing closing )")
+	refuses(t, c.ask(t, 1, "", "logs", "talk/each", "--all", "-c", "other"), `no container "other"; they have app`)
+	refuses(t, c.ask(t, 1, "", "logs", "namespace/talk", "-l", "says=nothing"), "has these labels")
+
+	lines := c.follow(t, 1, "namespace/talk")
+	c.apply(t, 1, "alice", talkers("late", "replicas: 1"))
+	awaitLine(t, lines, "late-0 | hello: line 1")
+
+	check(t, c.lab.KillPeer(3))
+	a := c.ask(t, 1, "", "logs", "talk/each", "--all", "--tail", "10")
+	if a.code != 1 || len(podsIn(a.out)) != machines-1 || !strings.Contains(a.err, "the lines of m3 are missing") {
+		t.Errorf("without m3: %v", a)
+	}
+}
+
+func awaitLine(t *testing.T, lines <-chan string, want string) {
+	t.Helper()
+	for line := range lines {
+		if line == want {
+			return
+		}
+	}
+	t.Fatalf("the stream has ended without %q", want)
+}
+
+func TestLogsOutliveTheirPods(t *testing.T) {
+	c := need(t)
+	c.remove(t, "deployment/talk/mover")
+	c.whole(t)
+	for _, machine := range []string{"m2", "m3"} {
+		c.apply(t, 1, "alice", talkers("mover", "require: {node.hostname: "+machine+"}"))
+		c.await(t, 1, "pod/talk/mover-0", "ready on "+machine, func(s seen) bool { return s.ready() && s.status("machine") == machine })
+		until(t, "it has printed", func() bool { return c.ask(t, 1, "", "logs", "pod/talk/mover-0", "--grep", "line 1$").out != "" })
+	}
+	const both = "mover-0 | hello: line 1\nmover-0 | hello: line 1\n"
+	if got := c.must(t, 1, "logs", "talk/mover", "--all", "--grep", "line 1$"); got != both {
+		t.Errorf("after the move: %q", got)
+	}
+
+	c.must(t, 1, "delete", "deployment/talk/mover")
+	c.awaitGone(t, 1, "deployment/talk/mover")
+	check(t, c.lab.KillPeer(2))
+	c.laboratory(t, "start", "2")
+	until(t, "the deleted deployment has its output", func() bool { return c.ask(t, 1, "", "logs", "talk/mover", "--grep", "line 1$").out == both })
+	says(t, c.ask(t, 3, "", "logs", "talk/mover-0", "--tail", "1").String(), "exit code 0", "hello: ", "is not running")
+}
+
+func TestLogsAreShippedThroughAnOutageAndARestart(t *testing.T) {
+	c := need(t)
+	c.remove(t, "deployment/talk/shipped", "config/log-shipping", "secret/log-shipping")
+	c.whole(t)
+
+	const token = "Bearer shipping-token-9137"
+	var down atomic.Bool
+	var arrived sync.Map
+	c.serveAt(t, 2, 4318, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		got := &collector.ExportLogsServiceRequest{}
+		if down.Load() || r.Header.Get("Authorization") != token || proto.Unmarshal(body, got) != nil {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		for _, resource := range got.GetResourceLogs() {
+			for _, record := range resource.GetScopeLogs()[0].GetLogRecords() {
+				arrived.Store(resource.GetResource().GetAttributes()[0].GetValue().GetStringValue()+" "+record.GetBody().GetStringValue(), true)
+			}
+		}
+	}))
+	hasAll := func(output string) bool {
+		for line := range strings.Lines(output) {
+			if _, ok := arrived.Load("shipped " + strings.TrimSpace(line)); !ok {
+				return false
+			}
+		}
+		return output != ""
+	}
+
+	const config = "{kind: Config, name: log-shipping, spec: {values: {otlp: %q}}}"
+	says(t, c.plan(t, 1, fmt.Sprintf(config, "127.0.0.1:4317")), "write https://HOST:4318")
+	c.setSecret(t, "log-shipping", "Authorization", token)
+	c.apply(t, 1, "alice", join(fmt.Sprintf(config+"\n", "http://127.0.0.1:4318"), talkers("shipped", "require: {node.hostname: m2}")))
+	until(t, "the first line has arrived", func() bool { return hasAll("hello: line 1") })
+
+	down.Store(true)
+	says(t, c.awaitSaid(t, 1, "m2 can't send logs", "why", "config/log-shipping").out, "503")
+	check(t, c.lab.KillPeer(2))
+	c.laboratory(t, "start", "2")
+	written := c.must(t, 2, "logs", "talk/shipped")
+	down.Store(false)
+	until(t, "all lines have arrived", func() bool { return hasAll(written) })
+}

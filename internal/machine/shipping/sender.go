@@ -1,0 +1,136 @@
+package shipping
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"starling.dev/starling/internal/wake"
+)
+
+const (
+	// gatherFor is how long new lines collect before they are sent.
+	gatherFor = 500 * time.Millisecond
+	// sendWithin bounds one attempt.
+	sendWithin = 20 * time.Second
+	// The pause after a failure doubles from firstRetry to lastRetry.
+	firstRetry = 500 * time.Millisecond
+	lastRetry  = 32 * time.Second
+)
+
+// receiver takes lines. After an error other than [rejected], it is closed and gets no more.
+type receiver interface {
+	send(context.Context, []excerpt) error
+	close()
+}
+
+// rejected means that a receiver works, but will never take some of the lines.
+type rejected struct{ reason string }
+
+func (r rejected) Error() string { return r.reason }
+
+// sender sends the logs to one receiver.
+type sender struct {
+	cfg     Config
+	entry   string
+	entries map[string]string
+	health  *health
+	backlog backlog
+
+	to    receiver  // nil until an attempt needs it
+	batch []excerpt // read, and not sent yet
+}
+
+func (s *sender) run(ctx context.Context) {
+	defer s.disconnect()
+	defer func() { s.warn(s.backlog.close()) }()
+	s.backlog.lost = func(what string) {
+		s.health.lost(what, "keep the receiver running, or raise resources.logs of the container so that its lines can wait longer")
+	}
+
+	for pause := firstRetry; ctx.Err() == nil; {
+		more, err := s.attempt(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		s.warn(s.backlog.saveIfDue())
+
+		if s.health.attempted(err) == failuresToReport {
+			s.cfg.Log.Warn("can't ship logs; retrying", "receiver", s.entry, "error", err)
+		}
+		if err != nil {
+			s.disconnect()
+			wake.After(ctx, pause)
+			pause = min(2*pause, lastRetry)
+			continue
+		}
+
+		pause = firstRetry
+		if !more {
+			s.backlog.await(ctx)
+			wake.After(ctx, gatherFor)
+		}
+	}
+}
+
+// attempt sends one batch. more says that the next one is ready.
+func (s *sender) attempt(ctx context.Context) (more bool, err error) {
+	if err := s.backlog.refresh(ctx); err != nil {
+		return false, err
+	}
+	if err := s.connect(ctx); err != nil {
+		return false, err
+	}
+	if s.batch == nil {
+		if s.batch, more, err = s.backlog.read(); err != nil {
+			return false, err
+		}
+	}
+
+	if len(s.batch) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, sendWithin)
+		defer cancel()
+		err = s.to.send(ctx, s.batch)
+	}
+	if refusal, ok := errors.AsType[rejected](err); ok {
+		s.health.lost(refusal.reason, "look for the reason in the receiver's own log; many limit the age, size or rate of lines")
+	} else if err != nil {
+		return false, err
+	}
+
+	s.batch = nil
+	s.backlog.commit()
+	return more, nil
+}
+
+func (s *sender) connect(ctx context.Context) (err error) {
+	if s.to != nil {
+		return nil
+	}
+	if err := s.cfg.Permit(ctx); err != nil {
+		return err
+	}
+
+	var headers map[string]string
+	if s.entry == entryOTLP {
+		if headers, err = s.cfg.Headers(ctx); err != nil {
+			return fmt.Errorf("read secret/%s: %w", Name, err)
+		}
+	}
+	s.to, err = newReceiver(s.entry, s.entries, headers, s.cfg.Machine())
+	return err
+}
+
+func (s *sender) disconnect() {
+	if s.to != nil {
+		s.to.close()
+		s.to = nil
+	}
+}
+
+func (s *sender) warn(err error) {
+	if err != nil {
+		s.cfg.Log.Warn("can't record which lines were shipped; a restart will repeat some", "receiver", s.entry, "error", err)
+	}
+}
