@@ -26,6 +26,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/compose"
+	"starling.dev/starling/internal/progress"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )
@@ -156,6 +157,8 @@ func (s Session) save(ctx context.Context, b compose.Build, tag, archive string)
 
 // call runs a command of the builder.
 func (s Session) call(ctx context.Context, b compose.Build, out io.Writer, builder string, args ...string) error {
+	defer progress.Hold(ctx)() // the builder shows its own
+
 	cmd := exec.CommandContext(ctx, builder, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), out, s.Log
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second

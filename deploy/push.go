@@ -20,6 +20,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/progress"
 )
 
 // push sends the parts of an image that the peer lacks, and returns its digest. Layers are compressed for the
@@ -85,7 +86,7 @@ func (r *repository) blob(ctx context.Context, kind types.MediaType, digest v1.H
 	}
 	size := make(chan int64, 1)
 	go func() {
-		n, err := io.Copy(packer, content)
+		n, err := io.Copy(packer, progress.Reader(ctx, "sending a layer", content))
 		pipe.CloseWithError(cmp.Or(err, packer.Close()))
 		size <- n
 	}()

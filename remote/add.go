@@ -18,6 +18,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/progress"
 )
 
 // Installer makes hosts members of a cluster.
@@ -226,7 +227,7 @@ func (in Installer) prepare(ctx context.Context, h Host, ahead time.Duration) er
 	}
 	if !installed {
 		in.Say("%s: copying the program", h)
-		_, err = h.run(ctx, bytes.NewReader(program), fmt.Sprintf(programScript, len(program)))
+		_, err = h.run(ctx, progress.Reader(ctx, "sending the program", bytes.NewReader(program)), fmt.Sprintf(programScript, len(program)))
 	}
 	if err != nil || in.SkipChecks {
 		return err

@@ -7,6 +7,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"sync"
+
+	"starling.dev/starling/internal/progress"
 )
 
 // sharedKey is the key of a context's value: the directory of ssh's control sockets.
@@ -22,6 +25,7 @@ func shareLogins(ctx context.Context) (_ context.Context, end func(), err error)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make a directory for ssh: %w", err)
 	}
+	ctx = context.WithValue(ctx, loggedInKey{}, &sync.Map{})
 	return context.WithValue(ctx, sharedKey{}, dir), func() {
 		sockets, _ := filepath.Glob(dir + "/*")
 		for _, socket := range sockets {
@@ -29,6 +33,19 @@ func shareLogins(ctx context.Context) (_ context.Context, end func(), err error)
 		}
 		_ = os.RemoveAll(dir)
 	}, nil
+}
+
+// loggedInKey is the key of a *sync.Map of the hosts to which a shared login was begun.
+type loggedInKey struct{}
+
+// holdForLogin leaves the terminal to ssh while it may ask a question. It asks none after a shared login.
+func holdForLogin(ctx context.Context, h Host) (release func()) {
+	if hosts, shared := ctx.Value(loggedInKey{}).(*sync.Map); shared {
+		if _, again := hosts.LoadOrStore(h, true); again {
+			return func() {}
+		}
+	}
+	return progress.Hold(ctx)
 }
 
 // sharing returns the options of ssh for a context from shareLogins, and none for others.

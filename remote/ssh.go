@@ -16,6 +16,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/progress"
 )
 
 const scheme = "ssh://"
@@ -55,6 +56,8 @@ func (h Host) command(ctx context.Context, script string) *exec.Cmd {
 
 // run runs a script on the host, and returns its output. The input may be nil.
 func (h Host) run(ctx context.Context, input io.Reader, script string) (string, error) {
+	defer holdForLogin(ctx, h)()
+
 	var out, errs bytes.Buffer
 	cmd := h.command(ctx, script)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, &out, &errs
@@ -99,6 +102,8 @@ func Relay(ctx context.Context, socket, cluster string, in io.Reader, out io.Wri
 
 // dial connects to the host's peer. ssh ends when the connection is closed.
 func (h Host) dial(ctx context.Context, cluster string) (net.Conn, error) {
+	defer progress.Hold(ctx)() // ssh may ask for a password
+
 	var errs bytes.Buffer
 	missing := quote("echo", "the program peer is not installed there; run `peer machine add "+string(h)+"`")
 	cmd := h.command(context.WithoutCancel(ctx), "command -v peer >/dev/null || {"+missing+" >&2; exit 1; }; exec peer relay"+quote(cluster))

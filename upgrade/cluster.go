@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/progress"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/release"
 )
@@ -71,7 +72,7 @@ func (c *Cluster) load(ctx context.Context, files []string) (version string, dig
 			return "", nil, fmt.Errorf("%w; name the archive of a newer or older release, starling_VERSION_linux_ARCH.tar.gz", err)
 		}
 		defer f.Close()
-		got, err := client.Upload(ctx, c.Peer.LoadRelease, f)
+		got, err := client.Upload(ctx, c.Peer.LoadRelease, progress.Reader(ctx, "sending the release", f))
 		if err != nil {
 			return "", nil, fmt.Errorf("%s: %w", file, client.AsError(err))
 		}

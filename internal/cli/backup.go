@@ -12,6 +12,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/backup"
+	"starling.dev/starling/internal/progress"
 	"starling.dev/starling/remote"
 )
 
@@ -40,10 +41,11 @@ func backupCommand(c *cli) *cobra.Command {
 				return err
 			}
 			defer c.term.view(got.GetView())
+			content := progress.Reader(cmd.Context(), "receiving the backup", apiv1.ReadChunks(in))
 			if args[0] == stdinName {
-				return backup.Encrypt(c.term.out, apiv1.ReadChunks(in), to)
+				return backup.Encrypt(c.term.out, content, to)
 			}
-			if err = backup.Save(args[0], apiv1.ReadChunks(in), to); err == nil {
+			if err = backup.Save(args[0], content, to); err == nil {
 				c.term.print(fmt.Sprintf("%s holds cluster %s, without volumes and images\n", args[0], got.GetCluster()))
 			}
 			return err
@@ -121,11 +123,13 @@ func (c *cli) passphrase(prompt string) (string, error) {
 	if given := c.env(passphraseEnv); given != "" {
 		return given, nil
 	}
-	return askHidden(prompt)
+	return c.term.askHidden(prompt)
 }
 
 // askHidden reads a line from the terminal without showing it.
-func askHidden(prompt string) (string, error) {
+func (t *terminal) askHidden(prompt string) (string, error) {
+	defer t.meter.Hold()()
+
 	tty, err := os.OpenFile(keyboardFile, os.O_RDWR, 0)
 	if err != nil {
 		return "", errors.New("there is no terminal to ask for a passphrase; set $" + passphraseEnv)

@@ -34,7 +34,7 @@ func (linuxMachine) restorer(c *cli, cmd *cobra.Command) restoreFunc {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Name != "name" && f.Name != "data" })
 
 	return func(backup io.Reader) (time.Time, error) {
-		cfg, err := f.config()
+		cfg, err := f.config(cmd.ErrOrStderr())
 		if err != nil {
 			return time.Time{}, err
 		}

@@ -3,17 +3,11 @@ package cli
 import (
 	"context"
 	"io"
-	"os"
 	"strings"
-
-	"golang.org/x/term"
 )
 
 // hasTerminal reports whether a person can answer questions.
-func (t *terminal) hasTerminal() bool {
-	in, ok := t.in.(*os.File)
-	return ok && term.IsTerminal(int(in.Fd()))
-}
+func (t *terminal) hasTerminal() bool { return isTerminal(t.in) }
 
 // confirm asks a question, and reports whether the answer on the standard input is yes. No answer means no.
 func (t *terminal) confirm(ctx context.Context, question string) bool {

@@ -14,6 +14,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/progress"
 	"starling.dev/starling/oci/tree"
 )
 
@@ -81,7 +82,7 @@ func copyOut(ctx context.Context, c *cli, start *apiv1.CopyStart, to string) err
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(receiveCopy(ctx, p, start, w)) }()
+	go func() { w.CloseWithError(receiveCopy(ctx, p, start, progress.Writer(ctx, "receiving", w))) }()
 	err = tree.Unpack(r, root, as)
 	if err == nil {
 		_, err = io.Copy(io.Discard, r) // the archive's padding, and an error of the peer
@@ -136,7 +137,8 @@ func copyIn(ctx context.Context, c *cli, start *apiv1.CopyStart, from string) er
 	defer stream.CloseResponse()
 	err = stream.Send(&apiv1.CopyData{Start: start})
 	if err == nil {
-		err = write(apiv1.ChunkWriter(func(b []byte) error { return stream.Send(&apiv1.CopyData{Data: b}) }))
+		chunks := apiv1.ChunkWriter(func(b []byte) error { return stream.Send(&apiv1.CopyData{Data: b}) })
+		err = write(progress.Writer(ctx, "sending", chunks))
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err

@@ -2,9 +2,9 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
 	"net/netip"
-	"os"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -56,7 +56,7 @@ func (f *daemonFlags) add(c *cobra.Command) {
 }
 
 // config converts the flags to a configuration. It fails if one of them is invalid.
-func (f *daemonFlags) config() (daemon.Config, error) {
+func (f *daemonFlags) config(errs io.Writer) (daemon.Config, error) {
 	cfg := f.cfg
 	cfg.Version, cfg.ReleaseKey, cfg.Process = f.build.Version, f.build.ReleaseKey, upgrade.Current()
 	var err error
@@ -89,6 +89,6 @@ func (f *daemonFlags) config() (daemon.Config, error) {
 	if err := level.UnmarshalText([]byte(f.level)); err != nil {
 		return cfg, fmt.Errorf("--log %q: use debug, info, warn or error", f.level)
 	}
-	cfg.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
+	cfg.Logger = slog.New(slog.NewTextHandler(errs, &slog.HandlerOptions{Level: level}))
 	return cfg, nil
 }

@@ -22,7 +22,7 @@ func deployCommand(c *cli) *cobra.Command {
 		Example: "  peer deploy\n  peer deploy ./shop --on ssh://root@m1\n  peer deploy -f compose.yaml -f production.yaml",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, dir := cmd.Context(), append(args, ".")[0]
-			d.Peer, d.Author, d.Log, d.Say, d.Applied = c.conn.peer(), c.conn.author(), c.term.errs, c.term.say, c.term.applied
+			d.Peer, d.Author, d.Log, d.Say, d.Applied = c.conn.peer(), c.conn.author(), c.term.rawErrs, c.term.say, c.term.applied
 			if len(from.files) == 0 {
 				from.files = compose.Find(dir)
 			} else if len(args) > 0 {

@@ -127,7 +127,7 @@ func (e *editing) open(ctx context.Context) (before, after []byte, err error) {
 	}
 	editor := cmp.Or(e.c.env("VISUAL"), e.c.env("EDITOR"), defaultEditor)
 	cmd := editorCommand(ctx, editor, e.file)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = e.c.term.in, e.c.term.rawOut, e.c.term.errs
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = e.c.term.in, e.c.term.rawOut, e.c.term.rawErrs
 	if err := cmd.Run(); err != nil {
 		return nil, nil, fmt.Errorf("run the editor %q: %w", editor, err)
 	}

@@ -123,6 +123,9 @@ func (t *terminal) readFile(file string) (f rawFile, err error) {
 		defer opened.Close()
 		f.shown, from = file, opened
 	}
+	if isTerminal(from) {
+		defer t.meter.Hold()()
+	}
 
 	f.data, err = textfile.Read(f.shown, from, textfile.MaxSpecs)
 	if err != nil {

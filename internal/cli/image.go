@@ -14,6 +14,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/progress"
 )
 
 func imageCommand(c *cli) *cobra.Command {
@@ -88,7 +89,7 @@ func imageLoadCommand(c *cli) *cobra.Command {
 				return err
 			}
 			defer archive.Close()
-			plain, err := decompress(archive)
+			plain, err := decompress(progress.Reader(cmd.Context(), "sending the archive", archive))
 			if err != nil {
 				return fmt.Errorf("read the archive: %w", err)
 			}

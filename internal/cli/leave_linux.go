@@ -35,7 +35,7 @@ With --purge, leave also stops a peer that runs in the foreground, and removes t
 log, containers, networks and volumes.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cfg, err := f.config()
+			cfg, err := f.config(c.ErrOrStderr())
 			if err != nil {
 				return err
 			}

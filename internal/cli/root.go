@@ -19,7 +19,10 @@ func rootCommand(c *cli) *cobra.Command {
 	root := &cobra.Command{
 		Use: "peer", Short: "Run containers on a cluster of peers", Long: rootHelp,
 		Version: c.build.Version, SilenceUsage: true, SilenceErrors: true,
-		PersistentPreRunE: func(*cobra.Command, []string) error {
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			if c.term.meter != nil {
+				c.term.meter.Show(activityOf(cmd, args))
+			}
 			_, err := c.conn.socketPath()
 			return err
 		},

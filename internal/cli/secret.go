@@ -40,7 +40,7 @@ func secretCommand(c *cli) *cobra.Command {
 		if f, ok := c.term.in.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
 			return s.Set(ctx, name, c.term.input(ctx))
 		}
-		typed, err := askHidden("Value of " + name)
+		typed, err := c.term.askHidden("Value of " + name)
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"sync"
+
+	"starling.dev/starling/internal/progress"
 )
 
 // execute runs a command line and returns its exit code. A command ends and fails once its output can't be written.
@@ -12,12 +14,15 @@ func (c *cli) execute(ctx context.Context, args []string) int {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 
+	c.term.rawOut, c.term.rawErrs = c.term.out, c.term.errs
+	running, stopProgress := c.term.startProgress(running, c.env)
 	out := &output{ctx: ctx, to: c.term.out, stop: stop}
-	c.term.rawOut, c.term.out = c.term.out, out
+	c.term.out = out
 
 	root := rootCommand(c)
 	root.SetArgs(args)
 	err := root.ExecuteContext(running)
+	stopProgress()
 
 	if failed := out.failure(); failed != nil {
 		err = fmt.Errorf("the output is incomplete: %w", failed)
@@ -92,6 +97,10 @@ type input struct {
 }
 
 func (in input) Read(to []byte) (int, error) {
+	if isTerminal(in.from) {
+		defer progress.Hold(in.ctx)()
+	}
+
 	buffer := make([]byte, len(to)) // an abandoned read must not write to the caller's
 	n, err := interruptible(in.ctx, func() (int, error) { return in.from.Read(buffer) })
 	return copy(to, buffer[:n]), err

@@ -10,13 +10,16 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/text"
+	"starling.dev/starling/internal/progress"
 )
 
 // terminal reads the standard input, and prints answers and messages.
 type terminal struct {
 	in        io.Reader
 	out, errs io.Writer
-	rawOut    io.Writer // out without its checks, for programs that need the terminal itself
+	rawOut    io.Writer       // out without its checks, for programs that need the terminal itself
+	rawErrs   io.Writer       // likewise for errs
+	meter     *progress.Meter // nil unless errs is a terminal
 	color     bool
 	width     int // of the output's terminal; 0 if the output is no terminal
 

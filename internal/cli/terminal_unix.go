@@ -9,6 +9,8 @@ import (
 	"os/signal"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"starling.dev/starling/internal/wake"
 )
 
@@ -36,3 +38,14 @@ func onResize(ctx context.Context, changed func()) {
 
 // screenOf returns the descriptor that tells the size of the terminal with this input.
 func screenOf(input int) int { return input }
+
+// isOurs reports whether this program may draw on a terminal: it is no background job, and nothing has turned off the echo, as
+// pagers, editors and prompts for passwords do.
+func isOurs(fd int) bool {
+	own, _ := unix.Getpgid(0) // it can't fail for the process itself
+	if group, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP); err == nil && group != 0 && group != own {
+		return false
+	}
+	mode, err := unix.IoctlGetTermios(fd, getTermios)
+	return err == nil && mode.Lflag&unix.ECHO != 0
+}

@@ -42,3 +42,6 @@ func onResize(ctx context.Context, changed func()) {
 
 // screenOf returns the descriptor that tells the size of the terminal with this input. Only an output has a size.
 func screenOf(int) int { return int(os.Stdout.Fd()) }
+
+// isOurs reports whether this program may draw on a terminal. Windows has no background jobs.
+func isOurs(int) bool { return true }

@@ -25,7 +25,7 @@ func upCommand(build Build) *cobra.Command {
 		Short: "Run a peer; with a new data directory, create a cluster",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cfg, err := f.config()
+			cfg, err := f.config(c.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -78,7 +78,7 @@ func joinCommand(build Build) *cobra.Command {
 			if replace != "" {
 				f.cfg.Name, req.Replace = replace, true
 			}
-			cfg, err := f.config()
+			cfg, err := f.config(c.ErrOrStderr())
 			if err != nil {
 				return err
 			}

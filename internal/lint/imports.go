@@ -132,7 +132,8 @@ func outerRules() []Rule {
 		{Of: "oci/imagestore", Own: []string{"api", "host", "internal/keyed", "internal/retryafter", "internal/wake", "lifecycle", "oci/fault"},
 			Libraries: append([]string{"golang.org/x/net/http/httpproxy"}, runtimes...)},
 		{Of: "client/forward", Own: []string{"api/v1", "client"}, Libraries: append([]string{"github.com/vishvananda/netlink"}, system...)},
-		{Of: "deploy", Own: []string{"api", "api/v1", "client", "client/text", "compose", "internal/wake", "kinds/..."}, Libraries: append([]string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}, registry...)},
+		{Of: "deploy", Own: []string{"api", "api/v1", "client", "client/text", "compose", "internal/progress", "internal/wake", "kinds/..."},
+			Libraries: append([]string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}, registry...)},
 		{Of: "oci/tree", Libraries: system},
 		{Of: "oci/testimage", Libraries: registry},
 	}
@@ -167,7 +168,7 @@ func programRules() []Rule {
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
 		{Of: "internal/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
 		{
-			Of: "internal/login", Own: []string{"api", "crdt", "identity", "internal/printable"},
+			Of: "internal/login", Own: []string{"api", "crdt", "identity", "internal/printable", "internal/progress"},
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
@@ -182,10 +183,11 @@ func programRules() []Rule {
 		{Of: "loop", Own: []string{"api", "api/v1/...", "client", "kinds/custom"}, Libraries: wire},
 		{Of: "systemd", Own: []string{"api", "daemon", "netstack/linux"}},
 		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci", "oci/datadir", "volumes"}, Libraries: system},
-		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/wake", "release"}, Libraries: append([]string{"aead.dev/minisign"}, wire...)},
+		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/progress", "internal/wake", "release"},
+			Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
 		{
-			Of: "remote", Own: []string{"api", "api/v1", "client", "internal/fsync", "internal/login"},
+			Of: "remote", Own: []string{"api", "api/v1", "client", "internal/fsync", "internal/login", "internal/progress"},
 			Libraries: []string{"google.golang.org/protobuf"},
 		},
 		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
@@ -195,6 +197,7 @@ func programRules() []Rule {
 		{Of: "internal/keeper", Own: []string{"internal/heap", "internal/wake"}, Libraries: system},
 		{Of: "internal/keyed"},
 		{Of: "internal/lobby"},
+		{Of: "internal/progress", Own: []string{"api", "internal/printable", "internal/wake"}},
 		{Of: "internal/retryafter", Own: []string{"lifecycle"}},
 		{Of: "internal/wake"},
 		{Of: "cmd/...", Own: []string{everything}, Libraries: []string{everything}},

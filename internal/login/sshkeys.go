@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"starling.dev/starling/internal/progress"
 )
 
 // Signers returns the keys of the SSH agent, and those in a home directory. OpenSSH signs with them, so it handles passphrases and
@@ -71,6 +73,8 @@ func agentSigner(public string) func(context.Context, []byte) ([]byte, error) {
 }
 
 func sign(ctx context.Context, keyFile string, message []byte) ([]byte, error) {
+	defer progress.Hold(ctx)()
+
 	cmd := exec.CommandContext(ctx, "ssh-keygen", "-q", "-Y", "sign", "-n", signatureNamespace, "-f", keyFile)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(message), os.Stderr // it may ask for a touch of the key
 	signature, err := cmd.Output()
