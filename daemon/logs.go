@@ -36,7 +36,7 @@ func newShipper(d *Daemon) *shipping.Shipper {
 		Logs: d.logs, Dir: filepath.Join(d.cfg.Data, "pods"), Machine: func() string { return d.home.selfKey().Name },
 		Permit: func(ctx context.Context) error { return mayShip(ctx, d.core) }, Log: d.cfg.Logger,
 		Headers: func(ctx context.Context) (map[string]string, error) {
-			return d.secrets.secretValues(ctx, secret.Key(api.DefaultNamespace, shipping.Name))
+			return d.secrets.secretValues(ctx, secret.Key(api.DefaultNamespace, logs.Shipping))
 		},
 	})
 }
@@ -46,21 +46,21 @@ func mayShip(ctx context.Context, core *peer.Driver) error {
 	var old string
 	err := core.Query(ctx, func(c *peer.Core) { old = features.Behind(c.Cluster(nil), features.Operations) })
 	if old != "" {
-		return fmt.Errorf("%s runs an older release, which does not protect config/%s; run `peer upgrade`", old, shipping.Name)
+		return fmt.Errorf("%s runs an older release, which does not protect config/%s; run `peer upgrade`", old, logs.Shipping)
 	}
 	return err
 }
 
 func shippingSettings(s *shipping.Shipper) setting {
 	return setting{
-		keys:    []api.Key{config.Key(api.DefaultNamespace, shipping.Name), secret.Key(api.DefaultNamespace, shipping.Name)},
+		keys:    []api.Key{config.Key(api.DefaultNamespace, logs.Shipping), secret.Key(api.DefaultNamespace, logs.Shipping)},
 		changed: func(_ context.Context, now []api.Fields, _ bool) { s.Configure(config.Entries(now[0])) },
 	}
 }
 
 // shippingFaults warns of faulty settings for the shipping of logs.
 func shippingFaults(r lifecycle.Edited) []string {
-	if r.Key != config.Key(api.DefaultNamespace, shipping.Name) {
+	if r.Key != config.Key(api.DefaultNamespace, logs.Shipping) {
 		return nil
 	}
 	return shipping.Check(config.Entries(r.After))

@@ -57,7 +57,7 @@ func TestLogsOfAllMachinesAreOneStream(t *testing.T) {
 
 	lines := c.follow(t, 1, "namespace/talk")
 	c.apply(t, 1, "alice", talkers("late", "replicas: 1"))
-	awaitLine(t, lines, "late-0 | hello: line 1")
+	awaitLine(t, lines, regexp.MustCompile(`^late-\S+ \| hello: line 1$`))
 
 	check(t, c.lab.KillPeer(3))
 	a := c.ask(t, 1, "", "logs", "talk/each", "--all", "--tail", "10")
@@ -66,10 +66,10 @@ func TestLogsOfAllMachinesAreOneStream(t *testing.T) {
 	}
 }
 
-func awaitLine(t *testing.T, lines <-chan string, want string) {
+func awaitLine(t *testing.T, lines <-chan string, want *regexp.Regexp) {
 	t.Helper()
 	for line := range lines {
-		if line == want {
+		if want.MatchString(line) {
 			return
 		}
 	}
@@ -80,22 +80,43 @@ func TestLogsOutliveTheirPods(t *testing.T) {
 	c := need(t)
 	c.remove(t, "deployment/talk/mover")
 	c.whole(t)
-	for _, machine := range []string{"m2", "m3"} {
+	var both string
+	for i, machine := range []string{"m2", "m3"} {
 		c.apply(t, 1, "alice", talkers("mover", "require: {node.hostname: "+machine+"}"))
-		c.await(t, 1, "pod/talk/mover-0", "ready on "+machine, func(s seen) bool { return s.ready() && s.status("machine") == machine })
-		until(t, "it has printed", func() bool { return c.ask(t, 1, "", "logs", "pod/talk/mover-0", "--grep", "line 1$").out != "" })
-	}
-	const both = "mover-0 | hello: line 1\nmover-0 | hello: line 1\n"
-	if got := c.must(t, 1, "logs", "talk/mover", "--all", "--grep", "line 1$"); got != both {
-		t.Errorf("after the move: %q", got)
+		until(t, "the stream has a first line from "+machine, func() bool {
+			both = c.ask(t, 1, "", "logs", "talk/mover", "--all", "--grep", "line 1$").out
+			return strings.Count(both, " | hello: line 1\n") == i+1
+		})
 	}
 
 	c.must(t, 1, "delete", "deployment/talk/mover")
 	c.awaitGone(t, 1, "deployment/talk/mover")
 	check(t, c.lab.KillPeer(2))
 	c.laboratory(t, "start", "2")
-	until(t, "the deleted deployment has its output", func() bool { return c.ask(t, 1, "", "logs", "talk/mover", "--grep", "line 1$").out == both })
-	says(t, c.ask(t, 3, "", "logs", "talk/mover-0", "--tail", "1").String(), "exit code 0", "hello: ", "is not running")
+	until(t, "the deleted deployment has its output", func() bool {
+		return c.ask(t, 1, "", "logs", "talk/mover", "--grep", "line 1$").out == both
+	})
+	says(t, c.ask(t, 3, "", "logs", "talk/"+podsIn(both)[0], "--tail", "1").String(), "exit code 0", "hello: ", "is not running")
+}
+
+func TestLogsOfAPodThatWasReplacedInItsAbsence(t *testing.T) {
+	c := need(t)
+	c.remove(t, "deployment/talk/lost")
+	c.whole(t)
+	c.apply(t, 1, "alice", talkers("lost", "grace: 5s, require: {node.hostname: m3}"))
+	first := c.awaitSaid(t, 1, "line 1", "logs", "talk/lost", "--all", "--grep", "line 1$").out
+
+	c.laboratory(t, "kill", "3")
+	c.apply(t, 1, "alice", talkers("lost", "grace: 5s, require: {node.hostname: m2}"))
+	until(t, "it runs on m2", func() bool { return c.ask(t, 1, "", "logs", "talk/lost", "--all", "--tail", "1").out != "" })
+	c.laboratory(t, "start", "3")
+	c.must(t, 1, "delete", "deployment/talk/lost")
+	c.awaitGone(t, 3, "deployment/talk/lost")
+
+	until(t, "both pods have their output", func() bool {
+		got := c.ask(t, 1, "", "logs", "talk/lost", "--all", "--grep", "line 1$").out
+		return strings.HasPrefix(got, first) && strings.Count(got, "\n") >= 2
+	})
 }
 
 func TestLogsAreShippedThroughAnOutageAndARestart(t *testing.T) {
@@ -106,7 +127,7 @@ func TestLogsAreShippedThroughAnOutageAndARestart(t *testing.T) {
 	const token = "Bearer shipping-token-9137"
 	var down atomic.Bool
 	var arrived sync.Map
-	c.serveAt(t, 2, 4318, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	receiver := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		got := &collector.ExportLogsServiceRequest{}
 		if down.Load() || r.Header.Get("Authorization") != token || proto.Unmarshal(body, got) != nil {
@@ -118,7 +139,10 @@ func TestLogsAreShippedThroughAnOutageAndARestart(t *testing.T) {
 				arrived.Store(resource.GetResource().GetAttributes()[0].GetValue().GetStringValue()+" "+record.GetBody().GetStringValue(), true)
 			}
 		}
-	}))
+	})
+	for n := 1; n <= machines; n++ {
+		c.serveAt(t, n, 4318, receiver)
+	}
 	hasAll := func(output string) bool {
 		for line := range strings.Lines(output) {
 			if _, ok := arrived.Load("shipped " + strings.TrimSpace(line)); !ok {
@@ -129,13 +153,13 @@ func TestLogsAreShippedThroughAnOutageAndARestart(t *testing.T) {
 	}
 
 	const config = "{kind: Config, name: log-shipping, spec: {values: {otlp: %q}}}"
-	says(t, c.plan(t, 1, fmt.Sprintf(config, "127.0.0.1:4317")), "write https://HOST:4318")
+	says(t, c.ask(t, 1, fmt.Sprintf(config, "127.0.0.1:4317"), "plan", "-f", "-").String(), "write https://HOST:4318")
 	c.setSecret(t, "log-shipping", "Authorization", token)
 	c.apply(t, 1, "alice", join(fmt.Sprintf(config+"\n", "http://127.0.0.1:4318"), talkers("shipped", "require: {node.hostname: m2}")))
 	until(t, "the first line has arrived", func() bool { return hasAll("hello: line 1") })
 
 	down.Store(true)
-	says(t, c.awaitSaid(t, 1, "m2 can't send logs", "why", "config/log-shipping").out, "503")
+	says(t, c.awaitSaid(t, 1, "shipping to otlp on m2", "why", "config/log-shipping").out, "503")
 	check(t, c.lab.KillPeer(2))
 	c.laboratory(t, "start", "2")
 	written := c.must(t, 2, "logs", "talk/shipped")

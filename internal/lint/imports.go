@@ -213,7 +213,8 @@ func programRules() []Rule {
 func machineRules() []Rule {
 	return []Rule{
 		{
-			Of: "internal/machine/observe", Own: []string{"api", "api/v1", "internal/finding", "internal/printable", "internal/wake", "kinds"},
+			Of:        "internal/machine/observe",
+			Own:       []string{"api", "api/v1", "internal/finding", "internal/logs", "internal/printable", "internal/wake", "kinds"},
 			Libraries: append([]string{"golang.org/x/sync/errgroup"}, wire...),
 		},
 		{Of: "internal/machine/...", Libraries: system, Own: []string{
@@ -228,7 +229,8 @@ func machineRules() []Rule {
 		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/wake", "kinds"}},
 		{Of: "internal/machine/podlogs", Libraries: system, Own: []string{"api/v1", "host", "internal/logs", "internal/wake", "oci"}},
 		{Of: "internal/machine/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/machine/podlogs"}},
-		{Of: "internal/machine/shipping", Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts"},
+		{Of: "internal/machine/shipping",
+			Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"},
 			Own: []string{
 				"api/v1", "internal/finding", "internal/fsync", "internal/logs", "internal/machine/podlogs", "internal/printable",
 				"internal/wake", "oci",

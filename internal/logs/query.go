@@ -25,6 +25,9 @@ const (
 	StreamLive = "live"
 )
 
+// Shipping is the name of the config in the default namespace that names the receivers of all logs, and of the secret with their headers.
+const Shipping = "log-shipping"
+
 // MaxLine is the length beyond which a line of a merged stream comes in parts.
 const MaxLine = 1 << 20
 

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/kinds"
 )
 
@@ -55,6 +56,9 @@ func mayReport(machine string, f *apiv1.Finding, untrusted bool) bool {
 	table := kinds.Catalog().Table(f.GetObject().GetKind())
 	if table.IsMachine {
 		return f.GetObject().GetName() == machine
+	}
+	if code := f.GetCode(); code == finding.LogShippingFailed || code == finding.LogLinesLost { // each machine ships its own logs
+		return table.HoldsValues && f.GetObject().GetNamespace() == api.DefaultNamespace && f.GetObject().GetName() == logs.Shipping
 	}
 	isAboutSilence := f.GetCode() == finding.PeerStopped || f.GetCode() == finding.PathBroken // an object can have a machine's name
 	return (observable()[table.Name] && !isAboutSilence) || (!untrusted && slices.Contains(byExecutor()[table.Name], f.GetCode()))

@@ -7,6 +7,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/printable"
 )
 
@@ -55,22 +56,22 @@ func (h *health) lost(what, remedy string) {
 	h.lastLoss, h.loss, h.lossRemedy = time.Now(), what, remedy
 }
 
-func (h *health) findings(entry, machine string) (list []*apiv1.Finding) {
+func (h *health) findings(entry string) (list []*apiv1.Finding) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
 	add := func(code string, since time.Time, rule, remedy string) {
 		list = append(list, &apiv1.Finding{
-			What: "shipping to " + entry, Object: &apiv1.Key{Kind: "Config", Namespace: "default", Name: Name}, Code: code,
+			What: "shipping to " + entry, Object: &apiv1.Key{Kind: "Config", Namespace: "default", Name: logs.Shipping}, Code: code,
 			SinceMs: since.UnixMilli(), Rule: rule, Remedy: remedy, Figures: map[string]string{"receiver": entry},
 		})
 	}
 	if h.failures >= failuresToReport {
-		add(finding.LogShippingFailed, h.failing, fmt.Sprintf("%s can't send logs: %s", machine, h.cause),
-			fmt.Sprintf("repair the receiver, or correct the value %s of config/%s; the lines wait in the containers' logs", entry, Name))
+		add(finding.LogShippingFailed, h.failing, "logs can't be sent: "+h.cause,
+			fmt.Sprintf("repair the receiver, or correct the value %s of config/%s; the lines wait in the containers' logs", entry, logs.Shipping))
 	}
 	if time.Since(h.lastLoss) <= lossShown {
-		add(finding.LogLinesLost, h.firstLoss, fmt.Sprintf("lines from %s have not arrived: %s", machine, h.loss), h.lossRemedy)
+		add(finding.LogLinesLost, h.firstLoss, "lines were lost: "+h.loss, h.lossRemedy)
 	}
 	return list
 }

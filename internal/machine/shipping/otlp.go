@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"starling.dev/starling/internal/logs"
 )
 
 // otlp posts lines as an ExportLogsServiceRequest of the OpenTelemetry protocol. It encodes the few fields itself, because the
@@ -29,7 +31,7 @@ func newOTLP(address *url.URL, secure *tls.Config, headers map[string]string, ma
 	header := http.Header{}
 	for name, value := range headers {
 		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
-			return nil, fmt.Errorf("the value %s of secret/%s is no header of HTTP; set it to one line", name, Name)
+			return nil, fmt.Errorf("the value %s of secret/%s is no header of HTTP; set it to one line", name, logs.Shipping)
 		}
 		header.Set(name, value)
 	}
@@ -72,7 +74,7 @@ func (o *otlp) send(ctx context.Context, batch []excerpt) error {
 	case code == http.StatusBadRequest || code == http.StatusRequestEntityTooLarge:
 		return rejected{status}
 	case code == http.StatusUnauthorized || code == http.StatusForbidden:
-		return fmt.Errorf("%s; set its credentials with `peer secret set %s Authorization`", status, Name)
+		return fmt.Errorf("%s; set its credentials with `peer secret set %s Authorization`", status, logs.Shipping)
 	}
 	return errors.New(status)
 }

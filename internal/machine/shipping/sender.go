@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/wake"
 )
 
@@ -115,7 +116,7 @@ func (s *sender) connect(ctx context.Context) (err error) {
 	var headers map[string]string
 	if s.entry == entryOTLP {
 		if headers, err = s.cfg.Headers(ctx); err != nil {
-			return fmt.Errorf("read secret/%s: %w", Name, err)
+			return fmt.Errorf("read secret/%s: %w", logs.Shipping, err)
 		}
 	}
 	s.to, err = newReceiver(s.entry, s.entries, headers, s.cfg.Machine())

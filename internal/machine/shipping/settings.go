@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"starling.dev/starling/internal/logs"
 )
 
 // The entries of the config.
@@ -36,7 +38,7 @@ func Check(entries map[string]string) (faults []string) {
 			err = errors.New("is unknown; the entries are otlp, syslog and ca.crt")
 		}
 		if err != nil {
-			faults = append(faults, fmt.Sprintf("%s of config/%s %v", name, Name, err))
+			faults = append(faults, fmt.Sprintf("%s of config/%s %v", name, logs.Shipping, err))
 		}
 	}
 	return faults
@@ -47,7 +49,7 @@ func parseAddress(entry, text string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	switch {
 	case err == nil && u.User != nil:
-		return nil, fmt.Errorf("has a user name; remove it, and run `peer secret set %s Authorization`", Name)
+		return nil, fmt.Errorf("has a user name; remove it, and run `peer secret set %s Authorization`", logs.Shipping)
 	case entry == entryOTLP && (err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https")):
 		return nil, errors.New("is no address of OTLP over HTTP; write https://HOST:4318, or http://")
 	case entry == entryOTLP:

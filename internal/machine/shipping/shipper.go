@@ -12,9 +12,6 @@ import (
 	"starling.dev/starling/internal/wake"
 )
 
-// Name is that of the config in the default namespace that names the receivers, and of the secret that holds headers for OTLP.
-const Name = "log-shipping"
-
 // Config configures a [Shipper].
 type Config struct {
 	Logs *podlogs.Store
@@ -97,7 +94,7 @@ func (s *Shipper) Findings(context.Context) (list []*apiv1.Finding, _ error) {
 
 	for _, entry := range receiverEntries {
 		if h := s.health[entry]; h != nil {
-			list = append(list, h.findings(entry, s.cfg.Machine())...)
+			list = append(list, h.findings(entry)...)
 		}
 	}
 	return list, nil
