@@ -68,7 +68,7 @@ func (h *health) findings(entry string) (list []*apiv1.Finding) {
 	}
 	if h.failures >= failuresToReport {
 		add(finding.LogShippingFailed, h.failing, "logs can't be sent: "+h.cause,
-			fmt.Sprintf("repair the receiver, or correct the value %s of config/%s; the lines wait in the containers' logs", entry, logs.Shipping))
+			fmt.Sprintf("repair the receiver, or correct the value %s of config/%s; the lines wait meanwhile", entry, logs.Shipping))
 	}
 	if time.Since(h.lastLoss) <= lossShown {
 		add(finding.LogLinesLost, h.firstLoss, "lines were lost: "+h.loss, h.lossRemedy)
