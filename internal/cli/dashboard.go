@@ -2,9 +2,11 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
 	"runtime"
 	"strconv"
@@ -44,8 +46,7 @@ func dashboardCommand(c *cli) *cobra.Command {
 			c.term.print(server.Link(l) + "\n")
 			c.term.say("The dashboard runs at this link until you press Ctrl-C.")
 			if browser := browserCommand(c.env); browser != nil && !noBrowser && c.term.hasTerminal() {
-				opening := exec.Command(browser[0], append(browser[1:], server.SingleUseLink(l))...)
-				go func() { _ = opening.Run() }() // without a browser, the printed link remains
+				defer openInBrowser(browser, server.Link(l))()
 			}
 			return server.Serve(ctx, l)
 		},
@@ -55,7 +56,22 @@ func dashboardCommand(c *cli) *cobra.Command {
 	return cmd
 }
 
-// browserCommand returns the command that opens a link, or nil if there is no desktop. Under sudo, it would start a browser as root.
+// openInBrowser opens a link through a private file, since other users of the computer can read a command line. It returns the
+// function that removes the file. If anything fails, the printed link remains.
+func openInBrowser(browser []string, link string) (remove func()) {
+	f, err := os.CreateTemp("", "starling-dashboard-*.html")
+	if err != nil {
+		return func() {}
+	}
+
+	_, err = fmt.Fprintf(f, `<!doctype html><meta http-equiv="refresh" content="0;url=%s">`, link)
+	if errors.Join(err, f.Close()) == nil {
+		go func() { _ = exec.Command(browser[0], append(browser[1:], f.Name())...).Run() }()
+	}
+	return func() { _ = os.Remove(f.Name()) }
+}
+
+// browserCommand returns the command that opens a file, or nil if there is no desktop. Under sudo, it would start a browser as root.
 func browserCommand(env func(string) string) []string {
 	switch {
 	case env("SUDO_USER") != "":

@@ -27,8 +27,8 @@ type Input struct {
 	Hidden func(api.Key) bool
 }
 
-// Explainer explains the objects of one core at one moment. It caches its lookups, so it is valid until the core's
-// next turn.
+// Explainer explains the objects of one core at one moment. It caches its lookups, so after the core's
+// next turn its answers may be outdated.
 type Explainer struct {
 	core     *peer.Core
 	scene    *lifecycle.Scene

@@ -9,8 +9,8 @@ import (
 
 // commands lists the commands behind buttons. None of them reads or writes a file of this computer, or runs a program there.
 var commands = []string{
-	"alert test", "delete", "job cancel", "job run", "machine drain", "machine label", "machine resume", "restart", "roll", "rollback",
-	"scale", "secret set", "start", "stop", "switch", "upgrade finish", "volume backup", "volume restore", "volume verify",
+	"alert test", "delete", "job cancel", "job run", "machine drain", "machine resume", "restart", "roll", "rollback",
+	"scale", "secret set", "start", "stop", "switch", "upgrade finish", "volume backup", "volume restore",
 }
 
 // flags lists the flags that these commands may have.

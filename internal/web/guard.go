@@ -1,13 +1,11 @@
 package web
 
 import (
-	"crypto/rand"
 	"crypto/subtle"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
-	"sync/atomic"
 )
 
 // The token is no cookie, since a browser sends the cookies of localhost to every port. A WebSocket can't have headers of its own,
@@ -18,41 +16,16 @@ const (
 	tokenProtocol = "token."
 )
 
-// guard admits the requests that have the server's token.
-type guard struct {
-	token  string
-	ticket atomic.Pointer[string] // stands in for the token in one request for a session; nil if there is none
-}
-
-func newGuard() *guard { return &guard{token: rand.Text()} }
-
-func (g *guard) newTicket() string {
-	ticket := rand.Text()
-	g.ticket.Store(&ticket)
-	return ticket
-}
-
-func (g *guard) private(next http.Handler) http.Handler {
+// private admits only the requests that have a token.
+func private(token string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !g.admits(r) {
+		if subtle.ConstantTimeCompare([]byte(tokenOf(r)), []byte(token)) != 1 {
 			respond(w, http.StatusUnauthorized, failure{Code: "NoToken", Message: "open the link that `peer dashboard` has printed"})
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
-
-func (g *guard) admits(r *http.Request) bool {
-	given := tokenOf(r)
-	if equal(given, g.token) {
-		return true
-	}
-
-	ticket := g.ticket.Load()
-	return r.URL.Path == "/api/session" && ticket != nil && equal(given, *ticket) && g.ticket.CompareAndSwap(ticket, nil)
-}
-
-func equal(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 
 func tokenOf(r *http.Request) string {
 	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), bearer); ok {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"net"
@@ -36,20 +37,15 @@ type Config struct {
 // Server serves the dashboard to browsers on this computer.
 type Server struct {
 	cfg   Config
-	guard *guard
+	token string
 }
 
 // New returns a server with a new token.
-func New(cfg Config) *Server { return &Server{cfg: cfg, guard: newGuard()} }
+func New(cfg Config) *Server { return &Server{cfg: cfg, token: rand.Text()} }
 
 // Link returns the address that opens the dashboard of a listener, for as long as the server runs.
 func (s *Server) Link(l net.Listener) string {
-	return "http://" + l.Addr().String() + "/#token=" + s.guard.token
-}
-
-// SingleUseLink is like Link, but works once. It is for a browser's command line, which other users of the computer can read.
-func (s *Server) SingleUseLink(l net.Listener) string {
-	return "http://" + l.Addr().String() + "/#token=" + s.guard.newTicket()
+	return "http://" + l.Addr().String() + "/#token=" + s.token
 }
 
 // Serve serves a listener on the loopback until the context ends.
@@ -69,32 +65,31 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 func (s *Server) handler(ctx context.Context) http.Handler {
 	peer, edit := s.cfg.Peer, editor{s.cfg}
 
-	private := http.NewServeMux()
-	private.Handle("POST /api/session", call(s.session))
-	private.Handle("POST /api/status", call(peer.Status))
-	private.Handle("POST /api/why", call(peer.Why))
-	private.Handle("POST /api/history", call(peer.History))
-	private.Handle("POST /api/get", call(peer.Get))
-	private.Handle("POST /api/volumes", call(peer.Volumes))
-	private.Handle("POST /api/backups", call(peer.Backups))
-	private.Handle("POST /api/series", call(peer.Series))
-	private.Handle("POST /api/spec", call(edit.spec))
-	private.Handle("POST /api/plan", call(edit.plan))
-	private.Handle("POST /api/apply", call(edit.apply))
-	private.Handle("GET /api/overview", stream(peer.Overview))
-	private.Handle("GET /api/logs", stream(peer.Logs))
-	private.Handle("GET /api/exec", socket(terminal(peer)))
-	private.Handle("GET /api/run", socket(runCommand(ctx, s.cfg.Program)))
+	calls := http.NewServeMux()
+	calls.Handle("POST /api/session", call(s.session))
+	calls.Handle("POST /api/status", call(peer.Status))
+	calls.Handle("POST /api/why", call(peer.Why))
+	calls.Handle("POST /api/history", call(peer.History))
+	calls.Handle("POST /api/get", call(peer.Get))
+	calls.Handle("POST /api/volumes", call(peer.Volumes))
+	calls.Handle("POST /api/backups", call(peer.Backups))
+	calls.Handle("POST /api/series", call(peer.Series))
+	calls.Handle("POST /api/spec", call(edit.spec))
+	calls.Handle("POST /api/plan", call(edit.plan))
+	calls.Handle("POST /api/apply", call(edit.apply))
+	calls.Handle("GET /api/overview", stream(peer.Overview))
+	calls.Handle("GET /api/logs", stream(peer.Logs))
+	calls.Handle("GET /api/exec", socket(terminal(peer)))
+	calls.Handle("GET /api/run", socket(runCommand(ctx, s.cfg.Program)))
 
 	all := http.NewServeMux()
-	all.Handle("/api/", s.guard.private(private))
+	all.Handle("/api/", private(s.token, calls))
 	all.Handle("/", assets())
 	return local(all)
 }
 
-// session tells a page who the user is, and which token to use from now on.
+// session tells a page who the user is.
 type session struct {
-	Token   string `json:"token"`
 	User    string `json:"user"`
 	Context string `json:"context"`
 }
@@ -103,7 +98,7 @@ func (s *Server) session(ctx context.Context, _ *struct{}) (session, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 
-	out := session{Token: s.guard.token, User: s.cfg.Author, Context: s.cfg.Context}
+	out := session{User: s.cfg.Author, Context: s.cfg.Context}
 	users, _ := s.cfg.Peer.Users(ctx, &apiv1.UsersRequest{}) // the overview reports a peer that does not answer
 	for _, u := range users.GetUsers() {
 		if u.GetSelf() {

@@ -41,7 +41,7 @@ func ask(t *testing.T, s *Server, method, url string, header map[string]string) 
 
 func TestOnlyItsOwnPageWithTheTokenIsAnswered(t *testing.T) {
 	s := newServer(t)
-	token := bearer + s.guard.token
+	token := bearer + s.token
 	for name, c := range map[string]struct {
 		host, origin, authorization string
 		want                        int
@@ -50,28 +50,15 @@ func TestOnlyItsOwnPageWithTheTokenIsAnswered(t *testing.T) {
 		"through a tunnel":          {"localhost:9", "http://localhost:9", token, http.StatusOK},
 		"no token":                  {"127.0.0.1:8001", "", "", http.StatusUnauthorized},
 		"an empty token":            {"127.0.0.1:8001", "", bearer, http.StatusUnauthorized},
-		"another server's token":    {"127.0.0.1:8001", "", bearer + newGuard().token, http.StatusUnauthorized},
+		"another server's token":    {"127.0.0.1:8001", "", bearer + newServer(t).token, http.StatusUnauthorized},
 		"a name for the loopback":   {"localhost.example.com:8001", "http://localhost.example.com:8001", token, http.StatusForbidden},
 		"another page":              {"127.0.0.1:8001", "https://example.com", token, http.StatusForbidden},
 		"a page at another port":    {"127.0.0.1:8001", "http://127.0.0.1:3000", token, http.StatusForbidden},
 		"a page without any origin": {"127.0.0.1:8001", "null", token, http.StatusForbidden},
 	} {
 		w := ask(t, s, http.MethodPost, "http://"+c.host+"/api/session", map[string]string{"Origin": c.origin, "Authorization": c.authorization})
-		if w.Code != c.want || strings.Contains(w.Body.String(), s.guard.token) != (c.want == http.StatusOK) {
+		if w.Code != c.want || strings.Contains(w.Body.String(), "ada") != (c.want == http.StatusOK) {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
-		}
-	}
-}
-
-func TestATicketOpensOneSession(t *testing.T) {
-	s := newServer(t)
-	header := map[string]string{"Authorization": bearer + s.guard.newTicket()}
-	for i, c := range []struct {
-		call string
-		want int
-	}{{"apply", http.StatusUnauthorized}, {"session", http.StatusOK}, {"session", http.StatusUnauthorized}} {
-		if w := ask(t, s, http.MethodPost, "http://localhost/api/"+c.call, header); w.Code != c.want {
-			t.Errorf("request %d: %d %s", i, w.Code, w.Body)
 		}
 	}
 }
@@ -133,7 +120,7 @@ func TestButtonsRunOnlyTheirCommands(t *testing.T) {
 		`"restart", "web", "--on=ssh://elsewhere"`: refused,
 		`"machine"`: refused,
 	} {
-		if got, err := run(t, s, s.guard.token, `{"input": "!", "args": [`+args+`]}`); err != nil || !strings.Contains(got, want) {
+		if got, err := run(t, s, s.token, `{"input": "!", "args": [`+args+`]}`); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s: %s, %v", args, got, err)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // confine removes the parts of an untrusted machine's finding that would reach beyond that machine.
 func confine(f *apiv1.Finding) {
 	printable.Message(f.ProtoReflect())
-	f.Fix = ""
+	f.Fix, f.Command = "", "" // a program would run them
 	delete(f.Figures, finding.FigureOtherEnd)
 
 	isShared := !kinds.Catalog().Table(f.GetObject().GetKind()).OnMachine

@@ -1,7 +1,7 @@
 // The page: one watch of the cluster, a frame, and the page that the address names.
 import { render } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { Cluster, clusterOf } from "./core/cluster.js";
+import { useEffect, useErrorBoundary, useState } from "preact/hooks";
+import { Cluster, clusterOf, useCluster } from "./core/cluster.js";
 import { html } from "./core/html.js";
 import { useRoute } from "./core/route.js";
 import { watch } from "./core/watch.js";
@@ -11,10 +11,14 @@ import { lists, List } from "./pages/lists.js";
 import { NewObjects } from "./pages/new.js";
 import { ObjectPage } from "./pages/object.js";
 import { Commands } from "./parts/command.js";
-import { Empty, Waiting } from "./parts/notes.js";
+import { Empty, Failed, Waiting } from "./parts/notes.js";
 
 /** @param {{route: import("./core/route.js").Route}} props */
 function Page({ route }) {
+  const [fault, retry] = useErrorBoundary(reportError);
+  useEffect(() => void (fault && retry()), [route, useCluster()]);
+  if (fault) return html`<h1>This page has failed</h1><${Failed} failure=${fault} />`;
+
   if (route.key) return html`<${ObjectPage} key=${JSON.stringify(route.key)} target=${route.key} tab=${route.tab} />`;
   if (route.page === "") return html`<${Home} />`;
   if (route.page === "new") return html`<${NewObjects} />`;

@@ -8,7 +8,7 @@ import { call } from "./server.js";
 
 /**
  * Makes a call, and again when version changes. One call runs at a time, so a slow answer is never dropped for a newer question.
- * The last value stays while the next one is on its way.
+ * The last value stays while the next one is on its way, and beside a failure.
  * @param {string} name
  * @param {object | undefined} request without one, there is no call
  * @param {unknown} [version]
@@ -27,7 +27,8 @@ export function useAnswer(name, request, version) {
       while (request && question.again && !signal.aborted) {
         question.again = false;
         const answer = await call(name, request, { signal }).then((value) => ({ value }), (failure) => ({ failure }));
-        if (!signal.aborted) setLast({ question, answer });
+        if (signal.aborted) return;
+        setLast((old) => ({ question, answer: { value: old.question === question ? old.answer.value : undefined, ...answer } }));
       }
       question.running = false;
     };

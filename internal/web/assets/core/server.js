@@ -11,7 +11,7 @@ export class Failure extends Error {
 
 const gone = { code: "Gone", message: "the command peer dashboard has ended, or does not answer" };
 
-/** The token is kept for other tabs. Storage belongs to one port, and a token is worthless once its server has ended. */
+/** The token is kept for other tabs. Storage belongs to one port, and a token ends with its server. */
 const token = () => localStorage.getItem("token") ?? "";
 
 /**
@@ -43,7 +43,7 @@ export async function startSession() {
   if (given) history.replaceState(null, "", "#/");
 
   const session = await call("session", {}, { token: given });
-  localStorage.setItem("token", session.token);
+  if (given) localStorage.setItem("token", given);
   return session;
 }
 

@@ -6,10 +6,13 @@ import { Failure, open, startSession } from "./server.js";
  * @property {import("./types.js").Overview} [overview] the last one, which is outdated while lost is set
  * @property {{user: string, context: string}} [session]
  * @property {string} [lost] why there is no watch now
+ * @property {boolean} [paused] the overview is from before the tab was hidden
  * @property {boolean} [locked] the page has no valid token
  */
 
 const retryMs = 2000;
+/** A watch without a message for this long is taken to be dead. */
+const silenceMs = 60e3;
 
 /** @type {Set<(state: WatchState) => void>} */
 const listeners = new Set();
@@ -25,6 +28,7 @@ let stop = () => {};
 
 /** @param {Error} [cause] */
 function retry(cause) {
+  stop();
   update({ lost: cause?.message ?? "the peer has ended the watch" });
   const timer = setTimeout(connect, retryMs);
   stop = () => clearTimeout(timer);
@@ -38,10 +42,33 @@ async function connect() {
     return retry(/** @type {Error} */ (error));
   }
 
-  /** @param {import("./types.js").Overview} overview */
-  const show = (overview) => (!overview.partial || !watch.state.overview) && update({ overview, lost: undefined });
   stop();
-  stop = open("overview", {}, show, retry).close;
+  follow();
+}
+
+function follow() {
+  let timer = 0;
+  const expect = () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => retry(new Error("the peer does not answer")), silenceMs);
+  };
+  /** @param {import("./types.js").Overview} overview */
+  const show = (overview) => {
+    expect();
+    if (!overview.partial || !watch.state.overview) update({ overview, lost: undefined, paused: false });
+  };
+
+  const stream = open("overview", {}, show, retry);
+  expect();
+  stop = () => {
+    clearTimeout(timer);
+    stream.close();
+  };
+}
+
+function pause() {
+  stop();
+  update({ paused: true });
 }
 
 function reconnect() {
@@ -56,7 +83,7 @@ export const watch = {
   /** Starts the watch. A hidden tab has none, since each costs the peer time. */
   start() {
     addEventListener("hashchange", () => location.hash.startsWith("#token=") && reconnect());
-    document.addEventListener("visibilitychange", () => (document.hidden ? stop() : reconnect()));
+    document.addEventListener("visibilitychange", () => (document.hidden ? pause() : reconnect()));
     connect();
   },
 

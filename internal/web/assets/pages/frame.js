@@ -72,7 +72,7 @@ function limitsOf({ machine, unreachable, voters, majority, askManager }) {
 }
 
 /** @param {{route: import("../core/route.js").Route, state: import("../core/watch.js").WatchState, children: Children}} props */
-export function Frame({ route, state: { session, lost }, children }) {
+export function Frame({ route, state: { session, lost, paused }, children }) {
   const cluster = useContext(Cluster);
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   const place = route.key ? keyText(route.key) : route.page;
@@ -105,10 +105,11 @@ export function Frame({ route, state: { session, lost }, children }) {
         <${ThemeButton} />
       </div>
     </header>
-    <main ref=${main} tabindex="-1" class=${lost ? "outdated" : undefined}>
+    <main ref=${main} tabindex="-1" class=${lost || paused ? "outdated" : undefined}>
       ${lost && html`<p class="failure" role="alert">
         <${Sentence} text=${capital(lost)} />. ${cluster && "This page is outdated. "}Retrying…
       </p>`}
+      ${paused && !lost && html`<p class="updating badge busy" role="status">Updating…</p>`}
       ${cluster?.partial && route.page && html`<p class="caution" role="status">The peer has not yet sent all objects.</p>`}
       ${limits && !lost && html`<p class="caution">${limits}</p>`}
       ${children}

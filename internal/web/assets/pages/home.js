@@ -59,13 +59,14 @@ function Tiles() {
 
 export function Home() {
   const cluster = useCluster();
-  const { troubles, remarks, moreProblems } = cluster;
+  const { troubles, moreProblems } = cluster;
   const apps = rowsOf(cluster, lists[0]).filter((s) => s.object.key.name);
 
-  const problems = troubles.length + (remarks.length === 0 ? moreProblems : 0);
+  const unlisted = cluster.problems.at(-1)?.finding.severity === "notice" ? 0 : moreProblems; // they may be worse than notices
+  const tone = troubles.length > 0 ? toneOfFinding(troubles[0].finding) : "warning";
   let verdict = html`<${Badge} tone="good">No problems<//>`;
   if (cluster.partial) verdict = html`<${Badge} tone="busy">Checking…<//>`;
-  else if (problems > 0) verdict = html`<${Badge} tone=${toneOfFinding(troubles[0].finding)}>${count(problems, "problem")}<//>`;
+  else if (troubles.length + unlisted > 0) verdict = html`<${Badge} tone=${tone}>${count(troubles.length + unlisted, "problem")}<//>`;
 
   return html`<${Heading} title="Overview" beside=${html`<span role="status">${verdict}</span>`}><a class="button" href="#/new">New</a><//>
     <${Problems} />

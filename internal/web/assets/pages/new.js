@@ -20,10 +20,10 @@ spec:
 `;
 
 export function NewObjects() {
-  /** @param {import("../core/types.js").Applied} [applied] */
-  const done = (applied) => applied && (location.hash = hrefOf(applied.outcomes[0].key));
+  /** @param {import("../core/types.js").Applied} applied */
+  const show = (applied) => (location.hash = hrefOf(applied.outcomes[0].key));
 
   return html`<${Heading} title="New objects" />
-    <${TextEditor} title="Specs" original=${example} onDone=${done} />
+    <${TextEditor} title="Specs" current=${{ text: example }} onApplied=${show} />
     <p class="muted"><code>peer explain deployment</code> lists the fields. A Compose file needs <code>peer apply -f</code>.</p>`;
 }

@@ -18,7 +18,7 @@ import { Why } from "../panels/why.js";
 import { Actions } from "../parts/actions.js";
 import { CommandButton } from "../parts/command.js";
 import { Facts, Heading } from "../parts/layout.js";
-import { answered, Empty, Link, MachineLink, State, Time } from "../parts/notes.js";
+import { answered, Empty, Failed, Link, MachineLink, State, Time } from "../parts/notes.js";
 
 /** @import { Children, Item, Key, ObjectState, Status, Summary } from "../core/types.js" */
 
@@ -133,6 +133,7 @@ export function ObjectPage({ target, tab = "" }) {
   return html`<${Heading} title=${target.name} above=${above} beside=${html`<${State} of=${summary} />`}>
       <${Actions} of=${state.object} all />
     <//>
+    <${Failed} failure=${answer.failure} />
     <nav class="tabs" aria-label="Tabs">
       ${tabs.map(([name, label]) => html`
         <a href=${hrefOf(target, name)} aria-current=${name === chosen ? "page" : undefined}>${label}</a>`)}

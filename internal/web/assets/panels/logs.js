@@ -32,8 +32,9 @@ function lineOf(line, id) {
 /**
  * Follows a log. Lines are shown in batches, so a flood does not freeze the page.
  * @param {object} request
+ * @param {number} attempt
  */
-function useLines(request) {
+function useLines(request, attempt) {
   const [state, setState] = useState(/** @type {{lines: Line[], failure?: Error, ended?: boolean}} */ ({ lines: [] }));
   useEffect(() => {
     /** @type {LogLine[]} */
@@ -51,7 +52,7 @@ function useLines(request) {
       clearInterval(timer);
       stream.close();
     };
-  }, [JSON.stringify(request)]);
+  }, [JSON.stringify(request), attempt]);
   return state;
 }
 
@@ -62,7 +63,9 @@ const hueOf = (source) => [...source].reduce((sum, c) => (sum * 31 + c.charCodeA
 export function Logs({ target }) {
   const [grep, setGrep] = useState("");
   const [held, setHeld] = useState(/** @type {Line[] | undefined} */ (undefined));
-  const { lines, failure, ended } = useLines({ key: target, all: target.kind !== "Site", follow: true, tail: firstLines, grep });
+  const [attempt, setAttempt] = useState(0);
+  const request = { key: target, all: target.kind !== "Site", follow: true, tail: firstLines, grep };
+  const { lines, failure, ended } = useLines(request, attempt);
 
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => void (!held && box.current?.scrollTo(0, box.current.scrollHeight)), [lines, held]);
@@ -80,7 +83,9 @@ export function Logs({ target }) {
   const controls = html`<form onSubmit=${filter}>
       <input name="grep" type="search" aria-label="Filter" placeholder="Regular expression ⏎" />
     </form>
-    <button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`;
+    ${ended && !held
+      ? html`<button class="primary" onClick=${() => setAttempt(attempt + 1)}>Follow again</button>`
+      : html`<button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`}`;
   return html`<${Card} title=${target.kind === "Site" ? "Requests" : "Logs"} aside=${controls}>
     <${Failed} failure=${failure} />
     <div class="logs" role="log" aria-live="off" aria-label="Lines" tabindex="0" ref=${box} onScroll=${scrolled}>
@@ -89,5 +94,6 @@ export function Logs({ target }) {
       </div>`)}
       ${lines.length === 0 && !failure && html`<p class="muted">${grep ? "No line matches" : "No lines"}${ended ? "." : " yet."}</p>`}
     </div>
+    ${ended && !failure && html`<footer class="muted" role="status">The log has ended.</footer>`}
   <//>`;
 }

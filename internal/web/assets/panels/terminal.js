@@ -60,6 +60,9 @@ const choice = (label, options, chosen) => html`<select name=${label} aria-label
   ${options.map((name) => html`<option key=${name} defaultSelected=${name === chosen}>${name}</option>`)}
 </select>`;
 
+/** A link from another site must not start a command. */
+const clicked = () => navigator.userActivation?.isActive ?? false;
+
 /** @param {{of: Item, pods: string[]}} props */
 function Session({ of, pods }) {
   const containers = members(of.fields, "spec.containers");
@@ -68,20 +71,23 @@ function Session({ of, pods }) {
     key: { kind: "Pod", namespace: of.key.namespace, name }, container, args: command.trim().split(/\s+/),
   });
   const [start, setStart] = useState(() => startOf(pods[0], containers.includes("app") ? "app" : containers[0], "sh"));
+  const [wanted, setWanted] = useState(clicked);
   const [failure, setFailure] = useState(/** @type {Error | undefined} */ (undefined));
   const screen = useRef(/** @type {HTMLElement | null} */ (null));
   const button = useRef(/** @type {HTMLElement | null} */ (null));
 
   useEffect(() => {
     setFailure(undefined);
-    const attached = screen.current && attach(screen.current, start, { onEnd: setFailure, onLeave: () => button.current?.focus() });
-    return () => void attached?.then((end) => end());
+    if (!wanted || !screen.current) return;
+    const attached = attach(screen.current, start, { onEnd: setFailure, onLeave: () => button.current?.focus() });
+    return () => void attached.then((end) => end());
   }, [start]);
 
   /** @param {any} event */
   const connect = (event) => {
     event.preventDefault();
     const { Pod, Container, command } = event.target.elements;
+    setWanted(true);
     setStart(startOf(Pod.value, Container.value, command.value));
   };
   const form = html`<form class="actions" onSubmit=${connect}>

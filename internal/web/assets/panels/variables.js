@@ -1,7 +1,8 @@
 // The environment variables of a workload, as a form.
 import { useState } from "preact/hooks";
+import { useDraft } from "../core/drafts.js";
 import { html } from "../core/html.js";
-import { child, field, members } from "../core/keys.js";
+import { child, field, keyText, members } from "../core/keys.js";
 import { Card } from "../parts/layout.js";
 import { Review } from "../parts/review.js";
 
@@ -50,7 +51,8 @@ function Row({ variable: { name, value, stored }, onChange }) {
 
 /** @param {{of: Item}} props */
 export function Variables({ of }) {
-  const [edited, setEdited] = useState(/** @type {Variable[] | undefined} */ (undefined));
+  /** @type {[Variable[] | undefined, (list: Variable[] | undefined) => void]} */
+  const [edited, setEdited] = useDraft(`variables of ${keyText(of.key)}`);
   const [reviewing, setReviewing] = useState(false);
   const list = edited ?? variablesOf(of.fields);
   const patch = patchOf(list);

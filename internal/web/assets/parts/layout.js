@@ -72,10 +72,10 @@ export function Meter({ used, of, children }) {
 }
 
 /**
- * Opens a modal dialog. The browser keeps the focus in it, and closes it at Escape.
- * @param {{title: string, onClose: () => void, children: Children}} props
+ * Opens a modal dialog. The browser keeps the focus in it, and closes it at Escape unless it is busy.
+ * @param {{title: string, busy?: boolean, onClose: () => void, children: Children}} props
  */
-export function Dialog({ title, onClose, children }) {
+export function Dialog({ title, busy, onClose, children }) {
   const id = useId();
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useEffect(() => {
@@ -84,5 +84,9 @@ export function Dialog({ title, onClose, children }) {
     return () => void setTimeout(() => opener?.focus());
   }, []);
 
-  return html`<dialog ref=${dialog} aria-labelledby=${id} onClose=${onClose}><h2 id=${id}>${title}</h2>${children}</dialog>`;
+  /** @param {Event} event */
+  const cancel = (event) => busy && event.preventDefault();
+  return html`<dialog ref=${dialog} aria-labelledby=${id} onCancel=${cancel} onClose=${onClose}>
+    <h2 id=${id}>${title}</h2>${children}
+  </dialog>`;
 }

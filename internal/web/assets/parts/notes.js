@@ -26,7 +26,7 @@ export function State({ of }) {
 export function Time({ ms }) {
   const { now } = useCluster();
   const date = new Date(Number(ms) || String(ms));
-  if (!Number(ms) && !/^\d{4}-/.test(String(ms))) return html`<${None} />`;
+  if (Number(ms) === 0 || Number.isNaN(date.getTime())) return html`<${None} />`;
   return html`<time datetime=${date.toISOString()} title=${date.toLocaleString()}>${relative(date.getTime(), now)}</time>`;
 }
 
@@ -56,12 +56,11 @@ export const Failed = ({ failure }) => failure && html`
   <p class="failure" role="alert"><${Sentence} text=${capital(failure.message)} /></p>`;
 
 /**
- * Shows the value of an answer, or why there is none.
+ * Shows the last value of an answer, and its failure.
  * @template T
  * @param {import("../core/answer.js").Answer<T>} answer
  * @param {(value: T) => Children} show
  */
 export function answered({ value, failure }, show) {
-  if (failure) return html`<${Failed} failure=${failure} />`;
-  return value === undefined ? html`<${Waiting} />` : show(value);
+  return html`<${Failed} failure=${failure} />${value === undefined ? !failure && html`<${Waiting} />` : show(value)}`;
 }

@@ -47,21 +47,34 @@ function Outcome({ applied }) {
   </div>`;
 }
 
+/**
+ * Returns what a plan overwrites. It leaves out the new values, since some are random.
+ * @param {Plan} [plan]
+ */
+const editsOf = (plan) => JSON.stringify(plan?.objects.map(({ key, result, diff }) => [key, result, diff.map((d) => [d.path, d.old])]));
+
 /** @param {{change: Change, onClose: (applied?: Applied) => void}} props */
 export function Review({ change, onClose }) {
+  const [plans, setPlans] = useState(0);
   /** @type {import("../core/answer.js").Answer<Plan>} */
-  const plan = useAnswer("plan", change);
+  const plan = useAnswer("plan", change, plans);
   const [result, setResult] = useState(/** @type {import("../core/answer.js").Answer<Applied> | undefined} */ (undefined));
   const [note, setNote] = useState("");
 
+  const applyAsPlanned = async () => {
+    if (editsOf(await call("plan", change)) === editsOf(plan.value)) return call("apply", { ...change, note });
+    setPlans(plans + 1);
+    throw new Error("someone has changed the object meanwhile, so nothing was applied; this is the new plan");
+  };
   const apply = () => {
     setResult({});
-    call("apply", { ...change, note }).then((value) => setResult({ value }), (failure) => setResult({ failure }));
+    applyAsPlanned().then((value) => setResult({ value }), (failure) => setResult({ failure }));
   };
+  const applying = result && !result.value && !result.failure;
   const close = () => onClose(result?.value);
   const open = plan.value?.objects.some((o) => o.result !== "unchanged") && !result?.value;
 
-  return html`<${Dialog} title=${result?.value ? "Applied" : "The plan"} onClose=${close}>
+  return html`<${Dialog} title=${result?.value ? "Applied" : "The plan"} onClose=${close} busy=${applying}>
     ${result?.value
       ? html`<${Outcome} applied=${result.value} />`
       : answered(plan, (p) => html`${p.objects.map((o) => html`<${Planned} plan=${o} />`)}<${Warnings} of=${p.warnings} />`)}
@@ -70,8 +83,8 @@ export function Review({ change, onClose }) {
     </label>`}
     <${Failed} failure=${result?.failure} />
     <footer>
-      <button onClick=${close}>${open ? "Cancel" : "Close"}</button>
-      ${open && html`<button class="primary" disabled=${result && !result.failure} onClick=${apply}>Apply</button>`}
+      <button disabled=${applying} onClick=${close}>${open ? "Cancel" : "Close"}</button>
+      ${open && html`<button class="primary" disabled=${applying} onClick=${apply}>Apply</button>`}
     </footer>
   <//>`;
 }
