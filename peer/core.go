@@ -60,6 +60,8 @@ type Core struct {
 	writes  *writes
 	voting  *voters.Voting
 	silence *voters.Silence
+	// contacts holds the times at which machines fell silent and came back.
+	contacts contacts
 	// authSaved is the number of authorisation records on disk.
 	authSaved int
 	answers   []Answer // of this turn

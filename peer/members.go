@@ -7,8 +7,16 @@ import (
 
 // receiveMembership handles a hint from gossip.
 func (c *Core) receiveMembership(e Membership) {
-	if e.Machine == c.turn.Self.ID || !c.turn.Members.SetAlive(e.Machine, e.Alive, c.turn.Now) {
+	if e.Machine == c.turn.Self.ID {
 		return
+	}
+	since := c.turn.Members.Get(e.Machine, c.turn.Now).Since
+	if !c.turn.Members.SetAlive(e.Machine, e.Alive, c.turn.Now) {
+		return
+	}
+
+	if m, known := c.turn.Trust.Known.ByID(e.Machine); known && !m.Removed {
+		c.contacts.note(m.Name, e.Alive, since, c.turn.Now)
 	}
 	c.silence.Forget(e.Machine)
 	c.engine.MemberChanged(c.turn.Trust.NameOf(e.Machine))

@@ -1,7 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -13,27 +17,34 @@ import (
 	"starling.dev/starling/peer/replica"
 )
 
-// Events sends the results of steps. With follow, it continues as they happen.
+// Events sends the results of steps, and the times at which machines fell silent and came back. With follow, it continues as they
+// happen.
 func (s *Server) Events(ctx context.Context, req *apiv1.EventsRequest, out *connect.ServerStream[apiv1.Event]) error {
 	authors, err := authorsOf(req)
 	if err != nil {
 		return err
 	}
-	after := uint64(0)
+
+	var lastResult, lastContact uint64
 	for {
 		turned := s.cfg.Driver.Turned()
-		var list []replica.Happened
+		var results []replica.Happened
+		var contacts []peer.Contact
+		var self string
 		if err := s.read(ctx, func(c *peer.Core) *api.Error {
-			list, after = c.Events(after)
+			results, lastResult = c.Events(lastResult)
+			contacts, lastContact = peer.Contacts(c, lastContact)
+			self = c.Self().Name
 			return nil
 		}); err != nil {
 			return err
 		}
-		for _, h := range list {
-			if !wanted(h, req, authors) {
+
+		for _, e := range eventsOf(results, contacts, self) {
+			if !wanted(e, req, authors) {
 				continue
 			}
-			if err := out.Send(eventTo(h)); err != nil {
+			if err := out.Send(e); err != nil {
 				return err
 			}
 		}
@@ -46,12 +57,33 @@ func (s *Server) Events(ctx context.Context, req *apiv1.EventsRequest, out *conn
 	}
 }
 
-func wanted(h replica.Happened, req *apiv1.EventsRequest, authors api.Authors) bool {
+func wanted(e *apiv1.Event, req *apiv1.EventsRequest, authors api.Authors) bool {
 	key := keyOf(req.GetKey())
-	if crdt.Millis(h.HLC) < req.GetSinceMs() || !authors.Has(api.LoopAuthor+h.Loop) {
+	if e.GetTimeMs() < req.GetSinceMs() || !authors.Has(api.LoopAuthor+e.GetLoop()) {
 		return false
 	}
-	return (key.Name == "" || key == h.Key) && (req.GetLoop() == "" || req.GetLoop() == h.Loop)
+	return (key.Name == "" || key == keyOf(e.GetKey())) && (req.GetLoop() == "" || req.GetLoop() == e.GetLoop())
+}
+
+// eventsOf returns results and a machine's contacts as events, oldest first.
+func eventsOf(results []replica.Happened, contacts []peer.Contact, self string) (list []*apiv1.Event) {
+	for _, h := range results {
+		list = append(list, eventTo(h))
+	}
+
+	for _, c := range contacts {
+		e := &apiv1.Event{
+			Key: &apiv1.Key{Kind: "Machine", Name: c.Machine}, TimeMs: c.At.UnixMilli(), Loop: "membership", Step: "contact", Machine: self,
+			Phase: "failed", Code: api.MachineSilent, Message: c.Machine + " fell silent",
+		}
+		if c.Back {
+			e.Phase, e.Code, e.Message = "done", "", fmt.Sprintf("%s came back after %s", c.Machine, c.Away.Round(time.Second))
+		}
+		list = append(list, e)
+	}
+
+	slices.SortStableFunc(list, func(a, b *apiv1.Event) int { return cmp.Compare(a.GetTimeMs(), b.GetTimeMs()) })
+	return list
 }
 
 func eventTo(h replica.Happened) *apiv1.Event {

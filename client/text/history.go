@@ -76,8 +76,12 @@ func (s Style) Event(e *apiv1.Event) string {
 		notes = append(notes, fmt.Sprintf("attempt %d", e.GetAttempt()))
 	}
 	line += "  " + strings.Join(notes, ", ")
-	if e.GetMessage() != "" {
-		line += ": " + s.paint(sgrRed, oneLine(e.GetMessage()))
+	switch message := oneLine(e.GetMessage()); {
+	case message == "":
+	case e.GetPhase() == "done":
+		line += ": " + message
+	default:
+		line += ": " + s.paint(sgrRed, message)
 	}
 	return strings.TrimRight(line, " ") + "\n"
 }

@@ -14,7 +14,7 @@ func eventsCommand(c *cli) *cobra.Command {
 	var authors api.Authors
 	cmd := &cobra.Command{
 		Use: "events [OBJ]", Short: "List the results of steps",
-		Long:              "List the results of steps on all machines, oldest first.",
+		Long:              "List the results of steps on all machines, oldest first, and when this machine found others silent or back.",
 		Example:           "  peer events web -f",
 		Args:              objectArgs(0, 1),
 		ValidArgsFunction: c.complete.object,
