@@ -44,6 +44,7 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 		chain := e.chainOf(s)
 		if machine := awaitedMachine(chain); machine != "" && key != machineKey(machine) {
 			waiting[machine] = append(waiting[machine], key)
+			list = append(list, besideSilence(e, s)...)
 		} else if p, ok := heldUp(e, s, chain); ok {
 			list = append(list, p)
 		}
@@ -55,6 +56,9 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 	for i, p := range list {
 		if p.Code == api.MachineSilent && p.Object == machineKey(p.Object.Name) {
 			list[i].Affected = waiting[p.Object.Name]
+		}
+		if intended(e, list[i]) {
+			list[i].Severity = finding.Notice
 		}
 	}
 	return fold(list)
@@ -91,6 +95,9 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 
 	last := chain[len(chain)-1]
 	code := cmp.Or(last.Code, last.Result.Code)
+	if code == "" && last.Result.Failures > 0 { // a retry is running
+		code, _ = e.scene.LastFailure(last.Of.Object.Key, last.Step)
+	}
 	switch {
 	case last.Of.Eval.Silent != "":
 		code = api.MachineSilent
@@ -102,6 +109,7 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 
 	p := Problem{Finding: e.causeOf(s, chain, maxDepth)}
 	p.Object, p.Code, p.Severity = s.Object.Key, cmp.Or(code, finding.HeldUp), finding.Critical
+	p.Intended = waitsForIntent(e, chain, maxDepth)
 	if last.Of.Eval.Silent != "" {
 		p.Since = last.Of.Eval.SilentSince
 	}
@@ -112,6 +120,20 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 		p.Severity = finding.Warning
 	}
 	return p, true
+}
+
+// besideSilence returns the cause that holds up a workload's pods on the machines that are not silent, if there is one.
+func besideSilence(e *Explainer, s engine.Seen) []Problem {
+	_, others := podsOf(e, s)
+	for _, key := range others {
+		pod, _ := e.see(key)
+		if chain := e.chainOf(pod); awaitedMachine(chain) == "" {
+			if p, ok := heldUp(e, s, chain); ok {
+				return []Problem{p}
+			}
+		}
+	}
+	return nil
 }
 
 // podsOf returns how many of a workload's pods work, and the others. It returns none unless the workload needs one to work at all.
@@ -135,6 +157,7 @@ func podsOf(e *Explainer, s engine.Seen) (working int, others []api.Key) {
 func ownFindings(e *Explainer, key api.Key) (list []Problem) {
 	for _, f := range e.Findings(key) {
 		p := Problem{Finding: f}
+		p.Code = cmp.Or(f.Continues, f.Code)
 		if origin, ok := e.see(f.Object); f.Object != key && (!ok || OwnerOf(origin) != key) {
 			continue
 		}

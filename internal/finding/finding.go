@@ -59,6 +59,11 @@ type Finding struct {
 	Suspects bool
 	// Blocks says that `why` calls the object blocked, although its steps are done.
 	Blocks bool
+	// Intended says that people have asked for this state, as by scaling to 0. Among the cluster's problems, it is only a notice.
+	Intended bool
+	// Continues is the code of an error that comes and goes, and that this finding describes in between. The cluster's problem
+	// keeps that code.
+	Continues string
 }
 
 // Remedy says what to do.

@@ -81,9 +81,11 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	switch {
 	case len(pods) == 0 && of.Object.Fields.Has("spec.scaling"):
 		f.Severity, f.Sentence = finding.Notice, fmt.Sprintf("%s has no pods, because the loop in its spec.scaling has scaled it to 0", key)
+		f.Intended = true
 	case len(pods) == 0:
 		f.Sentence = fmt.Sprintf("%s has no pods, because it is scaled to 0 replicas", key)
 		f.Remedy = finding.Run("If it should serve, run %s.", fmt.Sprintf("peer scale %s 1", key))
+		f.Intended = true
 	case ended(pods):
 		f.Code, f.Sentence = podsEnded, fmt.Sprintf("all pods of %s have completed, and are not started again", key)
 		f.Remedy = finding.Run("%s shows their output. If the program should keep running, set restart: always; otherwise use a Job.",

@@ -138,14 +138,15 @@ func restarts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	if !f.Since.IsZero() {
 		f.Sentence += fmt.Sprintf(", last %s ago", s.Ago(f.Since))
 	}
-	if code, message := s.LastFailure(o.Key, "container"); code != "" {
+	code, message := s.LastFailure(o.Key, "container")
+	if code != "" {
 		f.Sentence += "; the last failure: " + message
 		if code != api.ContainerExited && code != api.LivenessFailed {
 			f.Remedy = finding.ForCode(code)
 		}
 	}
 	if count >= manyRestarts && s.Now.Sub(f.Since) < stableAfter {
-		f.Severity = finding.Warning
+		f.Severity, f.Continues = finding.Warning, cmp.Or(code, api.ContainerExited)
 	}
 	return []finding.Finding{f}
 }
