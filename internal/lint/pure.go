@@ -14,7 +14,7 @@ func Pure() []string {
 	return []string{
 		"api", "host", "kinds/...", "crdt/...", "identity/...", "lifecycle/...", "sched/...", "quorum/...", "rules/...", "peer/...",
 		"internal/admit", "internal/audit", "internal/explain", "internal/finding", "internal/queue", "volumes/record", "volumes/volumetest",
-		"netstack", "netstack/xlat", "netstack/dns64",
+		"internal/alerting/decide", "netstack", "netstack/xlat", "netstack/dns64",
 	}
 }
 

@@ -1,0 +1,65 @@
+package decide
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// maxPause limits the wait between two messages, and between two attempts.
+	maxPause = 5 * time.Minute
+	// calmAfter is the time without a message after which the next one does not wait.
+	calmAfter = 2 * maxPause
+	// firstRetry is the wait after the first failure. It doubles with each further one.
+	firstRetry = 2 * time.Second
+	// maxRetryAfter limits the wait that a receiver can demand.
+	maxRetryAfter = time.Hour
+)
+
+// pace spaces the messages of an alert.
+type pace struct {
+	last time.Time     // of the last attempt
+	wait time.Duration // from then until the next one
+	// pause is the wait after the last delivered message, and retry that after the last failure, or 0 after a success.
+	pause, retry time.Duration
+}
+
+// Due returns the entries that the next message has, or none if it is too early. stored holds the entries at the beginning of the
+// round, and entries those after [Tracker.Observe].
+func (t *Tracker) Due(stored, entries []Entry, now time.Time) (due []Entry) {
+	if since := now.Sub(t.pace.last); since >= 0 && since < t.pace.wait {
+		return nil
+	}
+
+	for _, e := range entries {
+		w := t.watched[e.ID] // Observe has made it
+		if (e.Waits() || (e.Repeat && w.seen)) && slices.Contains(stored, e) {
+			due, w.unsent = append(due, e), false
+		}
+	}
+	return due
+}
+
+// Sent records a delivered message. While messages follow each other, the pause between them doubles, and each has more entries.
+func (t *Tracker) Sent(r Rules, now time.Time) {
+	p := &t.pace
+	if now.Sub(p.last) > calmAfter {
+		p.pause = 0
+	}
+	p.pause = min(max(2*p.pause, r.For/8), maxPause)
+	p.last, p.wait, p.retry = now, p.pause, 0
+}
+
+// Failed records a message that was not delivered. after is the wait that the receiver demands, or 0.
+func (t *Tracker) Failed(now time.Time, after time.Duration) {
+	p := &t.pace
+	p.retry = min(max(2*p.retry, firstRetry), maxPause)
+	p.last, p.wait = now, max(p.retry, min(after, maxRetryAfter))
+}
+
+// Hurry ends the wait after a failure, because its cause may be gone.
+func (t *Tracker) Hurry() {
+	if t.pace.retry > 0 {
+		t.pace.wait = 0
+	}
+}

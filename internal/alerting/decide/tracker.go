@@ -1,0 +1,195 @@
+package decide
+
+import (
+	"maps"
+	"strings"
+	"time"
+
+	"starling.dev/starling/internal/finding"
+)
+
+// Rules holds the settings of an alert.
+type Rules struct {
+	// Severity is the least one that begins an alert.
+	Severity      finding.Severity
+	For, EndAfter time.Duration
+}
+
+// Problem is a problem as one look at the cluster shows it.
+type Problem struct {
+	// ID begins with the object's key and a colon.
+	ID       string
+	Severity finding.Severity
+	Witness  string
+	// Selected says that the alert covers the problem. One that it no longer covers is still followed to its end.
+	Selected bool
+	Silenced bool
+	// Reserved says that there is always room for the problem. It is set for the one that stands for those without room.
+	Reserved bool
+}
+
+// Look is the state of the cluster at one time.
+type Look struct {
+	At time.Time
+	// Problems lists the worst first.
+	Problems []Problem
+	// Unknown reports whether the absence of a problem proves nothing, because a machine that could show it was not heard.
+	Unknown func(Entry) bool
+}
+
+const (
+	// maxStep is the most time that passes for a problem between two looks. Senders pause, and clocks jump.
+	maxStep = time.Minute
+	// amnesia is the pause after which a sender's earlier looks count for nothing.
+	amnesia = 10 * time.Minute
+	// flapMemory is how long after its end a problem's return counts as flapping. Each return doubles EndAfter, up to maxFlaps times.
+	flapMemory = time.Hour
+	maxFlaps   = 4
+)
+
+// Tracker is one sender's memory of an alert. The zero value is that of a new sender.
+type Tracker struct {
+	looked  time.Time
+	watched map[string]*watch // the problems that are pending or have an entry, by ID
+	flaps   map[string]flap   // the problems that have ended lately, by ID
+	pace    pace
+}
+
+// watch measures one problem. It counts only the time that this sender has looked.
+type watch struct {
+	// lasted is the time since the problem was first seen, and missed that since it was first certainly absent.
+	lasted, missed time.Duration
+	// seen says that the last look showed the problem, and absent that it certainly did not.
+	seen, absent bool
+	// unsent says that this sender has ended the problem, and has not tried to send that yet.
+	unsent bool
+}
+
+type flap struct {
+	ends int
+	last time.Time
+}
+
+// Observe applies a look to the entries of a ledger, and returns the new entries. It also returns how many problems got none for lack
+// of room. A look may be applied again.
+func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, overflow int) {
+	step := t.advance(look.At)
+	shown := map[string]Problem{}
+	for _, p := range look.Problems {
+		shown[p.ID] = p
+	}
+
+	handled := map[string]bool{}
+	for _, e := range entries {
+		handled[e.ID] = true
+		p, found := shown[e.ID]
+		present := found && p.Severity >= min(r.Severity, finding.Warning) // a critical problem is not over when it becomes a warning
+		w := t.note(e.ID, step, present, !present && look.Unknown(e))
+
+		switch {
+		case present:
+			e = continued(e, p, w)
+		case e.Ended == 0 && w.absent && w.missed >= r.EndAfter<<min(t.flaps[e.ID].ends, maxFlaps):
+			e.Ended, w.unsent = max(look.At.Add(-w.missed).Unix(), e.Since), true
+			t.flaps[e.ID] = flap{t.flaps[e.ID].ends + 1, look.At}
+		}
+		if e.Ended == 0 || !e.Silenced {
+			after = append(after, e)
+		}
+	}
+
+	for _, p := range look.Problems {
+		if handled[p.ID] || !p.Selected || p.Severity < r.Severity {
+			continue
+		}
+
+		handled[p.ID] = true
+		w := t.note(p.ID, step, true, false)
+		switch {
+		case crowded(after, p):
+		case !hasRoom(after, p):
+			if !p.Silenced {
+				overflow++
+			}
+		case w.lasted >= r.For:
+			since := look.At.Add(-w.lasted).Unix()
+			after = append(after, Entry{ID: p.ID, Severity: p.Severity, Since: since, Witness: p.Witness, Silenced: p.Silenced})
+		}
+	}
+
+	t.forget(r, step, handled)
+	sortEntries(after)
+	return after, overflow
+}
+
+// advance returns the time that has passed for problems since the last look.
+func (t *Tracker) advance(now time.Time) time.Duration {
+	step := now.Sub(t.looked)
+	if t.watched == nil || step.Abs() > amnesia {
+		t.watched, t.flaps, step = map[string]*watch{}, map[string]flap{}, 0
+	}
+	t.looked = now
+
+	maps.DeleteFunc(t.flaps, func(id string, f flap) bool { return t.watched[id] == nil && now.Sub(f.last) > flapMemory })
+	return min(max(step, 0), maxStep)
+}
+
+// note records what a look says about a problem.
+func (t *Tracker) note(id string, step time.Duration, present, unknown bool) *watch {
+	w := t.watched[id]
+	if w == nil {
+		w, step = &watch{}, 0
+		t.watched[id] = w
+	}
+
+	absent := !present && !unknown
+	if absent && w.absent {
+		w.missed += step
+	} else {
+		w.missed = 0
+	}
+	w.lasted, w.seen, w.absent = w.lasted+step, present, absent
+	return w
+}
+
+// forget drops the pending problems that are gone. It allows for gaps, such as the runs of a container that keeps crashing.
+func (t *Tracker) forget(r Rules, step time.Duration, handled map[string]bool) {
+	maps.DeleteFunc(t.watched, func(id string, _ *watch) bool {
+		return !handled[id] && t.note(id, step, false, false).missed >= r.For/4
+	})
+}
+
+// continued returns the entry of a problem that is present.
+func continued(e Entry, p Problem, w *watch) Entry {
+	if e.Ended != 0 {
+		e.Ended, e.Repeat = 0, e.Repeat || !w.unsent
+	}
+	w.unsent = false
+
+	if !p.Silenced {
+		e.Silenced, e.Severity = false, max(e.Severity, p.Severity)
+	}
+	return e
+}
+
+// crowded reports whether a problem's object has enough entries of that severity.
+func crowded(entries []Entry, p Problem) bool {
+	object, _, _ := strings.Cut(p.ID, ":")
+	return count(entries, func(e Entry) bool { return e.Severity == p.Severity && strings.HasPrefix(e.ID, object+":") }) >= maxOfObject
+}
+
+func hasRoom(entries []Entry, p Problem) bool {
+	if p.Silenced || p.Severity < finding.Critical {
+		return p.Reserved || len(entries) < maxMinor
+	}
+	return p.Reserved || len(entries) < MaxEntries
+}
+
+func count(entries []Entry, counts func(Entry) bool) (n int) {
+	for _, e := range entries {
+		if counts(e) {
+			n++
+		}
+	}
+	return n
+}
