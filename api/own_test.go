@@ -161,7 +161,7 @@ func TestBadKinds(t *testing.T) {
 		"type: bytes -> type: byte":                               "did you mean bytes?",
 		"name: database -> name: data-base":                       "lower case letters and digits",
 		"name: database -> name: pod":                             "the kind Pod already exists",
-		"name: database -> name: alert":                           `"alert" is reserved for a built-in kind`,
+		"name: database -> name: user":                            `"user" is reserved for a built-in kind`,
 		"doc: A database -> plural: secrets\n  doc: A database":   `"secrets" is reserved for a built-in kind`,
 	} {
 		old, new, _ := strings.Cut(edit, " -> ")

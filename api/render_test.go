@@ -147,6 +147,10 @@ func obeyRules(t *rapid.T, k api.Table, f api.Fields) api.Fields {
 			delete(f, "spec."+name)
 		}
 		fitTogether(t, f, "spec")
+	case "Alert":
+		clear(f) // nearly every field has a form of its own
+		f["spec.ntfy"], f["spec.for"] = api.Str("${secret/alerts:url}"), api.Duration(1e6*drawMillis(t))
+		f["lifecycle.silences.x.until"], f["lifecycle.silences.x.note"] = api.Str("2030-01-01T00:00:00Z"), api.Str(drawText().Draw(t, "note"))
 	case "Config":
 		for _, name := range f.Keys("spec.values") {
 			delete(f, api.Child("spec.files", name))

@@ -13,6 +13,7 @@ import (
 
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/pressure"
+	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
@@ -23,6 +24,7 @@ import (
 type machineHost struct {
 	provider
 	host.Certifier
+	alert.Sender
 	images     host.Images
 	containers host.Containers
 	network    host.Network

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/kinds/allow"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/custom"
@@ -25,6 +26,7 @@ import (
 // All returns the built-in kinds. A test may replace it, together with Catalog.
 var All = func() []lifecycle.Kind {
 	return slices.Concat(custom.Kinds(), []lifecycle.Kind{
+		alert.Kind(),
 		allow.Kind(),
 		config.Kind(),
 		deployment.Kind(),

@@ -11,7 +11,7 @@ type Admission struct {
 	Passwords func(api.Key, api.Fields) []Password
 	// CheckValue refuses a new value of a secret that the kind's objects could not use.
 	CheckValue func(secret api.Key, name, value string) error
-	// Privilege returns why an apply or a patch acts on a machine or on another namespace, or "". Such an edit takes a right of its own.
+	// Privilege returns why an edit acts on a machine or on another namespace, or "". Such an edit takes a right of its own.
 	Privilege func(*Draft, Edited) string
 }
 

@@ -65,6 +65,8 @@ type Scene struct {
 	// Edited returns when an object was created, and when a field at or below one of the paths last got another value. Each is
 	// zero if it did not happen.
 	Edited func(key api.Key, paths ...string) (created, changed time.Time)
+	// Author returns who last changed a field at or below a path, as in user:alice, or "".
+	Author func(key api.Key, path string) string
 	// LastFailure returns the latest failure of a step that the peer still remembers. The code is "" if there is none.
 	LastFailure func(key api.Key, step string) (code, message string)
 	// Observed returns the machines' findings about an object. It must not be modified.

@@ -304,6 +304,10 @@ func newFakeHost(name string) *fakeHost {
 	return &fakeHost{name: name, pods: map[string]int{}, nets: map[string]bool{}}
 }
 
+func (h *fakeHost) SendAlerts(context.Context, lifecycle.Inputs) (lifecycle.Outputs, error) {
+	return nil, nil
+}
+
 func (h *fakeHost) Certify(context.Context, host.Certificate) (time.Time, error) {
 	return time.Unix(1<<31, 0), nil
 }

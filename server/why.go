@@ -65,6 +65,11 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 
 // explainer returns an explainer that has the machines' findings, and some more.
 func (s *Server) explainer(ctx context.Context, c *peer.Core, more ...finding.Finding) *explain.Explainer {
+	return explain.New(c, inputFor(s, access.CallerOf(ctx), c, more...))
+}
+
+// inputFor returns the data that an explanation for a caller needs beside the core.
+func inputFor(s *Server, caller access.Caller, c *peer.Core, more ...finding.Finding) explain.Input {
 	var broken []finding.Finding
 	for _, m := range c.Members() {
 		if m.Alive {
@@ -75,11 +80,10 @@ func (s *Server) explainer(ctx context.Context, c *peer.Core, more ...finding.Fi
 	}
 
 	observed := slices.Concat(s.board.Credible(s.board.All(c.Self().Name), machineOf(c)), more, broken)
-	caller := access.CallerOf(ctx)
-	return explain.New(c, explain.Input{
+	return explain.Input{
 		Now: time.Now(), Observed: withoutExplainedDeaths(observed), Unsaved: s.cfg.Driver.Unsaved(),
 		Hidden: func(key api.Key) bool { return !caller.Has(access.NeedFor(access.Read, key)) },
-	})
+	}
 }
 
 func answerTo(a explain.Answer) *apiv1.WhyResponse {

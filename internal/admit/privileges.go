@@ -61,7 +61,7 @@ func privilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifecycle.Edited
 		return why
 	}
 	for _, k := range builtin() {
-		if k.Admission.Privilege == nil || e.After == nil {
+		if k.Admission.Privilege == nil {
 			continue
 		}
 		if why := k.Admission.Privilege(d, e); why != "" {

@@ -51,7 +51,8 @@ func addCommands(c *cli, root *cobra.Command) {
 	addGroup(root, "Inspection",
 		historyCommand(c), eventsCommand(c), analyzeCommand(c), metricsCommand(c), explainCommand(c), verifyCommand(c), debugCommand(c))
 	addGroup(root, "Cluster",
-		machineCommand(c), inviteCommand(c), contextCommand(c), doctorCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)))
+		machineCommand(c), inviteCommand(c), contextCommand(c), doctorCommand(c), upgradeCommand(c), backupCommand(c), here(restoreCommand(c)),
+		alertCommand(c))
 	addGroup(root, "People", loginCommand(c), userCommand(c), canCommand(c))
 	c.computer.addCommands(c, root)
 

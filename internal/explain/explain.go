@@ -83,6 +83,10 @@ func New(c *peer.Core, in Input) *Explainer {
 			s, ok := e.see(key)
 			return subject(s), ok
 		},
+		Author: func(key api.Key, path string) string {
+			s, _ := e.see(key)
+			return authorOf(s, path)
+		},
 	}
 	return e
 }

@@ -33,6 +33,18 @@ func lastAct(o *crdt.Object, matches func(crdt.Rev) bool) (act, bool) {
 	return act{}, false
 }
 
+// authorOf returns who last changed a field at or below a path, or "".
+func authorOf(s engine.Seen, path string) string {
+	if s.Folded == nil {
+		return ""
+	}
+
+	last, _ := lastAct(s.Folded, func(r crdt.Rev) bool {
+		return slices.ContainsFunc(r.Ops, func(op crdt.Op) bool { return op.Path == path || api.Below(op.Path, path) })
+	})
+	return last.author
+}
+
 // edited implements [lifecycle.Scene.Edited].
 func (e *Explainer) edited(key api.Key, paths ...string) (created, changed time.Time) {
 	if s, ok := e.see(key); ok && s.Folded != nil && e.revs[key] == nil {

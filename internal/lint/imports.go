@@ -163,6 +163,11 @@ func programRules() []Rule {
 			"lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
 		{Of: "internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
+		{Of: "internal/alerting", Own: []string{
+			"api", "internal/alerting/...", "internal/explain", "internal/finding", "kinds/alert", "lifecycle", "peer",
+		}},
+		{Of: "internal/alerting/decide", Own: []string{"api", "internal/finding"}},
+		{Of: "internal/alerting/notify", Own: []string{"internal/finding", "internal/printable", "internal/retryafter", "kinds/alert"}},
 		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/metrics", Own: []string{"kinds/volume", "lifecycle", "peer", "peer/replica"}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
@@ -174,6 +179,7 @@ func programRules() []Rule {
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/advisor", "internal/measure",
 			"internal/logs", "kinds/features",
+			"internal/alerting", "internal/explain", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
 			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
 			"internal/machine/...", "internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",

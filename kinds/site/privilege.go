@@ -10,7 +10,7 @@ import (
 
 // privilege implements [lifecycle.Admission.Privilege].
 func privilege(d *lifecycle.Draft, r lifecycle.Edited) string {
-	if r.Key.Kind != table.Name {
+	if r.Key.Kind != table.Name || r.After == nil {
 		return ""
 	}
 	if trust := "spec.tls.acme.trust"; r.After.Has(trust) && r.After[trust] != r.Before[trust] {

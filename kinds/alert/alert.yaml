@@ -1,0 +1,3 @@
+kind: Alert
+name: ops
+spec: {ntfy: "${secret/alerts:url}"}

@@ -1,0 +1,152 @@
+package alert
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/lifecycle"
+)
+
+// TooManyProblems is the code of the notice that an alert sends instead of the problems that exceed its limit.
+const TooManyProblems = "TooManyProblems"
+
+const (
+	receiverDown   = "ReceiverDown"
+	heartbeatFails = "HeartbeatFails"
+	senderTooOld   = "SenderTooOld"
+)
+
+func explainer() lifecycle.Explainer {
+	return lifecycle.Explainer{
+		Codes: []finding.Doc{
+			{Code: receiverDown, Means: "The alert's last message was not delivered. It is kept, and retried."},
+			{Code: heartbeatFails, Means: "The last request for the URL of the alert's heartbeat has failed."},
+			{Code: senderTooOld, Means: "A manager's release lacks alerts. An alert that falls to that machine is not sent."},
+			{Code: TooManyProblems, Means: "More problems are firing than an alert keeps track of. Only its receiver is told that."},
+			{Code: api.ValueMissing, Means: "A secret lacks a value that the alert needs."},
+		},
+		Findings: findings, Describe: describe,
+	}
+}
+
+func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	o := of.Object
+	if o.Deleted {
+		return nil
+	}
+	if missing := missingValues(s, SpecOf(o.Key, o.Fields)); len(missing) > 0 {
+		return missing
+	}
+
+	list := oldSenders(s, o.Key)
+	status, test := StatusOf(o.Results[stepSend].Outputs), "peer alert test "+o.Key.String()
+	if f := status.Receiver; f.Reason != "" {
+		list = append(list, finding.Finding{
+			Code: receiverDown, Severity: finding.Critical, Machine: status.Sender, Since: f.Since,
+			Figures:  map[string]string{"waiting": fmt.Sprint(status.Waiting)},
+			Sentence: fmt.Sprintf("%s has delivered no message for %s: %s", o.Key, s.Ago(f.Since), f.Reason),
+			Remedy: finding.Run("Check the receiver, its address and login, and that "+status.Sender+" reaches it. "+
+				"Then run %s. The messages are kept, and retried.", test),
+		})
+	}
+	if f := status.Heartbeat; f.Reason != "" {
+		list = append(list, finding.Finding{
+			Code: heartbeatFails, Severity: finding.Warning, Machine: status.Sender, Since: f.Since,
+			Sentence: fmt.Sprintf("the heartbeat of %s has failed for %s: %s", o.Key, s.Ago(f.Since), f.Reason),
+			Remedy:   finding.Run("Check its URL, and that "+status.Sender+" reaches it. Then run %s.", test),
+		})
+	}
+	return list
+}
+
+func missingValues(s *lifecycle.Scene, spec Spec) (list []finding.Finding) {
+	for _, v := range spec.values() {
+		o, exists := s.Cluster.Object(v.Secret)
+		if exists && !o.Deleted && o.Fields.Has(api.Child(secret.Values, v.Name)) {
+			continue
+		}
+		list = append(list, finding.Finding{
+			Code: api.ValueMissing, Severity: finding.Critical,
+			Sentence: fmt.Sprintf("%s needs the value %s of %s, which does not exist", spec.Key, v.Name, v.Secret),
+			Remedy:   finding.Run("Pass the value to %s.", fmt.Sprintf("peer secret set %s %s", v.Secret, v.Name)),
+		})
+	}
+	return list
+}
+
+// oldSenders reports a manager that has joined with an earlier release, or has gone back to one.
+func oldSenders(s *lifecycle.Scene, key api.Key) []finding.Finding {
+	for _, m := range s.Cluster.Objects("Machine") {
+		name := m.Key.Name
+		if s.Cluster.Belongs(name) && !s.Cluster.Member(name).Untrusted && features.Lacks(m.Status(), features.Operations) {
+			return []finding.Finding{{
+				Code: senderTooOld, Severity: finding.Warning, Machine: name,
+				Sentence: fmt.Sprintf("%s is not sent while it falls to %s, whose release lacks alerts", key, name),
+				Remedy:   finding.Run("Run %s.", "peer upgrade"),
+			}}
+		}
+	}
+	return nil
+}
+
+// describe implements [lifecycle.Explainer.Describe].
+func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
+	o, outputs := of.Object, of.Object.Results[stepSend].Outputs
+	spec, status := SpecOf(o.Key, o.Fields), StatusOf(outputs)
+	if spec.Form == "" {
+		return []string{status.Sender + " sends its heartbeat, and no messages"}
+	}
+
+	scope := "the whole cluster"
+	if spec.Scope() != "" {
+		scope = "the machines and the namespace " + spec.Scope()
+	} else if len(spec.namespaces) > 0 {
+		scope = "the machines and the namespaces " + finding.List(spec.namespaces)
+	}
+	clauses := []string{
+		fmt.Sprintf("%s sends the problems of %s by %s", status.Sender, scope, spec.Form),
+		"firing: " + cmp.Or(listOf(status.Firing, outputs.Int(fieldFiring)), "nothing"),
+	}
+
+	if len(status.Silenced) > 0 {
+		clauses = append(clauses, "silenced: "+listOf(status.Silenced, outputs.Int(fieldSilenced)))
+	}
+	if status.Sent.IsZero() {
+		clauses = append(clauses, "it has sent no message yet")
+	} else {
+		clauses = append(clauses, fmt.Sprintf("its last message was sent %s ago", s.Ago(status.Sent)))
+	}
+	return append(clauses, silences(s, spec)...)
+}
+
+// listOf names the first ones of a number of problems.
+func listOf(ids []string, all int64) string {
+	text := strings.Join(ids, ", ")
+	if more := all - int64(len(ids)); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+func silences(s *lifecycle.Scene, spec Spec) (clauses []string) {
+	for _, one := range spec.Silences {
+		if !s.Now.Before(one.Until) {
+			continue
+		}
+
+		author := cmp.Or(s.Author(spec.Key, api.Child(FieldSilences, one.Name)), "somebody")
+		clause := fmt.Sprintf("%s silenced %s until %s", author, cmp.Or(finding.List(one.Match), "everything"),
+			one.Until.UTC().Format(time.DateTime+" MST"))
+		if one.Note != "" {
+			clause += fmt.Sprintf(" (%q)", one.Note)
+		}
+		clauses = append(clauses, clause)
+	}
+	return clauses
+}
