@@ -35,7 +35,7 @@ var (
 // Rules returns the import rules of all packages. Imports that they don't list are forbidden.
 // docs/adr/0002-packages.md explains them.
 func Rules() []Rule {
-	return slices.Concat(coreRules(), outerRules(), programRules(), machineRules(), siteRules(), fileRules())
+	return slices.Concat(coreRules(), outerRules(), programRules(), machineRules(), siteRules(), alertRules(), fileRules())
 }
 
 func coreRules() []Rule {
@@ -163,11 +163,6 @@ func programRules() []Rule {
 			"lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
 		{Of: "internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
-		{Of: "internal/alerting", Own: []string{
-			"api", "internal/alerting/...", "internal/explain", "internal/finding", "kinds/alert", "lifecycle", "peer",
-		}},
-		{Of: "internal/alerting/decide", Own: []string{"api", "internal/finding"}},
-		{Of: "internal/alerting/notify", Own: []string{"internal/finding", "internal/printable", "internal/retryafter", "kinds/alert"}},
 		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/metrics", Own: []string{"kinds/volume", "lifecycle", "peer", "peer/replica"}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
@@ -248,6 +243,17 @@ func machineRules() []Rule {
 		{Of: "internal/machine/probes", Libraries: probes, Own: []string{
 			"api", "host", "internal/machine/mask", "internal/wake", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine",
 		}},
+	}
+}
+
+// alertRules covers the sender of alerts.
+func alertRules() []Rule {
+	return []Rule{
+		{Of: "internal/alerting", Own: []string{
+			"api", "internal/alerting/...", "internal/explain", "internal/finding", "kinds/alert", "lifecycle", "peer",
+		}},
+		{Of: "internal/alerting/decide", Own: []string{"api", "internal/finding"}},
+		{Of: "internal/alerting/notify", Own: []string{"internal/finding", "internal/printable", "internal/retryafter", "kinds/alert"}},
 	}
 }
 
