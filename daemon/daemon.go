@@ -23,6 +23,7 @@ import (
 	"starling.dev/starling/internal/machine/probes"
 	"starling.dev/starling/internal/machine/shipping"
 	"starling.dev/starling/internal/machine/sleep"
+	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/dns"
@@ -75,6 +76,7 @@ type Daemon struct {
 	prober   *probes.Prober
 	sleeper  *sleep.Sleeper
 	advisor  *advisor.Advisor
+	meter    *usage.Meter
 
 	// The components above call each other through these parts. A component may get a part's methods before the part
 	// is complete, because nothing calls them before Run. See [Daemon.connect].
@@ -201,6 +203,7 @@ func (d *Daemon) connect(context.Context) error {
 	d.facts.faults = d.pressure.Faults
 	d.shipper = newShipper(d)
 	d.prober, d.sleeper = newProberAndSleeper(d)
+	d.meter = newMeter(d)
 	return nil
 }
 
@@ -276,7 +279,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: settingFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
-		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
+		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs, Meter: d.meter,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.home.selfKey().Name, d.runtime.Images())
 		},

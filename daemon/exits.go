@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/machine/mask"
+	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
@@ -19,6 +20,7 @@ type exitWatcher struct {
 	leases  *oci.Leases
 	placed  *placed
 	masks   mask.Source
+	meter   *usage.Meter
 }
 
 // Run reports containers that ended by themselves to the core.
@@ -28,6 +30,7 @@ func (w *exitWatcher) Run(ctx context.Context) error {
 		if !ok {
 			return
 		}
+		w.meter.Exited(fields.String(api.Child("status.containers", e.Container)+".id"), e)
 		e.Unleased = w.leases.Ended(e.PodID, e.At)
 		if pod.Confidential(fields, fields) {
 			e.LastLines = w.masked(ctx, key, e)

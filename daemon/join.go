@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/history"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
@@ -98,7 +99,7 @@ func Purge(ctx context.Context, cfg Config) error {
 	}
 	newWitness(witnessDir, h.id()).forget()
 	for _, name := range []string{
-		"store", "machine.key", "root.key", "peers.json", "pods", volumes.Dir, "containerd", upgrade.Dir, vault.Dir, cloneMark,
+		"store", "machine.key", "root.key", "peers.json", "pods", volumes.Dir, "containerd", upgrade.Dir, vault.Dir, cloneMark, history.Dir,
 	} {
 		if err := os.RemoveAll(filepath.Join(cfg.Data, name)); err != nil {
 			return fmt.Errorf("remove the peer's data: %w", err)

@@ -46,7 +46,7 @@ func (d *Daemon) podTasks() []Task {
 		Store: stored, Needed: d.placed.neededImages, Members: d.mesh.imageMembers, Log: log,
 	})
 	masks := mask.Source{Core: d.core, Value: d.secrets.stored}
-	exits := &exitWatcher{core: d.core, runtime: d.runtime, leases: d.leases, placed: &d.placed, masks: masks}
+	exits := &exitWatcher{core: d.core, runtime: d.runtime, leases: d.leases, placed: &d.placed, masks: masks, meter: d.meter}
 	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: log})
 
 	list := []Task{
@@ -59,6 +59,7 @@ func (d *Daemon) podTasks() []Task {
 		named("volumes", d.volumes.Run),
 		named("exits", exits.Run),
 		named("disk limits", limiter.Run),
+		named("usage", d.meter.Run),
 		d.prober,
 		d.sleeper,
 	}

@@ -29,6 +29,8 @@ type Usage struct {
 	// GivenCPU (thousandths of a core) and GivenMemory (bytes) are its limits; 0 means no
 	// limit.
 	GivenCPU, GivenMemory int64
+	// DiskRead and DiskWritten count its bytes from and to disks so far. They are 0 if the kernel doesn't tell.
+	DiskRead, DiskWritten int64
 }
 
 // Usage returns the usage of all running containers. It skips those that end meanwhile.
@@ -112,45 +114,70 @@ func DiskUse(ctx context.Context, dir string) (Files, error) {
 	return Files{use.Size, use.Inodes}, err
 }
 
-func (u *Usage) read(cgroup string, withMemory bool) error {
+func (u *Usage) read(cgroup string, withMemory bool) (err error) {
+	u.DiskRead, u.DiskWritten = diskBytes(cgroup)
+	if u.CPU, err = readCPU(cgroup); err != nil || !withMemory {
+		return err
+	}
+	u.Memory, err = readMemory(cgroup)
+	return err
+}
+
+// CPU returns the container's [Usage.CPU]. It fails if the container has ended.
+func (c Running) CPU() (time.Duration, error) { return readCPU(c.cgroup()) }
+
+// Memory returns the container's [Usage.Memory]. It fails if the container has ended, or the kernel has no memory cgroup.
+func (c Running) Memory() (int64, error) { return readMemory(c.cgroup()) }
+
+func readCPU(cgroup string) (time.Duration, error) {
 	if cgroups.Mode() == cgroups.Unified {
-		return u.readUnified(filepath.Join(cgroupRoot, cgroup), withMemory)
+		microseconds, err := readCounter(filepath.Join(cgroupRoot, cgroup, "cpu.stat"), "usage_usec")
+		return time.Duration(microseconds) * time.Microsecond, err
 	}
 	nanoseconds, err := number(filepath.Join(cgroupRoot, "cpuacct", cgroup, "cpuacct.usage"))
-	if err != nil {
-		return err
-	}
-	u.CPU = time.Duration(nanoseconds)
-	if !withMemory {
-		return nil
-	}
-	dir := filepath.Join(cgroupRoot, "memory", cgroup)
-	return u.readMemory(filepath.Join(dir, "memory.usage_in_bytes"), filepath.Join(dir, "memory.stat"), "total_inactive_file")
+	return time.Duration(nanoseconds), err
 }
 
-func (u *Usage) readUnified(dir string, withMemory bool) error {
-	microseconds, err := readCounter(filepath.Join(dir, "cpu.stat"), "usage_usec")
+func readMemory(cgroup string) (int64, error) {
+	dir, whole, inactive := filepath.Join(cgroupRoot, "memory", cgroup), "memory.usage_in_bytes", "total_inactive_file"
+	if cgroups.Mode() == cgroups.Unified {
+		dir, whole, inactive = filepath.Join(cgroupRoot, cgroup), "memory.current", "inactive_file"
+	}
+
+	used, err := number(filepath.Join(dir, whole))
 	if err != nil {
-		return err
+		return 0, err
 	}
-	u.CPU = time.Duration(microseconds) * time.Microsecond
-	if !withMemory {
-		return nil
+	reclaimable, err := readCounter(filepath.Join(dir, "memory.stat"), inactive)
+	if err != nil {
+		return 0, err
 	}
-	return u.readMemory(filepath.Join(dir, "memory.current"), filepath.Join(dir, "memory.stat"), "inactive_file")
+	return max(used-int64(reclaimable), 0), nil
 }
 
-func (u *Usage) readMemory(whole, stat, inactive string) error {
-	used, err := number(whole)
-	if err != nil {
-		return err
+func diskBytes(cgroup string) (read, written int64) {
+	path := filepath.Join(cgroupRoot, "blkio", cgroup, "blkio.throttle.io_service_bytes")
+	if cgroups.Mode() == cgroups.Unified {
+		path = filepath.Join(cgroupRoot, cgroup, "io.stat")
 	}
-	reclaimable, err := readCounter(stat, inactive)
-	if err != nil {
-		return err
+	text, _ := os.ReadFile(path) // the controller may be missing
+	return parseDiskBytes(string(text))
+}
+
+// parseDiskBytes reads lines such as "8:0 rbytes=1 wbytes=2" of cgroups v2, or "8:0 Read 1" of v1. It returns the figures of the
+// busiest device, since the same bytes pass through each device of a stack, such as a loop device or LVM.
+func parseDiskBytes(text string) (read, written int64) {
+	words := strings.Fields(strings.ReplaceAll(text, "=", " "))
+	for i := 1; i < len(words); i++ {
+		n, _ := strconv.ParseInt(words[i], 10, 64)
+		switch words[i-1] {
+		case "rbytes", "Read":
+			read = max(read, n)
+		case "wbytes", "Write":
+			written = max(written, n)
+		}
 	}
-	u.Memory = max(used-int64(reclaimable), 0)
-	return nil
+	return read, written
 }
 
 // number reads a file that contains a single number.

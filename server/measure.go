@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +23,10 @@ const measureWithin = 3 * time.Second
 
 // Measure returns this machine's measurements.
 func (s *Server) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1.Measurements, error) {
+	if req.GetHistory() != nil {
+		return ownHistory(ctx, s, req.GetHistory())
+	}
+
 	out, window := &apiv1.Measurements{}, windowOf(req)
 	if req.GetWait() {
 		over := time.After(window) // also if the runtime fails at once
@@ -67,7 +72,7 @@ func usageIn(ctx context.Context, s *Server, namespaces []string, window time.Du
 	ctx, cancel := context.WithTimeout(ctx, window+measureWithin-time.Second/2)
 	defer cancel()
 
-	all, err := s.measure(ctx, window)
+	all, _, err := s.measure(ctx, window)
 	if err != nil {
 		return nil, fmt.Sprintf("%.200s", printable.Line(err.Error()))
 	}
@@ -80,15 +85,21 @@ func windowOf(req *apiv1.MeasureRequest) time.Duration {
 
 // Gather asks all machines at once for their measurements, this one included. It checks no rights.
 func Gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest) (measure.Result, error) {
-	var v *apiv1.View
-	self, clients, err := s.around(ctx, &v)
+	return gather(ctx, s, req, "", new(*apiv1.View))
+}
+
+// gather is like [Gather]. It asks only one machine if that is named, and *v receives this machine's view.
+func gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest, only string, v **apiv1.View) (measure.Result, error) {
+	self, clients, err := s.around(ctx, v)
 	if err != nil {
 		return measure.Result{}, err
 	}
-	result, err := unanswered(ctx, s, v)
+	result, err := unanswered(ctx, s, *v)
 	if err != nil {
 		return measure.Result{}, err
 	}
+	skips := func(machine string) bool { return only != "" && machine != only }
+	maps.DeleteFunc(result.Missing, func(machine, _ string) bool { return skips(machine) })
 
 	limit := measureWithin
 	if req.GetWait() {
@@ -100,6 +111,9 @@ func Gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest) (measure.
 	var mu sync.Mutex
 	var asked sync.WaitGroup
 	ask := func(machine string, call func(context.Context, *apiv1.MeasureRequest) (*apiv1.Measurements, error)) {
+		if skips(machine) {
+			return
+		}
 		answer, err := call(limited, req)
 		mu.Lock()
 		defer mu.Unlock()

@@ -25,6 +25,7 @@ import (
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/machine/observe"
 	"starling.dev/starling/internal/machine/podlogs"
+	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/internal/traffic"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
@@ -66,8 +67,8 @@ type Members interface {
 	HTTPClient(id crdt.MachineID) *http.Client
 }
 
-// Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping, Warn, BeforeDemotion, Traffic and Accesses are
-// required.
+// Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping, Warn, BeforeDemotion, Traffic, Accesses
+// and Meter are required.
 type Config struct {
 	Driver   *peer.Driver
 	Runtime  Runtime
@@ -102,6 +103,8 @@ type Config struct {
 	Accesses *traffic.AccessLog
 	// Logs has the output of this machine's pods, also of those that have ended. Without it, a merged stream lacks this machine.
 	Logs *podlogs.Store
+	// Meter measures this machine, and has its history.
+	Meter *usage.Meter
 }
 
 // Server implements the service. Its only state is a cache of answers, and the machines' findings.

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/volumes/record"
@@ -29,9 +30,12 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	}
 	done := others.ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
 		theirs, err := c.Top(ctx, req)
-		return func() { out.Containers = append(out.Containers, theirs.GetContainers()...) }, err
+		return func() {
+			out.Containers = append(out.Containers, theirs.GetContainers()...)
+			out.Machines = append(out.Machines, theirs.GetMachines()...)
+		}, err
 	})
-	here, err := s.measure(ctx, time.Duration(req.GetWindowMs())*time.Millisecond)
+	here, machine, err := s.measure(ctx, time.Duration(req.GetWindowMs())*time.Millisecond)
 	done()
 	if err != nil {
 		return nil, wire(err)
@@ -43,6 +47,11 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	for _, u := range here {
 		u.Machine = self
 	}
+	if machine != nil {
+		machine.Machine = self
+		out.Machines = append(out.Machines, machine)
+	}
+	slices.SortFunc(out.Machines, func(a, b *apiv1.MachineUsage) int { return cmp.Compare(a.GetMachine(), b.GetMachine()) })
 	out.Containers = append(out.Containers, here...)
 	slices.SortFunc(out.Containers, func(a, b *apiv1.ContainerUsage) int {
 		return cmp.Or(keyOf(a.GetKey()).Compare(keyOf(b.GetKey())), cmp.Compare(a.GetContainer(), b.GetContainer()))
@@ -55,41 +64,81 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	return out, err
 }
 
-// measure reads the counters twice, and skips containers that were restarted in between.
-func (s *Server) measure(ctx context.Context, window time.Duration) ([]*apiv1.ContainerUsage, error) {
+// counters are those of a machine at one time.
+type counters struct {
+	containers []oci.Usage
+	machine    usage.Machine
+	links      map[api.Key]usage.Link // by pod
+}
+
+func readCounters(ctx context.Context, cfg Config) (c counters, err error) {
+	if cfg.Meter != nil {
+		c.machine, c.links = cfg.Meter.Machine(ctx)
+	}
+	c.containers, err = cfg.Runtime.Usage(ctx)
+	return c, err
+}
+
+// measure reads the counters twice, and skips containers that were restarted in between. Without a meter, it returns no machine.
+func (s *Server) measure(ctx context.Context, window time.Duration) ([]*apiv1.ContainerUsage, *apiv1.MachineUsage, error) {
 	if window <= 0 {
 		window = defaultWindow
 	}
 	began := time.Now()
-	before, err := s.cfg.Runtime.Usage(ctx)
+	before, err := readCounters(ctx, s.cfg)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if !wake.After(ctx, min(window, maxWindow)) {
-		return nil, ctx.Err()
+		return nil, nil, ctx.Err()
 	}
-	after, err := s.cfg.Runtime.Usage(ctx)
+	passed := time.Since(began) // from the beginning of one reading to that of the other
+	after, err := readCounters(ctx, s.cfg)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return rates(before, after, time.Since(began)), nil
+
+	list := rates(before.containers, after.containers, passed)
+	for _, u := range list {
+		if earlier, known := before.links[keyOf(u.GetKey())]; known {
+			link := after.links[keyOf(u.GetKey())].Since(earlier)
+			u.Received, u.Sent = perSecond(link.Received, passed), perSecond(link.Sent, passed)
+		}
+	}
+	if s.cfg.Meter == nil {
+		return list, nil, nil
+	}
+	return list, machineRates(after.machine.Since(before.machine), passed), nil
+}
+
+func perSecond(bytes int64, passed time.Duration) int64 {
+	return int64(float64(max(bytes, 0)) / passed.Seconds())
+}
+
+func machineRates(m usage.Machine, passed time.Duration) *apiv1.MachineUsage {
+	cores := 1000 * int64(m.Cores)
+	return &apiv1.MachineUsage{
+		CpuMilli: min(int64(1000*m.CPU/passed), cores), CpuSizeMilli: cores, Memory: m.Memory, MemorySize: m.MemorySize,
+		Received: perSecond(m.Network.Received, passed), Sent: perSecond(m.Network.Sent, passed), DiskUsed: m.DiskUsed, DiskSize: m.DiskSize,
+	}
 }
 
 func rates(before, after []oci.Usage, passed time.Duration) (list []*apiv1.ContainerUsage) {
 	type id struct{ pod, container string }
-	cpu := map[id]time.Duration{}
+	earlier := map[id]oci.Usage{}
 	for _, u := range before {
-		cpu[id{u.PodID, u.Container}] = u.CPU
+		earlier[id{u.PodID, u.Container}] = u
 	}
 	for _, u := range after {
-		then, known := cpu[id{u.PodID, u.Container}]
-		if !known || u.CPU < then {
+		then, known := earlier[id{u.PodID, u.Container}]
+		if !known || u.CPU < then.CPU {
 			continue
 		}
 		list = append(list, &apiv1.ContainerUsage{
 			Key:       keyTo(api.Key{Kind: "Pod", Namespace: u.Namespace, Name: u.Name}),
 			Container: u.Container, Memory: u.Memory, MemoryLimit: u.GivenMemory, CpuLimitMilli: u.GivenCPU,
-			CpuMilli: int64(1000 * (u.CPU - then) / passed),
+			CpuMilli: int64(1000 * (u.CPU - then.CPU) / passed),
+			DiskRead: perSecond(u.DiskRead-then.DiskRead, passed), DiskWritten: perSecond(u.DiskWritten-then.DiskWritten, passed),
 		})
 	}
 	return list

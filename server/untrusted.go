@@ -94,6 +94,10 @@ func confineAnswer(machine string, answer proto.Message) {
 		for _, usage := range a.GetContainers() {
 			usage.Machine = machine
 		}
+		a.Machines = a.GetMachines()[:min(len(a.GetMachines()), 1)]
+		for _, usage := range a.GetMachines() {
+			usage.Machine = machine
+		}
 	case *apiv1.VolumesResponse:
 		for _, data := range a.GetData() {
 			data.Machine = machine

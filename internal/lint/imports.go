@@ -144,7 +144,7 @@ func programRules() []Rule {
 		// A running peer, and its clients.
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
-			"internal/measure", "internal/traffic",
+			"internal/measure", "internal/traffic", "internal/history", "internal/machine/usage",
 			"internal/logs", "internal/machine/podlogs", "kinds/selector",
 			"internal/access", "internal/admit", "internal/explain", "internal/finding",
 			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
@@ -155,7 +155,7 @@ func programRules() []Rule {
 			"peer", "peer/engine", "vault",
 		}},
 		{
-			Of: "internal/measure", Own: []string{"api", "api/v1", "internal/logs", "internal/printable", "internal/traffic"},
+			Of: "internal/measure", Own: []string{"api", "api/v1", "internal/logs", "internal/history", "internal/printable", "internal/traffic"},
 			Libraries: []string{"google.golang.org/protobuf"},
 		},
 		{Of: "internal/advisor", Own: []string{
@@ -172,7 +172,7 @@ func programRules() []Rule {
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
-			"internal/advisor", "internal/measure",
+			"internal/advisor", "internal/measure", "internal/history",
 			"internal/logs", "kinds/features",
 			"internal/alerting", "internal/explain", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
@@ -225,6 +225,11 @@ func machineRules() []Rule {
 		{Of: "internal/machine/sleep", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/finding", "internal/machine/gate", "internal/machine/observe", "internal/wake", "kinds/pod",
 			"lifecycle", "peer", "peer/engine",
+		}},
+		{Of: "internal/history", Own: []string{"api", "internal/traffic"}},
+		{Of: "internal/machine/usage", Libraries: system, Own: []string{
+			"api", "host", "internal/history", "internal/traffic", "internal/wake", "kinds", "kinds/pod", "kinds/volume", "lifecycle",
+			"netstack", "oci", "peer",
 		}},
 		{Of: "internal/machine/images", Own: []string{"internal/machine/pressure", "internal/wake", "oci/imagestore"}},
 		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/wake", "kinds"}},

@@ -29,6 +29,8 @@ type Counts struct {
 	Started int64 `json:",omitempty"`
 	// Latency counts the requests by the time until their answer began, or until they failed. See [Bound].
 	Latency [buckets]int64
+	// Waited is the sum of those times. A process of an earlier release leaves it out.
+	Waited time.Duration `json:",omitempty"`
 }
 
 const buckets = 18
@@ -40,6 +42,7 @@ func Bound(bucket int) time.Duration { return (250 * time.Microsecond) << bucket
 // Record counts a request.
 func (c *Counts) Record(failed bool, latency time.Duration) {
 	c.Requests++
+	c.Waited += latency
 	if failed {
 		c.Failed++
 	}
@@ -56,6 +59,7 @@ func (c Counts) Plus(other Counts) Counts {
 	c.Requests += other.Requests
 	c.Failed += other.Failed
 	c.Started += other.Started
+	c.Waited += other.Waited
 	for i, n := range other.Latency {
 		c.Latency[i] += n
 	}
@@ -66,6 +70,7 @@ func (c Counts) Plus(other Counts) Counts {
 // all its requests are new.
 func (c Counts) Since(earlier Counts) Counts {
 	added := Counts{Requests: c.Requests - earlier.Requests, Failed: c.Failed - earlier.Failed, Started: c.Started - earlier.Started}
+	added.Waited = c.Waited - earlier.Waited
 	for i := range c.Latency {
 		added.Latency[i] = c.Latency[i] - earlier.Latency[i]
 	}

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -22,12 +23,22 @@ type Series struct {
 	Revision int64
 }
 
+// IsRoute reports whether the requests are those of a site's route.
+func (s Series) IsRoute() bool { return s.Path != "" }
+
 // Recorder turns the growing counters of one machine into the counts of the recent past. The zero value is ready for concurrent use.
 type Recorder struct {
 	mu       sync.Mutex
 	at       time.Time // of the last reading; zero before the first one
 	counters map[counterKey]reading
-	periods  []period // the oldest first
+	periods  []period         // the oldest first
+	totals   map[Series]total // without Pod and Revision
+}
+
+// total holds the requests of a route, or of all pods of a parent, since the first reading.
+type total struct {
+	counts Counts
+	seen   time.Time // when it last had a counter
 }
 
 // counterKey identifies the counter of a [Sample].
@@ -67,10 +78,17 @@ func (r *Recorder) Record(now time.Time, samples []Sample, podOf func(Sample) (S
 		if seen && last.series != series {
 			series.Revision = 0 // either revision may have answered
 		}
-		if counts := s.Since(last.counts); known && counts != (Counts{}) {
+		if !known {
+			continue
+		}
+
+		counts := s.Since(last.counts)
+		r.addTotalLocked(now, series, counts)
+		if counts != (Counts{}) {
 			added[series] = added[series].Plus(counts)
 		}
 	}
+	maps.DeleteFunc(r.totals, func(_ Series, t total) bool { return now.Sub(t.seen) >= Memory })
 
 	if !r.at.IsZero() {
 		r.periods = append(r.periods, period{end: now, length: now.Sub(r.at), counts: added})
@@ -79,11 +97,34 @@ func (r *Recorder) Record(now time.Time, samples []Sample, podOf func(Sample) (S
 	r.at, r.counters = now, counters
 }
 
+func (r *Recorder) addTotalLocked(now time.Time, series Series, counts Counts) {
+	if r.at.IsZero() {
+		return
+	}
+	if r.totals == nil {
+		r.totals = map[Series]total{}
+	}
+	key := Series{Of: series.Of, Path: series.Path}
+	r.totals[key] = total{r.totals[key].counts.Plus(counts), now}
+}
+
+// Totals returns the growing counts of each route, and of each parent of pods. One that had no counter for a minute begins again.
+func (r *Recorder) Totals() map[Series]Counts {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	totals := make(map[Series]Counts, len(r.totals))
+	for series, t := range r.totals {
+		totals[series] = t.counts
+	}
+	return totals
+}
+
 // Reset forgets everything. The next reading only sets the counters' beginning.
 func (r *Recorder) Reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.at, r.counters, r.periods = time.Time{}, nil, nil
+	r.at, r.counters, r.periods, r.totals = time.Time{}, nil, nil, nil
 }
 
 // Recent returns the requests that were recorded after a time, and the length of the time in which they were made.

@@ -1,0 +1,215 @@
+package usage
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/history"
+	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/oci"
+	"starling.dev/starling/peer"
+)
+
+// Config configures a meter. All fields are required.
+type Config struct {
+	Core *peer.Driver
+	// Scope is the peer's namespace in containerd, and Data its data directory.
+	Scope, Data string
+	// Uplink returns the name of the link with the default route.
+	Uplink     func() (string, error)
+	VolumeSize VolumeSize
+	Traffic    *traffic.Recorder
+	History    *history.Store
+}
+
+// Reading holds all counters at one time. Nobody changes it.
+type Reading struct {
+	At      time.Time
+	Machine Machine
+	Pods    map[string]Pod // by ID
+	Volumes []Volume
+	// Requests holds the totals of the routes, and of the attempts at the pods of each deployment.
+	Requests map[traffic.Series]traffic.Counts
+}
+
+const (
+	// minAge is the least time between two readings.
+	minAge = time.Second
+	// uplinkEvery is how often the meter asks which link has the default route.
+	uplinkEvery = 5 * time.Minute
+)
+
+// Meter takes a reading at each fine step of the history, when a container has started, and when somebody asks.
+type Meter struct {
+	cfg     Config
+	volumes volumes
+	kills   killCounts
+	due     chan struct{} // capacity 1: there is something new to read
+
+	mu                        sync.Mutex // guards the fields below
+	podVersion, volumeVersion uint64     // of the core's changes that pods and volumes include
+	pods                      map[api.Key]Pod
+	last                      Reading
+	uplink                    string
+	uplinkAt                  time.Time
+}
+
+// NewMeter returns a meter that has read nothing yet.
+func NewMeter(cfg Config) *Meter {
+	m := &Meter{cfg: cfg, due: make(chan struct{}, 1), pods: map[api.Key]Pod{}}
+	m.kills.counts = map[containerID]killCount{}
+	m.volumes.size, m.volumes.held, m.volumes.measured = cfg.VolumeSize, map[api.Key]heldVolume{}, func() { wake.Signal(m.due) }
+	return m
+}
+
+// History returns the store to which the meter adds.
+func (m *Meter) History() *history.Store { return m.cfg.History }
+
+// Run measures until the context ends, and then saves the history.
+func (m *Meter) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		turned := m.cfg.Core.Turned()
+		last, _ := m.Current(ctx) // it fails only while the core is down, which has findings of its own
+		m.volumes.start(ctx, time.Now())
+
+		m.await(ctx, turned)
+		wake.After(ctx, time.Until(last.At.Add(minAge)))
+	}
+	_ = m.cfg.History.Save(time.Now()) // a failure loses a few minutes of charts
+	return nil
+}
+
+// await returns when the next reading is due.
+func (m *Meter) await(ctx context.Context, turned <-chan struct{}) {
+	step := time.After(time.Until(time.Now().Truncate(history.FineStep).Add(history.FineStep)))
+	for {
+		select {
+		case <-turned:
+		case <-step:
+			return
+		case <-m.due:
+			return
+		case <-ctx.Done():
+			return
+		}
+
+		wake.After(ctx, minAge/2) // a busy core has many turns
+		turned = m.cfg.Core.Turned()
+		m.mu.Lock()
+		_ = m.followLocked(ctx) // as in Run
+		m.mu.Unlock()
+	}
+}
+
+// Current returns a reading that is at most a second old. The history includes it.
+func (m *Meter) Current(ctx context.Context) (Reading, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if time.Since(m.last.At) < minAge {
+		return m.last, nil
+	}
+	if err := m.followLocked(ctx); err != nil {
+		return Reading{}, err
+	}
+
+	now := m.readLocked()
+	if m.last.At.IsZero() {
+		wake.Signal(m.due) // rates need a second reading
+	} else {
+		middle := now.At.Add(-min(now.At.Sub(m.last.At), history.FineStep) / 2)
+		m.cfg.History.Add(middle, samples(m.last, now))
+	}
+	m.kills.keep(now.Pods)
+	m.last = now
+	return now, nil
+}
+
+func (m *Meter) readMachineLocked(now time.Time) (Machine, map[string]Link) {
+	if m.uplink == "" || now.Sub(m.uplinkAt) > uplinkEvery {
+		m.uplink, _ = m.cfg.Uplink() // a machine without one has no traffic to count
+		m.uplinkAt = now
+	}
+
+	machine, links := readMachine(m.cfg.Data), readLinks()
+	machine.Uplink, machine.Network = m.uplink, links[m.uplink]
+	return machine, links
+}
+
+func (m *Meter) readLocked() Reading {
+	now := time.Now()
+	machine, links := m.readMachineLocked(now)
+	r := Reading{At: now, Machine: machine, Pods: map[string]Pod{}, Volumes: m.volumes.list(), Requests: m.cfg.Traffic.Totals()}
+	for _, p := range m.pods {
+		r.Pods[p.id] = p.read(now, m.last.Pods[p.id], links)
+	}
+	return r
+}
+
+// followLocked reads the changes of pods and volumes, and makes a reading due if one has begun here.
+func (m *Meter) followLocked(ctx context.Context) error {
+	return m.cfg.Core.Query(ctx, func(c *peer.Core) {
+		self, all, news := c.Self().Name, false, false
+		visited := map[api.Key]bool{}
+
+		m.podVersion, all = c.Changes("Pod", m.podVersion, func(key api.Key, o *lifecycle.Object) {
+			p, here := podOf(o, self, m.cfg.Scope)
+			if !here {
+				delete(m.pods, key)
+				return
+			}
+			news = news || p.hasNewContainer(m.last.Pods[p.id])
+			m.pods[key], visited[key] = p, true
+		})
+		if all {
+			maps.DeleteFunc(m.pods, func(key api.Key, _ Pod) bool { return !visited[key] })
+		}
+
+		m.volumeVersion, all = c.Changes("Volume", m.volumeVersion, func(key api.Key, o *lifecycle.Object) {
+			news = m.volumes.update(key, o, self) || news
+			visited[key] = true
+		})
+		if all {
+			for _, h := range m.volumes.all() {
+				if !visited[h.Key] {
+					m.volumes.update(h.Key, nil, self)
+				}
+			}
+		}
+
+		if news {
+			wake.Signal(m.due)
+		}
+	})
+}
+
+// Machine reads the machine's counters and those of its pods' links, by the pods' keys. It adds nothing to the history.
+func (m *Meter) Machine(ctx context.Context) (Machine, map[api.Key]Link) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	_ = m.followLocked(ctx) // the pods of a moment ago will do
+
+	machine, links := m.readMachineLocked(time.Now())
+	pods := map[api.Key]Link{}
+	for key, p := range m.pods {
+		pods[key], _ = p.network(links)
+	}
+	return machine, pods
+}
+
+// Exited counts the exit of a container, if it was killed. id is its ID in containerd.
+func (m *Meter) Exited(id string, e host.Exit) {
+	m.kills.exited(containerID{e.PodID, e.Container}, id, e.OOM, e.OverDisk)
+}
+
+// Counters reads the further counters of a container. Only its kills are known unless it runs.
+func (m *Meter) Counters(c Container) (oci.Counters, Kills) {
+	counters, _ := c.Process.Counters() // zeros if it has ended
+	return counters, m.kills.observe(containerID{c.Process.PodID, c.Name}, c.Process.ID, counters.OOMKills)
+}

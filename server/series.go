@@ -1,0 +1,101 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/history"
+	"starling.dev/starling/internal/measure"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
+)
+
+// Series returns the history of an object, summed over the machines that answer.
+func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.SeriesResponse, error) {
+	key, now := keyOf(req.GetKey()), time.Now()
+	since := now.Add(-time.Hour)
+	if req.GetSinceMs() != 0 {
+		since = time.UnixMilli(req.GetSinceMs())
+	}
+
+	var subject measure.Subject
+	var only string
+	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+		subject, fault = subjectOf(c, key, access.CallerOf(ctx).Has(access.Need{Right: access.Read}))
+		if c.Catalog().Table(key.Kind).IsMachine {
+			key, only = api.Key{}, key.Name
+		}
+		return fault
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	window := history.WindowSince(since, now)
+	out := &apiv1.SeriesResponse{StartMs: window.Start.UnixMilli(), StepMs: window.Step.Milliseconds()}
+	result, err := gather(ctx, s, &apiv1.MeasureRequest{History: measure.Query(key, window)}, only, &out.View)
+	if err != nil {
+		return nil, err
+	}
+	out.Series, out.Missing = result.Series(subject, window.Points)
+	return out, nil
+}
+
+// subjectOf returns which series fit an object, and which machines have it. Every user sees the load of the machines, but their
+// restarts and requests are those of all namespaces, and need readsAll.
+func subjectOf(c *peer.Core, key api.Key, readsAll bool) (measure.Subject, *api.Error) {
+	machines := measure.Subject{Usage: true, Disk: true, Restarts: readsAll, Requests: readsAll}
+	if key == (api.Key{}) {
+		return machines, nil
+	}
+	seen, exists := c.See(key)
+	if !exists {
+		return measure.Subject{}, noSuch(c, key)
+	}
+
+	table, home := seen.Kind.Table, map[string]bool{placedOn(seen.Object): true}
+	is := func(o *lifecycle.Object) bool { return o.Key == key }
+	switch {
+	case table.IsMachine:
+		return machines, nil
+	case table.HasContainers && table.OnMachine:
+		return measure.Subject{Usage: true, Restarts: true, Hosts: home, Single: true}, nil
+	case table.HasContainers:
+		served := slices.ContainsFunc(c.Objects("Site"), func(o *lifecycle.Object) bool { return o.Key.Namespace == key.Namespace })
+		return measure.Subject{Usage: true, Restarts: true, Requests: served && seen.Kind.Rollout != nil, Hosts: hostsOf(c, key)}, nil
+	case slices.ContainsFunc(c.Objects("Site"), is):
+		return measure.Subject{Requests: true}, nil
+	case slices.ContainsFunc(c.Objects("Volume"), is):
+		return measure.Subject{Disk: true, Hosts: home, Single: true}, nil
+	}
+	return measure.Subject{}, api.Errorf(api.Invalid, "nothing is measured of %s; name a machine, deployment, job, pod, site or volume", key)
+}
+
+// hostsOf returns the machines on which the pods of a workload are placed.
+func hostsOf(c *peer.Core, workload api.Key) map[string]bool {
+	hosts, name := map[string]bool{}, workload.String()
+	for _, o := range c.Objects("Pod") {
+		if o.Key.Namespace == workload.Namespace && o.Fields.String(engine.FieldParent) == name {
+			hosts[placedOn(o)] = true
+		}
+	}
+	return hosts
+}
+
+// ownHistory answers a question about this machine's history, which then includes the present.
+func ownHistory(ctx context.Context, s *Server, q *apiv1.HistoryQuery) (*apiv1.Measurements, error) {
+	if s.cfg.Meter == nil {
+		return &apiv1.Measurements{HasHistory: true}, nil
+	}
+	if _, err := s.cfg.Meter.Current(ctx); err != nil {
+		return nil, wire(err)
+	}
+
+	share, err := measure.Share(s.cfg.Meter.History(), q)
+	return &apiv1.Measurements{History: share, HasHistory: true}, wire(err)
+}
