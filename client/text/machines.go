@@ -99,7 +99,7 @@ func (s Style) Top(list []*apiv1.ContainerUsage, byMemory bool) string {
 		}
 		return cmp.Compare(b.GetCpuMilli(), a.GetCpuMilli())
 	})
-	rows := [][]string{{"OBJECT", "CONTAINER", "MACHINE", "CPU", "MEMORY"}}
+	rows := [][]string{{"OBJECT", "CONTAINER", "MACHINE", "CPU", "MEMORY", "NET IN", "NET OUT", "DISK READ", "DISK WRITE"}}
 	for _, u := range list {
 		memory := "unknown" // the machine has no memory cgroup
 		if u.GetMemory() > 0 {
@@ -109,10 +109,27 @@ func (s Style) Top(list []*apiv1.ContainerUsage, byMemory bool) string {
 			client.KeyOf(u.GetKey()).String(), u.GetContainer(), u.GetMachine(),
 			ofLimit(api.FormatCPU(u.GetCpuMilli()), u.GetCpuLimitMilli(), api.FormatCPU),
 			ofLimit(memory, u.GetMemoryLimit(), size),
+			rate(u.GetReceived()), rate(u.GetSent()), rate(u.GetDiskRead()), rate(u.GetDiskWritten()),
 		})
 	}
 	return Table(rows)
 }
+
+// MachineUsage lists what whole machines use, beside what they have.
+func MachineUsage(list []*apiv1.MachineUsage) string {
+	rows := [][]string{{"MACHINE", "CPU", "MEMORY", "NET IN", "NET OUT", "DISK"}}
+	for _, m := range list {
+		rows = append(rows, []string{
+			m.GetMachine(), ofLimit(api.FormatCPU(m.GetCpuMilli()), m.GetCpuSizeMilli(), api.FormatCPU),
+			ofLimit(size(m.GetMemory()), m.GetMemorySize(), size), rate(m.GetReceived()), rate(m.GetSent()),
+			ofLimit(size(m.GetDiskUsed()), m.GetDiskSize(), size),
+		})
+	}
+	return Table(rows)
+}
+
+// rate formats bytes per second.
+func rate(n int64) string { return size(n) + "/s" }
 
 func ofLimit(used string, limit int64, format func(int64) string) string {
 	if limit == 0 {

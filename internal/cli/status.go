@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,7 +15,7 @@ import (
 const statusLines = 5
 
 func statusCommand(c *cli) *cobra.Command {
-	var net, strict bool
+	var net, strict, watch bool
 	var output string
 	cmd := &cobra.Command{
 		Use: "status [KIND|OBJ]", Short: "Show the state of objects",
@@ -22,7 +23,7 @@ func statusCommand(c *cli) *cobra.Command {
 			"its findings, the last output of a pod's containers, and the recent requests of a site or deployment. Without an\n" +
 			"object, or with a kind, show one line per object.\n" +
 			"The exit code reflects the state of the object, or of the worst one (see peer help exit-codes).",
-		Example:           "  peer status\n  peer status pods\n  peer status web\n  peer status machine/m1 --net",
+		Example:           "  peer status\n  peer status -w\n  peer status pods\n  peer status web\n  peer status machine/m1 --net",
 		Args:              objectArgs(0, 1),
 		ValidArgsFunction: c.complete.getArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -30,16 +31,19 @@ func statusCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			got, err := c.conn.peer().Status(cmd.Context(), &apiv1.StatusRequest{Key: key, Net: net, Lines: statusLines, Traffic: true})
-			if err != nil {
-				return c.keys.withSuggestion(cmd.Context(), key, err)
+
+			var got *apiv1.StatusResponse
+			ask := func(ctx context.Context) (_ frame, err error) {
+				got, err = c.conn.peer().Status(ctx, &apiv1.StatusRequest{Key: key, Net: net, Lines: statusLines, Traffic: true})
+				if err != nil {
+					return nil, c.keys.withSuggestion(ctx, key, err)
+				}
+				return statusFrame(got, c.conn.peer().Arriving(ctx, got.GetObjects()), key.GetName() != ""), nil
 			}
-			if err := c.term.printStatus(got, output, key.GetName() != ""); err != nil {
+			if err := (liveView{ask: ask, output: output}).show(cmd.Context(), c.term, watch); err != nil {
 				return err
 			}
-			for _, i := range c.conn.peer().Arriving(cmd.Context(), got.GetObjects()) {
-				c.term.say("%s", text.Transfer(i))
-			}
+
 			var verdicts, severities []string
 			for _, o := range got.GetObjects() {
 				verdicts = append(verdicts, o.GetObject().GetVerdict())
@@ -49,9 +53,22 @@ func statusCommand(c *cli) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&net, "net", false, "for a machine: show everything that the cluster configured in its network")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep the view up to date, until interrupted")
 	strictFlag(cmd, &strict)
 	outputFlag(cmd, &output)
 	return cmd
+}
+
+func statusFrame(got *apiv1.StatusResponse, arriving []*apiv1.Image, one bool) frame {
+	return func(t *terminal, output string) error {
+		if err := t.printStatus(got, output, one); err != nil {
+			return err
+		}
+		for _, i := range arriving {
+			t.say("%s", text.Transfer(i))
+		}
+		return nil
+	}
 }
 
 func (t *terminal) printStatus(got *apiv1.StatusResponse, output string, one bool) error {

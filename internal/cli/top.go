@@ -1,21 +1,27 @@
 package cli
 
 import (
+	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/text"
 )
 
 func topCommand(c *cli) *cobra.Command {
 	var output, order string
+	var watch bool
 	window := time.Second
 	cmd := &cobra.Command{
-		Use: "top", Short: "Show the containers' current resource use",
-		Long: "Measure the CPU and memory use of the containers on all reachable machines. CPU is in cores, averaged over --for.\n" +
-			"Memory excludes cached files that the kernel can free at once. The measurements are not stored.",
-		Example: "  peer top\n  peer top --sort memory --for 10s",
+		Use: "top", Short: "Show the current resource use of containers and machines",
+		Long: "Measure what the containers, volumes and machines use, on all reachable machines. CPU is in cores, and network and disk\n" +
+			"are in bytes per second, averaged over --for. Memory excludes cached files that the kernel can free at once. The\n" +
+			"containers of a pod share its network, so each shows the pod's figures.",
+		Example: "  peer top\n  peer top -w\n  peer top --sort memory --for 10s",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := oneOf("--sort", order, "cpu", "memory"); err != nil {
@@ -24,19 +30,35 @@ func topCommand(c *cli) *cobra.Command {
 			if err := (duration{&window}).atMost("--for", time.Minute); err != nil {
 				return err
 			}
-			got, err := c.conn.peer().Top(cmd.Context(), &apiv1.TopRequest{WindowMs: window.Milliseconds()})
-			if err != nil {
-				return err
+
+			ask := func(ctx context.Context) (frame, error) {
+				got, err := c.conn.peer().Top(ctx, &apiv1.TopRequest{WindowMs: window.Milliseconds()})
+				return func(t *terminal, output string) error {
+					return t.show(got, output, topTables(t.style(), got, order == "memory", watch))
+				}, err
 			}
-			shown := c.term.style().Top(got.GetContainers(), order == "memory")
-			if len(got.GetVolumes()) > 0 {
-				shown += "\n" + c.term.style().Volumes(got.GetVolumes())
-			}
-			return c.term.show(got, output, shown)
+			return liveView{ask: ask, output: output, measures: window}.show(cmd.Context(), c.term, watch)
 		},
 	}
 	outputFlag(cmd, &output)
 	cmd.Flags().StringVar(&order, "sort", "cpu", "sort by cpu or memory")
 	cmd.Flags().Var(duration{&window}, "for", "how long to measure, at most a minute")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep measuring, until interrupted")
 	return cmd
+}
+
+// topTables returns the tables of an answer. A live view has the longest one last, since it is cut at the screen's end.
+func topTables(style text.Style, got *apiv1.TopResponse, byMemory, live bool) string {
+	tables := []string{style.Top(got.GetContainers(), byMemory)}
+	if len(got.GetVolumes()) > 0 {
+		tables = append(tables, style.Volumes(got.GetVolumes()))
+	}
+	if len(got.GetMachines()) > 0 {
+		tables = append(tables, text.MachineUsage(got.GetMachines()))
+	}
+
+	if live {
+		slices.Reverse(tables)
+	}
+	return strings.Join(tables, "\n")
 }
