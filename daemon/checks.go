@@ -46,6 +46,7 @@ func (n serverNetwork) checks() []observe.Check {
 		n.d.sleeper.Check(),
 		{Name: "the shipping of logs", Every: 10 * time.Second, Run: n.d.shipper.Findings},
 		historyCheck(n.d),
+		metricsCheck(n.d),
 		// These come last, so that a long report loses its evidence first.
 		{Name: "the requests of pods", Every: time.Hour, Run: n.checkWaiting},
 		{Name: "the servers of pods", Every: 30 * time.Second, Run: containerChecks(n).contacts},

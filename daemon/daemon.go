@@ -24,6 +24,7 @@ import (
 	"starling.dev/starling/internal/machine/shipping"
 	"starling.dev/starling/internal/machine/sleep"
 	"starling.dev/starling/internal/machine/usage"
+	"starling.dev/starling/internal/metrics"
 	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/dns"
@@ -77,6 +78,7 @@ type Daemon struct {
 	sleeper  *sleep.Sleeper
 	advisor  *advisor.Advisor
 	meter    *usage.Meter
+	metrics  *metrics.Port
 
 	// The components above call each other through these parts. A component may get a part's methods before the part
 	// is complete, because nothing calls them before Run. See [Daemon.connect].
@@ -279,7 +281,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: settingFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
-		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs, Meter: d.meter,
+		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs, Meter: d.meter, Sites: d.follower.Sites,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.home.selfKey().Name, d.runtime.Images())
 		},

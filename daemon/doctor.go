@@ -157,7 +157,7 @@ func (n serverNetwork) ports() (list []firewall.Port) {
 	if forwards {
 		list = append(list, firewall.Port{Protocol: "tcp", Pods: pods})
 	}
-	return list
+	return append(list, metricsPorts(n.d.metrics.Settings())...)
 }
 
 // machinesAlive returns the names of the machines that answer this one.

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/advisor"
 	"starling.dev/starling/internal/login"
 	"starling.dev/starling/internal/measure"
+	"starling.dev/starling/internal/metrics"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
@@ -28,7 +29,11 @@ func (d *Daemon) buildServer(context.Context) (err error) {
 		return server.Gather(ctx, d.api, req)
 	})
 	d.api, err = server.New(d.serverConfig())
-	return err
+	if err != nil {
+		return err
+	}
+	d.metrics = metrics.NewPort(server.MetricsSource(d.api), d.follower.Directory(), d.cfg.Bind)
+	return nil
 }
 
 // sockets serves the API, to commands, to users, to pods and to other members.

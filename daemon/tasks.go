@@ -106,6 +106,7 @@ func (d *Daemon) apiTasks() []Task {
 		named("readiness", s.reportReady),
 		named("checks", d.api.RunChecks),
 		named("advice", d.advisor.Run),
+		named("metrics", d.metrics.Run),
 		named("upgrade", d.upgrader.Run),
 	}
 }

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"path/filepath"
 	"time"
 
@@ -13,21 +14,16 @@ import (
 	"starling.dev/starling/internal/history"
 	"starling.dev/starling/internal/machine/observe"
 	"starling.dev/starling/internal/machine/usage"
-	"starling.dev/starling/oci"
+	"starling.dev/starling/kinds/machine"
+	"starling.dev/starling/netstack/linux/firewall"
+	"starling.dev/starling/volumes"
 )
 
 func newMeter(d *Daemon) *usage.Meter {
 	return usage.NewMeter(usage.Config{
 		Core: d.core, Scope: d.cfg.Namespace, Data: d.cfg.Data, Uplink: d.network.Uplink, Traffic: follower.Traffic(d.follower),
-		History: history.New(filepath.Join(d.cfg.Data, history.Dir)),
-		VolumeSize: func(ctx context.Context, key api.Key, version string, size int64) (int64, error) {
-			known, err := d.volumes.Usage(key, version, size)
-			if err != nil || size > 0 {
-				return known.Used, err
-			}
-			files, err := oci.DiskUse(ctx, known.Dir)
-			return files.Bytes, err
-		},
+		History:    history.New(filepath.Join(d.cfg.Data, history.Dir)),
+		VolumeSize: func(key api.Key, version string) (int64, error) { return volumes.Used(d.volumes, key, version) },
 	})
 }
 
@@ -44,4 +40,32 @@ func historyCheck(d *Daemon) observe.Check {
 			Remedy: fmt.Sprintf("free some space, or remove %s; the next write is within five minutes", filepath.Join(d.cfg.Data, history.Dir)),
 		}}, nil
 	}}
+}
+
+// metricsCheck reports that the port for metrics can't be opened. The port is built after the checks.
+func metricsCheck(d *Daemon) observe.Check {
+	return observe.Check{Name: "the port for metrics", Every: 10 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
+		return d.metrics.Findings(ctx)
+	}}
+}
+
+// metricsPorts returns what a firewall must let through for the readers of metrics. A range stands for any one of its addresses.
+func metricsPorts(settings machine.Metrics) (list []firewall.Port) {
+	for _, r := range settings.Ranges {
+		port := firewall.Port{Protocol: "tcp", Number: settings.Port, Address: netip.IPv6Unspecified(), Readers: firewall.Outside}
+		if r.Addr().Is4() {
+			port.Address = netip.IPv4Unspecified()
+		}
+		if r.IsSingleIP() {
+			port.From = r.Addr()
+		}
+		if !r.Addr().IsLoopback() {
+			list = append(list, port)
+		}
+	}
+
+	if len(settings.Namespaces) > 0 {
+		list = append(list, firewall.Port{Protocol: "tcp", Number: settings.Port, Readers: firewall.Pods})
+	}
+	return list
 }

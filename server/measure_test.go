@@ -59,3 +59,12 @@ func TestFailingRuntimeHidesNoRequests(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestSeriesOfTheClusterHideOtherNamespaces(t *testing.T) {
+	for _, readsAll := range []bool{false, true} {
+		got, fault := subjectOf(nil, api.Key{}, readsAll)
+		if fault != nil || !got.Usage || got.Requests != readsAll || got.Restarts != readsAll {
+			t.Errorf("with a role in the whole cluster %t: %+v, %v", readsAll, got, fault)
+		}
+	}
+}

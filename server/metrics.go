@@ -1,32 +1,29 @@
 package server
 
 import (
-	"io"
+	"context"
 	"net/http"
-	"runtime"
-	"strings"
+	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/metrics"
-	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes"
 )
 
 // MetricsPath is the path of a peer's metrics on its local socket.
-const MetricsPath = "/metrics"
+const MetricsPath = metrics.Path
 
-// metrics writes this peer's metrics in Prometheus' text format 0.0.4. The machine's collector reads them on the
-// local socket. Other machines can't.
-func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
-	var text strings.Builder
-	err := s.read(r.Context(), func(c *peer.Core) *api.Error {
-		metrics.Write(&text, c)
-		return nil
-	})
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
+// MetricsSource returns the source of a server's metrics. It checks no rights.
+func MetricsSource(s *Server) metrics.Source {
+	return metrics.Source{
+		Core: s.cfg.Driver, Meter: s.cfg.Meter, Sites: s.cfg.Sites,
+		Problems: func(ctx context.Context) ([]explain.Problem, error) { return Problems(ctx, s) },
+		Copies:   func(ctx context.Context) map[api.Key]time.Time { return volumes.CopyTimes(ctx, s.cfg.Volumes) },
 	}
-	metrics.WriteGoroutines(&text, runtime.NumGoroutine())
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	_, _ = io.WriteString(w, text.String()) // the client may have gone
+}
+
+// metrics answers with the metrics of this machine and of the cluster. Other machines can't ask for them.
+func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
+	metrics.Serve(w, r, MetricsSource(s).All)
 }

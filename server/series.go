@@ -65,7 +65,7 @@ func subjectOf(c *peer.Core, key api.Key, readsAll bool) (measure.Subject, *api.
 		return machines, nil
 	case table.HasContainers && table.OnMachine:
 		return measure.Subject{Usage: true, Restarts: true, Hosts: home, Single: true}, nil
-	case table.HasContainers:
+	case c.Catalog().Table(table.Children).HasContainers:
 		served := slices.ContainsFunc(c.Objects("Site"), func(o *lifecycle.Object) bool { return o.Key.Namespace == key.Namespace })
 		return measure.Subject{Usage: true, Restarts: true, Requests: served && seen.Kind.Rollout != nil, Hosts: hostsOf(c, key)}, nil
 	case slices.ContainsFunc(c.Objects("Site"), is):

@@ -26,6 +26,7 @@ import (
 	"starling.dev/starling/internal/machine/observe"
 	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/machine/usage"
+	"starling.dev/starling/internal/metrics"
 	"starling.dev/starling/internal/traffic"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
@@ -67,8 +68,8 @@ type Members interface {
 	HTTPClient(id crdt.MachineID) *http.Client
 }
 
-// Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping, Warn, BeforeDemotion, Traffic, Accesses
-// and Meter are required.
+// Config configures a server. All fields but Entrances, Trust, Programs, Checks, Ping, Warn, BeforeDemotion, Traffic, Accesses,
+// Meter and Sites are required.
 type Config struct {
 	Driver   *peer.Driver
 	Runtime  Runtime
@@ -103,8 +104,9 @@ type Config struct {
 	Accesses *traffic.AccessLog
 	// Logs has the output of this machine's pods, also of those that have ended. Without it, a merged stream lacks this machine.
 	Logs *podlogs.Store
-	// Meter measures this machine, and has its history.
+	// Meter measures this machine, and has its history. It requires Sites.
 	Meter *usage.Meter
+	Sites metrics.Sites
 }
 
 // Server implements the service. Its only state is a cache of answers, and the machines' findings.

@@ -29,7 +29,8 @@ func (liar) Images(context.Context, *apiv1.ImagesRequest) (*apiv1.ImagesResponse
 }
 
 func (liar) Top(context.Context, *apiv1.TopRequest) (*apiv1.TopResponse, error) {
-	return &apiv1.TopResponse{Containers: []*apiv1.ContainerUsage{{Machine: "m1"}}}, nil
+	machines := []*apiv1.MachineUsage{{Machine: "m1"}, {Machine: "m3"}}
+	return &apiv1.TopResponse{Containers: []*apiv1.ContainerUsage{{Machine: "m1"}}, Machines: machines}, nil
 }
 
 func (liar) Backups(context.Context, *apiv1.BackupsRequest) (*apiv1.BackupsResponse, error) {
@@ -51,6 +52,9 @@ func TestAMemberAnswersOnlyForItself(t *testing.T) {
 	}
 	if got, err := m2.Top(ctx, &apiv1.TopRequest{}); err != nil || got.GetContainers()[0].GetMachine() != "m2" {
 		t.Errorf("got %v, %v", got, err)
+	}
+	if got, _ := m2.Top(ctx, &apiv1.TopRequest{}); len(got.GetMachines()) != 1 || got.GetMachines()[0].GetMachine() != "m2" {
+		t.Errorf("got %v", got)
 	}
 
 	_, err = m2.Backups(ctx, &apiv1.BackupsRequest{})

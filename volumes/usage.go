@@ -1,9 +1,12 @@
 package volumes
 
 import (
+	"context"
 	"os"
+	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/volumes/record"
 )
 
 // Usage describes the data of a volume whose home is this machine.
@@ -39,6 +42,35 @@ func (s *Store) Usage(key api.Key, version string, size int64) (Usage, error) {
 		u.Snapshot = u.Snapshot || k.hasSnapshot()
 	}
 	return u, nil
+}
+
+// Used returns the bytes that one version of a volume takes at its home, as [Store.List] does. It visits all files of a volume without
+// a size.
+func Used(s *Store, key api.Key, version string) (int64, error) {
+	n := s.name(key)
+	r, err := n.read()
+	if err != nil {
+		return 0, err
+	}
+	d, err := r.Held(version)
+	if err != nil {
+		return 0, err
+	}
+	return n.disk(d).usage(), nil
+}
+
+// CopyTimes returns when each of a store's copies was last current. Unlike [Store.List], it doesn't look at the data.
+func CopyTimes(ctx context.Context, s *Store) map[api.Key]time.Time {
+	times := map[api.Key]time.Time{}
+	for _, key := range s.keys() {
+		r, _ := s.name(key).read() // the volume's status has the error
+		for _, d := range r.Data {
+			if d.Role == record.Copy && s.Known(ctx, key).role(d) == record.Copy {
+				times[key] = d.Time
+			}
+		}
+	}
+	return times
 }
 
 func (k disk) hasSnapshot() bool {

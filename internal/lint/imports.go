@@ -164,7 +164,10 @@ func programRules() []Rule {
 		}},
 		{Of: "internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
 		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
-		{Of: "internal/metrics", Own: []string{"kinds/volume", "lifecycle", "peer", "peer/replica"}},
+		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
+			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
+			"lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
+		}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
 		{Of: "internal/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
 		{
@@ -172,7 +175,7 @@ func programRules() []Rule {
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
-			"internal/advisor", "internal/measure", "internal/history",
+			"internal/advisor", "internal/measure", "internal/history", "internal/metrics", "kinds/machine",
 			"internal/logs", "kinds/features",
 			"internal/alerting", "internal/explain", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",

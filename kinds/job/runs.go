@@ -102,6 +102,19 @@ func Open(status api.Fields) (names []string) {
 	return names
 }
 
+// Latest returns when the last run in a job's status began, and whether the last one that has succeeded or failed has failed.
+func Latest(status api.Fields) (started time.Time, failed bool) {
+	for _, r := range runsIn(status) {
+		if !r.started.IsZero() {
+			started = r.started
+		}
+		if r.state == Succeeded || r.state == Failed {
+			failed = r.state == Failed
+		}
+	}
+	return started, failed
+}
+
 func (d *decision) load() {
 	d.runs = runsIn(d.in.Previous)
 	for _, ticket := range d.in.Fields.Keys("children") {

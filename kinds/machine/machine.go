@@ -18,7 +18,7 @@ const (
 var table = api.Table{
 	Name: "Machine", Plural: "machines", Aliases: []string{"node", "no", "host"}, OnMachine: true, IsMachine: true,
 	Doc: "A machine is a computer in the cluster. Its key identifies it, so its address may change.",
-	Fields: []api.Field{
+	Fields: append([]api.Field{
 		{Path: "spec.labels.*", Type: api.TypeString,
 			Doc: "The value of one label. Pods require it with spec.require."},
 		{Path: "spec.reserve.cpu", Type: api.TypeCPU, Default: `"0"`,
@@ -101,12 +101,13 @@ var table = api.Table{
 			Doc: "The largest packet that the tunnels can carry."},
 		{Path: "status.ready", Type: api.TypeBool, Owner: LoopReadiness,
 			Doc: "Whether the machine can accept pods."},
-	},
+	}, metricsFields...),
 	Groups: []api.Group{
 		{Path: "spec", Doc: "The desired state, which people write."},
 		{Path: "spec.labels", Doc: "Labels that pods can require."},
 		{Path: "spec.labels.*", Key: api.KeyLabel},
 		{Path: "spec.reserve", Doc: "Resources that are reserved for the machine itself."},
+		{Path: "spec.metrics", Doc: "The port at which Prometheus reads metrics, and discovers machines and pods."},
 		{Path: "lifecycle", Doc: "The point of its lifecycle that the machine should reach."},
 		{Path: "lifecycle.upgrade", Doc: "The last request to run another version. `peer upgrade` writes it."},
 		{Path: "status", Doc: "The observed state. Each loop writes its own fields."},
@@ -117,6 +118,7 @@ var table = api.Table{
 		{Path: "status.wireguard", Doc: "The machine's WireGuard device, if it has one."},
 	},
 	Rules: func(_ *api.Catalog, f api.Fields, add api.Report) {
+		checkMetrics(f, add)
 		if s := f.String("spec.address"); f.Has("spec.address") {
 			if _, err := netip.ParseAddr(s); err != nil {
 				add("spec.address", "%q is not an IP address; write one without port or prefix length, as in 192.0.2.7 or 2001:db8::7", s)

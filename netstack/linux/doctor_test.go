@@ -1,6 +1,7 @@
 package linux_test
 
 import (
+	"fmt"
 	"net"
 	"net/netip"
 	"os"
@@ -209,6 +210,23 @@ func TestDoctorJudgesTheLinkToOtherMachines(t *testing.T) {
 		found, err := m.Doctor(t.Context(), []firewall.Port{{Protocol: "tcp", Number: 7947, Address: address}})
 		if open := link == "private"; err != nil || open != (len(found) == 0) {
 			t.Errorf("peers use %s: %v, %v", link, found, err)
+		}
+	}
+}
+
+func TestDoctorJudgesTheReadersOfMetrics(t *testing.T) {
+	m := newCluster(t, 1).machines[0]
+	check(t, m.Routes(t.Context(), m.plan()))
+	m.sh(t, `nft 'table inet site { chain in { type filter hook input priority 0; ip saddr 192.0.2.50 accept; tcp dport 7948 drop; }; }'`)
+
+	outside := func(from string) firewall.Port {
+		return firewall.Port{Address: netip.IPv4Unspecified(), From: netip.MustParseAddr(from), Readers: firewall.Outside}
+	}
+	for port, open := range map[firewall.Port]bool{outside("192.0.2.50"): true, outside("192.0.2.51"): false, {Readers: firewall.Pods}: false} {
+		port.Protocol, port.Number = "tcp", 7948
+		found, err := m.Doctor(t.Context(), []firewall.Port{port})
+		if err != nil || open == strings.Contains(fmt.Sprint(found), "requests for metrics at TCP port 7948") {
+			t.Errorf("%+v: %v, %v", port, found, err)
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (m *Meter) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		turned := m.cfg.Core.Turned()
 		last, _ := m.Current(ctx) // it fails only while the core is down, which has findings of its own
-		m.volumes.start(ctx, time.Now())
+		m.volumes.start(time.Now())
 
 		m.await(ctx, turned)
 		wake.After(ctx, time.Until(last.At.Add(minAge)))

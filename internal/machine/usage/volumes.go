@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -20,7 +19,7 @@ type Volume struct {
 }
 
 // VolumeSize returns the bytes that one version of a volume's data takes. It may take long.
-type VolumeSize func(ctx context.Context, key api.Key, version string, size int64) (int64, error)
+type VolumeSize func(key api.Key, version string) (int64, error)
 
 const (
 	// A volume without a size is measured by visiting its files. The pause is restFactor times as long as that took, up to longestRest.
@@ -81,8 +80,8 @@ func (v *volumes) list() (list []Volume) {
 	return list
 }
 
-// start begins to measure the volumes that are due, unless that is still in progress. The work ends with the context.
-func (v *volumes) start(ctx context.Context, now time.Time) {
+// start begins to measure the volumes that are due, unless that is still in progress.
+func (v *volumes) start(now time.Time) {
 	due := slices.DeleteFunc(v.all(), func(h heldVolume) bool { return now.Before(h.due) })
 	if len(due) == 0 || !v.worker.TryLock() {
 		return
@@ -91,15 +90,18 @@ func (v *volumes) start(ctx context.Context, now time.Time) {
 	go func() { // nobody waits for it, since nothing interrupts a call to a disk that hangs
 		defer v.worker.Unlock()
 		for _, h := range due {
-			v.measure(ctx, h)
+			v.measure(h)
 		}
 	}()
 }
 
-func (v *volumes) measure(ctx context.Context, h heldVolume) {
+func (v *volumes) measure(h heldVolume) {
 	began := time.Now()
-	used, err := v.size(ctx, h.Key, h.version, h.Size)
-	rest := max(min(time.Since(began), longestRest/restFactor)*restFactor, history.FineStep/2)
+	used, err := v.size(h.Key, h.version)
+	rest := history.FineStep / 2
+	if h.Size == 0 && err == nil {
+		rest = max(rest, min(time.Since(began), longestRest/restFactor)*restFactor)
+	}
 
 	v.mu.Lock()
 	defer v.mu.Unlock()

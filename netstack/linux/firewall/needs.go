@@ -24,7 +24,18 @@ type Port struct {
 	// Pods is set for a published port, and may be for a port of sites. It is the prefix of the pods on other machines to
 	// which the port leads.
 	Pods netip.Prefix
+	// Readers is set for the port of metrics, and says who connects to it.
+	Readers Readers
 }
+
+// Readers are the clients of a port of metrics.
+type Readers uint8
+
+// The kinds of readers. Pods connect from this machine and from others.
+const (
+	Outside Readers = iota + 1
+	Pods
+)
 
 // need is a kind of packet that the machine must receive, send or forward.
 type need struct {
@@ -107,6 +118,13 @@ func (p Port) needs(links []Link) (list []need) {
 	}
 
 	switch {
+	case p.Readers != 0:
+		n := incoming(links[0], family, p.Protocol, p.Number, "requests for metrics at "+name)
+		n.source = single(p.From)
+		list = append(list, n, n.answer())
+		if p.Readers == Pods {
+			list = append(list, incoming(somePod, family, p.Protocol, p.Number, n.what))
+		}
 	case p.Site:
 		visitors := incoming(links[0], family, p.Protocol, p.Number, "requests to sites at "+name)
 		pods := incoming(somePod, family, p.Protocol, p.Number, "pods' requests to sites at "+name)
