@@ -25,6 +25,8 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.List("pid")
 	case "spec.network.nameservers":
 		return api.List("192.0.2.53")
+	case "spec.metrics.allow":
+		return api.List("192.0.2.0/24", "namespace/ops")
 	case "spec.network.portRanges":
 		return api.List("10000-10002", "30000-30001:2000-2001")
 	case "imagePort":

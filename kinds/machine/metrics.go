@@ -23,7 +23,7 @@ var metricsFields = []api.Field{
 		Doc: "Who may read the metrics of all namespaces over HTTP: addresses, ranges, and namespace/NAME for the pods of a namespace. " +
 			"Without any, the port is closed."},
 	{Path: fieldMetricsPort, Type: api.TypePort, Since: features.Operations, Computed: "7948",
-		Doc: "The TCP port for metrics."},
+		Doc: "The TCP port for metrics. It is open only while allow has an entry."},
 }
 
 // Metrics says where a machine serves its metrics, and to whom.
@@ -52,11 +52,8 @@ func MetricsOf(f api.Fields) (m Metrics, open bool) {
 
 func checkMetrics(f api.Fields, add api.Report) {
 	entries := f.Strings(fieldMetricsAllow)
-	switch {
-	case len(entries) > maxAllowed:
+	if len(entries) > maxAllowed {
 		add(fieldMetricsAllow, "has %d entries, and may have %d; join addresses into ranges", len(entries), maxAllowed)
-	case len(entries) == 0 && f.Has(fieldMetricsPort):
-		add(fieldMetricsPort, "nobody may read the metrics; name the readers in %s, or remove the port", fieldMetricsAllow)
 	}
 
 	for _, entry := range entries {

@@ -13,7 +13,6 @@ func TestMistakesInTheMetricsPortAreNamed(t *testing.T) {
 		"":                           {fieldMetricsAllow: api.List("192.0.2.0/24", "::1", "namespace/ops"), fieldMetricsPort: "9100"},
 		"write namespace/NAME":       {fieldMetricsAllow: api.List("monitoring")},
 		"names no namespace":         {fieldMetricsAllow: api.List("namespace/")},
-		"nobody may read":            {fieldMetricsPort: "9100"},
 		"join addresses into ranges": {fieldMetricsAllow: api.List(strings.Fields(strings.Repeat("::1 ", maxAllowed+1))...)},
 	} {
 		var said string

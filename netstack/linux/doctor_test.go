@@ -222,7 +222,8 @@ func TestDoctorJudgesTheReadersOfMetrics(t *testing.T) {
 	outside := func(from string) firewall.Port {
 		return firewall.Port{Address: netip.IPv4Unspecified(), From: netip.MustParseAddr(from), Readers: firewall.Outside}
 	}
-	for port, open := range map[firewall.Port]bool{outside("192.0.2.50"): true, outside("192.0.2.51"): false, {Readers: firewall.Pods}: false} {
+	ports := map[firewall.Port]bool{outside("192.0.2.50"): true, outside("192.0.2.51"): false, {Readers: firewall.Pods}: false}
+	for port, open := range ports {
 		port.Protocol, port.Number = "tcp", 7948
 		found, err := m.Doctor(t.Context(), []firewall.Port{port})
 		if err != nil || open == strings.Contains(fmt.Sprint(found), "requests for metrics at TCP port 7948") {
