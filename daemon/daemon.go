@@ -281,7 +281,8 @@ func (d *Daemon) serverConfig() server.Config {
 		Key: d.home.key, Addresses: d.mesh.joinAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: settingFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
-		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs, Meter: d.meter, Sites: d.follower.Sites,
+		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
+		Meter: d.meter, Sites: d.follower.Sites,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.home.selfKey().Name, d.runtime.Images())
 		},

@@ -155,7 +155,8 @@ func programRules() []Rule {
 			"peer", "peer/engine", "vault",
 		}},
 		{
-			Of: "internal/measure", Own: []string{"api", "api/v1", "internal/logs", "internal/history", "internal/printable", "internal/traffic"},
+			Of:        "internal/measure",
+			Own:       []string{"api", "api/v1", "internal/history", "internal/logs", "internal/printable", "internal/traffic"},
 			Libraries: []string{"google.golang.org/protobuf"},
 		},
 		{Of: "internal/advisor", Own: []string{
