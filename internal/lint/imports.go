@@ -165,10 +165,6 @@ func programRules() []Rule {
 		}},
 		{Of: "internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
 		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
-		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
-			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
-			"lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
-		}},
 		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
 		{Of: "internal/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
 		{
@@ -229,6 +225,10 @@ func machineRules() []Rule {
 		{Of: "internal/machine/sleep", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/finding", "internal/machine/gate", "internal/machine/observe", "internal/wake", "kinds/pod",
 			"lifecycle", "peer", "peer/engine",
+		}},
+		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
+			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
+			"lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
 		}},
 		{Of: "internal/history", Own: []string{"api", "internal/traffic"}},
 		{Of: "internal/machine/usage", Libraries: system, Own: []string{
