@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/selector"
 )
 
@@ -67,8 +68,7 @@ func (r *logReader) chooseContainer(ctx context.Context) {
 	case "*":
 		r.req.Container = ""
 	case "":
-		o, _ := r.c.conn.getOne(ctx, r.req.GetKey()) // without it, all containers are selected
-		spec := api.Fields(o.GetFields())
+		spec := api.Fields(r.object(ctx).GetFields())
 		main := slices.DeleteFunc(spec.Keys("spec.containers"), func(name string) bool {
 			return spec.Has(api.Child("spec.containers", name) + ".role")
 		})
@@ -83,7 +83,12 @@ func (r *logReader) findEnded(ctx context.Context, args []string) bool {
 	probe := proto.CloneOf(r.req)
 	probe.All, probe.Follow, probe.Tail, probe.Grep, probe.SinceMs, probe.Previous = true, false, 1, "", 0, false
 
-	if key, ok := r.c.keys.withoutKind(ctx, args); ok && !r.exists(ctx, probe.GetKey()) {
+	o := r.object(ctx)
+	hasSeveral := len(api.Fields(o.GetFields()).Keys("spec.containers")) > 1
+	if hasSeveral && probe.GetContainer() == "" && kinds.Catalog().Table(o.GetKey().GetKind()).HasContainers {
+		return false // the pod may be running, and the error says to name a container
+	}
+	if key, ok := r.c.keys.withoutKind(ctx, args); ok && o == nil {
 		if deleted, ok := r.c.keys.deletedWorkload(ctx, key); ok {
 			probe.Key = client.KeyTo(deleted)
 		}
@@ -100,17 +105,18 @@ func (r *logReader) findEnded(ctx context.Context, args []string) bool {
 	return found
 }
 
-func (r *logReader) exists(ctx context.Context, key *apiv1.Key) bool {
-	if key == nil {
-		return false
+// object returns the selected object, or nil if it is missing or can't be read.
+func (r *logReader) object(ctx context.Context) *apiv1.Object {
+	if r.req.GetKey() == nil {
+		return nil
 	}
-	_, err := r.c.conn.getOne(ctx, key)
-	return err == nil
+	o, _ := r.c.conn.getOne(ctx, r.req.GetKey()) // the request for its logs reports the error
+	return o
 }
 
 // isProject reports whether the argument names no workload, but a namespace with pods.
 func (r *logReader) isProject(ctx context.Context, args []string) bool {
-	if len(args) != 1 || strings.Contains(args[0], "/") || r.exists(ctx, r.req.GetKey()) {
+	if len(args) != 1 || strings.Contains(args[0], "/") || r.object(ctx) != nil {
 		return false
 	}
 	got, _ := r.c.conn.peer().Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: args[0]}) // the first error stands

@@ -72,3 +72,17 @@ func TestLogsOfAPodThatHasEnded(t *testing.T) {
 		t.Errorf("got %+v", o)
 	}
 }
+
+func TestARunningPodWithSeveralContainersHasNotEnded(t *testing.T) {
+	pair := &apiv1.Object{Key: web(), Fields: map[string]string{"spec.containers.a.image": `"a"`, "spec.containers.b.image": `"b"`}}
+	f := &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) {
+		return &apiv1.GetResponse{Objects: []*apiv1.Object{pair}}, nil
+	}}
+	f.logs = func(r *apiv1.LogsRequest, s *lineStream) error {
+		if !r.GetAll() {
+			return refusal(connect.CodeNotFound, api.Errorf(api.NotFound, "pod/web has several containers; name one with -c"))
+		}
+		return s.Send(&apiv1.LogLine{Pod: "web", Container: "a", Line: []byte("hello")})
+	}
+	f.run(t, "logs", "pod/web").wantErr(t, exitError, "name one with -c")
+}

@@ -138,6 +138,19 @@ func (s *Store) Expire() {
 	s.expire()
 }
 
+// Erase removes the whole archive.
+func (s *Store) Erase() {
+	s.load.Do(s.loadArchive)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, e := range s.ended {
+		s.remove(e)
+	}
+	s.ended = nil
+	s.announce()
+}
+
 func (s *Store) expire() {
 	var total int64
 	for _, e := range s.ended {

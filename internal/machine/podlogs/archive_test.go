@@ -77,3 +77,14 @@ func FuzzDamagedEntriesOfTheArchive(f *testing.F) {
 		}
 	})
 }
+
+func TestAMachineThatLeavesErasesEndedLogs(t *testing.T) {
+	m := logtest.New(t, 1<<30)
+	m.Say("web-0", "ended")
+	m.Remove("web-0")
+
+	m.Restart()
+	m.Erase()
+	m.Restart()
+	want(t, read(t, logs.Query{Key: shop}, m))
+}
