@@ -31,6 +31,13 @@ func newMeter(d *Daemon) *usage.Meter {
 func historyCheck(d *Daemon) observe.Check {
 	return observe.Check{Name: "the history of usage", Every: time.Minute, Run: func(context.Context) ([]*apiv1.Finding, error) {
 		err := d.meter.History().Fault()
+		if dropped := d.meter.History().Dropped(); err == nil && dropped > 0 {
+			return []*apiv1.Finding{{
+				What: "history", Severity: finding.Notice.String(),
+				Rule:   fmt.Sprintf("the history of usage has no room for %d series of workloads, sites and volumes, so charts have gaps", dropped),
+				Remedy: "run fewer workloads, or keep their figures in Prometheus; see docs/guide/metrics.md",
+			}}, nil
+		}
 		if err == nil {
 			return nil, nil
 		}

@@ -96,6 +96,6 @@ func ownHistory(ctx context.Context, s *Server, q *apiv1.HistoryQuery) (*apiv1.M
 		return nil, wire(err)
 	}
 
-	share, err := measure.Share(s.cfg.Meter.History(), q)
+	share, err := measure.Share(ctx, s.cfg.Meter.History(), q)
 	return &apiv1.Measurements{History: share, HasHistory: true}, wire(err)
 }

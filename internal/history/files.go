@@ -1,6 +1,7 @@
 package history
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -74,11 +75,21 @@ func (f *files) list() (list []stored) {
 }
 
 // prune removes the files that are too old, and those that leave no room for more bytes.
+//
+// The clock may be wrong, now or at an earlier write. So a file's age is the time that newer files cover, to which a jump adds one span
+// at most. Files from the future count as the oldest.
 func (f *files) prune(now time.Time, more int64) error {
-	size := more
-	for _, file := range f.list() {
+	list, newer := f.list(), now.Add(f.span)
+	if past := slices.IndexFunc(list, func(s stored) bool { return !s.end.After(newer) }); past > 0 {
+		list = slices.Concat(list[past:], list[:past])
+	}
+
+	size, age := more, time.Duration(0)
+	for _, file := range list {
 		size += file.size
-		if size <= f.limit && now.Sub(file.end) <= f.kept {
+		needed := size <= f.limit && age <= f.kept
+		age, newer = age+min(newer.Sub(file.end).Abs(), f.span), file.end
+		if needed {
 			continue
 		}
 		if err := os.Remove(file.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -88,10 +99,10 @@ func (f *files) prune(now time.Time, more int64) error {
 	return nil
 }
 
-// eachEntry visits the entries of the readable files that may have points after a time.
-func (f *files) eachEntry(after time.Time, visit func(name, points []byte)) {
+// eachEntry visits the entries of the readable files that may have points after a time, until the context ends.
+func (f *files) eachEntry(ctx context.Context, after time.Time, visit func(name, points []byte)) {
 	for _, s := range f.list() {
-		if s.end.Before(after) {
+		if s.end.Before(after) || ctx.Err() != nil {
 			return
 		}
 		if file, err := os.Open(s.path); err == nil {

@@ -2,6 +2,8 @@ package history
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
@@ -26,15 +28,25 @@ func cores(t Track, n float64) Sample {
 func run(s *Store, from time.Time, d time.Duration, samples ...Sample) (last time.Time) {
 	for at := from; at.Before(from.Add(d)); at = at.Add(FineStep) {
 		s.Add(at, samples)
+		s.SaveDue(context.Background(), at)
 		last = at
 	}
 	return last
 }
 
+func pointsOf(t *testing.T, s *Store, since, now time.Time) []Point {
+	t.Helper()
+	points, err := s.Read(t.Context(), WindowSince(since, now), web)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return points[web]
+}
+
 // filled returns how many steps since a time have a point, and fails unless each has the given cores.
 func filled(t *testing.T, s *Store, since, now time.Time, want float64) (n int) {
 	t.Helper()
-	for i, p := range s.Read(WindowSince(since, now), web)[web] {
+	for i, p := range pointsOf(t, s, since, now) {
 		if p.Seconds == 0 {
 			continue
 		}
@@ -78,7 +90,7 @@ func TestRestartLosesNothingAndCountsNothingTwice(t *testing.T) {
 	dir := t.TempDir()
 	s := New(dir)
 	now := run(s, epoch, 7*time.Minute, cores(web, 2))
-	if err := s.Save(now); err != nil {
+	if err := s.Save(t.Context(), now); err != nil {
 		t.Fatal(err)
 	}
 
@@ -87,7 +99,7 @@ func TestRestartLosesNothingAndCountsNothingTwice(t *testing.T) {
 	if n := filled(t, s, epoch, now, 2); n != 32 {
 		t.Errorf("eight minutes have %d points", n)
 	}
-	week := s.Read(WindowSince(time.Time{}, now), web)[web]
+	week := pointsOf(t, s, time.Time{}, now)
 	if got := week[len(week)-1].Seconds; got != 480 {
 		t.Errorf("the coarse step covers %g seconds", got)
 	}
@@ -225,4 +237,55 @@ func FuzzFile(f *testing.F) {
 			})
 		})
 	})
+}
+
+func TestWriteWithAWrongClockKeepsTheWeek(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, wrong := range []time.Duration{400 * day, -400 * day} {
+		f := files{dir: t.TempDir(), span: day, kept: 7 * day, limit: 100 * blockSize}
+		write := func(at time.Duration) {
+			if err := f.append(epoch.Add(at), []byte("record")); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		for i := range time.Duration(7) {
+			write(i * day)
+		}
+		write(wrong)
+		if n := len(f.list()); n != 8 {
+			t.Errorf("after a write that is off by %s, %d files remain", wrong, n)
+		}
+
+		for i := range time.Duration(10) {
+			write((7 + i) * day)
+		}
+		if list := f.list(); len(list) != 9 || list[0].end.After(epoch.Add(17*day)) {
+			t.Errorf("ten days after a write that is off by %s, the files are %v", wrong, list)
+		}
+	}
+}
+
+func TestBusyDiskHoldsUpNoMeasurement(t *testing.T) {
+	s := New(t.TempDir())
+	s.disk <- struct{}{} // as a long read or a hanging write does
+
+	now := epoch
+	for ; now.Before(epoch.Add(20 * time.Minute)); now = now.Add(FineStep) {
+		s.Add(now, []Sample{cores(web, 1)})
+	}
+	if err := s.Fault(); !errors.Is(err, errStalled) {
+		t.Errorf("the fault is %v", err)
+	}
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := s.Read(ended, WindowSince(epoch, now), web); !errors.Is(err, context.Canceled) {
+		t.Errorf("a reader that has gone gets %v", err)
+	}
+
+	<-s.disk
+	if n := filled(t, s, epoch, now, 1); n != 19 {
+		t.Errorf("%d points have waited in memory", n)
+	}
 }

@@ -1,6 +1,9 @@
 package history
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -17,6 +20,8 @@ type tier struct {
 
 	written time.Time // or when the first sample came; zero before that
 	unsaved map[Track]*unsaved
+	lost    map[int64]bool // the slots of the unsaved points of the part Lost
+	dropped int            // the tracks that the last record lacks, without minor ones
 }
 
 // unsaved holds the points of a track that are in no file yet.
@@ -34,9 +39,14 @@ func (u *unsaved) close() {
 	u.open = Point{Totals: u.open.Totals[:0]}
 }
 
+// reset forgets the unsaved points.
+func (t *tier) reset(now time.Time) {
+	t.written, t.unsaved, t.lost = now, map[Track]*unsaved{}, map[int64]bool{}
+}
+
 func (t *tier) add(at time.Time, samples []Sample) {
 	if t.written.IsZero() {
-		t.written, t.unsaved = at, map[Track]*unsaved{}
+		t.reset(at)
 	}
 
 	slot := slotOf(at, t.step)
@@ -44,6 +54,9 @@ func (t *tier) add(at time.Time, samples []Sample) {
 		u := t.unsaved[s.Track]
 		if u == nil {
 			if len(t.unsaved) >= maxTracks || (s.Minor && len(t.unsaved) >= maxTracks/2) {
+				if s.Part == Requests {
+					t.lost[slot] = true
+				}
 				continue
 			}
 			u = &unsaved{minor: s.Minor}
@@ -60,56 +73,71 @@ func (t *tier) add(at time.Time, samples []Sample) {
 
 func (t *tier) isDue(now time.Time) bool { return now.Sub(t.written) >= t.writeEvery }
 
-// write appends the unsaved points as one record, as far as they fit. It forgets them also if that fails.
-func (t *tier) write(now time.Time) error {
+// isStalled reports whether several writes are overdue. The unsaved points would grow without a limit.
+func (t *tier) isStalled(now time.Time) bool {
+	return len(t.unsaved) > 0 && now.Sub(t.written) > 3*t.writeEvery
+}
+
+// takeRecord returns the unsaved points as one record, as far as they fit, and forgets them. It returns nil if there are none.
+func (t *tier) takeRecord(now time.Time) []byte {
+	const roomForLost = 1 << 10
+	defer t.reset(now)
 	if len(t.unsaved) == 0 {
 		return nil
 	}
 
 	record := make([]byte, headerSize)
-	put := func(wanted func(Track, *unsaved) bool) {
-		for track, u := range t.unsaved {
-			if !wanted(track, u) {
-				continue
-			}
-			u.close()
-			if longer := appendEntry(record, track.name(), u.closed); len(longer) <= t.recordSize {
-				record = longer
-			}
-			delete(t.unsaved, track)
+	t.dropped = 0
+	for _, track := range slices.SortedFunc(maps.Keys(t.unsaved), t.byImportance) {
+		u := t.unsaved[track]
+		u.close()
+		if longer := appendEntry(record, track.name(), u.closed); len(longer) <= t.recordSize-roomForLost {
+			record = longer
+			continue
+		}
+
+		if !u.minor {
+			t.dropped++
+		}
+		if track.Part == Requests {
+			eachPoint(u.closed, func(slot int64, _ Point) { t.lost[slot] = true })
 		}
 	}
-	put(func(track Track, _ *unsaved) bool { return track.Of.Name == "" })
-	put(func(_ Track, u *unsaved) bool { return !u.minor })
-	put(func(Track, *unsaved) bool { return true })
 
+	var lost []byte
+	t.eachUnsaved(Track{Part: Lost}, func(slot int64, p Point) { lost = appendPoint(lost, slot, p) })
+	if longer := appendEntry(record, Track{Part: Lost}.name(), lost); lost != nil && len(longer) <= t.recordSize {
+		record = longer
+	}
 	seal(record)
-	t.written = now
-	return t.files.append(now, record)
+	return record
 }
 
-func (t *tier) read(w Window, tracks []Track) map[Track][]Point {
-	first := slotOf(w.Start, t.step)
-	result, adders := map[Track][]Point{}, map[string]func(int64, Point){}
-	for _, track := range tracks {
-		points := make([]Point, w.Points)
-		add := func(slot int64, p Point) {
-			if i := slot - first; i >= 0 && i < int64(len(points)) {
-				points[i].add(p)
-			}
+// byImportance orders unsaved tracks, so that a full record lacks the same ones each time.
+func (t *tier) byImportance(a, b Track) int {
+	rank := func(track Track) int {
+		switch {
+		case track.Of.Name == "":
+			return 0
+		case t.unsaved[track].minor:
+			return 3
+		case track.Part == Requests: // the loss of one makes gaps in all that are idle
+			return 1
 		}
+		return 2
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), a.Of.Compare(b.Of), cmp.Compare(a.Part, b.Part))
+}
 
-		result[track], adders[track.name()] = points, add
-		if u := t.unsaved[track]; u != nil {
-			eachPoint(u.closed, add)
-			add(u.slot, u.open)
+// eachUnsaved visits the points of a track that are in no file yet.
+func (t *tier) eachUnsaved(track Track, visit func(slot int64, p Point)) {
+	if track == (Track{Part: Lost}) {
+		for slot := range t.lost {
+			visit(slot, Point{Seconds: t.step.Seconds()})
 		}
 	}
-
-	t.files.eachEntry(w.Start, func(name, points []byte) {
-		if add := adders[string(name)]; add != nil {
-			eachPoint(points, add)
-		}
-	})
-	return result
+	if u := t.unsaved[track]; u != nil {
+		eachPoint(u.closed, visit)
+		visit(u.slot, u.open)
+	}
 }

@@ -15,6 +15,8 @@ const (
 	Usage Part = iota + 1
 	Disk
 	Requests
+	// Lost is a part of the machine, without totals. It has a point in each step of which some requests found no room.
+	Lost
 )
 
 // The totals of [Usage]. They are stored by position, like those of the other parts.

@@ -17,7 +17,7 @@ type Subject struct {
 	// Hosts holds the machines that have the object, or one of its pods. No other member counts. If it is nil, each machine speaks of
 	// itself, or of its own visitors.
 	Hosts map[string]bool
-	// Single says that one machine has the object at a time. The shares of two machines are then not added for the step of a move.
+	// Single says that one machine has the object at a time. The disks of two machines are then not added for the step of a move.
 	Single bool
 }
 
@@ -81,7 +81,7 @@ func (s sums) add(share []*apiv1.Series, single bool) {
 			case math.IsNaN(v):
 			case math.IsNaN(sum[i]):
 				sum[i] = v
-			case single:
+			case single && (series.GetName() == DiskUsed || series.GetName() == DiskSize):
 				sum[i] = max(sum[i], v)
 			default:
 				sum[i] += v

@@ -26,8 +26,11 @@ func answerOf(t *testing.T, of api.Key, part history.Part, steps ...[]float64) *
 		}
 		store.Add(threeSteps.Start.Add(time.Duration(i)*threeSteps.Step), samples)
 	}
+	return shareOf(t, store, of)
+}
 
-	share, err := Share(store, Query(of, threeSteps))
+func shareOf(t *testing.T, store *history.Store, of api.Key) *apiv1.Measurements {
+	share, err := Share(t.Context(), store, Query(of, threeSteps))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,12 +111,12 @@ func TestLongestShareFitsAnAnswerAndLongerOnesAreRefused(t *testing.T) {
 	}
 
 	q := Query(api.Key{}, history.WindowSince(time.Time{}, now))
-	share, err := Share(store, q)
+	share, err := Share(t.Context(), store, q)
 	if size := proto.Size(&apiv1.Measurements{History: share}); err != nil || len(share) != 26 || size > MaxAnswer {
 		t.Errorf("%d series have %d bytes: %v", len(share), size, err)
 	}
 	q.Points++
-	if _, err := Share(store, q); api.CodeOf(err) != api.Invalid {
+	if _, err := Share(t.Context(), store, q); api.CodeOf(err) != api.Invalid {
 		t.Errorf("a longer window: %v", err)
 	}
 }
@@ -137,4 +140,43 @@ func FuzzShare(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestWorkloadThatMovesWithinAStepCountsOnce(t *testing.T) {
+	answers := map[string]*apiv1.Measurements{}
+	for machine, seconds := range map[string]float64{"m1": 5, "m2": 10} {
+		store := history.New(t.TempDir())
+		store.Add(threeSteps.Start, []history.Sample{
+			{Track: history.Track{Part: history.Usage}, Point: history.Point{Seconds: 15}},
+			{Track: history.Track{Of: web, Part: history.Usage}, Point: history.Point{Seconds: seconds, Totals: []float64{seconds, 6 * seconds}}},
+		})
+		answers[machine] = shareOf(t, store, web)
+	}
+
+	for _, single := range []bool{false, true} {
+		list, _ := Result{Answers: answers}.Series(Subject{Usage: true, Single: single}, 3)
+		expectSeries(t, list, CPU, "[1 NaN NaN]")
+		expectSeries(t, list, Memory, "[6 NaN NaN]")
+	}
+}
+
+func TestRequestsThatFoundNoRoomAreAGap(t *testing.T) {
+	busy := history.Point{Seconds: 15, Totals: slices.Repeat([]float64{15}, history.FirstBucket+history.Buckets)}
+	samples := []history.Sample{{Track: history.Track{Part: history.Usage}, Point: history.Point{Seconds: 15}}}
+	site := func(i int) api.Key { return api.Key{Kind: "Site", Namespace: "default", Name: fmt.Sprintf("s%04d", i)} }
+	for i := range 4000 {
+		samples = append(samples, history.Sample{Track: history.Track{Of: site(i), Part: history.Requests}, Point: busy})
+	}
+
+	store := history.New(t.TempDir())
+	store.Add(threeSteps.Start, samples)
+	store.Add(threeSteps.Start.Add(threeSteps.Step), samples[:1])
+	if err := store.Save(t.Context(), threeSteps.Start.Add(time.Minute)); err != nil || store.Dropped() == 0 {
+		t.Fatalf("%d tracks were dropped: %v", store.Dropped(), err)
+	}
+
+	for i, want := range map[int]string{0: "[1 0 0]", 3999: "[NaN 0 0]"} {
+		list, _ := Result{Answers: map[string]*apiv1.Measurements{"m1": shareOf(t, store, site(i))}}.Series(Subject{Requests: true}, 3)
+		expectSeries(t, list, ErrorRate, want)
+	}
 }

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"context"
 	"math"
 	"slices"
 	"strconv"
@@ -38,7 +39,7 @@ func Query(of api.Key, w history.Window) *apiv1.HistoryQuery {
 }
 
 // Share returns a machine's share of an object's series. It leaves out those without any value.
-func Share(store *history.Store, q *apiv1.HistoryQuery) (list []*apiv1.Series, err error) {
+func Share(ctx context.Context, store *history.Store, q *apiv1.HistoryQuery) (list []*apiv1.Series, err error) {
 	step := time.Duration(q.GetStepMs()) * time.Millisecond
 	w := history.Window{Start: time.UnixMilli(q.GetStartMs()), Step: step, Points: int(q.GetPoints())}
 	if !w.Valid() {
@@ -47,7 +48,11 @@ func Share(store *history.Store, q *apiv1.HistoryQuery) (list []*apiv1.Series, e
 
 	of, self := keyOf(q.GetKey()), history.Track{Part: history.Usage}
 	track := func(part history.Part) history.Track { return history.Track{Of: of, Part: part} }
-	points := store.Read(w, self, track(history.Usage), track(history.Disk), track(history.Requests))
+	lost := history.Track{Part: history.Lost}
+	points, err := store.Read(ctx, w, self, lost, track(history.Usage), track(history.Disk), track(history.Requests))
+	if err != nil {
+		return nil, err
+	}
 	usage, disk, requests, awake := points[track(history.Usage)], points[track(history.Disk)], points[track(history.Requests)], points[self]
 
 	add := func(name string, value func(i int) float64) {
@@ -67,22 +72,36 @@ func Share(store *history.Store, q *apiv1.HistoryQuery) (list []*apiv1.Series, e
 		}
 	}
 
-	add(CPU, mean(usage, history.CPU, usage))
-	add(Memory, mean(usage, history.Memory, usage))
-	add(Received, mean(usage, history.Received, usage))
-	add(Sent, mean(usage, history.Sent, usage))
+	// Usage is spread over the whole step, so that the shares of the machines that an object has visited add up.
+	used := without(awake, func(i int) bool { return usage[i].Seconds == 0 })
+	add(CPU, mean(usage, history.CPU, used))
+	add(Memory, mean(usage, history.Memory, used))
+	add(Received, mean(usage, history.Received, used))
+	add(Sent, mean(usage, history.Sent, used))
 	add(Restarts, count(usage, history.Restarts))
 	add(DiskUsed, mean(disk, history.DiskUsed, disk))
 	add(DiskSize, mean(disk, history.DiskSize, disk))
 
-	// A step without requests has no point of its own. Its rate is zero if the machine has measured at all.
-	add(ErrorRate, mean(requests, history.Failed, awake))
+	// A step without requests has no point of its own. Its rate is zero if the machine has measured, and has lost none.
+	counted := without(awake, func(i int) bool { return requests[i].Seconds == 0 && points[lost][i].Seconds > 0 })
+	add(ErrorRate, mean(requests, history.Failed, counted))
 	for bucket := range history.Buckets {
 		if slices.ContainsFunc(requests, func(p history.Point) bool { return p.Total(history.FirstBucket+bucket) > 0 }) {
-			add(bucketName(bucket), mean(requests, history.FirstBucket+bucket, awake))
+			add(bucketName(bucket), mean(requests, history.FirstBucket+bucket, counted))
 		}
 	}
 	return list, nil
+}
+
+// without returns a copy of some points with more gaps.
+func without(points []history.Point, isGap func(i int) bool) []history.Point {
+	points = slices.Clone(points)
+	for i := range points {
+		if isGap(i) {
+			points[i] = history.Point{}
+		}
+	}
+	return points
 }
 
 // mean returns one total of each point, divided by the seconds of the same step in another track.

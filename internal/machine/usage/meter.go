@@ -43,6 +43,8 @@ const (
 	minAge = time.Second
 	// uplinkEvery is how often the meter asks which link has the default route.
 	uplinkEvery = 5 * time.Minute
+	// lastSaveWithin is how long a peer that stops waits for its turn at the history's files.
+	lastSaveWithin = 5 * time.Second
 )
 
 // Meter takes a reading at each fine step of the history, when a container has started, and when somebody asks.
@@ -51,6 +53,7 @@ type Meter struct {
 	volumes volumes
 	kills   killCounts
 	due     chan struct{} // capacity 1: there is something new to read
+	saving  sync.Mutex    // held while the history is written
 
 	mu                        sync.Mutex // guards the fields below
 	podVersion, volumeVersion uint64     // of the core's changes that pods and volumes include
@@ -77,12 +80,27 @@ func (m *Meter) Run(ctx context.Context) error {
 		turned := m.cfg.Core.Turned()
 		last, _ := m.Current(ctx) // it fails only while the core is down, which has findings of its own
 		m.volumes.start(time.Now())
+		m.startSaving(ctx)
 
 		m.await(ctx, turned)
 		wake.After(ctx, time.Until(last.At.Add(minAge)))
 	}
-	_ = m.cfg.History.Save(time.Now()) // a failure loses a few minutes of charts
+
+	patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSaveWithin)
+	defer cancel()
+	_ = m.cfg.History.Save(patience, time.Now()) // a failure loses a few minutes of charts
 	return nil
+}
+
+// startSaving begins to write the part of the history that is due, unless that is still in progress.
+func (m *Meter) startSaving(ctx context.Context) {
+	if !m.saving.TryLock() {
+		return
+	}
+	go func() { // nobody waits for it, since nothing interrupts a call to a disk that hangs
+		defer m.saving.Unlock()
+		m.cfg.History.SaveDue(ctx, time.Now())
+	}()
 }
 
 // await returns when the next reading is due.
