@@ -30,7 +30,7 @@ func (w *exitWatcher) Run(ctx context.Context) error {
 		if !ok {
 			return
 		}
-		w.meter.Exited(fields.String(api.Child("status.containers", e.Container)+".id"), e)
+		w.meter.Exited(key, fields, e)
 		e.Unleased = w.leases.Ended(e.PodID, e.At)
 		if pod.Confidential(fields, fields) {
 			e.LastLines = w.masked(ctx, key, e)

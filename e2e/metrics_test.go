@@ -195,21 +195,28 @@ func TestPodReadsMetricsOnlyIfItsNamespaceMay(t *testing.T) {
 func TestTakenPortOfMetricsIsAFinding(t *testing.T) {
 	c := need(t)
 	var other net.Listener
-	check(t, c.lab.Within(3, func() (err error) {
+	check(t, c.lab.Within(2, func() (err error) {
 		other, err = net.Listen("tcp", ":7948")
 		return err
 	}))
 	defer other.Close()
 
-	c.allowMetrics(t, 3, "127.0.0.1")
-	t.Cleanup(func() { c.allowMetrics(t, 3) })
-	c.awaitSaid(t, 1, "the port for metrics can't be opened", "why", "machine/m3")
+	for n := 2; n <= 3; n++ {
+		c.allowMetrics(t, n, "127.0.0.1")
+		t.Cleanup(func() { c.allowMetrics(t, n) })
+	}
+	awaitMetric := func(n int, want string) {
+		until(t, lab.Name(n)+" serves "+want, func() bool {
+			text, _ := c.getOnce(t.Context(), n, "http://127.0.0.1:7948/metrics")
+			return strings.Contains(text, want)
+		})
+	}
+	c.awaitSaid(t, 1, "the port for metrics can't be opened", "why", "machine/m2")
+	awaitMetric(3, `name="m2",check="metrics"} 1`)
 
 	other.Close()
-	until(t, "the port is open", func() bool {
-		text, _ := c.getOnce(t.Context(), 3, "http://127.0.0.1:7948/metrics")
-		return strings.Contains(text, `starling_reporter{machine="m3"} 1`)
-	})
+	awaitMetric(2, `starling_reporter{machine="m2"} 1`)
+	awaitMetric(3, `starling_reporter{machine="m3"} 0`)
 }
 
 // seriesOf returns the series of an object by name, as m3 sees them. "" is the cluster.

@@ -59,6 +59,9 @@ func ServicePrefix(cluster netip.Prefix) netip.Prefix {
 	return netip.PrefixFrom(cluster.Masked().Addr(), ServiceBits)
 }
 
+// PodIPv4Range returns the range of pods' masqueraded IPv4 addresses, which is the same on every machine.
+func PodIPv4Range() netip.Prefix { return netip.MustParsePrefix("10.63.0.0/16") }
+
 // MachineAddress returns the machine's own address in its /96. The machine serves DNS there, and it
 // is the source of what the machine sends to pods.
 func MachineAddress(own netip.Prefix) netip.Addr {

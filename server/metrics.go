@@ -17,7 +17,7 @@ const MetricsPath = metrics.Path
 // MetricsSource returns the source of a server's metrics. It checks no rights.
 func MetricsSource(s *Server) metrics.Source {
 	return metrics.Source{
-		Core: s.cfg.Driver, Meter: s.cfg.Meter, Sites: s.cfg.Sites,
+		Core: s.cfg.Driver, Meter: s.cfg.Meter, Sites: s.cfg.Sites, Observed: s.board.All,
 		Problems: func(ctx context.Context) ([]explain.Problem, error) { return Problems(ctx, s) },
 		Copies:   func(ctx context.Context) map[api.Key]time.Time { return volumes.CopyTimes(ctx, s.cfg.Volumes) },
 	}

@@ -41,7 +41,10 @@ groups:
           summary: "At this rate, the disk of {{ $labels.machine }} is full within a day."
 
       - alert: StarlingContainerKilled
-        expr: increase(starling_container_kills_total[15m]) > 0
+        # The second line is for a container that was killed before its first scrape.
+        expr: |
+          increase(starling_container_kills_total[15m]) > 0
+          or (starling_container_kills_total > 0 unless starling_container_kills_total offset 15m) and on (machine) starling_reporter offset 15m
         labels: {severity: warning}
         annotations:
           summary: "A process in {{ $labels.namespace }}/{{ $labels.pod }} was killed for lack of {{ $labels.reason }}."
@@ -56,11 +59,16 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.path }} of site {{ $labels.namespace }}/{{ $labels.site }} fail."
 
       - alert: StarlingCertificateExpires
-        expr: min by (namespace, site) (starling_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+        # Less than two days are left, and less than a fifth of its life.
+        expr: |
+          min by (namespace, site) (
+            starling_certificate_expiry_timestamp_seconds - time()
+            < clamp_max((starling_certificate_expiry_timestamp_seconds - starling_certificate_start_timestamp_seconds) / 5, 2 * 86400)
+          )
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of site {{ $labels.namespace }}/{{ $labels.site }} has less than two days left."
+          summary: "The certificate of site {{ $labels.namespace }}/{{ $labels.site }} expires soon."
 
       - alert: StarlingBackupLate
         expr: time() - max by (namespace, volume) (starling_backup_due_timestamp_seconds > 0) > 6 * 3600

@@ -93,11 +93,29 @@ tests:
           - exp_labels: {severity: critical, namespace: shop, site: www, path: /}
             exp_annotations: {summary: 10% of the requests to / of site shop/www fail.}
 
+  - name: a kill before the first scrape is an alert, unless the whole machine is new to Prometheus
+    interval: 1m
+    input_series:
+      - {series: 'starling_reporter{machine="m1"}', values: 1x40}
+      - {series: 'starling_container_kills_total{machine="m1", namespace="shop", pod="run", reason="memory"}', values: _x20 1x20}
+      - {series: 'starling_container_kills_total{machine="m2", namespace="shop", pod="old", reason="memory"}', values: _x20 1x20}
+    alert_rule_test:
+      - eval_time: 22m
+        alertname: StarlingContainerKilled
+        exp_alerts:
+          - exp_labels: {severity: warning, machine: m1, namespace: shop, pod: run, reason: memory}
+            exp_annotations: {summary: A process in shop/run was killed for lack of memory.}
+      - {eval_time: 38m, alertname: StarlingContainerKilled}
+
   - name: certificates and backups
     interval: 5m
     input_series:
       - {series: 'starling_certificate_expiry_timestamp_seconds{machine="m1", namespace="shop", site="www"}', values: 180000x90}
       - {series: 'starling_certificate_expiry_timestamp_seconds{machine="m2", namespace="shop", site="www"}', values: 180000x90}
+      - {series: 'starling_certificate_start_timestamp_seconds{machine="m1", namespace="shop", site="www"}', values: -7000000x90}
+      - {series: 'starling_certificate_start_timestamp_seconds{machine="m2", namespace="shop", site="www"}', values: -7000000x90}
+      - {series: 'starling_certificate_start_timestamp_seconds{machine="m1", namespace="shop", site="daily"}', values: 0x90}
+      - {series: 'starling_certificate_expiry_timestamp_seconds{machine="m1", namespace="shop", site="daily"}', values: 86400x90}
       - {series: 'starling_backup_due_timestamp_seconds{instance="m1", namespace="shop", volume="db"}', values: 60x90}
       - {series: 'starling_backup_due_timestamp_seconds{instance="m1", namespace="shop", volume="unscheduled"}', values: 0x90}
     alert_rule_test:
@@ -107,7 +125,7 @@ tests:
         alertname: StarlingCertificateExpires
         exp_alerts:
           - exp_labels: {severity: critical, namespace: shop, site: www}
-            exp_annotations: {summary: The certificate of site shop/www has less than two days left.}
+            exp_annotations: {summary: The certificate of site shop/www expires soon.}
       - eval_time: 7h
         alertname: StarlingBackupLate
         exp_alerts:

@@ -228,7 +228,7 @@ func machineRules() []Rule {
 		}},
 		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
 			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
-			"lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
+			"internal/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
 		}},
 		{Of: "internal/history", Own: []string{"api", "internal/traffic"}},
 		{Of: "internal/machine/usage", Libraries: system, Own: []string{

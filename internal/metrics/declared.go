@@ -59,6 +59,8 @@ func OfMachine() []Family {
 
 		{"starling_route_request_duration_seconds", dto.MetricType_HISTOGRAM, route, "Time until the answer to a request began."},
 		counter("starling_route_errors_total", route, "Number of requests without an answer, or with a status of 500 or more other than 501."),
+		gauge("starling_certificate_start_timestamp_seconds", []string{"machine", "namespace", "site"},
+			"When the certificate became valid with which the machine serves a site."),
 		gauge("starling_certificate_expiry_timestamp_seconds", []string{"machine", "namespace", "site"},
 			"When the certificate expires with which the machine serves a site."),
 

@@ -39,13 +39,17 @@ const (
 func (h *handler) client(remote string) (from netip.Addr, owner service.Owner, admitted bool) {
 	at, _ := netip.ParseAddrPort(remote) // no range has the zero address
 	from = at.Addr().Unmap().WithZone("")
+	synced := h.directory.Synced() // before the owner, who may appear meanwhile
 	owner, _ = h.directory.Owner(from)
-	return from, owner, h.readers().admit(from, owner)
+	return from, owner, h.readers().admit(from, owner, synced)
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	from, owner, admitted := h.client(r.RemoteAddr)
 	switch {
+	case !admitted && h.synced() != nil:
+		w.Header().Set("Connection", "close")
+		http.Error(w, errNotSynced.Error(), http.StatusServiceUnavailable)
 	case !admitted:
 		entry := from.String()
 		if owner.Pod != nil {
@@ -70,10 +74,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+var errNotSynced = errors.New("the peer has not read the cluster's pods yet; try again")
+
 // synced returns an error while the list of pods may be incomplete. Prometheus then keeps its last one.
 func (h *handler) synced() error {
 	if !h.directory.Synced() {
-		return errors.New("the peer has not read the cluster's pods yet; try again")
+		return errNotSynced
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/internal/traffic"
 	"starling.dev/starling/netstack/site"
@@ -44,8 +45,17 @@ func addMachine(s *scrape, self string, r usage.Reading) {
 	}
 }
 
+func podLabels(self string, pod, owner api.Key) []string {
+	return []string{self, pod.Namespace, cmp.Or(owner.Name, pod.Name), pod.Name}
+}
+
+func addKills(s *scrape, kills usage.Kills, labels []string) {
+	s.set("starling_container_kills_total", float64(kills.Memory), append(labels, "memory")...)
+	s.set("starling_container_kills_total", float64(kills.Disk), append(labels, "disk")...)
+}
+
 func addPod(s *scrape, self string, p usage.Pod, meter *usage.Meter) {
-	pod := []string{self, p.Key.Namespace, cmp.Or(p.Owner.Name, p.Key.Name), p.Key.Name}
+	pod := podLabels(self, p.Key, p.Owner)
 	if p.Linked {
 		s.set("starling_pod_network_received_bytes_total", float64(p.Network.Received), pod...)
 		s.set("starling_pod_network_sent_bytes_total", float64(p.Network.Sent), pod...)
@@ -56,8 +66,7 @@ func addPod(s *scrape, self string, p usage.Pod, meter *usage.Meter) {
 		counters, kills := meter.Counters(c)
 		s.setBool("starling_container_running", c.Runs, labels...)
 		s.set("starling_container_restarts_total", float64(c.Restarts), labels...)
-		s.set("starling_container_kills_total", float64(kills.Memory), append(labels, "memory")...)
-		s.set("starling_container_kills_total", float64(kills.Disk), append(labels, "disk")...)
+		addKills(s, kills, labels)
 		s.setPositive("starling_container_cpu_limit_cores", float64(c.CPULimit)/1000, labels...)
 		s.setPositive("starling_container_memory_limit_bytes", float64(c.MemoryLimit), labels...)
 		if c.Runs {
@@ -77,6 +86,7 @@ func addSite(s *scrape, self string, served site.Site, requests map[traffic.Seri
 	}
 
 	if leaf := firstCertificate(served.TLS.PEM); leaf != nil {
+		s.setTime("starling_certificate_start_timestamp_seconds", leaf.NotBefore, self, served.Namespace, served.Name)
 		s.setTime("starling_certificate_expiry_timestamp_seconds", leaf.NotAfter, self, served.Namespace, served.Name)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/netstack/service"
@@ -52,6 +53,20 @@ func (p *Port) currentReaders() readers {
 	return p.readers
 }
 
+// portCheck names the finding that a port can't be opened.
+const portCheck = "metrics"
+
+// failedPorts returns the machines that say that they can't open their port.
+func failedPorts(observed []finding.Finding) map[string]bool {
+	failed := map[string]bool{}
+	for _, f := range observed {
+		if f.Code == finding.MachineCheck && f.Figures[finding.FigureCheck] == portCheck && f.Object.Name == f.Machine {
+			failed[f.Machine] = true
+		}
+	}
+	return failed
+}
+
 // Findings reports that the port can't be opened.
 func (p *Port) Findings(context.Context) ([]*apiv1.Finding, error) {
 	p.mu.Lock()
@@ -60,7 +75,7 @@ func (p *Port) Findings(context.Context) ([]*apiv1.Finding, error) {
 		return nil, nil
 	}
 	return []*apiv1.Finding{{
-		What: "metrics", Rule: fmt.Sprintf("the port for metrics can't be opened: %v", p.fault),
+		What: portCheck, Rule: fmt.Sprintf("the port for metrics can't be opened: %v", p.fault),
 		Remedy: fmt.Sprintf("stop the program that has port %d, or write another spec.metrics.port with `peer edit machine/%s`",
 			p.readers.Port, p.self),
 	}}, nil

@@ -8,15 +8,18 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/routing"
 	"starling.dev/starling/internal/traffic"
 	"starling.dev/starling/kinds/machine"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 )
 
 func TestOnlyThoseInTheListMayRead(t *testing.T) {
 	settings, _ := machine.MetricsOf(api.Fields{"spec.metrics.allow": api.List("192.0.2.0/24", "192.0.2.2", "2001:db8::/32", "namespace/ops")})
-	open := readers{settings, []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")}}
+	open := readers{settings, routing.Ranges{netip.MustParsePrefix("192.0.2.1/32"), netip.MustParsePrefix("192.0.2.2/32")}}
 	podIn := func(namespace string) service.Owner {
 		return service.Owner{Pod: &service.Pod{Key: api.Key{Namespace: namespace}}}
 	}
@@ -36,9 +39,53 @@ func TestOnlyThoseInTheListMayRead(t *testing.T) {
 		{"fd00::1", podIn("ops"), true},
 	} {
 		from := netip.MustParseAddr(c.from)
-		if open.admit(from, c.owner) != c.want || (readers{}).admit(from, c.owner) {
+		if open.admit(from, c.owner, true) != c.want || (readers{}).admit(from, c.owner, true) {
 			t.Errorf("%s, of %+v: want %t, and false without a list", c.from, c.owner, c.want)
 		}
+	}
+}
+
+func machineWith(spec, status api.Fields) *lifecycle.Object {
+	return &lifecycle.Object{Fields: spec, Results: map[string]lifecycle.Result{"inventory": {Outputs: status}}}
+}
+
+func TestNoRangeAdmitsAPodThatIsNotKnown(t *testing.T) {
+	self := machineWith(nil, api.Fields{"status.lan": api.Str("2001:db8:1::/64")})
+	settings, _ := machine.MetricsOf(api.Fields{"spec.metrics.allow": api.List("0.0.0.0/0", "::/0")})
+	open := readers{settings, insideOf(netip.MustParsePrefix("fd00:1:2::/48"), self, nil)}
+
+	for from, want := range map[string]bool{
+		"10.63.4.5": false, "172.16.0.9": false, "fd00:1:2:3::4": false, "2001:db8:1::7": false, "10.1.2.3": true, "2001:db8:2::7": true,
+	} {
+		a := netip.MustParseAddr(from)
+		if open.admit(a, service.Owner{}, true) != want || open.admit(a, service.Owner{}, false) {
+			t.Errorf("%s: want %t, and false until the pods are known", from, want)
+		}
+	}
+}
+
+func TestMemberLocksOutNoReaderIfEitherAddressIsNamed(t *testing.T) {
+	const reader = "192.0.2.50"
+	for entry, spec := range map[string]api.Fields{reader: nil, "192.0.2.0/24": {"spec.address": api.Str("192.0.2.3")}} {
+		liar := machineWith(spec, api.Fields{"status.address": api.Str(reader)})
+		settings, _ := machine.MetricsOf(api.Fields{"spec.metrics.allow": api.List(entry)})
+		open := readers{settings, insideOf(netip.Prefix{}, machineWith(nil, nil), []*lifecycle.Object{liar})}
+		if !open.admit(netip.MustParseAddr(reader), service.Owner{}, true) {
+			t.Errorf("with %s and the spec %v, the reader is refused", entry, spec)
+		}
+	}
+}
+
+func TestOnlyAMachineItselfSaysThatItsPortFails(t *testing.T) {
+	about := func(name, by, check string) finding.Finding {
+		return finding.Finding{
+			Object: api.Key{Kind: "Machine", Name: name}, Machine: by, Code: finding.MachineCheck,
+			Figures: map[string]string{finding.FigureCheck: check},
+		}
+	}
+	got := failedPorts([]finding.Finding{about("m1", "m1", portCheck), about("m2", "m3", portCheck), about("m3", "m3", "disk")})
+	if len(got) != 1 || !got["m1"] {
+		t.Errorf("got %v", got)
 	}
 }
 

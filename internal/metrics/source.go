@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle"
@@ -20,6 +21,8 @@ import (
 type Source struct {
 	Core     *peer.Driver
 	Problems func(context.Context) ([]explain.Problem, error)
+	// Observed returns the findings that the reachable machines have spread. It asks none of them.
+	Observed func(self string) []finding.Finding
 	// Meter is nil for a peer without a machine. Sites and Copies are not called then.
 	Meter *usage.Meter
 	Sites Sites
@@ -59,7 +62,7 @@ func (src Source) text(ctx context.Context, choose func(reports bool) []Family) 
 	var ofCluster []Family
 	err := src.Core.Query(ctx, func(c *peer.Core) {
 		self = c.Self().Name
-		reports := reporter(c) == self
+		reports := reporter(c, failedPorts(src.Observed(self))) == self
 		ofCluster = choose(reports)
 
 		s = newScrape(slices.Concat(ofCluster, OfMachine()))
@@ -99,6 +102,9 @@ func (src Source) addMeasured(ctx context.Context, s *scrape, self string) error
 	for _, p := range reading.Pods {
 		addPod(s, self, p, src.Meter)
 	}
+	for _, k := range src.Meter.Ended(reading) {
+		addKills(s, k.Kills, append(podLabels(self, k.Pod, k.Owner), k.Container))
+	}
 	for _, served := range src.Sites() {
 		addSite(s, self, served, reading.Requests)
 	}
@@ -120,7 +126,8 @@ func machines(c *peer.Core) (list []*lifecycle.Object) {
 }
 
 // reporter returns the first machine by name that has its port open and is reachable, or "". Managers come before members.
-func reporter(c *peer.Core) (name string) {
+// failed holds the machines whose port is open only by their spec.
+func reporter(c *peer.Core, failed map[string]bool) (name string) {
 	open := map[string]bool{}
 	for _, o := range machines(c) {
 		_, open[o.Key.Name] = machine.MetricsOf(o.Fields)
@@ -128,7 +135,7 @@ func reporter(c *peer.Core) (name string) {
 
 	for _, m := range c.Members() {
 		switch {
-		case !m.Alive || !open[m.Name]:
+		case !m.Alive || !open[m.Name] || failed[m.Name]:
 		case c.Trust().IsManager(m.ID):
 			return m.Name
 		case name == "":

@@ -28,7 +28,7 @@ const (
 )
 
 // podIPv4 is the range of pods' IPv4 addresses on every machine. It is masqueraded.
-var podIPv4 = netip.MustParsePrefix("10.63.0.0/16")
+var podIPv4 = netstack.PodIPv4Range()
 
 // Config configures a Network.
 type Config struct {

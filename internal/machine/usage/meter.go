@@ -66,7 +66,7 @@ type Meter struct {
 // NewMeter returns a meter that has read nothing yet.
 func NewMeter(cfg Config) *Meter {
 	m := &Meter{cfg: cfg, due: make(chan struct{}, 1), pods: map[api.Key]Pod{}}
-	m.kills.counts = map[containerID]killCount{}
+	m.kills.since, m.kills.counts = time.Now(), map[containerID]killCount{}
 	m.volumes.size, m.volumes.held, m.volumes.measured = cfg.VolumeSize, map[api.Key]heldVolume{}, func() { wake.Signal(m.due) }
 	return m
 }
@@ -144,7 +144,7 @@ func (m *Meter) Current(ctx context.Context) (Reading, error) {
 		middle := now.At.Add(-min(now.At.Sub(m.last.At), history.FineStep) / 2)
 		m.cfg.History.Add(middle, samples(m.last, now))
 	}
-	m.kills.keep(now.Pods)
+	m.kills.keep(now)
 	m.last = now
 	return now, nil
 }
@@ -221,13 +221,18 @@ func (m *Meter) Machine(ctx context.Context) (Machine, map[api.Key]Link) {
 	return machine, pods
 }
 
-// Exited counts the exit of a container, if it was killed. id is its ID in containerd.
-func (m *Meter) Exited(id string, e host.Exit) {
-	m.kills.exited(containerID{e.PodID, e.Container}, id, e.OOM, e.OverDisk)
+// Exited counts the exit of a container, if it was killed. fields are those of its pod, with the status.
+func (m *Meter) Exited(pod api.Key, fields api.Fields, e host.Exit) {
+	run := fields.String(api.Child("status.containers", e.Container) + ".id")
+	named := Named{Pod: pod, Owner: ownerOf(&lifecycle.Object{Key: pod, Fields: fields}), Container: e.Container}
+	m.kills.exited(containerID{e.PodID, e.Container}, run, named, time.Now(), e.OOM, e.OverDisk)
 }
+
+// Ended returns the containers that a kill has ended lately, and that are missing in a reading, such as those of a failed job.
+func (m *Meter) Ended(r Reading) []Killed { return m.kills.ended(r) }
 
 // Counters reads the further counters of a container. Only its kills are known unless it runs.
 func (m *Meter) Counters(c Container) (oci.Counters, Kills) {
 	counters, _ := c.Process.Counters() // zeros if it has ended
-	return counters, m.kills.observe(containerID{c.Process.PodID, c.Name}, c.Process.ID, counters.OOMKills)
+	return counters, m.kills.observe(containerID{c.Process.PodID, c.Name}, c.Process.ID, c.Started, counters.OOMKills)
 }

@@ -48,11 +48,7 @@ func podOf(o *lifecycle.Object, machine, scope string) (Pod, bool) {
 		return Pod{}, false
 	}
 
-	p := Pod{Key: o.Key, id: o.ID, link: netstack.HostLink(scope, o.ID)}
-	if owner, err := kinds.Catalog().KeyFromString(pod.Owner(o)); err == nil && owner != o.Key {
-		p.Owner = owner
-	}
-
+	p := Pod{Key: o.Key, Owner: ownerOf(o), id: o.ID, link: netstack.HostLink(scope, o.ID)}
 	status := o.Results["container"].Outputs
 	for _, name := range status.Keys("status.containers") {
 		is, wants := api.Child("status.containers", name), api.Child("spec.containers", name)
@@ -66,6 +62,14 @@ func podOf(o *lifecycle.Object, machine, scope string) (Pod, bool) {
 		})
 	}
 	return p, len(p.Containers) > 0
+}
+
+// ownerOf returns the deployment or job that has made a pod, or zero.
+func ownerOf(o *lifecycle.Object) api.Key {
+	if owner, err := kinds.Catalog().KeyFromString(pod.Owner(o)); err == nil && owner != o.Key {
+		return owner
+	}
+	return api.Key{}
 }
 
 // container returns the pod's container of a name, or the zero value.

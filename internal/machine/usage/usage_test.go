@@ -50,13 +50,47 @@ func TestPodsAddUpToTheirDeployment(t *testing.T) {
 
 func TestEachKillCountsOnce(t *testing.T) {
 	k, app := killCounts{counts: map[containerID]killCount{}}, containerID{"pod", "app"}
-	k.observe(app, "first", 2)
-	k.exited(app, "first", true, false)
-	k.exited(app, "second", true, false) // before anybody has looked
-	k.observe(app, "second", 0)
-	k.exited(app, "third", false, true)
-	if got := k.observe(app, "fourth", 0); got != (Kills{Memory: 3, Disk: 1}) {
+	k.observe(app, "first", epoch, 2)
+	k.exited(app, "first", Named{}, epoch, true, false)
+	k.exited(app, "second", Named{}, epoch, true, false) // before anybody has looked
+	k.observe(app, "second", epoch, 0)
+	k.exited(app, "third", Named{}, epoch, false, true)
+	if got := k.observe(app, "fourth", epoch, 0); got != (Kills{Memory: 3, Disk: 1}) {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestKillsBeforeThePeerStartedAreNoNews(t *testing.T) {
+	k, app := killCounts{since: epoch.Add(time.Hour), counts: map[containerID]killCount{}}, containerID{"pod", "app"}
+	if got := k.observe(app, "old", epoch, 5); got != (Kills{}) {
+		t.Errorf("got %+v", got)
+	}
+	k.exited(app, "old", Named{}, k.since, true, false)
+	if got := k.observe(app, "new", k.since, 2); got != (Kills{Memory: 3}) {
+		t.Errorf("after three more, got %+v", got)
+	}
+}
+
+func TestKillOutlastsItsPod(t *testing.T) {
+	k, p := killCounts{counts: map[containerID]killCount{}}, podAt("run", "1", epoch, 0, 0, 0)
+	named := Named{p.Key, p.Owner, "app"}
+	k.exited(containerID{"id", "app"}, "1", named, epoch, true, false)
+
+	for _, c := range []struct {
+		reading Reading
+		want    []Killed
+	}{
+		{Reading{At: epoch, Pods: map[string]Pod{"namesake": p}}, nil},
+		{Reading{At: epoch.Add(time.Minute)}, []Killed{{named, Kills{Memory: 1}}}},
+		{Reading{At: epoch.Add(time.Hour)}, nil},
+	} {
+		k.keep(c.reading)
+		if got := k.ended(c.reading); !slices.Equal(got, c.want) {
+			t.Errorf("after %s, got %v", c.reading.At.Sub(epoch), got)
+		}
+	}
+	if len(k.counts) > 0 {
+		t.Errorf("%v remain", k.counts)
 	}
 }
 
