@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/term"
+	"google.golang.org/protobuf/proto"
 
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/wake"
 )
 
@@ -56,9 +59,9 @@ func screenSize() (rows, columns int) {
 
 // run fails only if the first question does. Later errors are shown like answers, since a peer may restart.
 func (v liveView) run(ctx context.Context, t *terminal) error {
-	still, last := *t, ""
+	still, last := *t, rendered{}
 	opened := t.clock.now()
-	still.clock.now = func() time.Time { return opened } // so that growing ages are no change
+	still.clock.now, still.timeless = func() time.Time { return opened }, true // so that growing ages are no change
 
 	for first := true; ; first = false {
 		began := t.clock.now()
@@ -74,9 +77,9 @@ func (v liveView) run(ctx context.Context, t *terminal) error {
 
 		if rows, columns := v.size(); rows > 0 && v.output == "" {
 			sized := *t
-			sized.width = columns
-			_, _ = io.WriteString(t.out, redraw(render(sized, answer), rows, first)) // execute reports an error
-		} else if now := render(still, answer); now != last || first {
+			sized.width, sized.redrawn = columns, true
+			_, _ = io.WriteString(t.out, redraw(render(sized, answer, ""), rows, first)) // execute reports an error
+		} else if now := render(still, answer, v.output); now != last || first {
 			if !first && err == nil {
 				t.print(map[string]string{"": "\n", "yaml": "---\n"}[v.output])
 			}
@@ -93,34 +96,62 @@ func (v liveView) run(ctx context.Context, t *terminal) error {
 	}
 }
 
-// render returns the text of an answer, with its messages.
-func render(t terminal, answer frame) string {
-	var text strings.Builder
-	t.out, t.errs = &text, &text
-	_ = answer(&t, "") // only the formats of -o can fail
-	return text.String()
+// rendered is an answer as it is printed.
+type rendered struct{ text, notes string }
+
+func render(t terminal, answer frame, output string) rendered {
+	var text, notes strings.Builder
+	t.out, t.errs = &text, &notes
+	_ = answer(&t, output) // only the formats of -o can fail, and they do so again when they are printed
+	return rendered{text.String(), notes.String()}
+}
+
+// withoutTimes returns a copy of an answer without the times that advance although nothing changes.
+func withoutTimes(got answer) answer {
+	got = proto.CloneOf(got)
+	if view := got.GetView(); view != nil {
+		view.TimeMs = 0
+	}
+	if status, ok := got.(*apiv1.StatusResponse); ok {
+		for _, o := range status.GetObjects() {
+			for _, f := range o.GetFindings() {
+				f.ObservedMs = 0
+			}
+		}
+	}
+	return got
+}
+
+// fit returns at most some lines of an answer. Its notes keep up to half of them, since they say what the answer lacks.
+func (r rendered) fit(room int) []string {
+	split := func(s string) []string { return slices.Collect(strings.Lines(s)) }
+	shorten := func(lines []string, most int) []string {
+		if len(lines) <= most || most == 0 {
+			return lines[:min(len(lines), most)]
+		}
+		return append(lines[:most-1], fmt.Sprintf("… and %d more lines", len(lines)-most+1))
+	}
+
+	text := split(r.text)
+	notes := shorten(split(r.notes), max(room-len(text), (room+1)/2))
+	return append(shorten(text, room-len(notes)), notes...)
 }
 
 // redraw returns the sequences that replace a terminal's contents by a text, without flicker. They cut it to the rows and columns, and
 // leave no mode changed, so an interruption needs no cleanup.
-func redraw(text string, rows int, first bool) string {
+func redraw(r rendered, rows int, first bool) string {
 	const (
 		home, clearLine, clearBelow = "\x1b[H", "\x1b[2K", "\x1b[J"
 		wrapOff, wrapOn             = "\x1b[?7l", "\x1b[?7h"
 	)
-
-	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
-	if room := max(rows-1, 1); len(lines) > room { // the last row is for the cursor
-		lines = append(lines[:room-1], fmt.Sprintf("… and %d more lines", len(lines)-room+1))
-	}
 
 	var b strings.Builder
 	if first {
 		b.WriteString(strings.Repeat("\n", rows)) // what was there stays in the scrollback
 	}
 	b.WriteString(home + wrapOff)
-	for _, line := range lines {
-		b.WriteString(clearLine + line + "\n")
+	for _, line := range r.fit(max(rows-1, 1)) { // the last row is for the cursor
+		b.WriteString(clearLine + strings.TrimSuffix(line, "\n") + "\n")
 	}
 	return b.String() + wrapOn + clearBelow
 }

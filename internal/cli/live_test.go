@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	apiv1 "starling.dev/starling/api/v1"
 )
 
 // watchAnswers returns what a live view prints of some answers, on a terminal with some rows. "!" is an error. Each answer has an age.
@@ -61,5 +63,46 @@ func TestLiveViewRedrawsATerminal(t *testing.T) {
 	const want = `["1\n2\n… and 3 more lines\n" "peer: the peer is away\n" "\\x1b[2Jpod at 2\n"]`
 	if got := fmt.Sprintf("%q", frames[1:]); got != want || errs != "" {
 		t.Errorf("drew %s, and said %q", got, errs)
+	}
+}
+
+// watchStatus returns what `peer status -w` prints of some answers, on a terminal with five rows.
+func watchStatus(t *testing.T, output string, one bool, answers ...*apiv1.StatusResponse) string {
+	var printed strings.Builder
+	err := liveView{
+		output: output,
+		size:   func() (int, int) { return 5, 80 },
+		ask:    func(context.Context) (frame, error) { return statusFrame(answers[0], nil, one), nil },
+		pause: func(context.Context, time.Duration) bool {
+			answers = answers[1:]
+			return len(answers) > 0
+		},
+	}.run(t.Context(), &terminal{out: &printed, errs: &printed, clock: clock{func() time.Time { return time.Unix(0, 0) }}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return printed.String()
+}
+
+func TestLiveViewKeepsTheNoteAboutUnreachableMachines(t *testing.T) {
+	got := &apiv1.StatusResponse{View: &apiv1.View{Machine: "m1", Unreachable: []string{"m2"}}}
+	for i := range 20 {
+		got.Objects = append(got.Objects, &apiv1.ObjectState{Object: &apiv1.Object{Key: &apiv1.Key{Kind: "Pod", Name: fmt.Sprint("p", i)}}})
+	}
+	for _, one := range []bool{false, true} {
+		if out := watchStatus(t, "", one, got); !strings.Contains(out, "more lines") || !strings.Contains(out, "m2") {
+			t.Errorf("drew %q", out)
+		}
+	}
+}
+
+func TestLiveViewPrintsEachChangeOfItsFormat(t *testing.T) {
+	at := func(ms int64, lines ...string) *apiv1.StatusResponse {
+		seen := &apiv1.ObjectState{Object: &apiv1.Object{}, Findings: []*apiv1.Finding{{ObservedMs: ms}}}
+		return &apiv1.StatusResponse{View: &apiv1.View{TimeMs: ms}, Objects: []*apiv1.ObjectState{seen}, LastLines: lines}
+	}
+	out := watchStatus(t, "json", false, at(1), at(2), at(3, "news"))
+	if strings.Count(out, "timeMs") != 2 || !strings.Contains(out, "news") {
+		t.Errorf("printed %s", out)
 	}
 }

@@ -24,6 +24,9 @@ type answer interface {
 
 // show prints an answer as text for people, or as JSON or YAML if -o says so.
 func (t *terminal) show(got answer, output, text string) error {
+	if t.timeless {
+		got = withoutTimes(got)
+	}
 	if output != "" {
 		return t.printMessage(got, output)
 	}

@@ -88,6 +88,10 @@ func (t *terminal) printStatus(got *apiv1.StatusResponse, output string, one boo
 	if got.GetNet() != "" {
 		t.print("\n" + strings.TrimSuffix(got.GetNet(), "\n") + "\n")
 	}
-	t.print(style.AnyView(got.GetView()))
+	if t.redrawn {
+		t.note(style.AnyView(got.GetView()))
+	} else {
+		t.print(style.AnyView(got.GetView()))
+	}
 	return nil
 }

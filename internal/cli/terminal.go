@@ -22,6 +22,9 @@ type terminal struct {
 	meter     *progress.Meter // nil unless errs is a terminal
 	color     bool
 	width     int // of the output's terminal; 0 if the output is no terminal
+	// redrawn says that a live view shows the notes below the answer, and cuts the answer first. timeless says that it only compares
+	// the answer with the last, so the times of observations are left out.
+	redrawn, timeless bool
 
 	clock clock        // for ages
 	kinds *api.Catalog // for the columns of custom kinds; nil until the resolver has asked the peer
