@@ -24,6 +24,8 @@ type Explainer struct {
 	Describe func(*Scene, Subject) []string
 	// Phase returns one or two words for an object's state, or "" if the general ones will do.
 	Phase func(Subject) string
+	// Serves reports whether an object does its work, although a step holds it up. That is then a warning, and not critical.
+	Serves func(Subject) bool
 	// Observed says that machines report findings about the kind's objects, although these are on no machine.
 	Observed bool
 	// ByExecutor lists the codes that the executor of an object reports, for a kind that is not Observed. No member is believed in that.

@@ -94,3 +94,13 @@ func TestACrashLoopKeepsItsIDWhileTheContainerRuns(t *testing.T) {
 	s.runFor(10 * time.Minute)
 	s.wantProblems("long after the last one")
 }
+
+func TestAVolumeThatLacksOnlyItsCopyIsAWarning(t *testing.T) {
+	s := newScenario(t, 1, waiting+"{kind: Pod, name: db, spec: {"+mounting+"}}")
+	s.runFor(5 * time.Minute)
+
+	got := s.machines[0].problems()
+	if len(got) != 1 || !strings.HasPrefix(got[0], "warning volume/data:") {
+		t.Errorf("the problems are %q", got)
+	}
+}

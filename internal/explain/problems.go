@@ -116,7 +116,8 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 
 	working, others := podsOf(e, s)
 	p.Affected = others
-	if working > 0 {
+	serves := s.Kind.Explainer.Serves
+	if working > 0 || (serves != nil && s.Eval.Silent == "" && serves(subject(s))) {
 		p.Severity = finding.Warning
 	}
 	return p, true

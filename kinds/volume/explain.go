@@ -30,11 +30,20 @@ func explainer(pods Pods) lifecycle.Explainer {
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},
 			{Code: volumeHeldUp, Means: "A volume that the object uses or moves with is not ready, or its copy or backup fails."},
 		},
-		Findings: findings, Describe: describeUse,
+		Findings: findings, Describe: describeUse, Serves: serves,
 		Cause: func(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 			return cause(s, pods, of, step, f)
 		},
 	}
+}
+
+// serves reports whether pods can use a volume, which then lacks at most a copy or a backup.
+func serves(of lifecycle.Subject) bool {
+	hold, _ := of.Eval.Step(StepHold)
+	return hold.State == lifecycle.StateDone && !slices.ContainsFunc(of.Eval.Steps, func(s lifecycle.StepState) bool {
+		fails := s.State == lifecycle.StateBlocked || s.State == lifecycle.StateRetrying || s.Result.Failures > 0
+		return fails && !slices.Contains([]string{"spread", "copy", "backup", "timely"}, s.Step)
+	})
 }
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
