@@ -195,10 +195,12 @@ func TestPodReadsMetricsOnlyIfItsNamespaceMay(t *testing.T) {
 func TestTakenPortOfMetricsIsAFinding(t *testing.T) {
 	c := need(t)
 	var other net.Listener
-	check(t, c.lab.Within(2, func() (err error) {
-		other, err = net.Listen("tcp", ":7948")
-		return err
-	}))
+	until(t, "the port is free", func() bool { // an earlier test may have closed it only just
+		return c.lab.Within(2, func() (err error) {
+			other, err = net.Listen("tcp", ":7948")
+			return err
+		}) == nil
+	})
 	defer other.Close()
 
 	for n := 2; n <= 3; n++ {
@@ -264,6 +266,10 @@ func TestChartsOutliveThePodAndThePeer(t *testing.T) {
 		t.Errorf("a site has the series %v", names)
 	}
 
+	until(t, "a step with the pod has ended", func() bool { // the mean of the present one falls when the pod goes
+		memory := c.seriesOf(t, "deployment/gauged", began)["memory"]
+		return slices.ContainsFunc(memory[:len(memory)-1], func(v float64) bool { return v > 20<<20 })
+	})
 	c.must(t, 1, "scale", "gauged", "0")
 	c.awaitGone(t, 1, pod)
 	check(t, c.lab.Stop(host))
