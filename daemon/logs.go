@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -35,18 +36,36 @@ func newShipper(d *Daemon) *shipping.Shipper {
 	return shipping.New(shipping.Config{
 		Logs: d.logs, Dir: filepath.Join(d.cfg.Data, "pods"), Machine: func() string { return d.home.selfKey().Name },
 		Permit: func(ctx context.Context) error { return mayShip(ctx, d.core) }, Log: d.cfg.Logger,
-		Headers: func(ctx context.Context) (map[string]string, error) {
-			return d.secrets.secretValues(ctx, secret.Key(api.DefaultNamespace, logs.Shipping))
-		},
+		Headers: func(ctx context.Context) (map[string]string, error) { return shippingHeaders(ctx, d) },
 	})
 }
 
-// mayShip returns an error while a peer would let people without privileges name a receiver.
+// shippingHeaders returns the values of the secret, or says why this machine lacks them.
+func shippingHeaders(ctx context.Context, d *Daemon) (map[string]string, error) {
+	key := secret.Key(api.DefaultNamespace, logs.Shipping)
+	headers, err := d.secrets.secretValues(ctx, key)
+	if err == nil {
+		return headers, nil
+	}
+
+	blocked := shipping.Blocked{Cause: err.Error(), Remedy: fmt.Sprintf("see `peer why %s`", key)}
+	_ = d.core.Query(ctx, func(c *peer.Core) { // without an answer, the first cause stands
+		if cluster := c.Cluster(nil); !selector.Of(cluster, key.Namespace).SharesSecrets(cluster, c.Self().Name) {
+			blocked.Cause = "the namespace default rules out this member, so it gets none of its secrets"
+			blocked.Remedy = "let namespace/default allow the machine, or delete the secret and name a collector that needs no headers"
+		}
+	})
+	return nil, blocked
+}
+
+// mayShip returns an error while a manager would let people without privileges name a receiver. A member can't write the config,
+// and may lie about its release.
 func mayShip(ctx context.Context, core *peer.Driver) error {
 	var old string
-	err := core.Query(ctx, func(c *peer.Core) { old = features.Behind(c.Cluster(nil), features.Operations) })
+	err := core.Query(ctx, func(c *peer.Core) { old = features.ManagerBehind(c.Cluster(nil), features.Operations) })
 	if old != "" {
-		return fmt.Errorf("%s runs an older release, which does not protect config/%s; run `peer upgrade`", old, logs.Shipping)
+		cause := fmt.Sprintf("%s runs an older release, which does not protect config/%s", old, logs.Shipping)
+		return shipping.Blocked{Cause: cause, Remedy: "run `peer upgrade`"}
 	}
 	return err
 }

@@ -45,7 +45,10 @@ func TestLogsOfAllMachinesAreOneStream(t *testing.T) {
 	if len(stamps) != 25 || !slices.IsSorted(stamps) {
 		t.Errorf("the project's last 25 lines have the times %q", stamps)
 	}
-	one := podsIn(c.must(t, 3, "logs", "namespace/talk", "-l", "says=each"))[0]
+	if got := c.must(t, 2, "logs", "talk/each", "--all", "--tail", "2"); strings.Count(got, "\n") != 2*machines {
+		t.Errorf("the last two lines of each pod are %q", got)
+	}
+	one := podsIn(c.must(t, 3, "logs", "-l", "says=each"))[0]
 	for n := 1; n <= machines; n++ {
 		if got := c.must(t, n, "logs", "pod/talk/"+one, "--grep", "line [1-3]$", "--tail", "2"); got != "hello: line 2\nhello: line 3\n" {
 			t.Errorf("the search of one pod at m%d finds %q", n, got)

@@ -96,7 +96,7 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 			return nil
 		}
 	}
-	take = matching(o.Grep, take)
+	take = matching(ctx, o.Grep, take)
 	at := cursor{joiner: &lineJoiner{}}
 	for _, s := range list {
 		if err := ctx.Err(); err != nil {
@@ -121,10 +121,10 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 }
 
 // matching passes on the lines that a pattern matches, or all without one.
-func matching(pattern *regexp.Regexp, each func(LogLine) error) func(LogLine) error {
+func matching(ctx context.Context, pattern *regexp.Regexp, each func(LogLine) error) func(LogLine) error {
 	return func(l LogLine) error {
 		if pattern != nil && !pattern.MatchString(l.Text) {
-			return nil
+			return ctx.Err()
 		}
 		return each(l)
 	}

@@ -25,7 +25,7 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 	case req.GetAll() && s.member:
 		err = sendOwnLogs(ctx, s, q, out.Send)
 	case req.GetAll():
-		err = sendMergedLogs(ctx, s, q, out.Send)
+		err = sendMergedLogs(ctx, s, q, out.ResponseHeader(), out.Send)
 	default:
 		err = sendOneLog(ctx, s, req, q, out.Send)
 	}
@@ -90,7 +90,7 @@ func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1
 func requestOf(q logs.Query) *apiv1.LogsRequest {
 	req := &apiv1.LogsRequest{
 		All: true, Key: keyTo(q.Key), Labels: q.Labels, Container: q.Container, Follow: q.Follow, Previous: q.Previous, Tail: int32(q.Tail),
-		SinceMs: max(0, q.Since.UnixMilli()),
+		SinceMs: max(0, q.Since.UnixMilli()), TailEach: q.TailEach,
 	}
 	if q.Grep != nil {
 		req.Grep = q.Grep.String()

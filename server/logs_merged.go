@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
@@ -29,7 +31,7 @@ func sendOwnLogs(ctx context.Context, s *Server, q logs.Query, send sendLine) er
 }
 
 // sendMergedLogs sends the selected lines of all machines in the order of time.
-func sendMergedLogs(ctx context.Context, s *Server, q logs.Query, send sendLine) error {
+func sendMergedLogs(ctx context.Context, s *Server, q logs.Query, header http.Header, send sendLine) error {
 	var noLog *api.Error
 	var expected bool
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
@@ -37,6 +39,11 @@ func sendMergedLogs(ctx context.Context, s *Server, q logs.Query, send sendLine)
 			return api.Errorf(api.Invalid, "%s has no pods; name a pod, a deployment, a job or a namespace", q.Key)
 		}
 		noLog, expected = whyNoLog(c, q)
+		for machine := range podsByMachine(c, q) {
+			if hasOldLogs(c, machine) {
+				header.Set(logs.OlderHeader, "1")
+			}
+		}
 		return nil
 	})
 	if err != nil {
@@ -49,6 +56,12 @@ func sendMergedLogs(ctx context.Context, s *Server, q logs.Query, send sendLine)
 		return err
 	}
 	return noLog
+}
+
+// hasOldLogs reports whether a machine's release reads only the logs of single pods. It keeps none of ended pods either.
+func hasOldLogs(c *peer.Core, machine string) bool {
+	o, exists := c.Cluster(nil).Object(api.Key{Kind: "Machine", Name: machine})
+	return exists && machine != c.Self().Name && features.Lacks(o.Select("status.version", features.Field), features.Operations)
 }
 
 // whyNoLog returns the error for a query that finds no log, and whether one can be expected.
@@ -105,7 +118,7 @@ func podsByMachine(c *peer.Core, q logs.Query) map[string][]string {
 }
 
 // machinesWithLogs returns the machines that may have selected logs. Any may have those of a pod that has ended, except for a
-// member that the namespace rules out.
+// member that the namespace rules out, and an older release.
 func machinesWithLogs(ctx context.Context, s *Server, q logs.Query) (map[string]logs.Machine, error) {
 	var members []peer.MemberInfo
 	var placed map[string][]string
@@ -115,7 +128,8 @@ func machinesWithLogs(ctx context.Context, s *Server, q logs.Query) (map[string]
 		manager, _ = peer.AnyManager(c)
 		cluster := c.Cluster(nil)
 		members = slices.DeleteFunc(c.Members(), func(m peer.MemberInfo) bool {
-			return m.Member && len(placed[m.Name]) == 0 && !selector.Of(cluster, q.Key.Namespace).Allows(cluster, m.Name)
+			ruledOut := m.Member && !selector.Of(cluster, q.Key.Namespace).Allows(cluster, m.Name)
+			return len(placed[m.Name]) == 0 && (ruledOut || hasOldLogs(c, m.Name))
 		})
 		return nil
 	})

@@ -3852,6 +3852,7 @@ type LogsRequest struct {
 	All           bool              `protobuf:"varint,7,opt,name=all,proto3" json:"all,omitempty"`
 	Labels        map[string]string `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with all: only the pods that have these labels
 	Grep          string            `protobuf:"bytes,9,opt,name=grep,proto3" json:"grep,omitempty"`                                                                               // only the lines that match this regular expression (RE2); tail counts the matches
+	TailEach      bool              `protobuf:"varint,10,opt,name=tail_each,json=tailEach,proto3" json:"tail_each,omitempty"`                                                     // with all: tail counts the lines of each container, not of the whole stream
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3947,6 +3948,13 @@ func (x *LogsRequest) GetGrep() string {
 		return x.Grep
 	}
 	return ""
+}
+
+func (x *LogsRequest) GetTailEach() bool {
+	if x != nil {
+		return x.TailEach
+	}
+	return false
 }
 
 type LogLine struct {
@@ -9745,7 +9753,7 @@ const file_starling_proto_rawDesc = "" +
 	"\aProblem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12.\n" +
 	"\afinding\x18\x02 \x01(\v2\x14.starling.v1.FindingR\afinding\x12\x1a\n" +
-	"\baffected\x18\x03 \x01(\rR\baffected\"\xd1\x02\n" +
+	"\baffected\x18\x03 \x01(\rR\baffected\"\xee\x02\n" +
 	"\vLogsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x16\n" +
@@ -9755,7 +9763,9 @@ const file_starling_proto_rawDesc = "" +
 	"\bsince_ms\x18\x06 \x01(\x03R\asinceMs\x12\x10\n" +
 	"\x03all\x18\a \x01(\bR\x03all\x12<\n" +
 	"\x06labels\x18\b \x03(\v2$.starling.v1.LogsRequest.LabelsEntryR\x06labels\x12\x12\n" +
-	"\x04grep\x18\t \x01(\tR\x04grep\x1a9\n" +
+	"\x04grep\x18\t \x01(\tR\x04grep\x12\x1b\n" +
+	"\ttail_each\x18\n" +
+	" \x01(\bR\btailEach\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x01\n" +

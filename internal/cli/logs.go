@@ -21,6 +21,7 @@ const logsHelp = `Print the output of a container, on any machine of the cluster
 
 With --all, for namespace/NAME (a Compose project) and with --label, print the output of all pods as one stream, in the order
 of time. That includes pods which moved, were stopped or were deleted within a day, and with -f, pods that start later.
+A stream covers one namespace. With --all, --tail counts the lines of each pod; for a namespace or a label, of the whole stream.
 
 For a site, print the last requests of all machines.`
 
@@ -56,7 +57,7 @@ func logsCommand(c *cli) *cobra.Command {
 	f.StringVar(&r.req.Grep, "grep", "", "only the lines that match this regular expression; a `PATTERN` that begins with (?i) ignores case")
 	f.BoolVarP(&r.stamps, "timestamps", "t", false, "print the time before each line")
 	f.BoolVar(&r.req.All, "all", false, "print the output of all pods, also of ended ones, each line after its pod's name")
-	f.StringSliceVarP(&labels, "label", "l", nil, "print the output of all pods with this label, `KEY=VALUE`; may be repeated")
+	f.StringSliceVarP(&labels, "label", "l", nil, "print the output of a namespace's pods with this label, `KEY=VALUE`; may be repeated")
 	return cmd
 }
 
@@ -68,12 +69,14 @@ type logReader struct {
 	c      *cli
 	req    *apiv1.LogsRequest // its tail is that of the flag
 	stamps bool
+	// podByPod says that the request has nothing that older releases lack, so that their pods can be read one by one.
+	podByPod bool
 }
 
 // printOne prints the output of one container, or the requests of a site.
 func (r *logReader) printOne(ctx context.Context) error {
 	printed := false
-	err := r.readOne(ctx, func(l *apiv1.LogLine) {
+	err := r.readOne(ctx, r.req.GetKey(), func(l *apiv1.LogLine) {
 		printed = true
 		r.print("", l)
 	})
@@ -85,8 +88,9 @@ func (r *logReader) printOne(ctx context.Context) error {
 }
 
 // readOne calls each for the lines of one container. A tail of 0 selects none of the existing lines.
-func (r *logReader) readOne(ctx context.Context, each func(*apiv1.LogLine)) error {
+func (r *logReader) readOne(ctx context.Context, key *apiv1.Key, each func(*apiv1.LogLine)) error {
 	req := proto.CloneOf(r.req)
+	req.Key, req.All = key, false
 	if req.GetTail() != 0 {
 		req.Tail = max(req.GetTail(), 0)
 		return r.receive(ctx, req, r.withNotices(each))
@@ -111,6 +115,7 @@ func (r *logReader) readOne(ctx context.Context, each func(*apiv1.LogLine)) erro
 func (r *logReader) printMerged(ctx context.Context, named bool) error {
 	req := proto.CloneOf(r.req)
 	req.All, req.Tail = true, max(req.GetTail(), 0)
+	req.TailEach = r.req.GetAll() && req.GetTail() > 0 && req.GetKey().GetKind() != "" && len(req.GetLabels()) == 0
 	if r.req.GetTail() == 0 {
 		req.Tail = -1
 	}
@@ -141,7 +146,13 @@ func (r *logReader) withNotices(each func(*apiv1.LogLine)) func(*apiv1.LogLine) 
 	}
 }
 
+// errOldLogs means that a merged stream or a search was refused before its first line.
+var errOldLogs = errors.New("the peer runs an older release, which can't merge or search logs; run `peer upgrade`, " +
+	"or name a pod, a deployment or a job, without --label and --grep")
+
 func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	lines, err := r.c.conn.peer().Logs(ctx, req)
 	if err != nil {
 		return err
@@ -151,8 +162,10 @@ func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each fu
 	more := lines.Receive()
 	answered := lines.Err() == nil || (connect.IsWireError(lines.Err()) && connect.CodeOf(lines.Err()) != connect.CodePermissionDenied)
 	if answered && (req.GetAll() || req.GetGrep() != "") && lines.ResponseHeader().Get(apiv1.LogsHeader) == "" {
-		return errors.New("the peer runs an older release, which can't merge or search logs; run `peer upgrade`, " +
-			"or read one pod without --all, --label and --grep")
+		return errOldLogs
+	}
+	if r.podByPod && lines.ResponseHeader().Get(logs.OlderHeader) != "" {
+		return errOldLogs
 	}
 
 	for ; more; more = lines.Receive() {

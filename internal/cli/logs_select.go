@@ -2,9 +2,12 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
+	"connectrpc.com/connect"
 	"google.golang.org/protobuf/proto"
 
 	"starling.dev/starling/api"
@@ -18,7 +21,7 @@ import (
 // run finds out whose output the arguments ask for, and prints it.
 func (r *logReader) run(ctx context.Context, args []string) (err error) {
 	if len(args) == 0 {
-		return r.printNamespace(ctx, api.DefaultNamespace)
+		return r.printLabeled(ctx)
 	}
 
 	keys, merged := r.c.keys, r.req.GetAll() || len(r.req.GetLabels()) > 0
@@ -33,8 +36,12 @@ func (r *logReader) run(ctx context.Context, args []string) (err error) {
 	case selector.Is(client.KeyOf(r.req.GetKey())):
 		return r.printNamespace(ctx, r.req.GetKey().GetName())
 	case merged:
+		r.podByPod = len(r.req.GetLabels()) == 0 && r.req.GetGrep() == "" && r.req.GetContainer() != "*"
 		r.chooseContainer(ctx)
 		err = r.printMerged(ctx, true)
+		if r.podByPod && errors.Is(err, errOldLogs) {
+			return r.printPodByPod(ctx)
+		}
 	default:
 		err = r.printOne(ctx)
 	}
@@ -52,6 +59,38 @@ func (r *logReader) run(ctx context.Context, args []string) (err error) {
 		return r.printNamespace(ctx, args[0])
 	}
 	return keys.withSuggestion(ctx, r.req.GetKey(), err)
+}
+
+// printLabeled prints the pods with the labels, in whichever namespace the user sees them.
+func (r *logReader) printLabeled(ctx context.Context) error {
+	got, err := r.c.conn.peer().Get(ctx, &apiv1.GetRequest{Kind: "Pod"})
+	if err != nil {
+		return err
+	}
+
+	var found []string
+	for _, o := range got.GetObjects() {
+		pod := logs.PodOf(client.KeyOf(o.GetKey()), o.GetFields())
+		q := logs.Query{Key: api.Key{Namespace: pod.Namespace}, Labels: r.req.GetLabels()}
+		if q.Selects(pod) && !slices.Contains(found, pod.Namespace) {
+			found = append(found, pod.Namespace)
+		}
+	}
+	slices.Sort(found)
+
+	if len(found) > 1 {
+		return fmt.Errorf("the namespaces %s have pods with these labels, and a stream covers one; add it, as in namespace/%s",
+			strings.Join(found, ", "), found[0])
+	}
+	if len(found) == 1 {
+		return r.printNamespace(ctx, found[0])
+	}
+
+	err = r.printNamespace(ctx, api.DefaultNamespace) // its pods may have ended, or start later
+	if client.Is(err, api.NotFound) || connect.CodeOf(err) == connect.CodePermissionDenied {
+		return api.Errorf(api.NotFound, "no pod has these labels; for pods that have ended, add their namespace, as in namespace/shop")
+	}
+	return err
 }
 
 func (r *logReader) printNamespace(ctx context.Context, name string) error {

@@ -2,6 +2,9 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"connectrpc.com/connect"
@@ -9,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/logs"
 )
 
 type lineStream = connect.ServerStream[apiv1.LogLine]
@@ -29,6 +33,8 @@ func TestMergedLogsAreAskedOfThePeer(t *testing.T) {
 		want *apiv1.LogsRequest
 	}{
 		{[]string{"web", "--all", "--grep", "o"}, &apiv1.LogsRequest{All: true, Key: web, Grep: "o"}},
+		{[]string{"web", "--all", "--tail", "3"}, &apiv1.LogsRequest{All: true, Key: web, Tail: 3, TailEach: true}},
+		{[]string{"namespace/shop", "--all", "--tail", "3"}, &apiv1.LogsRequest{All: true, Key: shop, Tail: 3}},
 		{[]string{"namespace/shop", "--tail", "0", "-f"}, &apiv1.LogsRequest{All: true, Key: shop, Tail: -1, Follow: true}},
 		{[]string{"namespace/shop", "-l", "a=b"}, &apiv1.LogsRequest{All: true, Key: shop, Labels: map[string]string{"a": "b"}}},
 		{[]string{"-l", "a=b"}, &apiv1.LogsRequest{All: true, Key: &apiv1.Key{Namespace: "default"}, Labels: map[string]string{"a": "b"}}},
@@ -55,7 +61,8 @@ func TestIncompleteLogsFail(t *testing.T) {
 
 func TestAnOlderPeerDoesNotSeemToMergeOrSearch(t *testing.T) {
 	f := &fake{oldLogs: true, logs: func(_ *apiv1.LogsRequest, s *lineStream) error { return s.Send(&apiv1.LogLine{Line: []byte("hello")}) }}
-	f.run(t, "logs", "pod/web", "--all").wantErr(t, exitError, "older release")
+	having(f, "deployment/web", "").run(t, "logs", "namespace/shop").wantErr(t, exitError, "older release")
+	f.run(t, "logs", "pod/web", "--all", "--grep", "x").wantErr(t, exitError, "older release")
 	f.run(t, "logs", "pod/web", "--grep", "x").wantErr(t, exitError, "older release")
 	f.run(t, "logs", "pod/web").wantOut(t, "hello\n")
 }
@@ -85,4 +92,53 @@ func TestARunningPodWithSeveralContainersHasNotEnded(t *testing.T) {
 		return s.Send(&apiv1.LogLine{Pod: "web", Container: "a", Line: []byte("hello")})
 	}
 	f.run(t, "logs", "pod/web").wantErr(t, exitError, "name one with -c")
+}
+
+// withPods returns a peer that has pods of the deployment web, as NAMESPACE/NAME. Each has its name as the label is.
+func withPods(names ...string) *fake {
+	var pods []*apiv1.Object
+	for _, full := range names {
+		namespace, name, _ := strings.Cut(full, "/")
+		pods = append(pods, &apiv1.Object{
+			Key:    &apiv1.Key{Kind: "Pod", Namespace: namespace, Name: name},
+			Fields: map[string]string{"spec.parent.object": api.Str("deployment/web"), "spec.labels.is": api.Str(name)},
+		})
+	}
+	return &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) { return &apiv1.GetResponse{Objects: pods}, nil }}
+}
+
+func TestAllPodsAreReadDuringAnUpgrade(t *testing.T) {
+	for _, oldPeer := range []bool{true, false} {
+		f := withPods("default/web-0", "default/web-1")
+		f.oldLogs = oldPeer
+		f.logs = func(r *apiv1.LogsRequest, s *lineStream) error {
+			switch {
+			case r.GetKey().GetKind() == "Pod" && !r.GetAll():
+				return s.Send(&apiv1.LogLine{Line: fmt.Append(nil, "last ", r.GetTail())})
+			case oldPeer:
+				return refusal(connect.CodeInvalidArgument, api.Errorf(api.Invalid, "deployment/web has no containers"))
+			}
+			s.ResponseHeader().Set(logs.OlderHeader, "1")
+			return s.Send(&apiv1.LogLine{Stream: "notice", Line: []byte("the lines of m2 are missing")})
+		}
+
+		o := f.run(t, "logs", "deployment/web", "--all", "--tail", "2")
+		got := slices.Sorted(strings.Lines(o.out))
+		if o.code != exitOK || o.errs != "" || !slices.Equal(got, []string{"web-0 | last 2\n", "web-1 | last 2\n"}) {
+			t.Errorf("with an older peer %v: got %+v", oldPeer, o)
+		}
+	}
+}
+
+func TestALabelFindsItsNamespace(t *testing.T) {
+	f := withPods("shop/cart", "shop/db", "bank/db")
+	f.logs = func(r *apiv1.LogsRequest, s *lineStream) error {
+		if r.GetKey().GetNamespace() != "shop" {
+			return connect.NewError(connect.CodePermissionDenied, errors.New("no role"))
+		}
+		return s.Send(&apiv1.LogLine{Pod: "cart", Container: "app", Line: []byte("hello")})
+	}
+	f.run(t, "logs", "-l", "is=cart").wantOut(t, "cart | hello\n")
+	f.run(t, "logs", "-l", "is=db").wantErr(t, exitError, "the namespaces bank, shop have pods")
+	f.run(t, "logs", "-l", "is=other").wantErr(t, exitError, "no pod has these labels")
 }

@@ -145,7 +145,7 @@ func programRules() []Rule {
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
 			"internal/measure", "internal/traffic", "internal/history", "internal/machine/usage",
-			"internal/logs", "internal/machine/podlogs", "kinds/selector",
+			"internal/logs", "internal/machine/podlogs", "kinds/features", "kinds/selector",
 			"internal/access", "internal/admit", "internal/explain", "internal/finding",
 			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
@@ -173,7 +173,7 @@ func programRules() []Rule {
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/advisor", "internal/measure", "internal/history", "internal/metrics", "kinds/machine",
-			"internal/logs", "kinds/features",
+			"internal/logs", "kinds/features", "kinds/selector",
 			"internal/alerting", "internal/explain", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
 			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
@@ -237,7 +237,10 @@ func machineRules() []Rule {
 		}},
 		{Of: "internal/machine/images", Own: []string{"internal/machine/pressure", "internal/wake", "oci/imagestore"}},
 		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/wake", "kinds"}},
-		{Of: "internal/machine/podlogs", Libraries: system, Own: []string{"api/v1", "host", "internal/logs", "internal/wake", "oci"}},
+		{
+			Of: "internal/machine/podlogs", Libraries: system,
+			Own: []string{"api/v1", "host", "internal/fsync", "internal/logs", "internal/wake", "oci"},
+		},
 		{Of: "internal/machine/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/machine/podlogs"}},
 		{Of: "internal/machine/shipping",
 			Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"},

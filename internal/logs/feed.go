@@ -40,7 +40,8 @@ type feed struct {
 	stop    context.CancelCauseFunc // nil unless the machine is being read
 	live    bool                    // the merge no longer waits for the machine's backlog
 	hasLog  bool
-	backlog int    // its lines, if the query has a tail
+	backlog int    // the lines that it has announced, if the query has a tail
+	short   int    // those of them that it has failed to send, unknown to the merge yet
 	failed  bool   // since the last line
 	notice  string // not sent yet
 	// The stream resumes at the time last, after the sameTime lines that were received with exactly that time.
@@ -59,19 +60,20 @@ type state struct {
 	queued
 	reading, inBacklog, full bool
 	notice                   string
+	short                    int
 }
 
 func newFeed(name string, q Query, arrived chan<- struct{}) *feed {
 	return &feed{name: name, query: q, began: time.Now(), arrived: arrived, room: make(chan struct{}, 1)}
 }
 
-// state returns each notice once.
+// state returns each notice and each shortfall once.
 func (f *feed) state() state {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
 	s := state{reading: f.stop != nil, inBacklog: f.stop != nil && !f.live, full: f.bytes >= queueBytes, notice: f.notice}
-	f.notice = ""
+	s.short, f.short, f.notice = f.short, 0, ""
 	if len(f.queue) > 0 {
 		s.queued = f.queue[0]
 	}
@@ -106,9 +108,9 @@ func (f *feed) keepReading(ctx context.Context, m Machine, late bool, running *s
 		f.fail(m.Absent)
 	case f.stop == nil:
 		ctx, f.stop = context.WithCancelCause(ctx)
-		f.live = late
-		r := &reading{feed: f, stop: f.stop, repeated: f.sameTime}
-		q := f.resumed(late)
+		f.live = late || f.failed // the merge waits for no machine twice
+		q := f.resumed(f.live)
+		r := &reading{feed: f, stop: f.stop, repeated: f.sameTime, tail: q.Tail}
 		running.Go(func() { r.run(ctx, m, q) })
 	}
 }
@@ -143,7 +145,11 @@ type reading struct {
 	// silence ends the call. It runs only while the call waits for a line of the backlog.
 	silence  *time.Timer
 	caughtUp bool      // the backlog has ended
-	progress time.Time // of the last line
+	progress time.Time // of the last line that was queued
+	named    bool      // a notice has said that the merge waits for the machine
+	counted  bool      // the machine has announced its backlog
+	tail     int       // the most lines that it may announce
+	owed     int       // announced lines that have not come yet
 	repeated int       // lines at the feed's last time that an earlier call has received
 }
 
@@ -172,6 +178,7 @@ func (r *reading) run(ctx context.Context, m Machine, q Query) {
 	if err != nil {
 		f.fail(cmp.Or(context.Cause(ctx), err))
 	}
+	r.endBacklog()
 	r.stop(nil)
 	f.stop = nil
 	wake.Signal(f.arrived)
@@ -180,21 +187,42 @@ func (r *reading) run(ctx context.Context, m Machine, q Query) {
 // take handles a line, and waits while the queue is full. A request has only milliseconds, so a line may be too early, or at the
 // very time from which it was asked for.
 func (r *reading) take(ctx context.Context, l *apiv1.LogLine, early, atStart bool) error {
-	if l.GetStream() == StreamBusy {
-		if time.Since(r.progress) > mostBusy {
-			return errors.New("its search takes too long; narrow it with --since")
-		}
-		return nil
+	switch stream := l.GetStream(); {
+	case stream == StreamCount && r.counted, stream == StreamLive && (r.caughtUp || !r.feed.query.Follow):
+		return errors.New("its stream is out of order")
+	case !r.caughtUp && time.Since(r.progress) > mostBusy:
+		return errors.New("its search takes too long; narrow it with --since")
 	}
 
-	for r.store(l, early, atStart) {
+	r.nameIfSlow()
+	for l.GetStream() != StreamBusy && r.store(l, early, atStart) {
 		if !wake.On(ctx, r.feed.room) {
 			return ctx.Err()
 		}
 	}
-	r.progress = time.Now()
 	wake.Signal(r.feed.arrived)
 	return nil
+}
+
+// nameIfSlow says once that the merge waits for this machine.
+func (r *reading) nameIfSlow() {
+	f := r.feed
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if !r.named && !f.live && time.Since(r.progress) > patience {
+		r.named, f.notice = true, "waiting for "+f.name+", which is still searching"
+	}
+}
+
+// endBacklog discounts the lines that were announced and not sent, so that they displace no others from the tail. The caller holds
+// the feed's lock.
+func (r *reading) endBacklog() {
+	f := r.feed
+	if r.owed > 0 && !f.failed {
+		f.notice = f.name + " has sent fewer lines than it announced; the tail may be short"
+	}
+	f.short, r.owed = f.short+r.owed, 0
 }
 
 // store applies a line to the feed, unless it reports that the queue is full.
@@ -210,9 +238,11 @@ func (r *reading) store(l *apiv1.LogLine, early, atStart bool) (full bool) {
 	switch {
 	case l.GetStream() == StreamCount:
 		n, _ := strconv.Atoi(string(l.GetLine())) // it has no number without a tail
-		f.hasLog, f.backlog = true, max(0, min(n, f.query.Tail))
+		r.counted, r.owed = true, max(0, min(n, r.tail))
+		f.hasLog, f.backlog = true, f.backlog+r.owed
 	case l.GetStream() == StreamLive:
 		r.caughtUp, f.live = true, true
+		r.endBacklog()
 		if l.GetTimeNs() > f.last {
 			f.last, f.sameTime = l.GetTimeNs(), 0
 		}
@@ -223,6 +253,7 @@ func (r *reading) store(l *apiv1.LogLine, early, atStart bool) (full bool) {
 		return true
 	default:
 		l.Machine = f.name
+		r.progress, r.owed = time.Now(), max(0, r.owed-1)
 		f.queue = append(f.queue, queued{l, time.Now(), f.live})
 		f.bytes += len(l.GetLine()) + lineBytes
 		if l.GetTimeNs() != f.last {

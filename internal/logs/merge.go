@@ -47,7 +47,7 @@ type Merge struct {
 	running sync.WaitGroup
 	arrived chan struct{} // capacity 1: a feed has changed
 	counted bool          // all machines have told the size of their backlogs, or failed
-	skip    int           // lines that are before the tail of the whole stream
+	skip    int           // lines that are before the tail of the whole stream; none if negative
 }
 
 // Run sends the lines until all machines have ended, or, if the query follows, until the context ends. A machine that fails gets a
@@ -116,6 +116,7 @@ func (m *Merge) step() (pause time.Duration, ended bool, err error) {
 	awaited, full, open := false, false, 0
 	for _, f := range m.feeds {
 		s := f.state()
+		m.skip -= s.short
 		if s.notice != "" {
 			notice := &apiv1.LogLine{TimeNs: time.Now().UnixNano(), Stream: StreamNotice, Machine: f.name, Line: []byte(s.notice)}
 			if err := m.Send(notice); err != nil {
@@ -167,8 +168,8 @@ func (m *Merge) count() (found bool) {
 	}
 
 	m.counted = true
-	if m.Query.Tail > 0 {
-		m.skip = max(0, total-m.Query.Tail)
+	if m.Query.Tail > 0 && !m.Query.TailEach {
+		m.skip += total - m.Query.Tail
 	}
 	return found
 }

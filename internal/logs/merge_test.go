@@ -135,11 +135,43 @@ func TestBadRequests(t *testing.T) {
 	for want, req := range map[string]*apiv1.LogsRequest{
 		"missing closing )": {All: true, Key: shop, Grep: "a("},
 		"use at most":       {All: true, Key: shop, Grep: strings.Repeat("a", 1001)},
+		"repeats too much":  {All: true, Key: shop, Grep: strings.Repeat("(?:.?){1000}", 80)},
 		"name a pod":        {All: true},
 		"set all":           {Key: shop, Labels: map[string]string{"a": "b"}},
 	} {
 		if _, err := Parse(req); api.CodeOf(err) != api.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got %v, want %q", req, err, want)
 		}
+	}
+}
+
+func TestAMachineThatStallsIsNamed(t *testing.T) {
+	for _, filler := range []*apiv1.LogLine{hasLog, isLive, {Stream: StreamBusy}, line(1, "too early")} {
+		synctest.Test(t, func(t *testing.T) {
+			stalling := Machine{Read: func(_ context.Context, _ Query, send sender) (err error) {
+				for i := 0; i < 1000 && err == nil; i++ {
+					err = send(filler)
+					<-time.After(time.Second)
+				}
+				return err
+			}}
+
+			got, _ := merged(t, Query{Since: time.Unix(2, 0)}, map[string]Machine{"m1": says(true, hasLog, line(3, "a")), "m2": stalling})
+			if !slices.Contains(got, "a") || !strings.Contains(strings.Join(got, "\n"), "the lines of m2 are missing") {
+				t.Errorf("with %v: got %q", filler, got)
+			}
+		})
+	}
+}
+
+func TestAFalseCountDisplacesNoLines(t *testing.T) {
+	two := &apiv1.LogLine{Stream: StreamCount, Line: []byte("2")}
+	for _, ends := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			got, _ := merged(t, Query{Tail: 2}, map[string]Machine{"m1": says(true, two, line(1, "a"), line(2, "b")), "m2": says(ends, two)})
+			if len(got) != 3 || !strings.Contains(got[0], "m2") || !slices.Equal(got[1:], []string{"a", "b"}) {
+				t.Errorf("got %q", got)
+			}
+		})
 	}
 }

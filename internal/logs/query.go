@@ -2,6 +2,7 @@ package logs
 
 import (
 	"regexp"
+	"regexp/syntax"
 	"time"
 
 	"starling.dev/starling/api"
@@ -31,8 +32,15 @@ const Shipping = "log-shipping"
 // MaxLine is the length beyond which a line of a merged stream comes in parts.
 const MaxLine = 1 << 20
 
-// maxPattern limits the bytes of a regular expression, which every machine compiles.
-const maxPattern = 1000
+// OlderHeader is set in the answer for a merged stream if a selected pod is on a machine whose release can't take part in one.
+const OlderHeader = "Starling-Logs-Older"
+
+const (
+	// maxPattern limits the bytes of a regular expression, which every machine compiles.
+	maxPattern = 1000
+	// maxSteps limits its size with the repetitions written out. A search may take that many steps for each byte.
+	maxSteps = 2500
+)
 
 // Pod describes the pod that wrote a log.
 type Pod struct {
@@ -57,9 +65,11 @@ type Query struct {
 
 	Follow, Previous bool
 	// Tail limits the backlog to its last lines. 0 selects all, and a negative number none.
-	Tail  int
-	Since time.Time
-	Grep  *regexp.Regexp // nil selects all lines
+	Tail int
+	// TailEach applies Tail to each log, not to the whole stream.
+	TailEach bool
+	Since    time.Time
+	Grep     *regexp.Regexp // nil selects all lines
 }
 
 // Parse checks a request. Its errors have the code Invalid.
@@ -68,6 +78,7 @@ func Parse(req *apiv1.LogsRequest) (Query, error) {
 	q := Query{
 		Key: api.Key{Kind: key.GetKind(), Namespace: key.GetNamespace(), Name: key.GetName()}, Labels: req.GetLabels(),
 		Container: req.GetContainer(), Follow: req.GetFollow() && !req.GetPrevious(), Previous: req.GetPrevious(), Tail: int(req.GetTail()),
+		TailEach: req.GetTailEach(),
 	}
 	if req.GetSinceMs() > 0 {
 		q.Since = time.UnixMilli(req.GetSinceMs())
@@ -84,11 +95,29 @@ func Parse(req *apiv1.LogsRequest) (Query, error) {
 		return q, nil
 	}
 
-	var err error
+	tree, err := syntax.Parse(req.GetGrep(), syntax.Perl)
+	if err == nil && steps(tree) > maxSteps {
+		return q, api.Errorf(api.Invalid, "--grep: the pattern repeats too much; use smaller counts in {}, or * and +")
+	}
 	if q.Grep, err = regexp.Compile(req.GetGrep()); err != nil {
 		return q, api.Errorf(api.Invalid, "--grep: %w; put \\ before a character that stands for itself", err)
 	}
 	return q, nil
+}
+
+// steps returns about the number of instructions to which a pattern compiles.
+func steps(re *syntax.Regexp) int {
+	n := 1
+	if re.Op == syntax.OpLiteral {
+		n = len(re.Rune)
+	}
+	for _, part := range re.Sub {
+		n += steps(part)
+	}
+	if re.Op == syntax.OpRepeat {
+		n *= max(re.Min, re.Max, 1)
+	}
+	return n
 }
 
 // Selects reports whether the query is about a pod.

@@ -50,9 +50,16 @@ func Lacks(status api.Fields, level int) bool {
 }
 
 // Behind returns the first machine of a cluster that is below a level, or "".
-func Behind(c lifecycle.Cluster, level int) string {
+func Behind(c lifecycle.Cluster, level int) string { return firstBehind(c, level, c.Belongs) }
+
+// ManagerBehind is like [Behind], but leaves out the machines with the rank member, whose reports are not trusted.
+func ManagerBehind(c lifecycle.Cluster, level int) string {
+	return firstBehind(c, level, func(machine string) bool { return c.Belongs(machine) && !c.Member(machine).Untrusted })
+}
+
+func firstBehind(c lifecycle.Cluster, level int, counts func(machine string) bool) string {
 	for _, m := range c.Objects("Machine") {
-		if c.Belongs(m.Key.Name) && Lacks(m.Select("status.version", Field), level) {
+		if counts(m.Key.Name) && Lacks(m.Select("status.version", Field), level) {
 			return m.Key.Name
 		}
 	}

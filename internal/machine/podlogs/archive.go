@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/fsync"
 	"starling.dev/starling/internal/logs"
 )
 
@@ -40,22 +41,41 @@ type stay struct {
 
 func (s *Store) archived(name string) string { return filepath.Join(s.cfg.StateDir, "ended", name) }
 
-// loadArchive reads the entries from the disk, and removes the damaged ones.
+// loadArchive reads the entries from the disk. After an error that may pass, the next call tries again.
 func (s *Store) loadArchive() {
+	if s.loaded.Load() {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	entries, _ := os.ReadDir(s.archived("")) // it is missing until a pod has ended
+	entries, err := os.ReadDir(s.archived(""))
+	if err != nil && !os.IsNotExist(err) { // it is missing until a pod has ended
+		return
+	}
+
+	complete := true
+	s.ended = nil
 	for _, entry := range entries {
 		e := stay{name: entry.Name()}
 		text, err := os.ReadFile(filepath.Join(s.archived(e.name), stayFile))
 		if err != nil || json.Unmarshal(text, &e) != nil {
-			s.remove(e)
-			continue
+			e = s.unknownStay(entry)
 		}
+		complete = complete && (err == nil || os.IsNotExist(err))
 		s.ended = append(s.ended, e)
 	}
 	slices.SortFunc(s.ended, func(a, b stay) int { return a.Ended.Compare(b.Ended) })
+	s.loaded.Store(complete)
+}
+
+// unknownStay returns an entry without a pod, which nobody can read, and which expires like the others.
+func (s *Store) unknownStay(dir os.DirEntry) stay {
+	e := stay{name: dir.Name(), Ended: s.cfg.Now(), Bytes: cut(s.archived(dir.Name()), s.cfg.Limit)}
+	if info, err := dir.Info(); err == nil {
+		e.Ended = info.ModTime()
+	}
+	return e
 }
 
 // Keep moves the logs of a pod that leaves this machine into the archive. If it can't, they are removed with the pod.
@@ -64,7 +84,7 @@ func (s *Store) Keep(ctx context.Context, pod host.PodSandbox, dir string) {
 	if !exists {
 		return
 	}
-	s.load.Do(s.loadArchive)
+	s.loadArchive()
 
 	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
@@ -74,29 +94,31 @@ func (s *Store) Keep(ctx context.Context, pod host.PodSandbox, dir string) {
 		e.Pod = logs.Pod{Namespace: pod.Namespace, Name: pod.Name}
 	}
 
+	e.Bytes = cut(dir, s.cfg.Limit/share)
+	if e.Pod.Name == "" || e.Bytes > s.cfg.Limit {
+		s.Opened() // the readers must list again
+		return
+	}
+
+	// The waits for the disk are outside the lock, which would hold up other containers.
+	text, err := json.Marshal(e)
+	err = errors.Join(err, fsync.Replace(filepath.Join(dir, stayFile), text), os.MkdirAll(s.archived(""), 0o700))
+	if err = errors.Join(err, s.moveIn(e, dir), fsync.Dir(s.archived(""))); err != nil {
+		s.cfg.Log.Warn("the output of a pod that has ended may not be kept", "pod", e.Pod.Name, "error", err)
+	}
+}
+
+func (s *Store) moveIn(e stay, dir string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer s.announce()
 
-	e.Bytes = cut(dir, s.cfg.Limit/share)
-	if e.Pod.Name == "" || e.Bytes > s.cfg.Limit {
-		return
-	}
-	if err := s.moveIn(e, dir); err != nil {
-		s.cfg.Log.Warn("can't keep the output of a pod that has ended", "pod", e.Pod.Name, "error", err)
-		return
+	if err := os.Rename(dir, s.archived(e.name)); err != nil {
+		return err
 	}
 	s.ended = append(s.ended, e)
 	s.expire()
-}
-
-func (s *Store) moveIn(e stay, dir string) error {
-	text, err := json.Marshal(e)
-	err = errors.Join(err, os.WriteFile(filepath.Join(dir, stayFile), text, 0o600), os.MkdirAll(s.archived(""), 0o700))
-	if err != nil {
-		return err
-	}
-	return os.Rename(dir, s.archived(e.name))
+	return nil
 }
 
 // cut removes the oldest segments of a stay until it has at most limit bytes, and returns its size. Each container's last one stays.
@@ -132,7 +154,7 @@ func cut(dir string, limit int64) (size int64) {
 
 // Expire removes the oldest logs of the archive while they are too old, the archive is too large, or the disk is short.
 func (s *Store) Expire() {
-	s.load.Do(s.loadArchive)
+	s.loadArchive()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expire()
@@ -140,7 +162,7 @@ func (s *Store) Expire() {
 
 // Erase removes the whole archive.
 func (s *Store) Erase() {
-	s.load.Do(s.loadArchive)
+	s.loadArchive()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 

@@ -1,6 +1,7 @@
 package podlogs_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,4 +88,21 @@ func TestAMachineThatLeavesErasesEndedLogs(t *testing.T) {
 	m.Erase()
 	m.Restart()
 	want(t, read(t, logs.Query{Key: shop}, m))
+}
+
+func TestAPassingErrorErasesNoEndedLogs(t *testing.T) {
+	m := logtest.New(t, 1<<30)
+	m.Say("web-0", "ended")
+	m.Remove("web-0")
+	files, _ := filepath.Glob(filepath.Join(m.Config.StateDir, "ended/*/pod.json"))
+	if err := errors.Join(os.Rename(files[0], files[0]+".aside"), os.Mkdir(files[0], 0o700)); err != nil {
+		t.Fatal(err)
+	}
+
+	m.Restart()
+	m.Expire()
+	if err := errors.Join(os.Remove(files[0]), os.Rename(files[0]+".aside", files[0])); err != nil {
+		t.Fatal(err)
+	}
+	want(t, read(t, logs.Query{Key: shop}, m), "ended")
 }

@@ -29,7 +29,7 @@ type search struct {
 	query   logs.Query
 	until   time.Time // the backlog's end
 	maxLine int
-	busy    func() error // called after each portion; an error ends the search
+	busy    func() error // called after each portion and line; an error ends the search
 }
 
 // start returns a reader for the part of a log that has its share of the backlog. If the query has a tail, it also returns the
@@ -45,7 +45,7 @@ func (s search) start(l Log) (r *oci.LogReader, count int, err error) {
 
 	for ; ; window *= 4 {
 		var whole bool
-		err := s.store.In(l, func(dir string) (err error) {
+		err := s.store.in(l, func(dir string) (err error) {
 			r, whole, err = oci.LastOfLog(dir, window, s.query.Previous)
 			return err
 		})
@@ -71,24 +71,29 @@ func (s search) scan(l Log, r *oci.LogReader) (first time.Time, count int, err e
 	}
 
 	beyond := false
-	for state := oci.LogMore; state == oci.LogMore && !beyond && err == nil; {
-		err = s.store.In(l, func(dir string) (err error) {
-			state, err = r.Read(dir, portion, !s.query.Follow || l.Ended, func(line oci.LogLine) {
-				if first.IsZero() {
-					first = line.At
-				}
-				beyond = beyond || s.query.Tail == 0 || isLater(line, s.until)
-				if !beyond && s.query.Matches(line.At, line.Text) {
-					count++
-				}
-			})
-			return err
-		})
-		if err == nil {
-			err = s.busy()
+	for state := oci.LogMore; state == oci.LogMore && !beyond; {
+		var lines []oci.LogLine
+		if lines, state, err = s.store.Read(l, r, portion, !s.query.Follow || l.Ended); err != nil {
+			return first, count, err
+		}
+
+		for _, line := range lines {
+			if first.IsZero() {
+				first = line.At
+			}
+			beyond = beyond || s.query.Tail == 0 || isLater(line, s.until)
+			if !beyond && s.query.Matches(line.At, line.Text) {
+				count++
+			}
+			if err := s.busy(); err != nil {
+				return first, count, err
+			}
+		}
+		if err := s.busy(); err != nil {
+			return first, count, err
 		}
 	}
-	return first, count, err
+	return first, count, nil
 }
 
 // isLater reports whether a line was written after a moment. One from the future was not: the clock has been set back since.

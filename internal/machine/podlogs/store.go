@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -33,8 +34,9 @@ type Config struct {
 
 // Store holds the logs of a machine.
 type Store struct {
-	cfg  Config
-	load sync.Once
+	cfg      Config
+	loaded   atomic.Bool // the whole archive has been read
+	notifier notifier
 
 	mu      sync.RWMutex  // guards the fields below; a reader holds it so that no directory moves meanwhile
 	ended   []stay        // the archive, oldest first
@@ -79,7 +81,7 @@ func (s *Store) Changed() <-chan struct{} {
 
 // List returns the logs of the selected pods, sorted by ID.
 func (s *Store) List(ctx context.Context, selects func(logs.Pod) bool) ([]Log, error) {
-	s.load.Do(s.loadArchive)
+	s.loadArchive()
 	dirs, err := oci.LogDirs(s.cfg.StateDir)
 	if err != nil {
 		return nil, err
@@ -101,7 +103,7 @@ func (s *Store) List(ctx context.Context, selects func(logs.Pod) bool) ([]Log, e
 		}
 	}
 	for _, e := range s.ended {
-		if selects(e.Pod) {
+		if e.Pod.Name != "" && selects(e.Pod) {
 			list = appendLogs(list, s.archived(e.name), Log{Pod: e.Pod, Ended: true, stay: e.name})
 		}
 	}
@@ -128,8 +130,18 @@ func stayOf(podID, dir string) (string, bool) {
 	return fmt.Sprintf("%s-%d", podID, info.Ino), err == nil
 }
 
-// In calls do with the current directory of a log, which stays in place meanwhile. The directory is missing if the log has expired.
-func (s *Store) In(l Log, do func(dir string) error) error {
+// Read returns the next portion of a log's lines, as [oci.LogReader.Read] finds them.
+func (s *Store) Read(l Log, r *oci.LogReader, portion int, final bool) (lines []oci.LogLine, state oci.LogState, err error) {
+	err = s.in(l, func(dir string) (err error) {
+		state, err = r.Read(dir, portion, final, func(line oci.LogLine) { lines = append(lines, line) })
+		return err
+	})
+	return lines, state, err
+}
+
+// in calls do with the current directory of a log, which stays in place meanwhile. The directory is missing if the log has expired.
+// No container starts or stops until do returns.
+func (s *Store) in(l Log, do func(dir string) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 

@@ -71,6 +71,7 @@ type source struct {
 	reader *oci.LogReader
 	since  time.Time     // earlier lines are left out
 	lines  []oci.LogLine // selected, and not sent yet
+	skip   int           // lines before the log's own tail
 	unread bool          // the log may have further lines
 }
 
@@ -87,7 +88,11 @@ func (s *stream) backlog(ctx context.Context, until time.Time) error {
 		if src.reader, count, err = find.start(src.log); err != nil {
 			return err
 		}
-		total += count
+		if s.query.TailEach {
+			src.skip = max(0, count-max(0, s.query.Tail))
+		} else {
+			total += count
+		}
 	}
 
 	tail := max(0, min(total, s.query.Tail))
@@ -97,6 +102,9 @@ func (s *stream) backlog(ctx context.Context, until time.Time) error {
 	}
 	_, err = s.round(ctx, until)
 	s.skip = 0
+	for _, src := range added {
+		src.skip = 0
+	}
 	return err
 }
 
@@ -219,18 +227,20 @@ func (s *stream) fill(ctx context.Context, src *source, until time.Time) error {
 		}
 
 		src.lines, src.reader.MaxLine = nil, s.maxLine()
-		err := s.store.In(src.log, func(dir string) error {
-			state, err := src.reader.Read(dir, portion, !s.query.Follow || src.log.Ended, func(line oci.LogLine) {
-				beyond = beyond || isLater(line, until)
-				if !line.At.Before(src.since) && s.query.Matches(line.At, line.Text) {
-					src.lines = append(src.lines, line)
-				}
-			})
-			src.unread, beyond = state != oci.LogAtEnd, beyond || state == oci.LogWaiting
-			return err
-		})
+		lines, state, err := s.store.Read(src.log, src.reader, portion, !s.query.Follow || src.log.Ended)
 		if err != nil {
 			return err
+		}
+		src.unread, beyond = state != oci.LogAtEnd, state == oci.LogWaiting
+
+		for _, line := range lines {
+			beyond = beyond || isLater(line, until)
+			if !line.At.Before(src.since) && s.query.Matches(line.At, line.Text) {
+				src.lines = append(src.lines, line)
+			}
+			if err := s.busy(ctx); err != nil {
+				return err
+			}
 		}
 		if err := s.busy(ctx); err != nil {
 			return err
@@ -247,6 +257,10 @@ func (s *stream) emit(src *source) error {
 	src.lines = src.lines[1:]
 	if len(src.lines) == 0 {
 		src.lines = nil
+	}
+	if src.skip > 0 {
+		src.skip--
+		return nil
 	}
 	if s.skip > 0 {
 		s.skip--

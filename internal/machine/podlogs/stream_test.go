@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -173,5 +174,65 @@ func TestMemoryIsBoundedWithAThousandPods(t *testing.T) {
 	})
 	if err != nil || count != 150_000 {
 		t.Errorf("got %d lines, and %v", count, err)
+	}
+}
+
+func TestATailForEachPod(t *testing.T) {
+	m1, m2 := logtest.New(t, 1<<30), logtest.New(t, 1<<30)
+	m1.Say("web-0", "a1", "a2", "a3")
+	m2.Say("web-1", "b1")
+	m1.Say("web-2", "c1", "c2", "c3")
+	want(t, read(t, logs.Query{Key: shop, Tail: 2, TailEach: true}, m1, m2), "a2", "a3", "b1", "c2", "c3")
+}
+
+// observed is a context that calls a function whenever it is checked.
+type observed struct {
+	context.Context
+	checked func()
+}
+
+func (o observed) Err() error {
+	o.checked()
+	return o.Context.Err()
+}
+
+func TestContainersStartAndASearchCanEndAfterEachLine(t *testing.T) {
+	const lines = 50
+	m := logtest.New(t, 1<<30)
+	m.Say("web-0", slices.Repeat([]string{"text"}, lines)...)
+
+	for tail, passes := range []int{1, 2} {
+		starts := 0
+		ctx := observed{t.Context(), func() {
+			m.Opened()
+			starts++
+		}}
+		err := m.Stream(ctx, logs.Query{Key: shop, Tail: tail, Grep: regexp.MustCompile("other")}, func(*apiv1.LogLine) error { return nil })
+		if err != nil || starts < passes*lines {
+			t.Errorf("with the tail %d, the search pauses %d times, and ends with %v", tail, starts, err)
+		}
+	}
+}
+
+func TestStreamsShareOneInotifyInstance(t *testing.T) {
+	m := logtest.New(t, 1<<30)
+	m.Say("web-0", "old")
+	streams := []func() string{follow(t, m), follow(t, m)}
+	t.Run("one that ends", func(t *testing.T) { follow(t, m) })
+
+	instances := 0
+	files, _ := filepath.Glob("/proc/self/fd/*")
+	for _, file := range files {
+		if target, _ := os.Readlink(file); target == "anon_inode:inotify" {
+			instances++
+		}
+	}
+	if instances != 1 {
+		t.Errorf("there are %d instances", instances)
+	}
+
+	for _, text := range []string{"one", "two"} {
+		m.Say("web-0", text)
+		want(t, []string{streams[0](), streams[1]()}, text, text)
 	}
 }

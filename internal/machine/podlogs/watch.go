@@ -11,110 +11,146 @@ import (
 	"starling.dev/starling/internal/wake"
 )
 
-// Watcher tells which of many logs have grown, with one inotify instance.
+// notifier is the one inotify instance of a store, since a machine has only few. It is open while there is a watcher.
+type notifier struct {
+	mu       sync.Mutex // guards the fields below, and those of the watchers; taken after the store's lock
+	watchers int
+	file     *os.File
+	fd       int
+	waiting  map[int32]map[*Watcher]string // by watch: those that wait for it, and the ID of its log
+}
+
+// Watcher tells which of many logs have grown.
 type Watcher struct {
 	// Grown delivers a value when [Watcher.Take] has news.
 	Grown <-chan struct{}
 
-	store *Store
-	file  *os.File
-	fd    int
-	done  chan struct{}
+	store  *Store
+	signal chan struct{} // the other end of Grown; capacity 1
 
-	mu      sync.Mutex       // guards the fields below
-	watches map[int32]string // the ID of each watched log
-	byID    map[string]int32
+	watches map[string]int32 // by the ID of the log
 	grown   map[string]bool
 }
 
 // Watch returns a watcher without logs. The caller must close it.
 func (s *Store) Watch() (*Watcher, error) {
-	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
-	if err != nil {
-		return nil, fmt.Errorf("follow the logs: %w; raise the sysctl fs.inotify.max_user_instances", err)
-	}
+	n := &s.notifier
+	n.mu.Lock()
+	defer n.mu.Unlock()
 
-	grown := make(chan struct{}, 1)
-	w := &Watcher{
-		Grown: grown, store: s, file: os.NewFile(uintptr(fd), "inotify"), fd: fd, done: make(chan struct{}),
-		watches: map[int32]string{}, byID: map[string]int32{}, grown: map[string]bool{},
+	if n.watchers == 0 {
+		fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
+		if err != nil {
+			return nil, fmt.Errorf("follow the logs: %w; raise the sysctl fs.inotify.max_user_instances", err)
+		}
+		n.file, n.fd, n.waiting = os.NewFile(uintptr(fd), "inotify"), fd, map[int32]map[*Watcher]string{}
+		go n.receive(n.file)
 	}
-	go w.receive(grown)
-	return w, nil
+	n.watchers++
+
+	signal := make(chan struct{}, 1)
+	return &Watcher{Grown: signal, store: s, signal: signal, watches: map[string]int32{}, grown: map[string]bool{}}, nil
 }
 
 // Close ends the watcher.
 func (w *Watcher) Close() {
-	w.file.Close()
-	<-w.done
+	n := &w.store.notifier
+	n.mu.Lock()
+	defer n.mu.Unlock()
+
+	for _, watch := range w.watches {
+		delete(n.waiting[watch], w)
+		if len(n.waiting[watch]) == 0 {
+			delete(n.waiting, watch)
+			_, _ = unix.InotifyRmWatch(n.fd, uint32(watch)) // it may just have fired
+		}
+	}
+
+	n.watchers--
+	if n.watchers == 0 {
+		n.file.Close()
+		n.file = nil
+	}
 }
 
 // Add watches a log until it is written to. Call it before each reading. A log that is written to all the time thus costs one
 // event for each reading, and not one for each line.
 func (w *Watcher) Add(l Log) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if _, watched := w.byID[l.ID()]; watched || l.Ended {
+	if l.Ended {
 		return nil
 	}
 
-	return w.store.In(l, func(dir string) error {
-		watch, err := unix.InotifyAddWatch(w.fd, dir, unix.IN_MODIFY|unix.IN_ONESHOT|unix.IN_ONLYDIR)
+	return w.store.in(l, func(dir string) error {
+		n := &w.store.notifier
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if _, watched := w.watches[l.ID()]; watched {
+			return nil
+		}
+
+		added, err := unix.InotifyAddWatch(n.fd, dir, unix.IN_MODIFY|unix.IN_ONESHOT|unix.IN_ONLYDIR)
 		if os.IsNotExist(err) {
 			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("follow the logs: %w; raise the sysctl fs.inotify.max_user_watches", err)
 		}
-		w.watches[int32(watch)], w.byID[l.ID()] = l.ID(), int32(watch)
+
+		watch := int32(added) // the same for all who watch this directory
+		if n.waiting[watch] == nil {
+			n.waiting[watch] = map[*Watcher]string{}
+		}
+		n.waiting[watch][w], w.watches[l.ID()] = l.ID(), watch
 		return nil
 	})
 }
 
 // Take returns the IDs of the logs that were written to since the last call.
 func (w *Watcher) Take() map[string]bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.store.notifier.mu.Lock()
+	defer w.store.notifier.mu.Unlock()
 
 	grown := w.grown
 	w.grown = map[string]bool{}
 	return grown
 }
 
-func (w *Watcher) receive(grown chan<- struct{}) {
-	defer close(w.done)
+// receive runs until the file is closed.
+func (n *notifier) receive(file *os.File) {
 	buffer := make([]byte, 16<<10)
 	for {
-		n, err := w.file.Read(buffer)
+		size, err := file.Read(buffer)
 		if err != nil {
 			return
 		}
-		w.note(buffer[:n])
-		wake.Signal(grown)
+
+		n.mu.Lock()
+		if n.file == file {
+			n.note(buffer[:size])
+		}
+		n.mu.Unlock()
 	}
 }
 
-func (w *Watcher) note(events []byte) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
+func (n *notifier) note(events []byte) {
 	for len(events) >= unix.SizeofInotifyEvent {
 		watch, mask := int32(binary.NativeEndian.Uint32(events)), binary.NativeEndian.Uint32(events[4:])
 		events = events[unix.SizeofInotifyEvent+int(binary.NativeEndian.Uint32(events[12:])):]
 
 		if mask&unix.IN_Q_OVERFLOW != 0 {
-			for other := range w.watches {
-				w.fire(other)
+			for other := range n.waiting {
+				n.fire(other)
 			}
 		}
-		w.fire(watch)
+		n.fire(watch)
 	}
 }
 
-func (w *Watcher) fire(watch int32) {
-	if id, ok := w.watches[watch]; ok {
+func (n *notifier) fire(watch int32) {
+	for w, id := range n.waiting[watch] {
 		w.grown[id] = true
-		delete(w.watches, watch)
-		delete(w.byID, id)
+		delete(w.watches, id)
+		wake.Signal(w.signal)
 	}
+	delete(n.waiting, watch)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"starling.dev/starling/internal/fsync"
@@ -39,8 +40,6 @@ func (e excerpt) workload() string { return path.Base(cmp.Or(e.log.Pod.Parent, e
 
 // shipped is the stored state of one receiver.
 type shipped struct {
-	// Since is the time of the first line to ship.
-	Since time.Time
 	// Logs has the position after the delivered lines, by the ID of the log. A log that is missing has none yet.
 	Logs map[string]oci.LogPosition
 }
@@ -107,16 +106,46 @@ func (b *backlog) load(ctx context.Context, list []podlogs.Log) error {
 		return nil
 	}
 
-	state = shipped{Since: time.Now().Add(-lookBack), Logs: map[string]oci.LogPosition{}}
+	// Only here does the clock select lines. It may be wrong, and be set back later.
+	since := time.Now().Add(-lookBack)
+	state = shipped{Logs: map[string]oci.LogPosition{}}
 	for _, l := range list {
-		reader, err := b.logs.Seek(ctx, l, state.Since)
+		at, err := b.positionAt(ctx, l, since)
 		if err != nil {
 			return err
 		}
-		state.Logs[l.ID()], _ = reader.Position() // the rest of a line is no line, and is skipped
+		state.Logs[l.ID()] = at
 	}
 	b.state, b.unsaved = state, true
 	return nil
+}
+
+// positionAt returns the position before a log's first line at or after a time, or else its end.
+func (b *backlog) positionAt(ctx context.Context, l podlogs.Log, since time.Time) (at oci.LogPosition, err error) {
+	reader, err := b.logs.Seek(ctx, l, since)
+	if err != nil {
+		return at, err
+	}
+	at, _ = reader.Position() // the rest of a line is no line, and is skipped
+
+	isNew := func(line oci.LogLine) bool { return !line.At.Before(since) }
+	for _, step := range []int{portion, 2 << 10, 1} { // each goes back to before the step that went too far
+		reader = oci.ResumeLog(at)
+		reader.MaxLine = maxLine
+		for state := oci.LogMore; state == oci.LogMore; {
+			var lines []oci.LogLine
+			if lines, state, err = b.logs.Read(l, reader, step, l.Ended); err != nil {
+				return at, err
+			}
+			if slices.ContainsFunc(lines, isNew) {
+				break
+			}
+			if next, whole := reader.Position(); whole {
+				at = next
+			}
+		}
+	}
+	return at, nil
 }
 
 func (b *backlog) update(list []podlogs.Log) {
@@ -162,19 +191,14 @@ func (b *backlog) read() (batch []excerpt, more bool, err error) {
 			return batch, false, err
 		}
 
-		e, gaps := excerpt{log: src.log}, src.reader.Gaps
-		err := b.logs.In(src.log, func(dir string) error {
-			state, err := src.reader.Read(dir, portion, src.log.Ended, func(l oci.LogLine) {
-				if !l.At.Before(b.state.Since) {
-					e.lines = append(e.lines, l)
-					size += len(l.Text) + 64
-				}
-			})
-			src.unread, more = state != oci.LogAtEnd, more || state == oci.LogMore
-			return err
-		})
-		if len(e.lines) > 0 {
-			batch = append(batch, e)
+		gaps := src.reader.Gaps
+		lines, state, err := b.logs.Read(src.log, src.reader, portion, src.log.Ended)
+		src.unread, more = state != oci.LogAtEnd, more || state == oci.LogMore
+		for _, l := range lines {
+			size += len(l.Text) + 64
+		}
+		if len(lines) > 0 {
+			batch = append(batch, excerpt{log: src.log, lines: lines})
 		}
 		if src.reader.Gaps > gaps {
 			b.lost(fmt.Sprintf("the log of %s was rotated before it was sent", podOf(src.log)))

@@ -1,6 +1,8 @@
 package shipping
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -18,12 +20,18 @@ const (
 	lossShown = time.Hour
 )
 
+// Blocked is an error that is not the receiver's fault, and has its own remedy.
+type Blocked struct{ Cause, Remedy string }
+
+func (b Blocked) Error() string { return b.Cause }
+
 // health is what has gone wrong with one receiver.
 type health struct {
 	mu       sync.Mutex
 	failures int
 	failing  time.Time // the first of the failures
 	cause    string
+	remedy   string // empty if the receiver is at fault
 
 	firstLoss, lastLoss time.Time
 	loss, lossRemedy    string
@@ -43,6 +51,8 @@ func (h *health) attempted(err error) int {
 	}
 	h.failures++
 	h.cause = fmt.Sprintf("%.300s", printable.Line(err.Error()))
+	blocked, _ := errors.AsType[Blocked](err)
+	h.remedy = blocked.Remedy
 	return h.failures
 }
 
@@ -67,8 +77,8 @@ func (h *health) findings(entry string) (list []*apiv1.Finding) {
 		})
 	}
 	if h.failures >= failuresToReport {
-		add(finding.LogShippingFailed, h.failing, "logs can't be sent: "+h.cause,
-			fmt.Sprintf("repair the receiver, or correct the value %s of config/%s; the lines wait meanwhile", entry, logs.Shipping))
+		remedy := cmp.Or(h.remedy, fmt.Sprintf("repair the receiver, or correct the value %s of config/%s", entry, logs.Shipping))
+		add(finding.LogShippingFailed, h.failing, "logs can't be sent: "+h.cause, remedy+"; the lines wait meanwhile")
 	}
 	if time.Since(h.lastLoss) <= lossShown {
 		add(finding.LogLinesLost, h.firstLoss, "lines were lost: "+h.loss, h.lossRemedy)

@@ -3,6 +3,7 @@ package shipping
 import (
 	"context"
 	"encoding/pem"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -232,4 +233,27 @@ func FuzzAnswersOfOTLP(f *testing.F) {
 			t.Errorf("got %d, want %d", got, count)
 		}
 	})
+}
+
+func TestLinesAreShippedAfterTheClockIsSetBack(t *testing.T) {
+	m, r, yesterday := logtest.New(t, 1<<20), receiveOTLP(t), time.Now().Add(-24*time.Hour)
+	m.Write("web-0", 1, 1, strings.Repeat(logtest.Line(yesterday, "too old"), 5000))
+	m.Say("web-0", "first")
+	ship(t, m, r.entries)
+	r.expect(t, "first")
+
+	for _, pod := range []string{"web-0", "web-1"} {
+		m.Write(pod, 1, 1, logtest.Line(yesterday, "set back"), logtest.Line(time.Now(), "last"))
+		r.expect(t, "set back", "last")
+	}
+}
+
+func TestTheReceiverIsNotBlamedForOtherCauses(t *testing.T) {
+	var h health
+	for range failuresToReport {
+		h.attempted(fmt.Errorf("read the secret: %w", Blocked{Cause: "it is ruled out", Remedy: "allow it"}))
+	}
+	if got := h.findings(entryOTLP)[0].GetRemedy(); got != "allow it; the lines wait meanwhile" {
+		t.Errorf("the remedy is %q", got)
+	}
 }

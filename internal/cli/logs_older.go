@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/kinds"
+)
+
+// printPodByPod prints the output of an object's current pods with the call that all releases know, in no common order.
+// It fails at the end if it lacks the output of a pod that has run.
+func (r *logReader) printPodByPod(ctx context.Context) (err error) {
+	key := r.req.GetKey()
+	pods := []*apiv1.Object{{Key: key}}
+	if !kinds.Catalog().Table(key.GetKind()).HasContainers {
+		pods, err = client.PodsOf(ctx, r.c.conn.peer(), key)
+	}
+
+	var running sync.WaitGroup
+	var printing sync.Mutex // also guards the counts
+	failed, notRun := 0, 0
+	for _, pod := range pods {
+		running.Go(func() {
+			err := r.readOne(ctx, pod.GetKey(), func(l *apiv1.LogLine) {
+				printing.Lock()
+				defer printing.Unlock()
+				r.print(pod.GetKey().GetName()+" | ", l)
+			})
+
+			printing.Lock()
+			defer printing.Unlock()
+			if err != nil && ctx.Err() == nil {
+				r.c.term.say("%s: %v", client.KeyOf(pod.GetKey()), client.AsError(err))
+				failed++
+			}
+			if client.Is(err, api.NotFound) {
+				notRun++
+			}
+		})
+	}
+	running.Wait()
+
+	if failed == len(pods) {
+		err = cmp.Or(err, fmt.Errorf("no output of %s could be read", client.KeyOf(key)))
+		return cmp.Or(r.c.keys.mistyped(ctx, key), err)
+	}
+	if failed > notRun {
+		return fmt.Errorf("the output of %d of the %d pods of %s is incomplete", failed-notRun, len(pods), client.KeyOf(key))
+	}
+	return ctx.Err()
+}
