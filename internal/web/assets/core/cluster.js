@@ -21,6 +21,7 @@ function index(overview) {
   const isOld = ({ finding }) => events.includes(finding.code) && Number(finding.sinceMs) > 0 && now - Number(finding.sinceMs) > dayMs;
   const troubles = overview.problems.filter((p) => p.finding.severity !== "notice" && !isOld(p));
   const old = new Set(overview.problems.filter(isOld).map((p) => keyText(p.finding.object)));
+  const noticed = new Set(overview.problems.filter((p) => !troubles.includes(p)).map((p) => keyText(p.finding.object)));
   const worst = new Map([...troubles].reverse().map((p) => [keyText(p.finding.object), p.finding.severity]));
 
   return {
@@ -46,7 +47,9 @@ function index(overview) {
       const key = keyText(object.key);
       if (!object.key.name) return worstTone(pods.map(toneOf));
       if (worst.has(key)) return severity === "critical" ? severity : /** @type {Tone} */ (worst.get(key));
-      return old.has(key) ? "idle" : toneOf({ ...object, severity });
+
+      const tone = toneOf({ ...object, severity });
+      return old.has(key) || (tone === "critical" && noticed.has(key)) ? "idle" : tone; // as one that waits for a stopped object
     },
   };
 }

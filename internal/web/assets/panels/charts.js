@@ -44,10 +44,10 @@ function optionsOf(kind, lines, onPoint) {
     : { hour: "2-digit", minute: "2-digit", second: step < 60 ? "2-digit" : undefined }));
 
   return {
-    height: 130, padding: [10, 14, 0, 0], legend: { show: false }, cursor: { y: false, drag: { x: false } },
+    height: 130, padding: [10, 24, 0, 0], legend: { show: false }, cursor: { y: false, drag: { x: false } },
     scales: { y: { range: (_plot, _min, max) => [0, max > 0 ? 1.15 * max : 1] } },
     axes: [
-      { ...axis, size: 24, space: 80, grid: { show: false }, values: times },
+      { ...axis, size: 26, gap: 9, space: 80, grid: { show: false }, values: times },
       { ...axis, size: 64, space: 28, incrs: kind.binary ? powersOfTwo : undefined, values: (_plot, ticks) => ticks.map(kind.format) },
     ],
     series: [{}, ...lines.map((_, i) => ({
@@ -96,7 +96,7 @@ function charts({ startMs, stepMs, series, missing }) {
   // The charts begin with the first value, so a young object fills them.
   const starts = series.map((s) => s.values.findIndex((v) => typeof v === "number")).filter((i) => i >= 0);
   const length = series[0]?.values.length ?? 0;
-  const first = Math.max(Math.min(...starts, length - 12), 0);
+  const first = Math.max(Math.min(...starts, length - 4), 0);
   const times = Array.from({ length: length - first }, (_, i) => (Number(startMs) + (first + i) * Number(stepMs)) / 1000);
 
   const shown = kinds.flatMap((kind) => {

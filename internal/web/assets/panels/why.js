@@ -25,10 +25,11 @@ export function Why({ state: { object, severity } }) {
   if (!value) return html`<${Failed} failure=${failure} />`;
 
   const problem = cluster.troubles.find((p) => keyText(p.finding.object) === keyText(object.key));
+  const summary = cluster.find(object.key);
   const held = value.verdict !== "converged";
   const tone = problem ? toneOfFinding(problem.finding) : value.verdict === "progressing" ? "busy" : "critical";
   const notes = [
-    held && html`<${FindingNote} finding=${value.cause} tone=${cluster.onlyOldFailure(object.key) ? "idle" : tone} />`,
+    held && html`<${FindingNote} finding=${value.cause} tone=${summary && cluster.tone(summary) === "idle" ? "idle" : tone} />`,
     !held && value.cause.remedy && html`<${FindingNote} finding=${value.cause} tone="idle" />`,
     ...value.findings
       .filter((f) => f.rule !== value.cause.rule)
