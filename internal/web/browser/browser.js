@@ -1,0 +1,57 @@
+// Opens the dashboard in Chromium. The tests in e2e/dashboard_test.go provide a lab, and these variables:
+//
+//   DASHBOARD    the link that `peer dashboard` has printed
+//   SCREENSHOTS  optionally, a directory for a picture of each page
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { after, before } from "node:test";
+import axe from "axe-core";
+import { chromium } from "playwright-core";
+
+const patience = 90e3;
+
+export function launch() {
+  const executablePath = process.env.CHROMIUM ?? execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim();
+  return chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic"] });
+}
+
+/** Starts a browser for the tests of a file, and returns the function that opens a page for one test. */
+export function useBrowser() {
+  let browser;
+  before(async () => (browser = await launch()));
+  after(() => browser.close());
+
+  return async (t, link = process.env.DASHBOARD) => {
+    const context = await browser.newContext({ viewport: { width: 1280, height: 800 } });
+    const page = await context.newPage();
+    page.setDefaultTimeout(patience);
+
+    const faults = [];
+    page.on("pageerror", (error) => faults.push(error.message));
+    page.on("console", (message) => /Content Security Policy/.test(message.text()) && faults.push(message.text()));
+    page.on("request", (request) => !request.url().startsWith(new URL(link).origin) && faults.push(`a request for ${request.url()}`));
+    t.after(async () => {
+      await screenshot(page, `after ${t.name}`);
+      await context.close();
+      assert.deepEqual(faults, []);
+    });
+
+    await page.goto(link);
+    return page;
+  };
+}
+
+export async function screenshot(page, name, fullPage = true) {
+  if (!process.env.SCREENSHOTS) return;
+  await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name.replace(/\W+/g, "-")}.png`, fullPage });
+}
+
+/** Fails if axe finds a violation, or the page is wider than its window. */
+export async function audit(page, name) {
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"] }));
+  const found = violations.flatMap((v) => v.nodes.map((node) => `${v.id}: ${node.html.slice(0, 120)}: ${node.failureSummary}`));
+
+  if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) found.push("the page scrolls sideways");
+  assert.deepEqual(found, [], name);
+}
