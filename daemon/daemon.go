@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/internal/advisor"
+	"starling.dev/starling/internal/alerting"
 	"starling.dev/starling/internal/apparmor"
 	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/machine/pressure"
@@ -79,6 +80,7 @@ type Daemon struct {
 	advisor  *advisor.Advisor
 	meter    *usage.Meter
 	metrics  *metrics.Port
+	alerts   *alerting.Sender
 
 	// The components above call each other through these parts. A component may get a part's methods before the part
 	// is complete, because nothing calls them before Run. See [Daemon.connect].
@@ -170,6 +172,7 @@ func (d *Daemon) buildNetwork(context.Context) (err error) {
 }
 
 func (d *Daemon) buildCore(context.Context) (err error) {
+	d.alerts = newAlertSender(d)
 	h := &machineHost{
 		images: d.runtime.Images(), containers: d.runtime.Containers(),
 		tunnels: tunnels{d.tunnels, d.home.facts.WireGuard, d.home.isLAN()},
@@ -177,7 +180,7 @@ func (d *Daemon) buildCore(context.Context) (err error) {
 			d.facts.cluster, d.facts.delegated, func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		}, d.cfg.Logger},
 		provider: provider{d}, Certifier: d.certifier(), volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
-		Sender: newAlertSender(d),
+		Sender: d.alerts,
 	}
 	o := &opener{home: d.home, verifier: d.verifier, scanned: &d.scanned}
 	d.core, err = peer.NewDriver(peer.DriverConfig{

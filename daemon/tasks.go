@@ -16,6 +16,7 @@ func (d *Daemon) coreTasks() []Task {
 	withdrawal := &withdrawer{
 		data: d.cfg.Data, store: d.cfg.storeConfig().Dir, core: d.core, transport: d.mesh.transport, volumes: d.volumes,
 		faults: d.pressure.Faults, log: d.cfg.Logger,
+		whileUnsaved: func(ctx context.Context) { sendUnsavedAlerts(ctx, d) },
 	}
 	current := func(ctx context.Context) (*store.Store, error) { return d.home.currentStore(ctx, d.core) }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"starling.dev/starling/api"
@@ -56,6 +57,8 @@ type withdrawer struct {
 	volumes     *volumes.Store
 	faults      func() pressure.Faults
 	log         *slog.Logger
+	// whileUnsaved is started when the core can't write, and again after it has returned.
+	whileUnsaved func(context.Context)
 }
 
 // Run makes this machine silent while it can't write. It renews no leases then, but the others would
@@ -64,7 +67,18 @@ func (w *withdrawer) Run(ctx context.Context) error {
 	var here leased
 	var watch diskWatch
 	var fault error
+	var busy sync.Mutex // held while whileUnsaved runs
+	var started sync.WaitGroup
+	defer started.Wait()
+
 	for wake.After(ctx, diskLook) {
+		if w.core.Unsaved() != nil && busy.TryLock() {
+			started.Go(func() {
+				defer busy.Unlock()
+				w.whileUnsaved(ctx)
+			})
+		}
+
 		if fault != nil || here.outdated() { // a core that has failed reports no turns
 			here = w.leasedHere(ctx, here)
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -175,4 +176,22 @@ func TestAnAlertKeepsToItsNamespaceAndItsSilencesAndWaitsForItsReceiver(t *testi
 	if foreign := r.news(team, "deployment/foreign"); len(foreign) > 0 {
 		t.Errorf("an alert of another namespace has sent %+v", foreign)
 	}
+}
+
+func TestASingleMachineTellsOfItsFullDisk(t *testing.T) {
+	c := need(t)
+	g, r := c.guestOnTmpfs(t), c.receiver(t)
+	g.start(t, "up", "--cluster=solo")
+	r.setDown(true) // until no step can run
+	if a := c.program(t, r.url, "--socket", g.socket, "secret", "set", "hook", "url"); a.code != 0 {
+		t.Fatal(a)
+	}
+	if a := c.program(t, alertSpec("default", "ops", "only: [DiskFull]"), "--socket", g.socket, "apply", "-f", "-"); a.code != 0 {
+		t.Fatal(a)
+	}
+
+	fill(t, filepath.Join(g.data, "ballast"))
+	c.writeUntilRefused(t, g.socket)
+	r.setDown(false)
+	until(t, "the receiver learns of the disk", func() bool { return len(r.news("alert/ops", "machine/"+g.name+":DiskFull")) > 0 })
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/peer"
 )
@@ -12,15 +13,17 @@ import (
 // examineSlice is how long an examination keeps the core from its turns. One large workload can take longer.
 const examineSlice = 30 * time.Millisecond
 
-// examine evaluates all objects that the caller may read. After each slice of the work, it calls after on the core, and then between,
-// which may be nil. At the last calls, the examination is done.
-func examine(ctx context.Context, s *Server, after func(*peer.Core, *explain.Examination), between func() error) error {
+// examine evaluates all objects that an input does not hide. After each slice of the work, it calls after on the core, and then
+// between, which may be nil. At the last calls, the examination is done.
+func examine(
+	ctx context.Context, s *Server, input func(*peer.Core) explain.Input, after func(*peer.Core, *explain.Examination), between func() error,
+) error {
 	var x *explain.Examination
 	var of *peer.Core
 	for x == nil || !x.Done() {
 		err := s.read(ctx, func(c *peer.Core) *api.Error {
 			if c != of { // a core is replaced when its disk has failed
-				x, of = explain.NewExamination(s.explainer(ctx, c)), c
+				x, of = explain.NewExamination(explain.New(c, input(c))), c
 			}
 			for end := time.Now().Add(examineSlice); !x.Done() && time.Now().Before(end); {
 				x.Next()
@@ -36,4 +39,9 @@ func examine(ctx context.Context, s *Server, after func(*peer.Core, *explain.Exa
 		}
 	}
 	return nil
+}
+
+// callersInput returns the input with which [examine] sees what the caller may read.
+func callersInput(ctx context.Context, s *Server) func(*peer.Core) explain.Input {
+	return func(c *peer.Core) explain.Input { return inputFor(s, access.CallerOf(ctx), c) }
 }

@@ -58,7 +58,7 @@ func sendOverview(ctx context.Context, s *Server, out *connect.ServerStream[apiv
 		}
 	}
 
-	return examine(ctx, s, prepare, func() (err error) {
+	return examine(ctx, s, callersInput(ctx, s), prepare, func() (err error) {
 		if answer != nil {
 			err, answer = out.Send(answer), nil
 		}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"starling.dev/starling/api"
@@ -11,46 +12,64 @@ import (
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/observe"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/engine"
 )
 
-// Survey is like [Problems], for an alert. It sees what a viewer of a namespace may read, or with "" everything. A machine with the
-// rank member causes problems only of itself, and of the objects that are placed on it.
+// Survey is like [Problems], for an alert. It sees what a viewer of a namespace may read, or with "" everything. What only machines
+// with the rank member say about objects that are not placed on them has IDs of its own.
 func Survey(ctx context.Context, s *Server, namespace string) (survey explain.Survey, err error) {
 	if err := s.board.Refresh(ctx, observe.Scope{}); err != nil {
 		return survey, err
 	}
 
 	viewer := access.Caller{Kind: access.User, User: identity.User{Roles: []identity.Role{{Name: "viewer", Namespace: namespace}}}}
-	err = s.read(ctx, func(c *peer.Core) *api.Error {
+	var began time.Time
+	input := func(c *peer.Core) explain.Input {
 		in := inputFor(s, viewer, c)
-		in.Observed = withoutHearsay(in, c.Catalog(), s.callers.isUntrusted)
+		in.Observed, began = markHearsay(in, c.Catalog(), s.callers.isUntrusted), in.Now
+		return in
+	}
 
-		var all []engine.Seen
-		for _, key := range c.Keys() {
-			if in.Hidden(key) {
-				continue
-			}
-			if seen, ok := c.See(key); ok {
-				all = append(all, seen)
-			}
+	err = examine(ctx, s, input, func(_ *peer.Core, x *explain.Examination) {
+		if x.Done() {
+			survey = explain.NewSurvey(x.Explainer, x.Seen)
+			survey.Took = time.Since(began)
 		}
-
-		survey = explain.NewSurvey(explain.New(c, in), all)
-		survey.Took = time.Since(in.Now)
-		return nil
-	})
+	}, nil)
 	return survey, err
 }
 
-// withoutHearsay returns the observations, with those of members about shared objects as findings about these members.
-func withoutHearsay(in explain.Input, catalog *api.Catalog, isUntrusted func(machine string) bool) (list []finding.Finding) {
+// maxHearsay limits one member's findings about one shared object, since an object shows only its first findings.
+const maxHearsay = 3
+
+// markHearsay returns the observations. Those of members about a shared object get the check [explain.Reported], so that they
+// can't take the ID of another problem, or are dropped if a manager sees the same.
+func markHearsay(in explain.Input, catalog *api.Catalog, isUntrusted func(machine string) bool) (list []finding.Finding) {
+	type about struct {
+		object api.Key
+		text   string
+	}
+	confirmed, said := map[about]bool{}, map[about]int{} // by code, and by member
 	for _, f := range in.Observed {
-		if in.Hidden(f.Object) {
-			continue // it would become visible as a machine's finding
+		if !isUntrusted(f.Machine) {
+			confirmed[about{f.Object, f.Code}] = true
 		}
-		if isUntrusted(f.Machine) && !catalog.Table(f.Object.Kind).OnMachine {
+	}
+
+	for _, f := range in.Observed {
+		switch by := (about{f.Object, f.Machine}); {
+		case in.Hidden(f.Object):
+			continue // it could become visible as a machine's finding
+		case !isUntrusted(f.Machine) || catalog.Table(f.Object.Kind).OnMachine:
+		case f.Object.Name == "": // it concerns all objects of a kind, so the fault is the machine's
 			f.Object = api.Key{Kind: "Machine", Name: f.Machine}
+		case f.Figures[finding.FigureEvidence] != "", confirmed[about{f.Object, f.Code}], said[by] == maxHearsay:
+			continue // problems that follow from evidence would have no mark
+		default:
+			figures := map[string]string{}
+			maps.Copy(figures, f.Figures)
+			figures[finding.FigureCheck] = explain.Reported
+			f.Figures = figures
+			said[by]++
 		}
 		list = append(list, f)
 	}

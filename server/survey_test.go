@@ -10,22 +10,26 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-func TestAMemberCausesNoAlertAboutASharedObject(t *testing.T) {
-	about := func(kind, namespace, machine string) finding.Finding {
-		return finding.Finding{Object: api.Key{Kind: kind, Namespace: namespace, Name: "x"}, Machine: machine}
+func TestWhatMembersSayOfASharedObjectKeepsThatObjectAndTakesNoOtherID(t *testing.T) {
+	about := func(kind, namespace, name, machine string) finding.Finding {
+		return finding.Finding{Object: api.Key{Kind: kind, Namespace: namespace, Name: name}, Code: "X", Machine: machine}
 	}
 	in := explain.Input{
-		Observed: []finding.Finding{
-			about("Site", "shop", "manager"), about("Site", "shop", "member"), about("Pod", "shop", "member"), about("Site", "other", "member"),
-		},
+		Observed: append([]finding.Finding{
+			about("Site", "shop", "a", "m1"), about("Site", "shop", "a", "manager"), about("Site", "shop", "b", "m1"),
+			about("Site", "shop", "b", "m2"), about("Pod", "shop", "x", "m1"), about("Site", "other", "a", "m1"), about("Site", "", "", "m1"),
+		}, slices.Repeat([]finding.Finding{about("Site", "shop", "c", "m1")}, 100)...),
 		Hidden: func(key api.Key) bool { return key.Namespace == "other" },
 	}
 
 	var got []string
-	for _, f := range withoutHearsay(in, kinds.Catalog(), func(machine string) bool { return machine == "member" }) {
-		got = append(got, f.Object.String())
+	for _, f := range markHearsay(in, kinds.Catalog(), func(machine string) bool { return machine != "manager" }) {
+		got = append(got, explain.Problem{Finding: f}.ID())
 	}
-	if want := []string{"site/shop/x", "machine/member", "pod/shop/x"}; !slices.Equal(got, want) {
+	want := append(
+		[]string{"site/shop/a:X", "site/shop/b:X:reported", "site/shop/b:X:reported", "pod/shop/x:X", "machine/m1:X"},
+		slices.Repeat([]string{"site/shop/c:X:reported"}, maxHearsay)...)
+	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/finding"
 )
 
 func TestASurveyKnowsWhatASilentMachineHides(t *testing.T) {
@@ -19,16 +21,25 @@ func TestASurveyKnowsWhatASilentMachineHides(t *testing.T) {
 		}
 	}
 
+	var observed []finding.Finding
 	want := func(when, object, witness string, hidden bool) {
 		t.Helper()
 		at := s.other(lost)
-		survey := explain.NewSurvey(explain.New(at.core, explain.Input{Now: at.clock()}), at.core.List(""))
+		survey := explain.NewSurvey(explain.New(at.core, explain.Input{Now: at.clock(), Observed: observed}), at.core.List(""))
 		if survey.Hides(object, witness) != hidden {
 			t.Errorf("%s: %s with the witness %q is hidden: %v", when, object, witness, !hidden)
 		}
 	}
 	want("at first", "deployment/db", lost.name, false)
 
+	observed = []finding.Finding{{Object: api.Key{Kind: "Machine", Name: lost.name}, Code: finding.ChecksUnavailable, Machine: lost.name}}
+	for _, object := range []string{"deployment/db", "machine/" + lost.name, "site/shop"} {
+		want("without checks", object, "", false)
+		want("without checks", object, s.other(lost).name, false)
+		want("without checks", object, lost.name, true)
+	}
+
+	observed = nil
 	lost.cutPower()
 	s.runFor(10 * time.Minute)
 	want("later", "deployment/db", "", true)

@@ -21,6 +21,7 @@ type round struct {
 	spec    alert.Spec
 	status  alert.Status
 	entries []decide.Entry
+	waits   []decide.Wait
 }
 
 // beatEvery is a little less than a minute, so that the round at the full minute sends the heartbeat.
@@ -29,7 +30,7 @@ const beatEvery = 55 * time.Second
 // announce looks at the cluster, and sends the news that an earlier round has stored.
 func (r *round) announce(ctx context.Context, all *surveys) error {
 	if r.spec.Form == "" {
-		r.entries = nil
+		r.entries, r.waits = nil, nil
 		return nil
 	}
 
@@ -65,19 +66,19 @@ func (r *round) announce(ctx context.Context, all *surveys) error {
 }
 
 func (r *round) observe(rules decide.Rules, found survey) {
-	look := decide.Look{At: found.at, Unknown: func(e decide.Entry) bool {
+	look := decide.Look{At: found.at, Waits: r.waits, Excluded: r.excluded(), Unknown: func(e decide.Entry) bool {
 		object, _ := partsOf(e.ID)
 		return found.Hides(object, e.Witness)
 	}}
 
 	words, now := map[string]explain.Problem{}, r.cfg.Now()
 	for _, p := range slices.Concat(found.Problems, r.overflow()) {
-		id, own := idOf(p), p.Object == r.spec.Key && p.Code == alert.TooManyProblems
+		id := idOf(p)
 		one := decide.Problem{
-			ID: id, Severity: p.Severity, Selected: own || r.spec.Selects(p.Object, p.Code), Silenced: r.spec.Silenced(p.Object, p.Code, now),
-			Reserved: own,
+			ID: id, Severity: p.Severity, Selected: r.selects(p), Silenced: r.spec.Silenced(p.Object, p.Code, now),
+			Reserved: r.isOverflow(p), Hearsay: p.Figures[finding.FigureCheck] == explain.Reported,
 		}
-		if !p.Observed.IsZero() {
+		if !p.Observed.IsZero() || one.Hearsay {
 			one.Witness = p.Machine
 		}
 		if _, repeated := words[id]; !repeated {
@@ -85,6 +86,7 @@ func (r *round) observe(rules decide.Rules, found survey) {
 		}
 	}
 	r.entries, r.memory.overflow = r.memory.tracker.Observe(rules, r.entries, look)
+	r.waits = r.memory.tracker.Waits(rules, r.entries)
 
 	kept := map[string]explain.Problem{}
 	for _, e := range r.entries {
@@ -95,6 +97,23 @@ func (r *round) observe(rules decide.Rules, found survey) {
 		}
 	}
 	r.memory.words = kept
+}
+
+func (r *round) isOverflow(p explain.Problem) bool {
+	return p.Object == r.spec.Key && p.Code == alert.TooManyProblems
+}
+
+func (r *round) selects(p explain.Problem) bool {
+	return r.isOverflow(p) || r.spec.Selects(p.Object, p.Code)
+}
+
+// excluded returns the IDs of the entries that this sender has seen, and that the alert no longer covers.
+func (r *round) excluded() map[string]bool {
+	ids := map[string]bool{}
+	for id, p := range r.memory.words {
+		ids[id] = p.Code != "" && !r.selects(p)
+	}
+	return ids
 }
 
 // overflow returns the problem that stands for those without room, if there are any.

@@ -36,14 +36,18 @@ type Sender struct {
 	started time.Time
 	surveys surveys
 
-	mu       sync.Mutex         // guards the map. Only an alert's round uses its memory, apart from the field used.
+	mu       sync.Mutex         // guards the map, and the field used of each memory
 	memories map[string]*memory // by the identity of the alert
 }
 
 // memory holds what a sender knows about an alert beside the log.
 type memory struct {
-	used    time.Time // the beginning of the last round
+	used time.Time // the beginning of the last round
+
+	mu      sync.Mutex // held during a round; guards the fields below
 	tracker decide.Tracker
+	// unsaved is the latest ledger if the log may lack it because of [Sender.SendUnsaved], or zero.
+	unsaved decide.Ledger
 	// words holds the latest description of each problem with an entry, by ID.
 	words map[string]explain.Problem
 	// overflow is the number of problems that had no room in the last round.
@@ -66,33 +70,60 @@ func New(cfg Config) *Sender {
 
 // SendAlerts runs one round. It fails only if the core does not answer.
 func (s *Sender) SendAlerts(ctx context.Context, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	return s.run(ctx, in, false)
+}
+
+// SendUnsaved runs a round of an alert while the core can't write, and so runs no steps. The ledger stays in memory until
+// [Sender.SendAlerts] has stored it. There is no heartbeat, since the sender may miss what happens on other machines.
+func (s *Sender) SendUnsaved(ctx context.Context, in lifecycle.Inputs) error {
+	_, err := s.run(ctx, in, true)
+	return err
+}
+
+func (s *Sender) run(ctx context.Context, in lifecycle.Inputs, unsaved bool) (lifecycle.Outputs, error) {
+	m := s.memoryOf(in.ID)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
 	stored, err := s.cfg.Stored(ctx, in.Key)
 	if err != nil {
 		return nil, fmt.Errorf("read the alert: %w", err)
 	}
+	ledger := decide.Merge(append(stored.Ledgers, m.unsaved))
+	if !unsaved && decide.Merge(stored.Ledgers).Includes(m.unsaved) {
+		m.unsaved = decide.Ledger{}
+	}
 
-	ledger := decide.Merge(stored.Ledgers)
 	r := round{
-		cfg: s.cfg, memory: s.memoryOf(in.ID), spec: alert.SpecOf(in.Key, in.Fields), status: alert.StatusOf(in.Previous),
-		entries: ledger.Entries,
+		cfg: s.cfg, memory: m, spec: alert.SpecOf(in.Key, in.Fields), status: alert.StatusOf(in.Previous),
+		entries: ledger.Entries, waits: ledger.Waits,
 	}
 	r.status.Sender = in.Machine
-	if r.memory.settings != stored.Settings {
-		r.memory.settings, r.memory.beaten = stored.Settings, time.Time{}
-		r.memory.tracker.Hurry()
+	if m.settings != stored.Settings {
+		m.settings, m.beaten = stored.Settings, time.Time{}
+		m.tracker.Hurry()
 	}
 
-	r.test(ctx)
+	if !unsaved {
+		r.test(ctx)
+	}
 	if stored.Synced || s.cfg.Now().Sub(s.started) > catchUp {
 		if err := r.announce(ctx, &s.surveys); err != nil {
 			return nil, fmt.Errorf("look for problems: %w", err)
 		}
 	}
-	r.beat(ctx)
+	if !unsaved && (r.spec.Form == "" || m.tracker.Measures()) {
+		r.beat(ctx)
+	}
 
-	out := r.summary().Fields()
-	if !slices.Equal(r.entries, ledger.Entries) {
-		maps.Copy(out, ledger.Next(in.Machine, r.entries).Fields(api.Child(alert.FieldLedgers, in.Machine)))
+	out, behind := r.summary().Fields(), m.unsaved.Versions != nil
+	if behind || !slices.Equal(r.entries, ledger.Entries) || !slices.Equal(r.waits, ledger.Waits) {
+		next := ledger.Next(in.Machine, r.entries)
+		next.Waits = r.waits
+		maps.Copy(out, next.Fields(api.Child(alert.FieldLedgers, in.Machine)))
+		if unsaved || behind {
+			m.unsaved = next
+		}
 	}
 	return out, nil
 }

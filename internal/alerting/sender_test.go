@@ -238,3 +238,85 @@ func TestTheLedgerOfAMemberCountsForNothing(t *testing.T) {
 	r.run(time.Hour)
 	r.wantOne(`"title":"[critical] deployment/web:ContainerExited"`)
 }
+
+func TestASenderThatKeepsRestartingStillAnnounces(t *testing.T) {
+	r := newRig(t, webhook)
+	restarts := func() {
+		for range 2 {
+			r.start("m1")
+			r.run(90 * time.Second)
+		}
+	}
+	r.problems = []explain.Problem{crash("web")}
+	restarts()
+	r.wantOne(`"state":"firing"`, `"since":"2030-01-01T00:00:00Z"`)
+
+	r.problems = nil
+	restarts()
+	r.wantOne(`"state":"resolved"`)
+}
+
+func TestAWaitFromBeforeALongPauseCountsForNothing(t *testing.T) {
+	r := newRig(t, webhook)
+	r.problems = []explain.Problem{crash("web")}
+	r.run(time.Minute)
+	r.now = r.now.Add(time.Hour)
+	r.start("m1")
+	r.run(90 * time.Second)
+	if got := r.take(); len(got) > 0 {
+		t.Errorf("the receiver got %q", got)
+	}
+}
+
+func TestASenderThatMeasuresNothingSendsNoHeartbeat(t *testing.T) {
+	r := newRig(t, webhook+`, heartbeat: "${secret/alerts:beat}"`)
+	for range 20 {
+		r.start("m1")
+		r.run(time.Second)
+	}
+	if got := r.take(); len(got) > 0 {
+		t.Errorf("the receiver got %q", got)
+	}
+	r.run(time.Minute)
+	r.wantOne("/beat")
+}
+
+func TestAMissedProblemThatIsNowExceptedIsNotSent(t *testing.T) {
+	r := newRig(t, webhook)
+	r.setDown(true)
+	r.problems = []explain.Problem{crash("web"), crash("test-1")}
+	r.run(10 * time.Minute)
+	r.problems = nil
+	r.run(10 * time.Minute)
+
+	r.object.Fields["spec.except"] = api.List("deployment/test-*")
+	r.setDown(false)
+	r.run(10 * time.Minute)
+	if got := r.take(); len(got) != 1 || strings.Contains(got[0], "test-1") {
+		t.Errorf("the receiver got %q", got)
+	}
+}
+
+func TestASenderThatCannotWriteSendsOnceAndStoresThatLater(t *testing.T) {
+	r := newRig(t, webhook+`, heartbeat: "${secret/alerts:beat}"`)
+	r.problems = []explain.Problem{crash("web")}
+	for range 40 {
+		r.now = r.now.Add(15 * time.Second)
+		if err := r.sender.SendUnsaved(t.Context(), lifecycle.Inputs{Key: r.object.Key, Fields: r.object.Fields, Machine: "m1"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.wantOne(`"state":"firing"`)
+
+	delete(r.object.Fields, "spec.heartbeat")
+	r.run(time.Minute)
+	r.writes = 0
+	if r.run(time.Hour); r.writes > 0 {
+		t.Errorf("%d further writes", r.writes)
+	}
+
+	r.start("m2")
+	r.problems = nil
+	r.run(10 * time.Minute)
+	r.wantOne(`"state":"resolved"`)
+}

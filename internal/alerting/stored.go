@@ -39,6 +39,18 @@ func StoredIn(c *peer.Core, key api.Key) Stored {
 	return s
 }
 
+// SentBy returns the inputs of the alerts that a core's machine has to send.
+func SentBy(c *peer.Core) (list []lifecycle.Inputs) {
+	self := c.Self().Name
+	for _, o := range c.Objects(alert.KindName) {
+		seen, ok := c.See(o.Key)
+		if ok && !o.Deleted && slices.ContainsFunc(seen.Eval.Steps, func(s lifecycle.StepState) bool { return !s.Target && s.Machine == self }) {
+			list = append(list, lifecycle.Inputs{Key: o.Key, ID: o.ID, Fields: seen.Object.Fields, Previous: o.Status(), Machine: self})
+		}
+	}
+	return list
+}
+
 // ledgersOf returns the ledgers that managers have written. One from a member could say that a problem was announced.
 func ledgersOf(o *lifecycle.Object) (list []decide.Ledger) {
 	for _, name := range slices.Sorted(maps.Keys(o.Results)) {

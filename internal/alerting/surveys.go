@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// restFactor is how many times its own duration a survey is reused at least. The core does nothing else during one.
+	// restFactor is how many times its own duration a survey is reused at least. It keeps the core busy.
 	restFactor = 50
 	// maxSurveyAge limits that.
 	maxSurveyAge = 45 * time.Second

@@ -109,6 +109,7 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 
 	p := Problem{Finding: e.causeOf(s, chain, maxDepth)}
 	p.Object, p.Code, p.Severity = s.Object.Key, cmp.Or(code, finding.HeldUp), finding.Critical
+	p.Observed = time.Time{} // an observation may word the cause, but the steps show the problem
 	p.Intended = waitsForIntent(e, chain, maxDepth)
 	if last.Of.Eval.Silent != "" {
 		p.Since = last.Of.Eval.SilentSince

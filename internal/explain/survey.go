@@ -16,17 +16,21 @@ type Survey struct {
 
 	// unheard holds the machines that are silent, or whose findings are not available.
 	unheard map[string]bool
-	// obscured holds the objects for which such a machine works, and everywhere those for which all machines do, by key.
-	obscured, everywhere map[string]bool
+	// obscured holds the objects for which a silent machine works, and unchecked those for which an unheard one may, by key.
+	obscured, unchecked map[string]bool
 }
+
+// Reported is the [finding.FigureCheck], and so the end of the ID, of a problem of a shared object that only members have observed.
+const Reported = "reported"
 
 // NewSurvey returns the survey of some objects.
 func NewSurvey(e *Explainer, all []engine.Seen) Survey {
-	s := Survey{Problems: Problems(e, all), unheard: map[string]bool{}, obscured: map[string]bool{}, everywhere: map[string]bool{}}
+	s := Survey{Problems: Problems(e, all), unheard: map[string]bool{}, obscured: map[string]bool{}, unchecked: map[string]bool{}}
+	silent := map[string]bool{}
 	for _, m := range e.core.Members() {
 		mute := slices.ContainsFunc(e.observed[machineKey(m.Name)], func(f finding.Finding) bool { return f.Code == finding.ChecksUnavailable })
 		if !m.Reached || mute {
-			s.unheard[m.Name] = true
+			s.unheard[m.Name], silent[m.Name] = true, !m.Alive
 		}
 	}
 	if len(s.unheard) == 0 {
@@ -40,16 +44,17 @@ func NewSurvey(e *Explainer, all []engine.Seen) Survey {
 		}
 
 		related := e.related(key)
-		s.obscured[key.String()] = slices.ContainsFunc(related, func(r engine.Seen) bool {
-			return !r.Object.Deleted && s.unheard[r.Kind.MachineOf(r.Object)]
-		})
-		s.everywhere[key.String()] = seen.Kind.Explainer.Everywhere || seen.Kind.Explainer.Observed
+		isOn := func(machines map[string]bool) bool {
+			return slices.ContainsFunc(related, func(r engine.Seen) bool { return !r.Object.Deleted && machines[r.Kind.MachineOf(r.Object)] })
+		}
+		s.obscured[key.String()] = isOn(silent)
+		s.unchecked[key.String()] = seen.Kind.Explainer.Everywhere || seen.Kind.Explainer.Observed || isOn(s.unheard)
 	}
 	return s
 }
 
 // Hides reports whether an object may have a problem that the survey lacks. witness is the machine that has observed the problem
-// earlier, or "".
+// earlier, or "" if it followed from the replicated state. Only a machine that is silent hides those.
 func (s Survey) Hides(object, witness string) bool {
-	return s.obscured[object] || (s.everywhere[object] && s.unheard[witness])
+	return s.obscured[object] || (s.unchecked[object] && s.unheard[witness])
 }

@@ -142,6 +142,7 @@ var statusFields = []api.Field{
 	{Path: groupTest + ".failure", Type: api.TypeString, Owner: loop, Doc: "Why the test failed, if it did."},
 	{Path: FieldLedgers + ".*.versions", Type: api.TypeJSON, Owner: loop, Doc: "The records of all senders that this one includes."},
 	{Path: FieldLedgers + ".*.entries", Type: api.TypeJSON, Owner: loop, Doc: "The problems, and what the receiver knows of each."},
+	{Path: FieldLedgers + ".*.waits", Type: api.TypeJSON, Owner: loop, Doc: "The problems that have just begun or gone, and since when."},
 }
 
 func newInOperations(fields []api.Field) []api.Field {

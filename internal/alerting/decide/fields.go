@@ -21,7 +21,11 @@ func (l Ledger) Fields(path string) api.Fields {
 	for _, machine := range slices.Sorted(maps.Keys(l.Versions)) {
 		versions = append(versions, version{machine, l.Versions[machine]})
 	}
-	return api.Fields{path + ".versions": canonical(versions), path + ".entries": canonical(append([]Entry{}, l.Entries...))}
+	f := api.Fields{path + ".versions": canonical(versions), path + ".entries": canonical(append([]Entry{}, l.Entries...))}
+	if len(l.Waits) > 0 {
+		f[path+".waits"] = canonical(l.Waits)
+	}
+	return f
 }
 
 func canonical(value any) string {
@@ -40,6 +44,9 @@ func Read(f api.Fields, path string) (l Ledger, ok bool) {
 		return Ledger{}, false
 	}
 	if slices.ContainsFunc(l.Entries, func(e Entry) bool { return max(e.Severity, e.Told) > finding.Critical }) {
+		return Ledger{}, false
+	}
+	if f.Has(path+".waits") && json.Unmarshal([]byte(f[path+".waits"]), &l.Waits) != nil {
 		return Ledger{}, false
 	}
 

@@ -21,6 +21,8 @@ type Entry struct {
 	Ended int64 `json:"ended,omitempty"`
 	// Witness is the machine that has observed the problem, or "" if it follows from the replicated state.
 	Witness string `json:"witness,omitempty"`
+	// Hearsay is that of the [Problem].
+	Hearsay bool `json:"hearsay,omitempty"`
 	// Silenced says that nothing was sent because of a silence. Such an entry ends without a message.
 	Silenced bool `json:"silenced,omitempty"`
 	// Repeat says that the receiver may have heard of an end. The problem is announced again if it is seen.
@@ -36,6 +38,7 @@ type Ledger struct {
 	Versions map[string]int64
 	// Entries has one entry for each ID, the worst first.
 	Entries []Entry
+	Waits   []Wait
 }
 
 // The limits of a ledger, which must fit into one result of a step.
@@ -43,14 +46,14 @@ const (
 	// MaxEntries limits the entries that a sender adds. Problems that are not critical may take maxMinor of them.
 	MaxEntries = 120
 	maxMinor   = 80
-	// maxMerged limits the entries after a merge.
+	// maxMerged limits the entries after a merge, and the entries and waits together.
 	maxMerged = 160
 	// maxOfObject limits the entries of one object and one severity, so that a machine that invents problems displaces no others.
 	maxOfObject = 5
 )
 
-// includes reports whether a ledger was made with the knowledge of another one.
-func (l Ledger) includes(other Ledger) bool {
+// Includes reports whether a ledger was made with the knowledge of another one.
+func (l Ledger) Includes(other Ledger) bool {
 	for machine, version := range other.Versions {
 		if l.Versions[machine] < version {
 			return false
@@ -63,8 +66,8 @@ func (l Ledger) includes(other Ledger) bool {
 func Merge(stored []Ledger) Ledger {
 	var heads []Ledger
 	for _, l := range stored {
-		if !slices.ContainsFunc(heads, func(head Ledger) bool { return head.includes(l) }) {
-			heads = append(slices.DeleteFunc(heads, l.includes), l)
+		if !slices.ContainsFunc(heads, func(head Ledger) bool { return head.Includes(l) }) {
+			heads = append(slices.DeleteFunc(heads, l.Includes), l)
 		}
 	}
 
@@ -83,6 +86,10 @@ func Merge(stored []Ledger) Ledger {
 	}
 	sortEntries(merged.Entries)
 	merged.Entries = merged.Entries[:min(len(merged.Entries), maxMerged)]
+	for _, l := range heads {
+		merged.Waits = append(merged.Waits, l.Waits...)
+	}
+	merged.Waits = oldest(merged.Waits, merged.Entries)
 	return merged
 }
 
@@ -94,7 +101,7 @@ func join(sides []Entry, ledgers int) Entry {
 		e = Entry{
 			ID: e.ID, Severity: max(e.Severity, other.Severity), Told: max(e.Told, other.Told),
 			Since: min(e.Since, other.Since), Ended: min(e.Ended, other.Ended), Witness: max(e.Witness, other.Witness),
-			Silenced: e.Silenced && other.Silenced, Repeat: e.Repeat || other.Repeat,
+			Hearsay: e.Hearsay, Silenced: e.Silenced && other.Silenced, Repeat: e.Repeat || other.Repeat,
 		}
 	}
 

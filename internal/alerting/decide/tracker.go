@@ -2,7 +2,6 @@ package decide
 
 import (
 	"maps"
-	"strings"
 	"time"
 
 	"starling.dev/starling/internal/finding"
@@ -21,7 +20,9 @@ type Problem struct {
 	ID       string
 	Severity finding.Severity
 	Witness  string
-	// Selected says that the alert covers the problem. One that it no longer covers is still followed to its end.
+	// Hearsay says that only untrusted machines claim the problem, and that the object is not theirs. Witness is one of them.
+	Hearsay bool
+	// Selected says that the alert covers the problem. One that it no longer covers is followed to its end if it was sent.
 	Selected bool
 	Silenced bool
 	// Reserved says that there is always room for the problem. It is set for the one that stands for those without room.
@@ -35,6 +36,10 @@ type Look struct {
 	Problems []Problem
 	// Unknown reports whether the absence of a problem proves nothing, because a machine that could show it was not heard.
 	Unknown func(Entry) bool
+	// Excluded holds the IDs of entries that the alert no longer covers. It may lack those that are among Problems.
+	Excluded map[string]bool
+	// Waits holds the waits of the ledger.
+	Waits []Wait
 }
 
 const (
@@ -42,6 +47,8 @@ const (
 	maxStep = time.Minute
 	// amnesia is the pause after which a sender's earlier looks count for nothing.
 	amnesia = 10 * time.Minute
+	// maxGap is the longest absence that a pending problem survives.
+	maxGap = 2 * time.Minute
 	// flapMemory is how long after its end a problem's return counts as flapping. Each return doubles EndAfter, up to maxFlaps times.
 	flapMemory = time.Hour
 	maxFlaps   = 4
@@ -50,15 +57,20 @@ const (
 // Tracker is one sender's memory of an alert. The zero value is that of a new sender.
 type Tracker struct {
 	looked  time.Time
+	moved   bool              // whether time has passed between two looks
 	watched map[string]*watch // the problems that are pending or have an entry, by ID
 	flaps   map[string]flap   // the problems that have ended lately, by ID
 	pace    pace
 }
 
-// watch measures one problem. It counts only the time that this sender has looked.
+// watch measures one problem. It counts the time that this sender has looked, and that of a [Wait].
 type watch struct {
 	// lasted is the time since the problem was first seen, and missed that since it was first certainly absent.
 	lasted, missed time.Duration
+	// began and gone are the times at which these two started. They don't follow jumps of the clock.
+	began, gone time.Time
+	// entered says that the problem has had a stored entry.
+	entered bool
 	// seen says that the last look showed the problem, and absent that it certainly did not.
 	seen, absent bool
 	// unsent says that this sender has ended the problem, and has not tried to send that yet.
@@ -74,29 +86,8 @@ type flap struct {
 // of room. A look may be applied again.
 func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, overflow int) {
 	step := t.advance(look.At)
-	shown := map[string]Problem{}
-	for _, p := range look.Problems {
-		shown[p.ID] = p
-	}
-
-	handled := map[string]bool{}
-	for _, e := range entries {
-		handled[e.ID] = true
-		p, found := shown[e.ID]
-		present := found && p.Severity >= min(r.Severity, finding.Warning) // a critical problem is not over when it becomes a warning
-		w := t.note(e.ID, step, present, !present && look.Unknown(e))
-
-		switch {
-		case present:
-			e = continued(e, p, w)
-		case e.Ended == 0 && w.absent && w.missed >= r.EndAfter<<min(t.flaps[e.ID].ends, maxFlaps):
-			e.Ended, w.unsent = max(look.At.Add(-w.missed).Unix(), e.Since), true
-			t.flaps[e.ID] = flap{t.flaps[e.ID].ends + 1, look.At}
-		}
-		if e.Ended == 0 || !e.Silenced {
-			after = append(after, e)
-		}
-	}
+	t.resume(r, entries, look, step)
+	after, handled := t.follow(r, entries, look, step)
 
 	for _, p := range look.Problems {
 		if handled[p.ID] || !p.Selected || p.Severity < r.Severity {
@@ -112,8 +103,10 @@ func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, o
 				overflow++
 			}
 		case w.lasted >= r.For:
-			since := look.At.Add(-w.lasted).Unix()
-			after = append(after, Entry{ID: p.ID, Severity: p.Severity, Since: since, Witness: p.Witness, Silenced: p.Silenced})
+			after = append(makeRoom(after), Entry{
+				ID: p.ID, Severity: p.Severity, Since: look.At.Add(-w.lasted).Unix(),
+				Witness: p.Witness, Hearsay: p.Hearsay, Silenced: p.Silenced,
+			})
 		}
 	}
 
@@ -122,23 +115,62 @@ func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, o
 	return after, overflow
 }
 
+// follow applies a look to the problems that have an entry. It returns the remaining entries, and the IDs that it has dealt with.
+func (t *Tracker) follow(r Rules, entries []Entry, look Look, step time.Duration) (after []Entry, handled map[string]bool) {
+	shown, handled := map[string]Problem{}, map[string]bool{}
+	for _, p := range look.Problems {
+		shown[p.ID] = p
+	}
+
+	for _, e := range entries {
+		p, found := shown[e.ID]
+		if e.Silenced && found && !p.Silenced { // it has waited, but needs to be selected and to find room like a new one
+			t.watched[e.ID] = &watch{began: e.Began(), lasted: max(look.At.Sub(e.Began()), r.For) - step}
+			continue
+		}
+
+		handled[e.ID] = true
+		present := found && p.Severity >= min(r.Severity, finding.Warning) // a critical problem is not over when it becomes a warning
+		w := t.note(e.ID, step, present, !present && look.Unknown(e))
+		w.entered = true
+
+		switch {
+		case present:
+			e = continued(e, p, w)
+		case e.Ended == 0 && w.absent && w.missed >= r.EndAfter<<min(t.flaps[e.ID].ends, maxFlaps):
+			e.Ended, w.unsent = max(look.At.Add(-w.missed).Unix(), e.Since), true
+			t.flaps[e.ID] = flap{t.flaps[e.ID].ends + 1, look.At}
+		}
+
+		excluded := e.Severity < r.Severity || (found && !p.Selected) || look.Excluded[e.ID]
+		unwanted := excluded && e.Told == finding.None && !e.Repeat
+		if !unwanted && (e.Ended == 0 || !e.Silenced) {
+			after = append(after, e)
+		}
+	}
+	return after, handled
+}
+
 // advance returns the time that has passed for problems since the last look.
 func (t *Tracker) advance(now time.Time) time.Duration {
 	step := now.Sub(t.looked)
 	if t.watched == nil || step.Abs() > amnesia {
 		t.watched, t.flaps, step = map[string]*watch{}, map[string]flap{}, 0
 	}
-	t.looked = now
+	t.looked, t.moved = now, t.moved || step > 0
 
 	maps.DeleteFunc(t.flaps, func(id string, f flap) bool { return t.watched[id] == nil && now.Sub(f.last) > flapMemory })
 	return min(max(step, 0), maxStep)
 }
 
+// Measures reports whether the sender has looked for long enough to leave a [Wait] to its successor.
+func (t *Tracker) Measures() bool { return t.moved }
+
 // note records what a look says about a problem.
 func (t *Tracker) note(id string, step time.Duration, present, unknown bool) *watch {
 	w := t.watched[id]
 	if w == nil {
-		w, step = &watch{}, 0
+		w, step = &watch{began: t.looked}, 0
 		t.watched[id] = w
 	}
 
@@ -146,7 +178,7 @@ func (t *Tracker) note(id string, step time.Duration, present, unknown bool) *wa
 	if absent && w.absent {
 		w.missed += step
 	} else {
-		w.missed = 0
+		w.missed, w.gone = 0, t.looked
 	}
 	w.lasted, w.seen, w.absent = w.lasted+step, present, absent
 	return w
@@ -155,7 +187,7 @@ func (t *Tracker) note(id string, step time.Duration, present, unknown bool) *wa
 // forget drops the pending problems that are gone. It allows for gaps, such as the runs of a container that keeps crashing.
 func (t *Tracker) forget(r Rules, step time.Duration, handled map[string]bool) {
 	maps.DeleteFunc(t.watched, func(id string, _ *watch) bool {
-		return !handled[id] && t.note(id, step, false, false).missed >= r.For/4
+		return !handled[id] && t.note(id, step, false, false).missed >= min(r.For/4, maxGap)
 	})
 }
 
@@ -166,30 +198,8 @@ func continued(e Entry, p Problem, w *watch) Entry {
 	}
 	w.unsent = false
 
-	if !p.Silenced {
-		e.Silenced, e.Severity = false, max(e.Severity, p.Severity)
+	if p.Selected && !p.Silenced {
+		e.Severity = max(e.Severity, p.Severity)
 	}
 	return e
-}
-
-// crowded reports whether a problem's object has enough entries of that severity.
-func crowded(entries []Entry, p Problem) bool {
-	object, _, _ := strings.Cut(p.ID, ":")
-	return count(entries, func(e Entry) bool { return e.Severity == p.Severity && strings.HasPrefix(e.ID, object+":") }) >= maxOfObject
-}
-
-func hasRoom(entries []Entry, p Problem) bool {
-	if p.Silenced || p.Severity < finding.Critical {
-		return p.Reserved || len(entries) < maxMinor
-	}
-	return p.Reserved || len(entries) < MaxEntries
-}
-
-func count(entries []Entry, counts func(Entry) bool) (n int) {
-	for _, e := range entries {
-		if counts(e) {
-			n++
-		}
-	}
-	return n
 }

@@ -234,19 +234,104 @@ func TestWarningsLeaveRoomAndTheLargestLedgerFitsIntoAResult(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	seed := Ledger{}.Next("m1", []Entry{{ID: "a:X", Severity: finding.Critical, Since: 1, Repeat: true}}).Fields("l")
-	f.Add(seed["l.versions"], seed["l.entries"])
-	f.Add(`[{"number":-1}]`, `[{"severity":9},null]`)
+	f.Add(seed["l.versions"], seed["l.entries"], `[{"id":"b:X","since":1,"gone":true}]`)
+	f.Add(`[{"number":-1}]`, `[{"severity":9},null]`, `[null]`)
 
-	f.Fuzz(func(t *testing.T, versions, entries string) {
-		l, ok := Read(api.Fields{"l.versions": versions, "l.entries": entries}, "l")
+	f.Fuzz(func(t *testing.T, versions, entries, waits string) {
+		l, ok := Read(api.Fields{"l.versions": versions, "l.entries": entries, "l.waits": waits}, "l")
 		if !ok {
 			return
 		}
 
 		merged := Merge([]Ledger{l})
 		describe(merged.Entries)
+		new(Tracker).Observe(defaults, merged.Entries, Look{At: epoch, Waits: merged.Waits, Unknown: func(Entry) bool { return false }})
 		if again, ok := Read(merged.Fields("l"), "l"); !ok || !slices.Equal(again.Entries, merged.Entries) {
 			t.Errorf("%v is read as %v", merged, again)
 		}
 	})
+}
+
+func silenced(p Problem) Problem {
+	p.Silenced = true
+	return p
+}
+
+func several(n int, prefix string, problem func(string) Problem) (list []Problem) {
+	for i := range n {
+		list = append(list, problem(fmt.Sprintf("%s%d:X", prefix, i)))
+	}
+	return list
+}
+
+func TestTheSelectionAppliesToAllThatWasNotSent(t *testing.T) {
+	s := newSingle()
+	s.run(time.Hour, silenced(critical("a:X")), silenced(warning("b:X")), warning("told:X"))
+	s.down = true
+	s.run(time.Hour, silenced(critical("a:X")), silenced(warning("b:X")), warning("told:X"), critical("c:X"), warning("d:X"))
+
+	excepted := func(id string) Problem { return Problem{ID: id, Severity: finding.Critical} }
+	s.down, s.rules.Severity = false, finding.Critical
+	s.run(time.Hour, excepted("a:X"), warning("b:X"), excepted("told:X"), excepted("c:X"))
+	s.run(time.Hour)
+	s.want(t, "warning told:X", "over told:X")
+}
+
+func TestAProblemThatReturnsAfterItsEndWaitsAgain(t *testing.T) {
+	s := newSingle()
+	s.rules.For = time.Hour
+	s.run(2*time.Hour, critical("a:X"))
+	for len(s.entries) > 0 {
+		s.run(round)
+	}
+
+	returned := s.now
+	s.run(59*time.Minute, critical("a:X"))
+	s.want(t, "critical a:X", "over a:X")
+	s.run(2*time.Minute, critical("a:X"))
+	if s.want(t, "critical a:X"); !s.entries[0].Began().Equal(returned) {
+		t.Errorf("it has returned at %v, and not at %v", returned, s.entries[0].Began())
+	}
+}
+
+func TestRareBlipsDoNotAddUp(t *testing.T) {
+	s := newSingle()
+	s.rules.For = 24 * time.Hour
+	for range 10 {
+		s.run(time.Minute, critical("a:X"))
+		s.run(5 * time.Hour)
+	}
+	s.want(t)
+}
+
+func TestSilencedAndCriticalProblemsLeaveWarningsTheirRoom(t *testing.T) {
+	s, loud := newSingle(), several(90, "critical", critical)
+	s.run(time.Hour, loud...)
+	if s.run(time.Hour, append(loud, warning("a:X"))...); s.messages[len(s.messages)-1] != "warning a:X" {
+		t.Errorf("beside critical problems, %d have no room", s.overflow)
+	}
+
+	s, quiet := newSingle(), several(200, "test", func(id string) Problem { return silenced(warning(id)) })
+	s.run(time.Hour, quiet...)
+	s.run(time.Hour, slices.Concat(quiet, several(maxMinor, "shop", warning))...)
+	if told := strings.Count(strings.Join(s.messages, " "), "shop"); told != maxMinor || len(s.entries) > MaxEntries {
+		t.Errorf("beside silenced problems, %d warnings were sent, and there are %d entries", told, len(s.entries))
+	}
+
+	s.run(time.Hour, slices.Concat(several(200, "test", warning), several(maxMinor, "shop", warning))...)
+	if len(s.entries) != maxMinor {
+		t.Errorf("after the silence, %d warnings have an entry", len(s.entries))
+	}
+}
+
+func TestHearsayAboutManyObjectsDisplacesNothing(t *testing.T) {
+	invented := several(200, "site/s", func(id string) Problem {
+		return Problem{ID: id + ":reported", Severity: finding.Warning, Selected: true, Hearsay: true, Witness: "thief"}
+	})
+	s := newSingle()
+	s.run(time.Hour, invented...)
+	s.run(time.Hour, append(invented, warning("site/s0:X"))...)
+	if len(s.entries) != maxOfObject+1 || s.overflow > 0 {
+		t.Errorf("%d problems have an entry, and %d have no room", len(s.entries), s.overflow)
+	}
 }
