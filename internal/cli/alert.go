@@ -101,9 +101,9 @@ func alertSilenceCommand(c *cli) *cobra.Command {
 		Example: "  peer alert silence ops machine/m2 --for 2h -m \"new disk\"\n  peer alert silence ops --for 30m",
 		Args:    someAlertArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := api.ParseDuration(length)
+			d, err := parseDuration(length)
 			if err != nil || d <= 0 {
-				return fmt.Errorf("--for: %q is not the length of a silence; write it as in 30m or 48h", length)
+				return fmt.Errorf("--for: %q is not the length of a silence; write it as in 30m, 12h or 2d", length)
 			}
 			o, err := findAlert(cmd.Context(), c, args[0])
 			if err != nil {
@@ -145,14 +145,21 @@ func alertUnsilenceCommand(c *cli) *cobra.Command {
 			}
 
 			key, match := client.KeyOf(o.GetKey()), args[1:]
-			unset := silenceFields(o, func(s alert.Silence) bool { return len(match) == 0 || sameProblems(s, match) })
+			ends := func(s alert.Silence) bool { return len(match) == 0 || sameProblems(s, match) }
+			unset := silenceFields(o, ends)
 			if len(unset) == 0 {
 				return fmt.Errorf("%s has no such silence; `peer why %[1]s` shows its silences", key)
 			}
 			if err := patchAlert(cmd.Context(), c, o, "unsilence", nil, unset); err != nil {
 				return err
 			}
-			c.term.print(fmt.Sprintf("%s: ended the silence of %s\n", key, problemNames(match)))
+			for _, s := range alertSpec(o).Silences {
+				if ends(s) && c.clock.now().Before(s.Until) {
+					c.term.print(fmt.Sprintf("%s: ended the silence of %s\n", key, problemNames(s.Match)))
+				} else if ends(s) {
+					c.term.print(fmt.Sprintf("%s: the silence of %s had already ended\n", key, problemNames(s.Match)))
+				}
+			}
 			return nil
 		},
 	}

@@ -24,14 +24,19 @@ func (d duration) String() string {
 	return api.FormatDuration(*d.to)
 }
 
-// Set also accepts whole days, as in 90d.
+// Set parses the value of the flag.
 func (d duration) Set(s string) (err error) {
+	*d.to, err = parseDuration(s)
+	return err
+}
+
+// parseDuration reads a duration as in specs, or whole days, as in 90d.
+func parseDuration(s string) (time.Duration, error) {
 	number, inDays := strings.CutSuffix(s, "d")
 	if days, wrong := strconv.ParseUint(number, 10, 16); inDays && wrong == nil {
 		s = fmt.Sprint(24*days, "h")
 	}
-	*d.to, err = api.ParseDuration(s)
-	return err
+	return api.ParseDuration(s)
 }
 
 // Type returns the name of the value in the help text.

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-
-	"starling.dev/starling/api"
 )
 
 // clock tells the time, and parses the times that a person types.
@@ -64,7 +62,7 @@ func (c clock) since(text string) (int64, error) {
 		return first.UnixMilli(), nil
 	}
 
-	d, err := api.ParseDuration(text)
+	d, err := parseDuration(text)
 	if err != nil {
 		return 0, fmt.Errorf("--since: %w; or write a time as in 2006-01-02 or 2006-01-02T15:04:05Z", err)
 	}
