@@ -57,16 +57,17 @@ func privilegeOfSecrets(d *lifecycle.Draft, e lifecycle.Edited) string {
 }
 
 // warn implements [lifecycle.Admission.Warn].
-func warn(_ *lifecycle.Draft, e lifecycle.Edited) []string {
+func warn(d *lifecycle.Draft, e lifecycle.Edited) []string {
 	if e.Key.Kind != KindName {
 		return nil
 	}
 
 	s := SpecOf(e.Key, e.After)
+	list := unknownWords(d, s)
 	if s.Scope() != "" && slices.ContainsFunc(s.namespaces, func(name string) bool { return name != s.Scope() }) {
-		return []string{fmt.Sprintf("%s sees only its own namespace; to cover others, put it into the namespace default", e.Key)}
+		list = append(list, fmt.Sprintf("%s sees only its own namespace; to cover others, put it into the namespace default", e.Key))
 	}
-	return nil
+	return list
 }
 
 // uses implements [lifecycle.Kind.Uses].

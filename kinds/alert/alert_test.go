@@ -152,3 +152,36 @@ func FuzzSpec(f *testing.F) {
 		}
 	})
 }
+
+func TestUnknownKindsAndCodesGetAWarning(t *testing.T) {
+	builtin := map[string]lifecycle.Kind{}
+	for _, k := range kinds.All() {
+		builtin[k.Table.Name] = k
+	}
+	database := lifecycle.Edited{Key: api.Key{Kind: "Kind", Name: "database"}, After: api.Fields{}}
+	d := &lifecycle.Draft{Cluster: kindtest.NewCluster(), Kinds: builtin, Edits: []lifecycle.Edited{database}}
+
+	for spec, want := range map[string]string{
+		"only: [Jobfailed]":               "did you mean JobFailed?",
+		"except: [deploymnt/crash]":       "no kind deploymnt; did you mean deployment?",
+		`only: ["machine/m1:PathBrokn"]`:  "did you mean PathBroken?",
+		"only: [databse/main]":            "did you mean database?",
+		`only: ["Zebra*"]`:                "unless a custom loop has the code Zebra*",
+		`only: ["Image*", "*/shop/*"]`:    "",
+		"only: [RunLate, database/main]":  "",
+		"except: [job, HeldUp, DiskFull]": "",
+	} {
+		got := strings.Join(alert.Kind().Admission.Warn(d, lifecycle.Edited{Key: key("default"), After: fields(t, ntfy+", "+spec)}), "\n")
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q", spec, got, want)
+		}
+	}
+}
+
+func TestTheDescriptionNamesTheFilter(t *testing.T) {
+	o := &lifecycle.Object{Key: key("default"), Fields: fields(t, ntfy+", only: [JobFailed], except: [job/test]")}
+	got := alert.Kind().Explainer.Describe(&lifecycle.Scene{}, lifecycle.Subject{Object: o})[0]
+	if !strings.HasSuffix(got, "by ntfy, but only JobFailed, except job/test") {
+		t.Errorf("got %q", got)
+	}
+}

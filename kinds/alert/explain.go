@@ -110,7 +110,7 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		scope = "the machines and the namespaces " + finding.List(spec.namespaces)
 	}
 	clauses := []string{
-		fmt.Sprintf("%s sends the problems of %s by %s", status.Sender, scope, spec.Form),
+		fmt.Sprintf("%s sends the problems of %s by %s%s", status.Sender, scope, spec.Form, filterOf(spec)),
 		"firing: " + cmp.Or(listOf(status.Firing, outputs.Int(fieldFiring)), "nothing"),
 	}
 
@@ -123,6 +123,17 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		clauses = append(clauses, fmt.Sprintf("its last message was sent %s ago", s.Ago(status.Sent)))
 	}
 	return append(clauses, silences(s, spec)...)
+}
+
+// filterOf returns the end of a clause that names an alert's only and except, or "".
+func filterOf(spec Spec) (text string) {
+	if len(spec.only) > 0 {
+		text += ", but only " + finding.List(spec.only)
+	}
+	if len(spec.except) > 0 {
+		text += ", except " + finding.List(spec.except)
+	}
+	return text
 }
 
 // listOf names the first ones of a number of problems.
