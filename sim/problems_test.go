@@ -86,3 +86,98 @@ func TestASilentMachineIsOneProblem(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// problem returns the problem with an ID that a machine sees.
+func (s scenario) problem(t *testing.T, at *machine, id string) explain.Problem {
+	t.Helper()
+	x := explain.NewExamination(at.explainer())
+	for !x.Done() {
+		x.Next()
+	}
+	for _, p := range explain.Problems(x.Explainer, x.Seen) {
+		if p.ID() == id {
+			return p
+		}
+	}
+	t.Fatalf("%s sees %q, want %s", at.name, at.problems(), id)
+	return explain.Problem{}
+}
+
+func TestAFailureKeepsItsTime(t *testing.T) {
+	s := newScenario(t, 3, threeWebs+`{kind: Job, name: j, spec: {retries: 0, containers: {app: {image: "localhost/crash:1"}}}}`)
+	s.runFor(2 * time.Minute)
+	m := s.machines[0]
+	edited := m.clock()
+	s.apply(m, strings.Replace(strings.TrimSuffix(threeWebs, "---\n"), "hello", "crash", 1))
+	s.runFor(3 * time.Minute)
+
+	const failed, back = "job/j:JobFailed", "deployment/web:RolledBack"
+	first := map[string]time.Time{failed: s.problem(t, m, failed).Since, back: s.problem(t, m, back).Since}
+	if first[failed].IsZero() || first[failed].After(edited) || first[back].Before(edited) {
+		t.Errorf("the problems began at %v, and the edit was at %v", first, edited)
+	}
+
+	for _, other := range s.machines {
+		other.kill()
+		other.restartIfDown()
+		s.runFor(time.Minute)
+	}
+	for _, change := range []func(*machine){(*machine).cutPower, (*machine).start} { // m loses its majority, and regains it
+		change(s.machines[1])
+		change(s.machines[2])
+		s.runFor(2 * time.Minute)
+	}
+	for id, want := range first {
+		if got := s.problem(t, m, id).Since; !got.Equal(want) {
+			t.Errorf("%s began at %v, and after restarts at %v", id, want, got)
+		}
+	}
+}
+
+func TestARetryIsNotTheBeginningOfAProblem(t *testing.T) {
+	for image, id := range map[string]string{"crash": "deployment/web:ContainerExited", "missing": "deployment/web:ImageNotFound"} {
+		s := newScenario(t, 3, strings.Replace(threeWebs, "hello", image, 1))
+		s.runFor(time.Minute)
+		m := s.machines[0]
+		begun := m.clock()
+		for range 20 {
+			s.runFor(7 * time.Second)
+			if since := s.problem(t, m, id).Since; since.After(begun) {
+				t.Fatalf("%s was there at %v, but is said to have begun at %v", id, begun, since)
+			}
+		}
+	}
+}
+
+func TestAMissingMajorityIsOneProblem(t *testing.T) {
+	s := newScenario(t, 3, `{kind: Job, name: j, spec: {retries: 0, containers: {app: {image: "localhost/crash:1"}}}}`)
+	s.runFor(time.Minute)
+	m := s.machines[0]
+	for _, other := range s.machines[1:] {
+		other.cutPower()
+	}
+	s.runFor(time.Minute)
+
+	got := slices.DeleteFunc(m.problems(), func(line string) bool { return !strings.Contains(line, "NoMajority") })
+	if want := []string{"critical machine/" + m.name + ":NoMajority 1"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAnEditThatKeepsAPodDownOffersItsRollback(t *testing.T) {
+	const containers = `containers: {app: {image: "localhost/crash:1"}}`
+	for key, spec := range map[string]string{
+		"pod/app":        "{kind: Pod, name: app, spec: {" + containers + "}}",
+		"deployment/app": "{kind: Deployment, name: app, spec: {" + containers + "}}",
+	} {
+		s := newScenario(t, 3, spec)
+		s.runFor(time.Minute)
+		m := s.machines[0]
+		s.apply(m, strings.Replace(spec, "crash", "missing", 1))
+		s.runFor(time.Minute)
+
+		if got := s.problem(t, m, key+":DownAndWaits").Remedy; got.Command != "peer rollback "+key {
+			t.Errorf("%s: the remedy is %+v", key, got)
+		}
+	}
+}

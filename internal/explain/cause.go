@@ -23,12 +23,22 @@ func (e *Explainer) cause(s engine.Seen, st lifecycle.StepState) finding.Finding
 		return e.removed(s.Object.Key)
 	}
 
-	f := finding.Finding{Object: s.Object.Key, Code: st.Code, Machine: st.Machine, Since: st.Since}
+	f := finding.Finding{Object: s.Object.Key, Code: st.Code, Machine: st.Machine, Since: beginning(st)}
 	f.Sentence, f.Remedy = steps{e.core, e.scene}.general(s, st)
 	if refine := s.Kind.Explainer.Cause; refine != nil {
 		return refine(e.scene, subject(s), st, f)
 	}
 	return f
+}
+
+// beginning returns since when a step has held up its object, or zero if that is unknown. Of a step that fails, the state has only the
+// last attempt, and even a blocked one is retried when its peer restarts.
+func beginning(st lifecycle.StepState) time.Time {
+	retried := st.Result.Phase == lifecycle.PhaseFailed || st.Result.Failures > 0 || st.Code == api.FeedbackSpent
+	if retried && st.Code != api.MachineSilent {
+		return time.Time{}
+	}
+	return st.Since
 }
 
 // steps has the words for the states of steps.

@@ -17,7 +17,8 @@ import (
 // holds up an object. Its Object is never a pod of a deployment or job, but that workload.
 type Problem struct {
 	finding.Finding
-	// Affected lists the pods that show the problem or, for a silent machine, the objects that wait for it. It is sorted.
+	// Affected lists the pods that show the problem or, for a machine that is silent or lacks a majority, the objects that wait for it.
+	// It is sorted.
 	Affected []api.Key
 }
 
@@ -61,7 +62,21 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 			list[i].Severity = finding.Notice
 		}
 	}
+	blameMajority(e, list)
 	return fold(list)
+}
+
+// blameMajority turns the problems of the objects that wait for a majority into that of this machine, if it reaches none.
+// They keep their severity, so the machine's problem is as bad as the worst of them.
+func blameMajority(e *Explainer, list []Problem) {
+	for _, cause := range e.NoQuorum() {
+		for i, p := range list {
+			if p.Code == api.NoMajority && p.Object != cause.Object {
+				list[i] = Problem{Finding: cause, Affected: []api.Key{p.Object}}
+				list[i].Severity = p.Severity
+			}
+		}
+	}
 }
 
 // OwnerOf returns the workload that has made a pod. For any other object, it returns the object's own key.
@@ -159,7 +174,9 @@ func podsOf(e *Explainer, s engine.Seen) (working int, others []api.Key) {
 func ownFindings(e *Explainer, key api.Key) (list []Problem) {
 	for _, f := range e.Findings(key) {
 		p := Problem{Finding: f}
-		p.Code = cmp.Or(f.Continues, f.Code)
+		if f.Continues != "" {
+			p.Code, p.Since = f.Continues, time.Time{} // the finding has the time of the last error
+		}
 		if origin, ok := e.see(f.Object); f.Object != key && (!ok || OwnerOf(origin) != key) {
 			continue
 		}

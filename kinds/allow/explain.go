@@ -15,6 +15,9 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
+// manual is the command that explains how to write an Allow.
+const manual = "peer explain allow"
+
 // NotAllowed is the code of a finding about connections that the Allows of a namespace refuse.
 const NotAllowed = "NotAllowed"
 
@@ -127,7 +130,7 @@ func Hides(s *lifecycle.Scene, o *lifecycle.Object, port uint16) string {
 
 // Admit returns the remedy for a port that [Hides] has found.
 func Admit(port uint16) finding.Remedy {
-	return finding.Advise(`Add an Allow with from: {namespace: "*"} for port %d of these pods; see `+"`peer explain allow`.", port)
+	return finding.Run(fmt.Sprintf(`Add an Allow with from: {namespace: "*"} for port %d of these pods; see %%s.`, port), manual)
 }
 
 func selects(side policy.Side, o *lifecycle.Object) bool {
@@ -190,7 +193,7 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 			list = append(list, finding.Finding{
 				Code: NotAllowed, Severity: finding.Warning,
 				Sentence: fmt.Sprintf("%s requires %s, but no Allow lets it connect there (the namespace has %s)", name, key, by),
-				Remedy:   finding.Advise("If it should connect, add an Allow from its labels to those of %s; see `peer explain allow`.", key),
+				Remedy:   finding.Run(fmt.Sprintf("If it should connect, add an Allow from its labels to those of %s; see %%s.", key), manual),
 			})
 		}
 	}

@@ -166,6 +166,8 @@ var statusFields = []api.Field{
 		Doc: "Whether the revision has passed, and only the configs are on trial."},
 	{Path: "status.trial.rejected", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The last revision that was rolled back."},
+	{Path: fieldFailed, Type: api.TypeTime, Owner: LoopDeployment,
+		Doc: "When the trial of the newest revision failed."},
 	{Path: "status.address", Type: api.TypeString, Owner: service.LoopAddress,
 		Doc: "The deployment's random IPv6 address, which leads to its ready pods. It never changes."},
 	{Path: "status.slots.*.pod", Type: api.TypeString, Owner: LoopDeployment,

@@ -200,6 +200,10 @@ func shadowed(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 
 func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	key := of.Object.Key.String()
+	if step.Code == api.RolledBack {
+		f.Since = of.Object.Results["pods"].Outputs.Time(fieldFailed)
+	}
+
 	switch {
 	case step.Code == api.RolledBack && of.Object.Results["pods"].Outputs.Has("status.trial.proven"):
 		f.Remedy = finding.Run("The spec has worked before. Correct the config or secret that has changed, or undo its change with "+

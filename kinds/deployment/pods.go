@@ -60,7 +60,7 @@ func pods() lifecycle.Loop {
 			Feedback: []string{"scaling"}, // a loop may scale according to the pods
 			Outputs: []string{
 				"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots", "status.trial",
-				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict,
+				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed,
 			},
 			Timeout:  10 * time.Minute, // without progress of any pod
 			Children: "Pod",
@@ -145,6 +145,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	d.writeImages(out, trial)
 	writeScale(out, in, advice, slotsUsed(d.slots), v.Now())
 	writeVerdict(out, in, advice, v.Now())
+	dateFailure(out, in.Previous, v.Now())
 	if back && err == nil {
 		err = &lifecycle.Error{Code: api.RolledBack, Wait: true, Outputs: out, Message: message + ": " + trial.String("failure")}
 	}

@@ -31,6 +31,21 @@ const (
 	stranded = "machines.stranded"
 )
 
+// fieldFailed is when the trial failed.
+const fieldFailed = "status.loops." + LoopDeployment + ".failed"
+
+// dateFailure records the time if the trial has just failed, and keeps it while the failure lasts.
+func dateFailure(out, last lifecycle.Outputs, now time.Time) {
+	const failure = "status.trial.failure"
+	switch {
+	case !out.Has(failure):
+	case out[failure] != last[failure]:
+		out[fieldFailed] = api.Time(now)
+	default:
+		carry(out, last, fieldFailed)
+	}
+}
+
 // patience returns how long a pod of a new revision may fail, or 0 if there is no limit.
 func patience(f api.Fields) time.Duration {
 	if f.Has("spec.rollback") || pod.HasVolumes(f) {

@@ -73,6 +73,7 @@ func phase(of lifecycle.Subject) string {
 func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	o, key := of.Object, of.Object.Key.String()
 	if step.Code == api.JobFailed {
+		f.Since = failedAt(o.Results["runs"].Outputs)
 		f.Remedy = finding.Run("Fix the cause; %s shows the output. Then `peer job run "+key+"` starts it again.", "peer logs "+key)
 		return f
 	}
@@ -91,6 +92,15 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		key, step.Step, step.Message, runs[i].name, s.Ago(runs[i].started), limit)
 	f.Remedy = finding.Run("%s shows its progress. If it hangs, end it with `peer job cancel "+key+"`.", "peer logs "+key)
 	return f
+}
+
+// failedAt returns when a job's last run failed. If an earlier release has judged that run, only its start is known.
+func failedAt(status api.Fields) time.Time {
+	started, _ := Latest(status)
+	if at := status.Time(fieldFailed); at.After(started) {
+		return at
+	}
+	return started
 }
 
 // lastPods implements [lifecycle.Explainer.Supports].

@@ -20,6 +20,9 @@ const FieldRun = "lifecycle.run"
 // FieldCancel lists the runs that people have canceled last.
 const FieldCancel = "lifecycle.cancel"
 
+// fieldFailed is the time of the last failure of a run.
+const fieldFailed = "status.loops." + loop + ".failed"
+
 // The states of a run.
 const (
 	Queued    = "queued"
@@ -37,7 +40,7 @@ func Kind() lifecycle.Kind {
 		Loops: []lifecycle.Loop{{Name: loop, Steps: []lifecycle.Step{{
 			Name:     "runs",
 			Reads:    []string{"spec", FieldRun, FieldCancel, "revision", "pins", "children", "alarm", "isolated"},
-			Outputs:  []string{"status.runs", "status.last", "status.next", "status.skipped", "status.seen", "status.wake"},
+			Outputs:  []string{"status.runs", "status.last", "status.next", "status.skipped", "status.seen", "status.wake", fieldFailed},
 			Timeout:  7 * 24 * time.Hour,
 			Children: "Pod",
 			Manage:   manage,
@@ -86,6 +89,8 @@ var table = api.Table{
 		{Path: "spec", Doc: "The desired state, which people write: the spec of a pod, and when and how often it runs."},
 		{Path: "lifecycle", Doc: "Requests that commands make."},
 		{Path: "status", Doc: "The observed state."},
+		{Path: "status.loops", Doc: "Further fields, by the loop that writes them."},
+		{Path: "status.loops." + loop, Doc: "Further facts about the runs."},
 		{Path: "status.runs", Doc: "The latest runs, by name. That of a scheduled run is its time in UTC."},
 		{Path: "status.runs.*", Key: api.KeyName, Doc: "One run."},
 		{Path: "status.seen", Doc: "The causes of runs that have been handled."},
@@ -137,6 +142,7 @@ var statusFields = []api.Field{
 	{Path: "status.runs.*.started", Type: api.TypeTime, Owner: loop, Doc: "When the run began."},
 	{Path: "status.runs.*.exit", Type: api.TypeInt, Owner: loop, Doc: "The exit code of the pod that made it fail."},
 	{Path: "status.runs.*.message", Type: api.TypeString, Owner: loop, Doc: "How far it is, or why it failed."},
+	{Path: fieldFailed, Type: api.TypeTime, Owner: loop, Doc: "When a run last failed."},
 }
 
 func rules(_ *api.Catalog, f api.Fields, add api.Report) {

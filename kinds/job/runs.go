@@ -78,6 +78,7 @@ func manage(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecyc
 	d.addScheduled()
 	d.adopt()
 	d.proceed()
+	d.dateFailure()
 	err := d.report()
 	return d.out, d.children, err
 }
@@ -308,6 +309,19 @@ func (d *decision) write(r *run, index, attempt int64) {
 		spec[api.Join("spec", "containers", name, "env", indexVariable)] = api.Str(fmt.Sprint(index))
 	}
 	d.children = append(d.children, lifecycle.Child{Key: d.key(t), Slot: int(index), Fields: spec, Note: "run " + r.name})
+}
+
+// dateFailure records the time if a run has just failed, and otherwise keeps the last one.
+func (d *decision) dateFailure() {
+	last := d.in.Previous
+	isNew := func(r *run) bool {
+		return r.state == Failed && last.String(api.Child("status.runs", r.name)+".state") != Failed
+	}
+	if slices.ContainsFunc(d.runs, isNew) {
+		d.out[fieldFailed] = api.Time(d.now)
+	} else if last.Has(fieldFailed) {
+		d.out[fieldFailed] = last[fieldFailed]
+	}
 }
 
 // report adds the runs to the outputs, and returns the step's result.

@@ -85,7 +85,7 @@ func lingering(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 }
 
 // hiddenFailure reports a failed container whose step waits for another one, which is then named as the pod's cause.
-func hiddenFailure(of lifecycle.Subject) []finding.Finding {
+func hiddenFailure(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, trouble := of.Object, of.Eval.Trouble()
 	step, _ := of.Eval.Step("container")
 	if step.State != lifecycle.StateWaiting || step.Result.Phase != lifecycle.PhaseFailed || trouble.Step == "" || of.Eval.Silent != "" {
@@ -98,10 +98,22 @@ func hiddenFailure(of lifecycle.Subject) []finding.Finding {
 		Remedy:   afterCrash(o, api.ContainerExited),
 	}
 	if changed := changedStep(of); changed != "" {
-		f.Remedy = finding.Advise("Its step %s has a change to apply, so it starts again only after the step %s. "+
-			"Resolve that, or undo the edit with `peer rollback`.", changed, trouble.Step)
+		text := fmt.Sprintf("Its step %s has a change to apply, so it starts again only after the step %s. ", changed, trouble.Step) +
+			"Resolve that, or undo the edit with %s."
+		f.Remedy = finding.Advise(text, "`peer rollback`") // the edit may be one of a config or secret
+		if editedSince(s, o, o.Results[changed].Started) {
+			f.Remedy = finding.Run(text, "peer rollback "+Owner(o))
+		}
 	}
 	return []finding.Finding{f}
+}
+
+// editedSince reports whether a pod's spec has changed since a time, and its owner has an earlier spec to return to.
+func editedSince(s *lifecycle.Scene, o *lifecycle.Object, t time.Time) bool {
+	owner, _ := s.Parse(Owner(o))
+	_, ownerChanged := s.Edited(owner, "spec")
+	_, changed := s.Edited(o.Key, "spec")
+	return !ownerChanged.IsZero() && !changed.Before(t)
 }
 
 // changedStep returns the first step on the way to a pod's containers whose reads have changed since it ran, or "".

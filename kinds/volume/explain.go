@@ -220,7 +220,7 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 	for _, other := range g.volumes {
 		if other.Home() == home && g.heir(other) == "" {
 			return fmt.Sprintf("it does not fail over, since no reachable machine has a copy of %s to fail over to", other.Key),
-				finding.Advise("Bring back %s, or a machine with a copy; `peer volume ls` lists them.", home)
+				finding.Run("Bring back "+home+", or a machine with a copy; %s lists them.", "peer volume ls")
 		}
 	}
 	for _, other := range g.volumes {
