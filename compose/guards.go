@@ -64,6 +64,19 @@ func hostsOf(rule string) (hosts []string) {
 	return hosts
 }
 
+// withForeignRouters returns a service's labels, and those of the routers that other services define for it.
+func withForeignRouters(s *service, own map[string]string) map[string]string {
+	all, project := maps.Clone(own), foldRouters(projectLabels(s.conversion))
+	for key, value := range project {
+		router := routerPrefix.FindString(key)
+		target := "traefik.http.services." + middlewareName(project[router+"service"]) + ".loadbalancer.server.port"
+		if _, isOwn := own[key]; router != "" && !isOwn && own[target] != "" {
+			all[key] = value
+		}
+	}
+	return all
+}
+
 // refuseLostGuards refuses a service if one of its routers was left out with its guard, and a converted one gets those requests instead.
 func refuseLostGuards(s *service, labels map[string]string, used []string) {
 	var open []string // the hosts of converted routers

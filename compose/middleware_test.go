@@ -196,3 +196,14 @@ func TestAnotherBlockOfCaddyLosesNoGuard(t *testing.T) {
 		}
 	}
 }
+
+func TestARouterOfAnotherServiceLosesNoGuard(t *testing.T) {
+	const services = `web: {image: a, labels: ["R.a.rule=Host('a.test')", "traefik.http.services.web.loadbalancer.server.port=80"]},
+  other: {image: a, labels: ["R.b.rule=Host('a.test') && Path('/admin')", "R.b.service=%s", "R.b.middlewares=auth@file"]}`
+	for target, refused := range map[string]bool{"web@docker": true, "api@internal": false} {
+		text := strings.NewReplacer("R.", "traefik.http.routers.", "'", "`").Replace(fmt.Sprintf(services, target))
+		if _, err := read(t, text, Options{}); (err != nil) != refused {
+			t.Errorf("%s: %v", target, err)
+		}
+	}
+}

@@ -41,7 +41,7 @@ func (s *service) labels() {
 			used = append(used, s.caddy(key, all)...)
 		}
 	}
-	refuseLostGuards(s, all, used)
+	refuseLostGuards(s, withForeignRouters(s, all), used)
 
 	for key, value := range all {
 		s.plain("labels."+key, value)
