@@ -66,6 +66,7 @@ export function Logs({ target }) {
   const [attempt, setAttempt] = useState(0);
   const request = { key: target, all: target.kind !== "Site", follow: true, tail: firstLines, grep };
   const { lines, failure, ended } = useLines(request, attempt);
+  const notice = lines.filter((line) => line.stream === "notice").at(-1); // among the lines, it scrolls out of view
 
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => void (!held && box.current?.scrollTo(0, box.current.scrollHeight)), [lines, held]);
@@ -88,6 +89,7 @@ export function Logs({ target }) {
       : html`<button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`}`;
   return html`<${Card} title=${target.kind === "Site" ? "Requests" : "Logs"} aside=${controls}>
     <${Failed} failure=${failure} />
+    ${notice && html`<p class="caution" role="status">${notice.time} ${notice.text}</p>`}
     <div class="logs" role="log" aria-live="off" aria-label="Lines" tabindex="0" ref=${box} onScroll=${scrolled}>
       ${(held ?? lines).map((line) => html`<div key=${line.id} class=${line.stream}>
         <span class="muted">${line.time}</span><span class="hue${hueOf(line.source)}">${line.source}</span><span>${line.text}</span>

@@ -38,5 +38,5 @@ export function Why({ state: { object, severity } }) {
   ].filter(Boolean);
 
   return html`${notes.length > 0 && html`<section class="findings" aria-label="Why">${notes}</section>`}
-    ${value.description && html`<p class="muted description"><${Sentence} text=${capital(value.description)} /></p>`}`;
+    ${value.description && html`<p class="muted description"><${Sentence} text=${value.description.replace(/^its?\b/, capital)} /></p>`}`;
 }

@@ -69,6 +69,12 @@ function CommandDialog({ command, onClose }) {
  */
 export function Commands({ children }) {
   const [command, setCommand] = useState(/** @type {Command | undefined} */ (undefined));
+  useEffect(() => {
+    const close = () => setCommand(undefined);
+    addEventListener("hashchange", close);
+    return () => removeEventListener("hashchange", close);
+  }, []);
+
   return html`<${Propose.Provider} value=${setCommand}>
     ${children}${command && html`<${CommandDialog} command=${command} onClose=${() => setCommand(undefined)} />`}
   <//>`;
