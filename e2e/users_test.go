@@ -284,7 +284,8 @@ func adminOfANamespace(t *testing.T, alice *laptop) {
 	dave.works(t, "", "get pods", "web")
 	dave.works(t, "", "logs namespace/shop", "web | ")
 	refuses(t, dave.run(t, "", "logs namespace/default"), "dave may not read")
-	refuses(t, dave.run(t, "", "logs -l app=web"), "dave may not read")
+	refuses(t, dave.run(t, "", "logs namespace/default -l app=web"), "dave may not read")
+	refuses(t, dave.run(t, "", "logs -l app=web"), "no pod has these labels") // it looks only where he may read
 	refuses(t, dave.run(t, "", "exec pod/shop/web -- /bin/hello"), "dave may not enter containers")
 
 	carol.works(t, "", "user token nightly --role viewer --namespace shop")
