@@ -44,7 +44,7 @@ func (d *Daemon) retire(ctx context.Context) error {
 	site.Stop(site.Socket(d.cfg.Socket))
 	none := func(string) bool { return false }
 	err := d.runtime.Sweep(ctx, none)
-	d.logs.Erase() // nobody can read them any more, and no peer would let them expire
+	d.logs.Erase() // they can no longer be read, and no peer would let them expire
 	_, failed := d.network.Sweep(ctx, none)
 	return errors.Join(err, failed, datadir.Of(d.cfg.Namespace).Remove())
 }

@@ -56,7 +56,7 @@ func metricsCheck(d *Daemon) observe.Check {
 	}}
 }
 
-// metricsPorts returns what a firewall must let through for the readers of metrics. A range stands for any one of its addresses.
+// metricsPorts returns the ports that a firewall must open for the readers of metrics. A range stands for any one of its addresses.
 func metricsPorts(settings machine.Metrics) (list []firewall.Port) {
 	for _, r := range settings.Ranges {
 		port := firewall.Port{Protocol: "tcp", Number: settings.Port, Address: netip.IPv6Unspecified(), Readers: firewall.Outside}

@@ -41,7 +41,7 @@ func examine(
 	return nil
 }
 
-// callersInput returns the input with which [examine] sees what the caller may read.
+// callersInput returns the input with which [examine] has the caller's rights.
 func callersInput(ctx context.Context, s *Server) func(*peer.Core) explain.Input {
 	return func(c *peer.Core) explain.Input { return inputFor(s, access.CallerOf(ctx), c) }
 }

@@ -115,7 +115,7 @@ func (s Style) Top(list []*apiv1.ContainerUsage, byMemory bool) string {
 	return Table(rows)
 }
 
-// MachineUsage lists what whole machines use, beside what they have.
+// MachineUsage lists the usage of whole machines, beside their capacity.
 func MachineUsage(list []*apiv1.MachineUsage) string {
 	rows := [][]string{{"MACHINE", "CPU", "MEMORY", "NET IN", "NET OUT", "DISK"}}
 	for _, m := range list {

@@ -40,7 +40,7 @@ type Sender struct {
 	memories map[string]*memory // by the identity of the alert
 }
 
-// memory holds what a sender knows about an alert beside the log.
+// memory holds a sender's state of an alert that is not in the log.
 type memory struct {
 	used time.Time // the beginning of the last round
 

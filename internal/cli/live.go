@@ -122,7 +122,7 @@ func withoutTimes(got answer) answer {
 	return got
 }
 
-// fit returns at most some lines of an answer. Its notes keep up to half of them, since they say what the answer lacks.
+// fit returns at most some lines of an answer. Its notes keep up to half of them, since they name the gaps in it.
 func (r rendered) fit(room int) []string {
 	split := func(s string) []string { return slices.Collect(strings.Lines(s)) }
 	shorten := func(lines []string, most int) []string {
@@ -147,7 +147,7 @@ func redraw(r rendered, rows int, first bool) string {
 
 	var b strings.Builder
 	if first {
-		b.WriteString(strings.Repeat("\n", rows)) // what was there stays in the scrollback
+		b.WriteString(strings.Repeat("\n", rows)) // the earlier output stays in the scrollback
 	}
 	b.WriteString(home + wrapOff)
 	for _, line := range r.fit(max(rows-1, 1)) { // the last row is for the cursor

@@ -135,7 +135,7 @@ func (r *logReader) printMerged(ctx context.Context, named bool) error {
 // usualContainer is the name that Compose files and `peer run` give to a pod's container. Lines don't repeat it.
 const usualContainer = "app"
 
-// withNotices says the lines that tell what is missing, and passes the others on.
+// withNotices prints the notices about missing lines, and passes the other lines on.
 func (r *logReader) withNotices(each func(*apiv1.LogLine)) func(*apiv1.LogLine) {
 	return func(l *apiv1.LogLine) {
 		if l.GetStream() == logs.StreamNotice {

@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/internal/progress"
 )
 
-// activities says what the slow commands wait for, until they end. ARGS stands for their arguments. Any other command waits for the
+// activities has the progress text of each slow command, until it ends. ARGS stands for their arguments. Any other command waits for the
 // peer, until it prints something.
 var activities = map[string]string{
 	"apply":           "waiting for the cluster to take the change",
@@ -58,7 +58,7 @@ var activities = map[string]string{
 // withoutProgress lists the commands that give the terminal to another program, or that run until they are stopped.
 var withoutProgress = []string{"edit", "exec", "lab exec", "lab log", "up"}
 
-// activityOf returns what a command waits for, or "". A brief activity ends with the command's first output.
+// activityOf returns the progress text of a command, or "". A brief activity ends with the command's first output.
 func activityOf(cmd *cobra.Command, args []string) (activity string, brief bool) {
 	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
 	isSet := func(flag string) bool {

@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/internal/finding"
 )
 
-// This file tells the problems that people have caused on purpose from faults. They are only notices, so that they wake nobody.
+// This file tells the problems that people have caused on purpose from faults. They are only notices, so that they send no alert.
 
 // intended reports whether a problem only follows from a stop, from scaling to 0, or from switching off a drained machine.
 func intended(e *Explainer, p Problem) bool {

@@ -52,7 +52,7 @@ type Track struct {
 	Part Part
 }
 
-// Point is what was measured during some seconds. The zero value is a gap.
+// Point holds the measurements of some seconds. The zero value is a gap.
 type Point struct {
 	Seconds float64
 	Totals  []float64

@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// readers says who may read at a machine's port. The zero value admits nobody.
+// readers says who may read at a machine's port. The zero value refuses all.
 type readers struct {
 	machine.Metrics
 	// inside holds the addresses from which pods may arrive: their own, and those of the cluster's machines.

@@ -79,7 +79,7 @@ var table = api.Table{
 		{Path: groupFailures, Doc: "Why deliveries fail: those to the receiver, and those of the heartbeat."},
 		{Path: groupFailures + ".*", Key: api.KeyName, Doc: "One kind of delivery."},
 		{Path: groupTest, Doc: "The result of the last `peer alert test`."},
-		{Path: FieldLedgers, Doc: "What each machine knew when it last was the sender. A new sender continues from that."},
+		{Path: FieldLedgers, Doc: "The state of each machine that has been the sender. A new sender continues from it."},
 		{Path: FieldLedgers + ".*", Key: api.KeyName, Doc: "The record of one machine."},
 	},
 	Moved: map[string]string{
@@ -141,7 +141,7 @@ var statusFields = []api.Field{
 	{Path: groupTest + ".number", Type: api.TypeInt, Owner: loop, Doc: "The value of lifecycle.test that was last handled."},
 	{Path: groupTest + ".failure", Type: api.TypeString, Owner: loop, Doc: "Why the test failed, if it did."},
 	{Path: FieldLedgers + ".*.versions", Type: api.TypeJSON, Owner: loop, Doc: "The records of all senders that this one includes."},
-	{Path: FieldLedgers + ".*.entries", Type: api.TypeJSON, Owner: loop, Doc: "The problems, and what the receiver knows of each."},
+	{Path: FieldLedgers + ".*.entries", Type: api.TypeJSON, Owner: loop, Doc: "The problems, each with its last delivered message."},
 	{Path: FieldLedgers + ".*.waits", Type: api.TypeJSON, Owner: loop, Doc: "The problems that have just begun or gone, and since when."},
 }
 

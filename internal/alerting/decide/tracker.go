@@ -166,7 +166,7 @@ func (t *Tracker) advance(now time.Time) time.Duration {
 // Measures reports whether the sender has looked for long enough to leave a [Wait] to its successor.
 func (t *Tracker) Measures() bool { return t.moved }
 
-// note records what a look says about a problem.
+// note records the state of a problem in one look.
 func (t *Tracker) note(id string, step time.Duration, present, unknown bool) *watch {
 	w := t.watched[id]
 	if w == nil {

@@ -49,7 +49,7 @@ func (t *Tracker) resume(r Rules, entries []Entry, look Look, step time.Duration
 
 	for _, wait := range look.Waits {
 		since := time.Unix(wait.Since, 0)
-		switch passed := look.At.Sub(since); { // a wait that should have ended long ago has had nobody to look
+		switch passed := look.At.Sub(since); { // a wait that should have ended long ago had no sender to watch it
 		case t.watched[wait.ID] != nil || passed < 0 || wait.Gone != entered[wait.ID]:
 		case wait.Gone && passed < r.EndAfter+amnesia:
 			t.watched[wait.ID] = &watch{gone: since, missed: passed - step, absent: true}

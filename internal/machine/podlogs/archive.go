@@ -69,7 +69,7 @@ func (s *Store) loadArchive() {
 	s.loaded.Store(complete)
 }
 
-// unknownStay returns an entry without a pod, which nobody can read, and which expires like the others.
+// unknownStay returns an entry without a pod. No query selects it, and it expires like the others.
 func (s *Store) unknownStay(dir os.DirEntry) stay {
 	e := stay{name: dir.Name(), Ended: s.cfg.Now(), Bytes: cut(s.archived(dir.Name()), s.cfg.Limit)}
 	if info, err := dir.Info(); err == nil {

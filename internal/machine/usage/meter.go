@@ -28,7 +28,7 @@ type Config struct {
 	History    *history.Store
 }
 
-// Reading holds all counters at one time. Nobody changes it.
+// Reading holds all counters at one time. It is immutable.
 type Reading struct {
 	At      time.Time
 	Machine Machine
@@ -97,7 +97,7 @@ func (m *Meter) startSaving(ctx context.Context) {
 	if !m.saving.TryLock() {
 		return
 	}
-	go func() { // nobody waits for it, since nothing interrupts a call to a disk that hangs
+	go func() { // it is not awaited, since a call to a disk that hangs can't be interrupted
 		defer m.saving.Unlock()
 		m.cfg.History.SaveDue(ctx, time.Now())
 	}()

@@ -87,7 +87,7 @@ func (v *volumes) start(now time.Time) {
 		return
 	}
 
-	go func() { // nobody waits for it, since nothing interrupts a call to a disk that hangs
+	go func() { // it is not awaited, since a call to a disk that hangs can't be interrupted
 		defer v.worker.Unlock()
 		for _, h := range due {
 			v.measure(h)

@@ -59,7 +59,7 @@ function Search() {
 }
 
 /**
- * Says what the answering machine can't see, or "".
+ * Describes the limits of the answering machine's view, or "".
  * @param {View} view
  */
 function limitsOf({ machine, unreachable, voters, majority, askManager }) {

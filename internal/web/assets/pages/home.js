@@ -1,4 +1,4 @@
-// The first page: what is wrong now, and then the cluster at a glance.
+// The first page: the present problems, and then a summary of the cluster.
 import { useState } from "preact/hooks";
 import { useCluster } from "../core/cluster.js";
 import { count } from "../core/format.js";

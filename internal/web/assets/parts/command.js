@@ -9,7 +9,7 @@ import { Dialog } from "./layout.js";
  * @typedef {object} Command
  * @property {string} title
  * @property {string[]} args
- * @property {string} [effect] what the person should know first
+ * @property {string} [effect] a sentence about its consequences
  * @property {boolean} [danger]
  * @property {boolean} [plans] whether the flag --plan shows its effects
  * @property {string} [input] the label of a value for its standard input

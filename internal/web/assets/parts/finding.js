@@ -1,4 +1,4 @@
-// A finding: what is wrong, what to do, and the button that does it.
+// A finding: its cause, its remedy, and the button for that.
 import { useState } from "preact/hooks";
 import { useCluster } from "../core/cluster.js";
 import { count } from "../core/format.js";

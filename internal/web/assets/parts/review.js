@@ -48,7 +48,7 @@ function Outcome({ applied }) {
 }
 
 /**
- * Returns what a plan overwrites. It leaves out the new values, since some are random.
+ * Returns the old values that a plan overwrites. It leaves out the new values, since some are random.
  * @param {Plan} [plan]
  */
 const editsOf = (plan) => JSON.stringify(plan?.objects.map(({ key, result, diff }) => [key, result, diff.map((d) => [d.path, d.old])]));
