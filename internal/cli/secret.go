@@ -3,11 +3,9 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"starling.dev/starling/client/secrets"
 )
@@ -37,7 +35,7 @@ func secretCommand(c *cli) *cobra.Command {
 		return sub
 	}
 	add("set SECRET NAME", "Set a value from the terminal or the standard input", "set db password", func(s secrets.Secret, ctx context.Context, name string) error {
-		if f, ok := c.term.in.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
+		if !c.term.hasTerminal() {
 			return s.Set(ctx, name, c.term.input(ctx))
 		}
 		typed, err := c.term.askHidden("Value of " + name)
