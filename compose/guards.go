@@ -1,13 +1,14 @@
 package compose
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// A router that can't be converted is left out. That is not safe if it guards some paths of a service, and another router leads there.
+// A router that can't be converted is left out. That is not safe if it guards some paths of a host, and another router serves them.
 
 var (
 	// harmless matches the settings of middleware that refuses nobody for who they are.
@@ -15,21 +16,25 @@ var (
 		`replacepath\w*|retry|stripprefix\w*)\b`)
 	// harmlessInCaddy matches the like among Caddy's directives, also within a handle or a route. A matcher does nothing by itself.
 	harmlessInCaddy = regexp.MustCompile(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
-		`((\d+_)?(encode|file_server|header|log|php_fastcgi|redir|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
+		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
 		`@|tls($|\.(dns|issuer|on_demand|protocols|resolvers))|$)`)
-	routerPrefix = regexp.MustCompile(`^traefik\.(http|tcp)\.routers\.[^.]+\.`)
-	hostMatcher  = regexp.MustCompile(`Host\([^)]*\)`)
+	// unconditional matches the arguments of Caddy's redir if they have no matcher.
+	unconditional = regexp.MustCompile(`^(\*\s|https?://)`)
+	// byAddress matches a matcher of Caddy that tells visitors apart. Any directive may turn them away with it.
+	byAddress   = regexp.MustCompile(`@.*\b(remote|client)_ip\b`)
+	routerLabel = regexp.MustCompile(`(?i)^(traefik\.(?:http|tcp)\.routers\.)([^.]+)(\..*)$`)
+	hostMatcher = regexp.MustCompile(`Host\([^)]*\)`)
 )
 
 // foldRouters returns labels with the settings of routers in lower case, since Traefik ignores that.
 func foldRouters(labels map[string]string) map[string]string {
 	folded := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		router := routerPrefix.FindString(key)
-		if router == "" {
-			router = key
+		name := key
+		if m := routerLabel.FindStringSubmatch(key); m != nil {
+			name = strings.ToLower(m[1]) + m[2] + strings.ToLower(m[3])
 		}
-		folded[router+strings.ToLower(key[len(router):])] = labels[key]
+		folded[name] = labels[key]
 	}
 	return folded
 }
@@ -64,55 +69,80 @@ func hostsOf(rule string) (hosts []string) {
 	return hosts
 }
 
-// withForeignRouters returns a service's labels, and those of the routers that other services define for it.
-func withForeignRouters(s *service, own map[string]string) map[string]string {
-	all, project := maps.Clone(own), foldRouters(projectLabels(s.conversion))
-	for key, value := range project {
-		router := routerPrefix.FindString(key)
-		target := "traefik.http.services." + middlewareName(project[router+"service"]) + ".loadbalancer.server.port"
-		if _, isOwn := own[key]; router != "" && !isOwn && own[target] != "" {
-			all[key] = value
-		}
-	}
-	return all
+// routers describes the HTTP routers of one service.
+type routers struct {
+	labels    map[string]string // see foldRouters
+	converted []string          // as the part of their labels before ".rule"
+	hosts     []string          // for which they have made a route
 }
 
-// refuseLostGuards refuses a service if one of its routers was left out with its guard, and a converted one gets those requests instead.
-func refuseLostGuards(s *service, labels map[string]string, used []string) {
-	var open []string // the hosts of converted routers
-	for _, key := range used {
-		m := traefikRouter.FindStringSubmatch(key)
-		if m == nil {
-			continue
-		}
+// refuseLostGuards refuses a project if a router was left out with its guard, and a converted one gets those requests instead.
+// It does not ask to which service the router leads, since Traefik has many ways to name one.
+func refuseLostGuards(p *conversion) {
+	services, project := p.source.AllServices(), projectLabels(p)
+	for _, owner := range slices.Sorted(maps.Keys(services)) {
+		r := cmp.Or(p.routers[owner], &routers{labels: foldRouters(labelsOf(services[owner]))}) // it may be left out itself
+		for _, router := range r.guarding(project) {
+			for _, heir := range slices.Sorted(maps.Keys(p.routers)) {
+				if !r.isLost(router, heir == owner) || !p.routers[heir].servesAny(hostsOf(r.labels[router+".rule"])) {
+					continue
+				}
 
-		options := newRouteOptions("")
-		options.middleware(s.conversion, labels[m[1]+".middlewares"], 0)
-		if !options.toHTTPS || usesTLS(m[1], labels) { // otherwise it has made no route
-			open = append(open, hostsOf(labels[key])...)
+				place{p, "services." + owner}.refuse("labels."+router+".middlewares", "a site has no counterpart for this router, and "+
+					"one of service %s would serve its requests without %s; remove the labels, and write a Site with auth or allow "+
+					"(see `peer explain site`)", heir, r.labels[router+".middlewares"])
+				break
+			}
 		}
 	}
+}
 
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
+// guarding returns the routers whose middlewares could refuse visitors.
+func (r *routers) guarding(project map[string]string) (list []string) {
+	for _, key := range slices.Sorted(maps.Keys(r.labels)) {
 		m := traefikRouter.FindStringSubmatch(key)
-		if m == nil || len(open) == 0 || slices.Contains(used, key) {
+		if m == nil || r.labels["traefik.enable"] == "false" {
 			continue
 		}
-
-		label := m[1] + ".middlewares"
-		list := labels[label]
-		hosts := hostsOf(labels[key])
-		shared := hosts == nil || slices.ContainsFunc(hosts, func(host string) bool { return slices.Contains(open, host) })
 
 		// The twin for HTTP of a converted router for HTTPS usually redirects, by a middleware of the proxy's own files.
-		twinWorks := slices.ContainsFunc(twins(m[1], labels), func(twin string) bool {
-			return slices.Contains(used, twin) && usesTLS(strings.TrimSuffix(twin, ".rule"), labels)
+		twinWorks := slices.ContainsFunc(twins(m[1], r.labels), func(twin string) bool {
+			twin = strings.TrimSuffix(twin, ".rule")
+			return slices.Contains(r.converted, twin) && usesTLS(twin, r.labels)
 		})
-		if shared && mayGuard(projectLabels(s.conversion), list, !twinWorks || usesTLS(m[1], labels)) {
-			s.refuse("labels."+label, "a site has no counterpart for this router, and another one would serve its requests without %s; "+
-				"remove the labels, and write a Site with auth or allow (see `peer explain site`)", list)
+		if mayGuard(project, r.labels[m[1]+".middlewares"], !twinWorks || usesTLS(m[1], r.labels)) {
+			list = append(list, m[1])
 		}
 	}
+	return list
+}
+
+// isLost reports whether a service would lack a router. own says that it is the service with the router's labels.
+func (r *routers) isLost(router string, own bool) bool {
+	converted, target := slices.Contains(r.converted, router), r.labels[router+".service"]
+	if own {
+		return !converted
+	}
+
+	// A converted router leads to the service with its labels, even if it names another one.
+	staysHome := target == "" || slices.ContainsFunc(slices.Collect(maps.Keys(r.labels)), func(key string) bool {
+		return strings.HasPrefix(key, "traefik.http.services."+target+".")
+	})
+	return !strings.HasSuffix(target, "@internal") && (!converted || !staysHome)
+}
+
+// servesAny reports whether the routers have made a route for one of some hosts. Nil stands for all hosts.
+func (r *routers) servesAny(hosts []string) bool {
+	return slices.ContainsFunc(r.hosts, func(host string) bool { return hosts == nil || slices.Contains(hosts, host) })
+}
+
+// mayGuardInCaddy reports whether a setting of the block for some addresses could refuse visitors.
+func mayGuardInCaddy(addresses, setting, value string) bool {
+	if setting == "redir" {
+		hasPath := strings.Contains(strings.ReplaceAll(addresses, "://", ""), "/")
+		return hasPath || !unconditional.MatchString(value)
+	}
+	return !harmlessInCaddy.MatchString(setting) || byAddress.MatchString(setting+" "+value)
 }
 
 // refuseGuardElsewhere refuses a site of Caddy if another block may guard some of its requests, and this one lacks that guard.
@@ -122,7 +152,7 @@ func refuseGuardElsewhere(s *service, block string, own map[string]string) {
 		labels := labelsOf(services[name])
 		for _, key := range slices.Sorted(maps.Keys(labels)) {
 			other, setting, _ := strings.Cut(key, ".")
-			if !caddySite.MatchString(other) || setting == "" || harmlessInCaddy.MatchString(setting) {
+			if !caddySite.MatchString(other) || setting == "" || !mayGuardInCaddy(labels[other], setting, labels[key]) {
 				continue
 			}
 			if value, has := own[block+"."+setting]; has && value == labels[key] && own[block] == labels[other] { // twins

@@ -187,6 +187,11 @@ func TestAnotherBlockOfCaddyLosesNoGuard(t *testing.T) {
 		{"c.test", `c.test, caddy.handle_path: /api, caddy.handle_path.0_reverse_proxy: a`, false},
 		{`"*.c.test", caddy.basic_auth.bob: "{SHA}y", ` + password, "admin.c.test, caddy.log: x, " + password + ", " + proxy, true},
 		{`"https://c.test"`, `"http://c.test", caddy.redir: "https://c.test{uri}"`, false},
+		{"c.test", `c.test, caddy.redir: "@out https://example.org"`, true},
+		{"c.test", `c.test, caddy.redir: "/admin* /"`, true},
+		{"c.test", `"c.test/admin*", caddy.redir: "https://example.org"`, true},
+		{"c.test", `c.test, caddy.handle: "/admin*", caddy.handle.redir: "https://example.org"`, true},
+		{"c.test", `c.test, caddy.@out.not: "remote_ip 10.0.0.0/8", caddy.rewrite: "@out /denied"`, true},
 		{"c.test", `d.test, caddy.forward_auth: login`, false},
 	} {
 		const services = `a: {image: a, labels: {caddy: %s, %s}}, b: {image: a, labels: {caddy: %s}}`
@@ -198,12 +203,33 @@ func TestAnotherBlockOfCaddyLosesNoGuard(t *testing.T) {
 }
 
 func TestARouterOfAnotherServiceLosesNoGuard(t *testing.T) {
-	const services = `web: {image: a, labels: ["R.a.rule=Host('a.test')", "traefik.http.services.web.loadbalancer.server.port=80"]},
-  other: {image: a, labels: ["R.b.rule=Host('a.test') && Path('/admin')", "R.b.service=%s", "R.b.middlewares=auth@file"]}`
-	for target, refused := range map[string]bool{"web@docker": true, "api@internal": false} {
-		text := strings.NewReplacer("R.", "traefik.http.routers.", "'", "`").Replace(fmt.Sprintf(services, target))
-		if _, err := read(t, text, Options{}); (err != nil) != refused {
-			t.Errorf("%s: %v", target, err)
+	const services = `web: {image: a, expose: [80], labels: ["R.a.rule=Host('a.test')", "S.web.%s"]},
+  other: {image: a, expose: [80], labels: ["R.b.rule=%s", "R.b.service=%s", "R.b.middlewares=%s",
+    "S.own.loadbalancer.server.port=80", "M.office.ipallowlist.sourcerange=10.0.0.0/8"]}`
+	const port, admin = "loadbalancer.server.port=80", "Host('a.test') && PathPrefix('/admin')"
+	expand := strings.NewReplacer("R.", "traefik.http.routers.", "S.", "traefik.http.services.", "M.", middlewares, "'", "`")
+
+	for _, c := range []struct {
+		declared, rule, target, guard string
+		refused                       bool
+	}{
+		{port, admin, "web@docker", "auth@file", true},
+		{"loadBalancer.server.port=80", admin, "web", "auth@file", true},
+		{"loadbalancer.server.scheme=http", admin, "web", "auth@file", true},
+		{port, admin, "web-shop", "auth@file", true},
+		{port, admin, "web-shop", "office", true},
+		{port, admin, "own", "auth@file", true},
+		{port, admin, "own", "office", false},
+		{port, admin, "api@internal", "auth@file", false},
+		{port, "Host('b.test')", "web", "auth@file", false},
+	} {
+		text := expand.Replace(fmt.Sprintf(services, c.declared, c.rule, c.target, c.guard))
+		_, err := read(t, text, Options{})
+		if (err != nil) != c.refused || (err != nil && !strings.Contains(err.Error(), "would serve its requests without")) {
+			t.Errorf("%+v: %v", c, err)
+		}
+		if _, err := read(t, text, Options{Without: []string{"other"}}); c.refused && err == nil {
+			t.Errorf("%+v is accepted without the router's service", c)
 		}
 	}
 }

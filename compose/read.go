@@ -135,6 +135,7 @@ type conversion struct {
 	published map[int]string     // services by port
 	awaiting  map[awaiting]bool
 	guests    map[string]api.Fields // by service; see hostOf
+	routers   map[string]*routers   // by service
 	separated bool                  // see isSeparated
 	lines     settingLines
 	errs      []error
@@ -144,7 +145,10 @@ type conversion struct {
 
 func newConversion() *conversion {
 	project := &Project{Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}}
-	return &conversion{Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{}}
+	return &conversion{
+		Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
+		routers: map[string]*routers{},
+	}
 }
 
 // objectsOf returns the objects that services which are not selected may have from an earlier apply.
@@ -177,6 +181,7 @@ func (p *conversion) convert(without []string) error {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}
 		s.convert()
 	}
+	refuseLostGuards(p)
 	p.joinGuests()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)

@@ -31,6 +31,7 @@ func (s *service) labels() {
 	maps.Copy(all, take(&s.in.Labels))
 	maps.Copy(all, take(&s.in.Deploy.Labels))
 	all = foldRouters(all)
+	s.routers[s.in.Name] = &routers{labels: all}
 	used := []string{"traefik.enable", "traefik.docker.network"}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		if m := traefikRouter.FindStringSubmatch(key); m != nil && all["traefik.enable"] != "false" {
@@ -41,7 +42,6 @@ func (s *service) labels() {
 			used = append(used, s.caddy(key, all)...)
 		}
 	}
-	refuseLostGuards(s, withForeignRouters(s, all), used)
 
 	for key, value := range all {
 		s.plain("labels."+key, value)
@@ -100,10 +100,11 @@ func (s *service) traefik(router string, labels map[string]string) []string {
 		return nil
 	}
 
-	tls := usesTLS(router, labels)
+	tls, own := usesTLS(router, labels), s.routers[s.in.Name]
 	used = append(used, router+".middlewares", scheme)
 	if options.toHTTPS && !tls {
 		if slices.ContainsFunc(twins(router, labels), func(twin string) bool { return usesTLS(strings.TrimSuffix(twin, ".rule"), labels) }) {
+			own.converted = append(own.converted, router)
 			return used // the router for HTTPS has the route, and maybe a password
 		}
 		return nil
@@ -118,7 +119,9 @@ func (s *service) traefik(router string, labels map[string]string) []string {
 	}
 	for _, host := range hostsOf(rule[1] + rule[2]) {
 		s.route(host, options, port, tls)
+		own.hosts = append(own.hosts, host)
 	}
+	own.converted = append(own.converted, router)
 	return used
 }
 
