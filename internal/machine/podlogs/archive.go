@@ -25,6 +25,8 @@ const (
 	block = 4 << 10
 	// describeWithin bounds the delay of a pod's removal.
 	describeWithin = 2 * time.Second
+	// retryEvery is the pause between the attempts to read the descriptions of stays, from the second on.
+	retryEvery = time.Minute
 
 	// stayFile holds a stay as JSON, in its directory. No container can have this name.
 	stayFile = "pod.json"
@@ -36,14 +38,15 @@ type stay struct {
 	Ended time.Time
 	Bytes int64
 
-	name string // of its directory
+	name   string // of its directory
+	unread bool   // an error that may pass has hidden its description
 }
 
 func (s *Store) archived(name string) string { return filepath.Join(s.cfg.StateDir, "ended", name) }
 
-// loadArchive reads the entries from the disk. After an error that may pass, the next call tries again.
+// loadArchive reads the entries from the disk. After an error that may pass, a later call tries those again that are missing.
 func (s *Store) loadArchive() {
-	if s.loaded.Load() {
+	if due := s.retryAt.Load(); s.loaded.Load() || (due != nil && s.cfg.Now().Before(*due)) {
 		return
 	}
 	s.mu.Lock()
@@ -54,19 +57,43 @@ func (s *Store) loadArchive() {
 		return
 	}
 
-	complete := true
+	known := map[string]stay{}
+	for _, e := range s.ended {
+		known[e.name] = e
+	}
 	s.ended = nil
 	for _, entry := range entries {
-		e := stay{name: entry.Name()}
-		text, err := os.ReadFile(filepath.Join(s.archived(e.name), stayFile))
-		if err != nil || json.Unmarshal(text, &e) != nil {
-			e = s.unknownStay(entry)
+		e, isKnown := known[entry.Name()]
+		if !isKnown || e.unread {
+			e = s.readStay(entry, e)
 		}
-		complete = complete && (err == nil || os.IsNotExist(err))
+		if known[e.name].unread && !e.unread {
+			s.announce()
+		}
 		s.ended = append(s.ended, e)
 	}
 	slices.SortFunc(s.ended, func(a, b stay) int { return a.Ended.Compare(b.Ended) })
-	s.loaded.Store(complete)
+
+	s.loaded.Store(!slices.ContainsFunc(s.ended, func(e stay) bool { return e.unread }))
+	if len(known) > 0 {
+		s.retryAt.Store(new(s.cfg.Now().Add(retryEvery)))
+	}
+}
+
+// readStay reads the description of an entry. before is the result of the last attempt, if there was one.
+func (s *Store) readStay(dir os.DirEntry, before stay) stay {
+	e := stay{name: dir.Name()}
+	text, err := os.ReadFile(filepath.Join(s.archived(e.name), stayFile))
+	if err == nil && json.Unmarshal(text, &e) == nil {
+		return e
+	}
+
+	e = before
+	if !before.unread {
+		e = s.unknownStay(dir)
+	}
+	e.unread = err != nil && !os.IsNotExist(err) && dir.IsDir()
+	return e
 }
 
 // unknownStay returns an entry without a pod. No query selects it, and it expires like the others.

@@ -106,3 +106,27 @@ func TestAPassingErrorErasesNoEndedLogs(t *testing.T) {
 	}
 	want(t, read(t, logs.Query{Key: shop}, m), "ended")
 }
+
+func TestALastingErrorDoesNotRereadTheArchive(t *testing.T) {
+	m := logtest.New(t, 1<<30)
+	for _, pod := range []string{"web-0", "web-1"} {
+		m.Say(pod, pod)
+		m.Remove(pod)
+	}
+	files, _ := filepath.Glob(filepath.Join(m.Config.StateDir, "ended/*/pod.json"))
+	if err := errors.Join(os.Rename(files[0], files[0]+".aside"), os.Mkdir(files[0], 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	m.Restart()
+	m.Expire()
+	m.Expire()
+
+	// Reading either description now would change the result.
+	if err := errors.Join(os.Remove(files[0]), os.Rename(files[0]+".aside", files[0]), os.Remove(files[1])); err != nil {
+		t.Fatal(err)
+	}
+	want(t, read(t, logs.Query{Key: shop}, m), "web-1")
+
+	m.Ahead.Store(int64(time.Hour))
+	want(t, read(t, logs.Query{Key: shop}, m), "web-0", "web-1")
+}

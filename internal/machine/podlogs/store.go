@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -35,7 +36,8 @@ type Config struct {
 // Store holds the logs of a machine.
 type Store struct {
 	cfg      Config
-	loaded   atomic.Bool // the whole archive has been read
+	loaded   atomic.Bool               // the whole archive has been read
+	retryAt  atomic.Pointer[time.Time] // before which it is not read again; nil if it may be now
 	notifier notifier
 
 	mu      sync.RWMutex  // guards the fields below; a reader holds it so that no directory moves meanwhile
@@ -110,6 +112,34 @@ func (s *Store) List(ctx context.Context, selects func(logs.Pod) bool) ([]Log, e
 
 	slices.SortFunc(list, func(a, b Log) int { return cmp.Compare(a.ID(), b.ID()) })
 	return list, nil
+}
+
+// Gone returns those of some IDs of logs whose directories no longer exist. [Store.List] also lacks a log while its pod is unknown.
+func (s *Store) Gone(ids []string) (gone []string) {
+	if len(ids) == 0 {
+		return nil
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+
+	dirs, err := oci.LogDirs(s.cfg.StateDir)
+	if err != nil {
+		return nil
+	}
+	live := map[string]string{} // by stay
+	for podID, dir := range dirs {
+		if name, ok := stayOf(podID, dir); ok {
+			live[name] = dir
+		}
+	}
+
+	for _, id := range ids {
+		name, container := path.Dir(id), path.Base(id)
+		if _, err := os.Stat(filepath.Join(cmp.Or(live[name], s.archived(name)), container)); os.IsNotExist(err) {
+			gone = append(gone, id)
+		}
+	}
+	return gone
 }
 
 func appendLogs(list []Log, dir string, l Log) []Log {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -50,12 +51,13 @@ type backlog struct {
 	file string
 	lost func(what string)
 
-	watcher *podlogs.Watcher // nil before the first refresh
-	changed <-chan struct{}  // closed when sources is out of date; nil before the first list
-	sources map[string]*source
-	state   shipped
-	unsaved bool
-	saved   time.Time
+	watcher  *podlogs.Watcher // nil before the first refresh
+	changed  <-chan struct{}  // closed when sources is out of date; nil before the first list
+	sources  map[string]*source
+	unlisted map[string]*source // former sources whose directories still exist
+	state    shipped
+	unsaved  bool
+	saved    time.Time
 }
 
 type source struct {
@@ -154,6 +156,7 @@ func (b *backlog) update(list []podlogs.Log) {
 	for _, l := range list {
 		src := before[l.ID()]
 		delete(before, l.ID())
+		delete(b.unlisted, l.ID())
 		if src == nil {
 			src = &source{reader: oci.ResumeLog(b.state.Logs[l.ID()]), unread: true}
 			src.reader.MaxLine = maxLine
@@ -162,16 +165,29 @@ func (b *backlog) update(list []podlogs.Log) {
 		src.log, b.sources[l.ID()] = l, src
 	}
 
-	for _, gone := range before {
-		if gone.unread {
-			b.lost(fmt.Sprintf("the log of %s was deleted before its end was sent", podOf(gone.log)))
+	if b.unlisted == nil {
+		b.unlisted = map[string]*source{}
+	}
+	maps.Copy(b.unlisted, before)
+	b.forgetDeleted()
+}
+
+// forgetDeleted drops the state of the logs that no longer exist. One that is only missing from the list may come back.
+func (b *backlog) forgetDeleted() {
+	missing := slices.Collect(maps.Keys(b.unlisted))
+	for id := range b.state.Logs {
+		if b.sources[id] == nil && b.unlisted[id] == nil {
+			missing = append(missing, id)
 		}
 	}
-	for id := range b.state.Logs {
-		if b.sources[id] == nil {
-			delete(b.state.Logs, id)
-			b.unsaved = true
+
+	for _, id := range b.logs.Gone(missing) {
+		if src := b.unlisted[id]; src != nil && src.unread {
+			b.lost(fmt.Sprintf("the log of %s was deleted before its end was sent", podOf(src.log)))
 		}
+		delete(b.unlisted, id)
+		delete(b.state.Logs, id)
+		b.unsaved = true
 	}
 }
 

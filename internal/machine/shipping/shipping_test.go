@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
 	"starling.dev/starling/internal/wake"
 )
@@ -255,5 +257,51 @@ func TestTheReceiverIsNotBlamedForOtherCauses(t *testing.T) {
 	}
 	if got := h.findings(entryOTLP)[0].GetRemedy(); got != "allow it; the lines wait meanwhile" {
 		t.Errorf("the remedy is %q", got)
+	}
+}
+
+func TestAPositionLastsAsLongAsItsLog(t *testing.T) {
+	m := logtest.New(t, 1<<20)
+	describe, known := m.Config.Describe, true
+	m.Config.Describe = func(ctx context.Context, ids []string) (map[string]logs.Pod, error) {
+		if !known {
+			return nil, nil
+		}
+		return describe(ctx, ids)
+	}
+	m.Restart()
+
+	b := &backlog{logs: m.Store, file: filepath.Join(t.TempDir(), "state"), lost: func(what string) { t.Error(what) }}
+	defer b.close()
+	next := func() (texts []string) {
+		m.Opened()
+		check(t, b.refresh(t.Context()))
+		batch, _, err := b.read()
+		check(t, err)
+		b.commit()
+		for _, e := range batch {
+			for _, l := range e.lines {
+				texts = append(texts, l.Text)
+			}
+		}
+		return texts
+	}
+
+	m.Say("web-0", "one")
+	next()
+	known = false
+	next()
+	known = true
+	m.Say("web-0", "two")
+	if got := next(); strings.Join(got, "|") != "two" {
+		t.Errorf("after the pod was unknown, it sends %q", got)
+	}
+
+	m.Remove("web-0")
+	next()
+	m.Erase()
+	next()
+	if len(b.state.Logs)+len(b.unlisted) > 0 {
+		t.Errorf("%v and %v remain", b.state.Logs, b.unlisted)
 	}
 }
