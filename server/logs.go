@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 
 	"connectrpc.com/connect"
 
@@ -44,6 +46,9 @@ func sendOneLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, q logs.Q
 	if err != nil {
 		return err
 	}
+	if p.other != nil && s.callers.isUntrusted(p.machine) {
+		return passMemberLog(ctx, p, req, send)
+	}
 	if p.other != nil {
 		return passLogs(ctx, p.other, req, send)
 	}
@@ -56,6 +61,32 @@ func sendOneLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, q logs.Q
 		return api.Errorf(api.NotFound, "%s: the pod is stopped, or container %s has not run yet: %w", q.Key, p.container, err)
 	}
 	return err
+}
+
+// passMemberLog passes on the output of one container from a machine with the rank member, which may be stolen.
+func passMemberLog(ctx context.Context, p place, req *apiv1.LogsRequest, send sendLine) error {
+	read := func(ctx context.Context, each sendLine) error {
+		return confineError(passLogs(ctx, p.other, req, func(l *apiv1.LogLine) error {
+			if l.GetStream() != oci.Stdout && l.GetStream() != oci.Stderr {
+				return fmt.Errorf("machine %s: %w", p.machine, errNoOutput)
+			}
+			return each(firstLine(l))
+		}))
+	}
+
+	if req.GetFollow() && !req.GetPrevious() { // the container may have nothing to say
+		return read(ctx, send)
+	}
+	return logs.BoundSilence(ctx, p.machine, read, send)
+}
+
+var errNoOutput = errors.New("it has sent a line that is no output of a container")
+
+// firstLine returns the time, stream and text of a member's line. It ends at a line break, after which the text would seem to come
+// from another pod.
+func firstLine(l *apiv1.LogLine) *apiv1.LogLine {
+	text, _, _ := bytes.Cut(l.GetLine(), []byte("\n"))
+	return &apiv1.LogLine{TimeNs: l.GetTimeNs(), Stream: l.GetStream(), Line: text}
 }
 
 // errOldLogs means that a machine has ignored the fields all and grep.

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -41,7 +40,7 @@ func sendMergedLogs(ctx context.Context, s *Server, q logs.Query, header http.He
 		noLog, expected = whyNoLog(c, q)
 		for machine := range podsByMachine(c, q) {
 			if hasOldLogs(c, machine) {
-				header.Set(logs.OlderHeader, "1")
+				header.Add(logs.OlderHeader, "machine/"+machine)
 			}
 		}
 		return nil
@@ -182,16 +181,15 @@ type memberLines struct {
 
 // take passes a line on. Nothing proves that a pod which is elsewhere, or gone, ever ran on the member, so its name becomes POD@MACHINE.
 func (m *memberLines) take(l *apiv1.LogLine) error {
-	// After a line break, the text would seem to come from another pod.
-	text, _, _ := bytes.Cut(l.GetLine()[:min(len(l.GetLine()), logs.MaxLine)], []byte("\n"))
-	out := &apiv1.LogLine{TimeNs: l.GetTimeNs(), Stream: l.GetStream(), Line: slices.Clone(text)}
+	out := firstLine(l)
+	out.Line = slices.Clone(out.GetLine()[:min(len(out.GetLine()), logs.MaxLine)])
 
 	switch l.GetStream() {
 	case logs.StreamBusy, logs.StreamCount, logs.StreamLive:
 		return m.next(out)
 	case oci.Stdout, oci.Stderr:
 	default:
-		return errors.New("it has sent a line that is no output of a container")
+		return errNoOutput
 	}
 	if err := cmp.Or(api.CheckName(l.GetPod()), api.CheckName(l.GetContainer())); err != nil {
 		return errors.New("it has sent a line without the name of a pod and a container")

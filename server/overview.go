@@ -73,7 +73,9 @@ func overviewOf(c *peer.Core, x *explain.Examination) *apiv1.OverviewResponse {
 		View: view(c), Objects: summaries(x.Explainer, x.Seen), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),
 	}
 	for _, p := range problems[:shown] {
-		out.Problems = append(out.Problems, &apiv1.Problem{Id: p.ID(), Finding: observe.Encode(p.Finding), Affected: uint32(len(p.Affected))})
+		out.Problems = append(out.Problems, &apiv1.Problem{
+			Id: p.ID(), Finding: observe.Encode(p.Finding), Affected: uint32(len(p.Affected)), Intended: p.Intended,
+		})
 	}
 	for _, m := range c.Members() {
 		out.Machines = append(out.Machines, machineTo(c, m))

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
@@ -22,13 +23,13 @@ import (
 // place is where a pod's container runs.
 type place struct {
 	id, container string
+	machine       string
 	other         apiv1connect.StarlingClient // nil if this machine runs it
 }
 
 // locate finds a pod's machine, and checks or chooses the container.
 func (s *Server) locate(ctx context.Context, key api.Key, container string) (place, error) {
 	var p place
-	machine := ""
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		seen, ok := c.See(key)
 		if !ok {
@@ -40,7 +41,7 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 			return api.Errorf(api.Invalid, "%s is not a pod, and only pods have containers; list them with `peer get pods -o wide`", key)
 		}
 		p.id = seen.Object.ID
-		if machine = seen.Kind.MachineOf(seen.Object); machine == "" {
+		if p.machine = seen.Kind.MachineOf(seen.Object); p.machine == "" {
 			return api.Errorf(api.NotFound, "%s has no machine yet; see `peer why %s`", key, key)
 		}
 		var fault *api.Error
@@ -50,7 +51,7 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 	if err != nil {
 		return place{}, err
 	}
-	p.other, err = s.elsewhere(ctx, machine)
+	p.other, err = s.elsewhere(ctx, p.machine)
 	return p, err
 }
 
@@ -70,10 +71,8 @@ func chooseContainer(key api.Key, name string, f, status api.Fields) (string, *a
 		return "", nil
 	}
 	have := f.Keys("spec.containers")
-	main := slices.DeleteFunc(slices.Clone(have), func(c string) bool { return f.Has(api.Child("spec.containers", c) + ".role") })
-	// Until it has started, the cause of a failure is in another container.
-	if name == "" && len(main) == 1 && (len(have) == 1 || status.Has(api.Child("status.containers", main[0])+".id")) {
-		return main[0], nil
+	if usual := logs.DefaultContainer(f, status); name == "" && usual != "" {
+		return usual, nil
 	}
 	if slices.Contains(have, name) {
 		return name, nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/peer"
 )
 
@@ -21,6 +22,16 @@ func (s scenario) wantProblems(what string, want ...string) {
 			return
 		}
 	}
+}
+
+func (m *machine) hasIntendedProblem(object string) bool {
+	x := explain.NewExamination(explain.New(m.core, explain.Input{Now: m.clock()}))
+	for !x.Done() {
+		x.Next()
+	}
+	return slices.ContainsFunc(explain.Problems(x.Explainer, x.Seen), func(p explain.Problem) bool {
+		return p.Intended && p.Object.String() == object
+	})
 }
 
 func patch(key api.Key, path, value string) peer.Edit {
@@ -42,6 +53,9 @@ func TestWhatPeopleSwitchOffIsNoProblem(t *testing.T) {
 		s.write(s.machines[0], edit)
 		s.runFor(5 * time.Minute)
 		s.wantProblems(name)
+		if !s.machines[0].hasIntendedProblem("site/front") {
+			t.Errorf("%s: the problem of the site is not marked as intended", name)
+		}
 
 		s.apply(s.machines[0], strings.Replace(client, "client", "late", 1))
 		s.runFor(5 * time.Minute)

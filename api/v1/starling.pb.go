@@ -3783,6 +3783,7 @@ type Problem struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // the same on every machine, for as long as it lasts
 	Finding       *Finding               `protobuf:"bytes,2,opt,name=finding,proto3" json:"finding,omitempty"`
 	Affected      uint32                 `protobuf:"varint,3,opt,name=affected,proto3" json:"affected,omitempty"` // the pods that show it, or the objects that wait for a silent machine
+	Intended      bool                   `protobuf:"varint,4,opt,name=intended,proto3" json:"intended,omitempty"` // it only follows from a stop, from scaling to 0, or from switching off a drained machine
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3836,6 +3837,13 @@ func (x *Problem) GetAffected() uint32 {
 		return x.Affected
 	}
 	return 0
+}
+
+func (x *Problem) GetIntended() bool {
+	if x != nil {
+		return x.Intended
+	}
+	return false
 }
 
 type LogsRequest struct {
@@ -3965,6 +3973,7 @@ type LogLine struct {
 	Machine       string                 `protobuf:"bytes,4,opt,name=machine,proto3" json:"machine,omitempty"`     // for a site, and with LogsRequest.all
 	Pod           string                 `protobuf:"bytes,5,opt,name=pod,proto3" json:"pod,omitempty"`             // with LogsRequest.all
 	Container     string                 `protobuf:"bytes,6,opt,name=container,proto3" json:"container,omitempty"` // with LogsRequest.all
+	Resolves      bool                   `protobuf:"varint,7,opt,name=resolves,proto3" json:"resolves,omitempty"`  // of a notice: the earlier ones about its machine no longer hold
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4039,6 +4048,13 @@ func (x *LogLine) GetContainer() string {
 		return x.Container
 	}
 	return ""
+}
+
+func (x *LogLine) GetResolves() bool {
+	if x != nil {
+		return x.Resolves
+	}
+	return false
 }
 
 type ExecInput struct {
@@ -9749,11 +9765,12 @@ const file_starling_proto_rawDesc = "" +
 	"GroupedPod\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x1a\n" +
-	"\brestarts\x18\x03 \x01(\x03R\brestarts\"e\n" +
+	"\brestarts\x18\x03 \x01(\x03R\brestarts\"\x81\x01\n" +
 	"\aProblem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12.\n" +
 	"\afinding\x18\x02 \x01(\v2\x14.starling.v1.FindingR\afinding\x12\x1a\n" +
-	"\baffected\x18\x03 \x01(\rR\baffected\"\xee\x02\n" +
+	"\baffected\x18\x03 \x01(\rR\baffected\x12\x1a\n" +
+	"\bintended\x18\x04 \x01(\bR\bintended\"\xee\x02\n" +
 	"\vLogsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x16\n" +
@@ -9768,14 +9785,15 @@ const file_starling_proto_rawDesc = "" +
 	" \x01(\bR\btailEach\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb4\x01\n" +
 	"\aLogLine\x12\x17\n" +
 	"\atime_ns\x18\x01 \x01(\x03R\x06timeNs\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\tR\x06stream\x12\x12\n" +
 	"\x04line\x18\x03 \x01(\fR\x04line\x12\x18\n" +
 	"\amachine\x18\x04 \x01(\tR\amachine\x12\x10\n" +
 	"\x03pod\x18\x05 \x01(\tR\x03pod\x12\x1c\n" +
-	"\tcontainer\x18\x06 \x01(\tR\tcontainer\"\xa3\x01\n" +
+	"\tcontainer\x18\x06 \x01(\tR\tcontainer\x12\x1a\n" +
+	"\bresolves\x18\a \x01(\bR\bresolves\"\xa3\x01\n" +
 	"\tExecInput\x12,\n" +
 	"\x05start\x18\x01 \x01(\v2\x16.starling.v1.ExecStartR\x05start\x12\x14\n" +
 	"\x05stdin\x18\x02 \x01(\fR\x05stdin\x12\x1f\n" +

@@ -71,6 +71,7 @@ type logReader struct {
 	stamps bool
 	// podByPod says that the request has nothing that older releases lack, so that their pods can be read one by one.
 	podByPod bool
+	older    []string // the values of [logs.OlderHeader], if that is why they are
 }
 
 // printOne prints the output of one container, or the requests of a site.
@@ -164,7 +165,8 @@ func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each fu
 	if answered && (req.GetAll() || req.GetGrep() != "") && lines.ResponseHeader().Get(apiv1.LogsHeader) == "" {
 		return errOldLogs
 	}
-	if r.podByPod && lines.ResponseHeader().Get(logs.OlderHeader) != "" {
+	if older := lines.ResponseHeader().Values(logs.OlderHeader); r.podByPod && len(older) > 0 {
+		r.older = older
 		return errOldLogs
 	}
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 
 	"starling.dev/starling/api"
@@ -15,6 +17,9 @@ import (
 // printPodByPod prints the output of an object's current pods with the call that all releases know, in no common order.
 // It fails at the end if it lacks the output of a pod that has run.
 func (r *logReader) printPodByPod(ctx context.Context) (err error) {
+	r.c.term.say("%s reports an older release, so the current pods are read one by one, in no common order, and those that have ended "+
+		"are left out; run `peer upgrade`", olderMachines(r.older))
+
 	key := r.req.GetKey()
 	pods := []*apiv1.Object{{Key: key}}
 	if !kinds.Catalog().Table(key.GetKind()).HasContainers {
@@ -53,4 +58,17 @@ func (r *logReader) printPodByPod(ctx context.Context) (err error) {
 		return fmt.Errorf("the output of %d of the %d pods of %s is incomplete", failed-notRun, len(pods), client.KeyOf(key))
 	}
 	return ctx.Err()
+}
+
+// olderMachines names the machines in the values of a header, as the subject of a sentence. Some releases name none.
+func olderMachines(values []string) string {
+	switch {
+	case len(values) == 0:
+		return "the peer"
+	case !strings.HasPrefix(values[0], "machine/"):
+		return "a machine"
+	case len(values) == 1:
+		return values[0]
+	}
+	return "each of " + strings.Join(slices.Sorted(slices.Values(values)), ", ")
 }

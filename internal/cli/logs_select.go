@@ -107,13 +107,7 @@ func (r *logReader) chooseContainer(ctx context.Context) {
 	case "*":
 		r.req.Container = ""
 	case "":
-		spec := api.Fields(r.object(ctx).GetFields())
-		main := slices.DeleteFunc(spec.Keys("spec.containers"), func(name string) bool {
-			return spec.Has(api.Child("spec.containers", name) + ".role")
-		})
-		if len(main) == 1 {
-			r.req.Container = main[0]
-		}
+		r.req.Container = logs.MainContainer(r.object(ctx).GetFields())
 	}
 }
 
@@ -123,8 +117,7 @@ func (r *logReader) findEnded(ctx context.Context, args []string) bool {
 	probe.All, probe.Follow, probe.Tail, probe.Grep, probe.SinceMs, probe.Previous = true, false, 1, "", 0, false
 
 	o := r.object(ctx)
-	hasSeveral := len(api.Fields(o.GetFields()).Keys("spec.containers")) > 1
-	if hasSeveral && probe.GetContainer() == "" && kinds.Catalog().Table(o.GetKey().GetKind()).HasContainers {
+	if !r.req.GetAll() && probe.GetContainer() == "" && needsContainer(o) {
 		return false // the pod may be running, and the error says to name a container
 	}
 	if key, ok := r.c.keys.withoutKind(ctx, args); ok && o == nil {
@@ -142,6 +135,13 @@ func (r *logReader) findEnded(ctx context.Context, args []string) bool {
 		r.req.Key = probe.GetKey()
 	}
 	return found
+}
+
+// needsContainer reports whether the peer refuses to read an object because the request must name one of its containers.
+func needsContainer(o *apiv1.Object) bool {
+	status := api.Fields(o.GetStatus())
+	isPlaced := kinds.Catalog().Table(o.GetKey().GetKind()).HasContainers && status.String("status.machine") != ""
+	return isPlaced && logs.DefaultContainer(o.GetFields(), status) == ""
 }
 
 // object returns the selected object, or nil if it is missing or can't be read.

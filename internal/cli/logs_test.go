@@ -82,6 +82,7 @@ func TestLogsOfAPodThatHasEnded(t *testing.T) {
 
 func TestARunningPodWithSeveralContainersHasNotEnded(t *testing.T) {
 	pair := &apiv1.Object{Key: web(), Fields: map[string]string{"spec.containers.a.image": `"a"`, "spec.containers.b.image": `"b"`}}
+	pair.Status = map[string]string{"status.machine": `"m1"`}
 	f := &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) {
 		return &apiv1.GetResponse{Objects: []*apiv1.Object{pair}}, nil
 	}}
@@ -92,6 +93,24 @@ func TestARunningPodWithSeveralContainersHasNotEnded(t *testing.T) {
 		return s.Send(&apiv1.LogLine{Pod: "web", Container: "a", Line: []byte("hello")})
 	}
 	f.run(t, "logs", "pod/web").wantErr(t, exitError, "name one with -c")
+}
+
+func TestAStoppedPodWithASidecarHasOutputFromBefore(t *testing.T) {
+	for _, status := range []map[string]string{nil, {"status.machine": `"m1"`, "status.containers.app.id": `"1"`}} {
+		spec := map[string]string{"spec.containers.app.image": `"a"`, "spec.containers.proxy.role": `"sidecar"`}
+		f := &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) {
+			return &apiv1.GetResponse{Objects: []*apiv1.Object{{Key: web(), Fields: spec, Status: status}}}, nil
+		}}
+		f.logs = func(r *apiv1.LogsRequest, s *lineStream) error {
+			if !r.GetAll() {
+				return refusal(connect.CodeNotFound, api.Errorf(api.NotFound, "pod/web is stopped"))
+			}
+			return s.Send(&apiv1.LogLine{Pod: "web", Container: "app", Line: []byte("last words")})
+		}
+		if o := f.run(t, "logs", "pod/web"); o.code != exitOK || o.out != "last words\n" {
+			t.Errorf("with the status %v: got %+v", status, o)
+		}
+	}
 }
 
 // withPods returns a peer that has pods of the deployment web, as NAMESPACE/NAME. Each has its name as the label is.
@@ -108,7 +127,7 @@ func withPods(names ...string) *fake {
 }
 
 func TestAllPodsAreReadDuringAnUpgrade(t *testing.T) {
-	for _, oldPeer := range []bool{true, false} {
+	for oldPeer, blamed := range map[bool]string{true: "the peer", false: "machine/m2"} {
 		f := withPods("default/web-0", "default/web-1")
 		f.oldLogs = oldPeer
 		f.logs = func(r *apiv1.LogsRequest, s *lineStream) error {
@@ -118,13 +137,14 @@ func TestAllPodsAreReadDuringAnUpgrade(t *testing.T) {
 			case oldPeer:
 				return refusal(connect.CodeInvalidArgument, api.Errorf(api.Invalid, "deployment/web has no containers"))
 			}
-			s.ResponseHeader().Set(logs.OlderHeader, "1")
+			s.ResponseHeader().Set(logs.OlderHeader, "machine/m2")
 			return s.Send(&apiv1.LogLine{Stream: "notice", Line: []byte("the lines of m2 are missing")})
 		}
 
 		o := f.run(t, "logs", "deployment/web", "--all", "--tail", "2")
 		got := slices.Sorted(strings.Lines(o.out))
-		if o.code != exitOK || o.errs != "" || !slices.Equal(got, []string{"web-0 | last 2\n", "web-1 | last 2\n"}) {
+		said := strings.HasPrefix(o.errs, blamed+" reports an older release") && strings.Count(o.errs, "\n") == 1
+		if o.code != exitOK || !said || !slices.Equal(got, []string{"web-0 | last 2\n", "web-1 | last 2\n"}) {
 			t.Errorf("with an older peer %v: got %+v", oldPeer, o)
 		}
 	}

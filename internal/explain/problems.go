@@ -59,7 +59,7 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 			list[i].Affected = waiting[p.Object.Name]
 		}
 		if intended(e, list[i]) {
-			list[i].Severity = finding.Notice
+			list[i].Severity, list[i].Intended = finding.Notice, true
 		}
 	}
 	blameMajority(e, list)

@@ -40,10 +40,10 @@ type feed struct {
 	stop    context.CancelCauseFunc // nil unless the machine is being read
 	live    bool                    // the merge no longer waits for the machine's backlog
 	hasLog  bool
-	backlog int    // the lines that it has announced, if the query has a tail
-	short   int    // those of them that it has failed to send, unknown to the merge yet
-	failed  bool   // since the last line
-	notice  string // not sent yet
+	backlog int            // the lines that it has announced, if the query has a tail
+	short   int            // those of them that it has failed to send, unknown to the merge yet
+	failed  bool           // since the last line
+	notice  *apiv1.LogLine // not sent yet
 	// The stream resumes at the time last, after the sameTime lines that were received with exactly that time.
 	last     int64
 	sameTime int
@@ -59,7 +59,7 @@ type queued struct {
 type state struct {
 	queued
 	reading, inBacklog, full bool
-	notice                   string
+	notice                   *apiv1.LogLine
 	short                    int
 }
 
@@ -73,7 +73,7 @@ func (f *feed) state() state {
 	defer f.mu.Unlock()
 
 	s := state{reading: f.stop != nil, inBacklog: f.stop != nil && !f.live, full: f.bytes >= queueBytes, notice: f.notice}
-	s.short, f.short, f.notice = f.short, 0, ""
+	s.short, f.short, f.notice = f.short, 0, nil
 	if len(f.queue) > 0 {
 		s.queued = f.queue[0]
 	}
@@ -135,7 +135,12 @@ func (f *feed) fail(err error) {
 		return
 	}
 
-	f.failed, f.notice = true, fmt.Sprintf("the lines of %s are missing: %v", f.name, err)
+	f.failed, f.notice = true, notice(f.name, fmt.Sprintf("the lines of %s are missing: %v", f.name, err), false)
+}
+
+// notice returns a line about a machine. With resolves, it says that the earlier ones no longer hold.
+func notice(machine, text string, resolves bool) *apiv1.LogLine {
+	return &apiv1.LogLine{TimeNs: time.Now().UnixNano(), Stream: StreamNotice, Machine: machine, Line: []byte(text), Resolves: resolves}
 }
 
 // reading is one call to a machine.
@@ -211,7 +216,7 @@ func (r *reading) nameIfSlow() {
 	defer f.mu.Unlock()
 
 	if !r.named && !f.live && time.Since(r.progress) > patience {
-		r.named, f.notice = true, "waiting for "+f.name+", which is still searching"
+		r.named, f.notice = true, notice(f.name, "waiting for "+f.name+", which is still searching", false)
 	}
 }
 
@@ -219,9 +224,14 @@ func (r *reading) nameIfSlow() {
 // the feed's lock.
 func (r *reading) endBacklog() {
 	f := r.feed
-	if r.owed > 0 && !f.failed {
-		f.notice = f.name + " has sent fewer lines than it announced; the tail may be short"
+	switch {
+	case f.failed:
+	case r.owed > 0:
+		f.notice = notice(f.name, f.name+" has sent fewer lines than it announced; the tail may be short", false)
+	case r.named:
+		f.notice = notice(f.name, f.name+" has ended its search", true)
 	}
+	r.named = false
 	f.short, r.owed = f.short+r.owed, 0
 }
 
@@ -232,7 +242,7 @@ func (r *reading) store(l *apiv1.LogLine, early, atStart bool) (full bool) {
 	defer f.mu.Unlock()
 
 	if f.failed {
-		f.failed, f.notice = false, f.name+" answers again; the lines that were missing follow"
+		f.failed, f.notice = false, notice(f.name, f.name+" answers again; the lines that were missing follow", true)
 	}
 
 	switch {

@@ -117,9 +117,8 @@ func (m *Merge) step() (pause time.Duration, ended bool, err error) {
 	for _, f := range m.feeds {
 		s := f.state()
 		m.skip -= s.short
-		if s.notice != "" {
-			notice := &apiv1.LogLine{TimeNs: time.Now().UnixNano(), Stream: StreamNotice, Machine: f.name, Line: []byte(s.notice)}
-			if err := m.Send(notice); err != nil {
+		if s.notice != nil {
+			if err := m.Send(s.notice); err != nil {
 				return 0, false, err
 			}
 		}

@@ -175,3 +175,42 @@ func TestAFalseCountDisplacesNoLines(t *testing.T) {
 		})
 	}
 }
+
+func TestTheEndOfASearchResolvesItsNotice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := Machine{Read: func(_ context.Context, _ Query, send sender) error {
+			for range 10 {
+				_ = send(&apiv1.LogLine{Stream: StreamBusy})
+				<-time.After(time.Second)
+			}
+			return send(hasLog)
+		}}
+
+		var resolves []bool
+		m := Merge{Machines: func(context.Context) (map[string]Machine, error) { return map[string]Machine{"m1": slow}, nil }}
+		m.Send = func(l *apiv1.LogLine) error {
+			resolves = append(resolves, l.GetResolves())
+			return nil
+		}
+		if err := m.Run(t.Context()); err != nil || !slices.Equal(resolves, []bool{false, true}) {
+			t.Errorf("got %v, %v", resolves, err)
+		}
+	})
+}
+
+func TestASingleMachineThatStallsIsNamed(t *testing.T) {
+	for ends, want := range map[bool][]string{true: {"a"}, false: {"a", "waiting for m2"}} {
+		synctest.Test(t, func(t *testing.T) {
+			var got []string
+			read := func(ctx context.Context, each sender) error { return says(ends, line(1, "a")).Read(ctx, Query{}, each) }
+			err := BoundSilence(t.Context(), "m2", read, func(l *apiv1.LogLine) error {
+				<-time.After(time.Hour) // a slow reader is no silence of the machine
+				got = append(got, string(l.GetLine()))
+				return nil
+			})
+			if !slices.Equal(got, want) || (err == nil) != ends || (!ends && api.CodeOf(err) != api.MachineUnreachable) {
+				t.Errorf("got %q, %v", got, err)
+			}
+		})
+	}
+}

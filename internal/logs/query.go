@@ -33,6 +33,7 @@ const Shipping = "log-shipping"
 const MaxLine = 1 << 20
 
 // OlderHeader is set in the answer for a merged stream if a selected pod is on a machine whose release can't take part in one.
+// It has a value such as machine/m2 for each.
 const OlderHeader = "Starling-Logs-Older"
 
 const (

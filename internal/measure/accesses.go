@@ -89,6 +89,7 @@ func (a *AccessReader) notices(r Result, skipped map[string]*apiv1.LogLine, now 
 	for _, machine := range slices.Sorted(maps.Keys(r.Answers)) {
 		if a.missing[machine] != "" {
 			say(machine, machine+" answers again")
+			list[len(list)-1].Resolves = true
 		}
 		if skipped[machine] != nil {
 			const format = "%d requests of %s are skipped: a machine passes on at most the last %d of each site"
