@@ -95,6 +95,7 @@ func TestDashboard(t *testing.T) {
 	bob := alice.add(t, "bob", "--role viewer --namespace default")
 	link := "DASHBOARD=" + alice.dashboard(t)
 
+	t.Run("states", func(t *testing.T) { c.browse(t, "states.test.js") })
 	t.Run("empty", func(t *testing.T) { c.browse(t, "pages.test.js", link, "STATE=empty") })
 
 	lib64 := "/lib64"

@@ -15,13 +15,13 @@ export function launch() {
   return chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic"] });
 }
 
-/** Starts a browser for the tests of a file, and returns the function that opens a page for one test. */
+/** Starts a browser for the tests of a file, and returns the function that opens a page for one test. prepare gets it first. */
 export function useBrowser() {
   let browser;
   before(async () => (browser = await launch()));
   after(() => browser.close());
 
-  return async (t, link = process.env.DASHBOARD) => {
+  return async (t, link = process.env.DASHBOARD, prepare = undefined) => {
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 } });
     const page = await context.newPage();
     page.setDefaultTimeout(patience);
@@ -36,6 +36,7 @@ export function useBrowser() {
       assert.deepEqual(faults, []);
     });
 
+    await prepare?.(page);
     await page.goto(link);
     return page;
   };

@@ -21,7 +21,7 @@ function index(overview) {
   const isOld = ({ finding }) => events.includes(finding.code) && Number(finding.sinceMs) > 0 && now - Number(finding.sinceMs) > dayMs;
   const troubles = overview.problems.filter((p) => p.finding.severity !== "notice" && !isOld(p));
   const old = new Set(overview.problems.filter(isOld).map((p) => keyText(p.finding.object)));
-  const noticed = new Set(overview.problems.filter((p) => !troubles.includes(p)).map((p) => keyText(p.finding.object)));
+  const intended = new Set(overview.problems.filter((p) => p.intended).map((p) => keyText(p.finding.object)));
   const worst = new Map([...troubles].reverse().map((p) => [keyText(p.finding.object), p.finding.severity]));
 
   return {
@@ -49,7 +49,7 @@ function index(overview) {
       if (worst.has(key)) return severity === "critical" ? severity : /** @type {Tone} */ (worst.get(key));
 
       const tone = toneOf({ ...object, severity });
-      return old.has(key) || (tone === "critical" && noticed.has(key)) ? "idle" : tone; // as one that waits for a stopped object
+      return old.has(key) || (tone === "critical" && intended.has(key)) ? "idle" : tone; // as one that waits for a stopped object
     },
   };
 }

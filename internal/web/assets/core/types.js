@@ -15,7 +15,7 @@
  *   object: Key, code: string, severity: string, rule: string, remedy: string, command: string, sinceMs: string,
  *   figures: Record<string, string>
  * }} Finding
- * @typedef {{id: string, finding: Finding, affected: number}} Problem
+ * @typedef {{id: string, finding: Finding, affected: number, intended: boolean}} Problem
  * @typedef {{
  *   name: string, address: string, alive: boolean, voter: boolean, phase: string, rank: string, version: string, pods: number,
  *   cpuMilli: string, memory: string, usedCpuMilli: string, usedMemory: string
@@ -45,7 +45,7 @@
  *
  * @typedef {{name: string, values: (number | string)[]}} Values a gap is "NaN"
  * @typedef {{startMs: string, stepMs: string, series: Values[], missing: Record<string, string>}} Series
- * @typedef {{timeNs: string, stream: string, line: string, pod: string, container: string, machine: string}} LogLine
+ * @typedef {{timeNs: string, stream: string, line: string, pod: string, container: string, machine: string, resolves: boolean}} LogLine
  * @typedef {{key: Key, machine: string, name: string, role: string, timeMs: string, used: string, size: string}} VolumeData
  */
 

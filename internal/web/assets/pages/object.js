@@ -65,8 +65,9 @@ function Particulars({ of }) {
 function PodLifecycle({ of }) {
   const name = groupsOf(of)[0]?.first[0]?.name;
   /** @type {import("../core/answer.js").Answer<Status>} */
-  const { value } = useAnswer("status", name ? { key: { ...of.object.key, kind: "Pod", name } } : undefined, useCluster().now);
-  return value && html`<${Lifecycle} title="Lifecycle of ${name}" steps=${value.objects[0].steps} />`;
+  const { value, failure } = useAnswer("status", name ? { key: { ...of.object.key, kind: "Pod", name } } : undefined, useCluster().now);
+  return html`<${Failed} failure=${failure} />
+    ${value && html`<${Lifecycle} title="Lifecycle of ${name}" steps=${value.objects[0].steps} />`}`;
 }
 
 /** @param {{state: ObjectState, summary: Summary}} props */

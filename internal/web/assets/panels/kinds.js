@@ -6,7 +6,7 @@ import { html } from "../core/html.js";
 import { child, field, keyText, members, shortName } from "../core/keys.js";
 import { CommandButton } from "../parts/command.js";
 import { Card, Table } from "../parts/layout.js";
-import { answered, Badge, Empty, Link, MachineLink, None, Time } from "../parts/notes.js";
+import { answered, Badge, Empty, Failed, Link, MachineLink, None, Time } from "../parts/notes.js";
 
 /**
  * @import { Figures, Item, Status, Tone, VolumeData } from "../core/types.js"
@@ -65,7 +65,7 @@ export function Backend({ site, to }) {
 /** @param {{of: Item}} props */
 export function Routes({ of }) {
   /** @type {import("../core/answer.js").Answer<Status>} */
-  const { value } = useAnswer("status", { key: of.key, traffic: true }, every(useCluster(), 10));
+  const { value, failure } = useAnswer("status", { key: of.key, traffic: true }, every(useCluster(), 10));
   const rows = routesOf(of).map((route) => ({ ...route, figures: value?.traffic?.figures.find((f) => f.path === route.path) }));
 
   /** @type {(title: string, show: (figures: Figures) => string) => Column<typeof rows[0]>} */
@@ -79,7 +79,9 @@ export function Routes({ of }) {
     measured("Median", (f) => duration(f.p50Ms)),
     measured("p99", (f) => duration(f.p99Ms)),
   ];
-  return rows.length > 0 && html`<${Card} title="Routes"><${Table} label="Routes" columns=${columns} rows=${rows} /><//>`;
+  return rows.length > 0 && html`<${Card} title="Routes">
+    <${Failed} failure=${failure} /><${Table} label="Routes" columns=${columns} rows=${rows} />
+  <//>`;
 }
 
 /** @param {{of: Item}} props */

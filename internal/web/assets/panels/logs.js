@@ -30,24 +30,35 @@ function lineOf(line, id) {
 }
 
 /**
- * Follows a log. Lines are shown in batches, so a flood does not freeze the page.
+ * Follows a log. Lines are shown in batches, so a flood does not freeze the page. Each machine's last notice stays until it is resolved.
  * @param {object} request
  * @param {number} attempt
  */
 function useLines(request, attempt) {
-  const [state, setState] = useState(/** @type {{lines: Line[], failure?: Error, ended?: boolean}} */ ({ lines: [] }));
+  const empty = /** @type {{lines: Line[], notices: Line[], failure?: Error, ended?: boolean}} */ ({ lines: [], notices: [] });
+  const [state, setState] = useState(empty);
   useEffect(() => {
     /** @type {LogLine[]} */
     const arrived = [];
+    /** @type {Map<string, Line>} */
+    const notices = new Map();
     let ids = 0;
+
+    /** @param {LogLine} line */
+    const take = (line) => {
+      arrived.push(line);
+      if (line.stream !== "notice") return;
+      if (line.resolves) notices.delete(line.machine);
+      else notices.set(line.machine, lineOf(line, ids++));
+    };
     const flush = () => {
       const added = arrived.splice(0).slice(-keptLines).map((line) => lineOf(line, ids++));
-      if (added.length > 0) setState((s) => ({ ...s, lines: [...s.lines, ...added].slice(-keptLines) }));
+      if (added.length > 0) setState((s) => ({ ...s, lines: [...s.lines, ...added].slice(-keptLines), notices: [...notices.values()] }));
     };
 
-    setState({ lines: [] });
+    setState(empty);
     const timer = setInterval(flush, 150);
-    const stream = open("logs", request, (line) => arrived.push(line), (failure) => setState((s) => ({ ...s, failure, ended: true })));
+    const stream = open("logs", request, take, (failure) => setState((s) => ({ ...s, failure, ended: true })));
     return () => {
       clearInterval(timer);
       stream.close();
@@ -65,8 +76,7 @@ export function Logs({ target }) {
   const [held, setHeld] = useState(/** @type {Line[] | undefined} */ (undefined));
   const [attempt, setAttempt] = useState(0);
   const request = { key: target, all: target.kind !== "Site", follow: true, tail: firstLines, grep };
-  const { lines, failure, ended } = useLines(request, attempt);
-  const notice = lines.filter((line) => line.stream === "notice").at(-1); // among the lines, it scrolls out of view
+  const { lines, notices, failure, ended } = useLines(request, attempt);
 
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => void (!held && box.current?.scrollTo(0, box.current.scrollHeight)), [lines, held]);
@@ -89,7 +99,7 @@ export function Logs({ target }) {
       : html`<button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`}`;
   return html`<${Card} title=${target.kind === "Site" ? "Requests" : "Logs"} aside=${controls}>
     <${Failed} failure=${failure} />
-    ${notice && html`<p class="caution" role="status">${notice.time} ${notice.text}</p>`}
+    ${notices.map((notice) => html`<p key=${notice.id} class="caution" role="status">${notice.time} ${notice.text}</p>`)}
     <div class="logs" role="log" aria-live="off" aria-label="Lines" tabindex="0" ref=${box} onScroll=${scrolled}>
       ${(held ?? lines).map((line) => html`<div key=${line.id} class=${line.stream}>
         <span class="muted">${line.time}</span><span class="hue${hueOf(line.source)}">${line.source}</span><span>${line.text}</span>

@@ -37,6 +37,7 @@ export function Why({ state: { object, severity } }) {
       .map((f) => html`<${FindingNote} finding=${f} tone=${toneOfFinding(f)} />`),
   ].filter(Boolean);
 
-  return html`${notes.length > 0 && html`<section class="findings" aria-label="Why">${notes}</section>`}
+  return html`<${Failed} failure=${failure} />
+    ${notes.length > 0 && html`<section class="findings" aria-label="Why">${notes}</section>`}
     ${value.description && html`<p class="muted description"><${Sentence} text=${value.description.replace(/^its?\b/, capital)} /></p>`}`;
 }

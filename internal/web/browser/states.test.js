@@ -1,0 +1,93 @@
+// Shows states that a lab can't produce at will. The tests stand in for the dashboard's server, and need no cluster.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { useBrowser } from "./browser.js";
+
+const open = useBrowser();
+const assets = fileURLToPath(new URL("../assets", import.meta.url));
+
+const item = (kind, fields = {}) => ({
+  key: { kind, namespace: "default", name: "web" }, rev: "1", fields, status: {}, verdict: "blocked", phase: "waiting", createdMs: "1",
+});
+const finding = (object, severity) => ({
+  object: object.key, code: "Some", severity, rule: "it waits", remedy: "", command: "", sinceMs: "0", figures: {},
+});
+
+/** Opens a tab of an object. It returns the page, and a server whose calls fail if fails says so, and that can send on its streams. */
+async function show(t, object, { tab = "", problems = [], pods = [] } = {}) {
+  const connected = {};
+  const socketOf = (name) => new Promise((resolve) => (connected[name] = resolve));
+  const sockets = { overview: socketOf("overview"), logs: socketOf("logs") };
+  const answers = {
+    session: { user: "ada", context: "" },
+    status: { objects: [{ object, steps: [], findings: [], severity: "" }] },
+    why: { verdict: "blocked", cause: finding(object, "critical"), findings: [], description: "" },
+    series: { startMs: "0", stepMs: "1", series: [], missing: {} },
+  };
+
+  let minutes = 0;
+  const server = {
+    fails: () => false,
+    send: async (stream, message) => (await sockets[stream]).send(JSON.stringify(message)),
+    tick: () => server.send("overview", {
+      objects: [{ object, severity: "", pods }], problems, machines: [], moreProblems: 0,
+      view: { machine: "m1", timeMs: String(++minutes * 60e3), unreachable: [], voters: 1, majority: 1 },
+    }),
+  };
+  const answer = (route) => {
+    const { pathname } = new URL(route.request().url());
+    const call = /^\/api\/(.*)/.exec(pathname)?.[1];
+    if (!call) return route.fulfill({ path: assets + (pathname === "/" ? "/index.html" : pathname) });
+    if (server.fails(call, route.request().postDataJSON())) return route.fulfill({ status: 503, json: { message: "no answer" } });
+    return route.fulfill({ json: answers[call] });
+  };
+
+  const page = await open(t, `http://localhost/#/${object.key.kind}/default/web${tab}`, async (page) => {
+    await page.route("**/*", answer);
+    for (const [name, resolve] of Object.entries(connected)) await page.routeWebSocket(`**/api/${name}`, resolve);
+  });
+  await server.tick();
+  return { page, server };
+}
+
+for (const [intended, tone] of [[true, "idle"], [false, "critical"]]) {
+  test(`a blocked object with ${intended ? "an intended" : "an unrelated"} notice is ${tone}`, async (t) => {
+    const object = item("Deployment");
+    const { page } = await show(t, object, { problems: [{ id: "a", finding: finding(object, "notice"), affected: 0, intended }] });
+
+    assert.equal(await page.getByText("waiting", { exact: true }).getAttribute("class"), `badge ${tone}`);
+    assert.match(await page.getByRole("region", { name: "Why" }).getByRole("article").getAttribute("class"), new RegExp(tone));
+  });
+}
+
+test("each machine's notice outlasts a flood of lines, until it is resolved", async (t) => {
+  const { page, server } = await show(t, item("Deployment"), { tab: "/logs" });
+  const say = (stream, machine, text, resolves) => server.send("logs", { timeNs: "0", stream, machine, line: btoa(text), resolves });
+
+  for (const machine of ["m1", "m2", "m3"]) await say("notice", machine, `waiting for ${machine}`);
+  await say("notice", "m2", "m2 is done", true);
+  for (let n = 1; n <= 2001; n++) await say("stdout", "m2", `line ${n}`);
+
+  await page.getByText("line 2001").waitFor();
+  const shown = await page.locator("p.caution").allInnerTexts();
+  assert.deepEqual(shown.map((text) => text.trim()), ["waiting for m1", "waiting for m3"]);
+});
+
+const pods = [{ verdict: "blocked", phase: "waiting", severity: "", revision: "1", count: 1, first: [{ name: "web-0", machine: "m1" }] }];
+
+for (const [panel, object, fails] of [
+  ["why", item("Deployment"), (call) => call === "why"],
+  ["a pod's lifecycle", item("Deployment"), (call, request) => request.key?.kind === "Pod"],
+  ["routes", item("Site", { "spec.to": `"web:http"` }), (call, request) => request.traffic],
+]) {
+  test(`the panel for ${panel} says that its data is old`, async (t) => {
+    const { page, server } = await show(t, object, { pods: object.key.kind === "Site" ? [] : pods });
+    await page.getByRole("region", { name: "Why" }).waitFor();
+
+    server.fails = fails;
+    await server.tick();
+    await page.getByRole("alert").getByText("No answer").waitFor();
+    await page.getByRole("region", { name: "Why" }).waitFor();
+  });
+}
