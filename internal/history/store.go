@@ -20,6 +20,7 @@ type Store struct {
 	mu           sync.Mutex // guards the rest of the tiers, and is never held during I/O
 	fine, coarse tier
 	fault        error // of the last write
+	busy         bool  // whether the disk was taken at the last Add
 }
 
 var errStalled = errors.New("the disk does not answer")
@@ -44,8 +45,11 @@ func (s *Store) Add(at time.Time, samples []Sample) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	wasBusy := s.busy // writes are also overdue after the peer was frozen, and the next one then catches up
+	s.busy = len(s.disk) > 0
+
 	for _, t := range []*tier{&s.fine, &s.coarse} {
-		if t.isStalled(at) {
+		if wasBusy && s.busy && t.isOverdue(at) {
 			t.reset(at)
 			s.fault = errStalled
 		}

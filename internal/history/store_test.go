@@ -289,3 +289,21 @@ func TestBusyDiskHoldsUpNoMeasurement(t *testing.T) {
 		t.Errorf("%d points have waited in memory", n)
 	}
 }
+
+func TestFrozenPeerKeepsItsPointsAndBlamesNoDisk(t *testing.T) {
+	s := New(t.TempDir())
+	now := run(s, epoch, 2*time.Minute, cores(web, 1)).Add(20 * time.Minute)
+
+	s.disk <- struct{}{} // a reader has waited for the peer
+	s.Add(now, []Sample{cores(web, 1)})
+	<-s.disk
+	s.Add(now.Add(FineStep), []Sample{cores(web, 1)})
+	if err := s.Fault(); err != nil {
+		t.Error(err)
+	}
+
+	now = run(s, now.Add(2*FineStep), FineStep, cores(web, 1))
+	if n := filled(t, s, epoch, now, 1); n != 8+3 {
+		t.Errorf("there are %d points", n)
+	}
+}

@@ -73,8 +73,8 @@ func (t *tier) add(at time.Time, samples []Sample) {
 
 func (t *tier) isDue(now time.Time) bool { return now.Sub(t.written) >= t.writeEvery }
 
-// isStalled reports whether several writes are overdue. The unsaved points would grow without a limit.
-func (t *tier) isStalled(now time.Time) bool {
+// isOverdue reports whether several writes are overdue. The unsaved points would grow without a limit.
+func (t *tier) isOverdue(now time.Time) bool {
 	return len(t.unsaved) > 0 && now.Sub(t.written) > 3*t.writeEvery
 }
 
