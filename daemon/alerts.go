@@ -3,9 +3,12 @@ package daemon
 import (
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/alerting"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/wake"
@@ -28,22 +31,32 @@ func newAlertSender(d *Daemon) *alerting.Sender {
 	})
 }
 
-// unsavedRound is the time between two rounds of alerts while the core can't write.
-const unsavedRound = 5 * time.Second
+const (
+	// unsavedRound is the time between two rounds of alerts while the core can't write.
+	unsavedRound = 5 * time.Second
+	// successorPatience is how long another manager may take to answer.
+	successorPatience = 10 * time.Second
+)
 
 // sendUnsavedAlerts runs the rounds of this machine's alerts until the core can write again. It remains their sender as long as
-// the others hear it. After a withdrawal another manager takes over, if there is one.
+// the others hear it. After a withdrawal, it leaves them to another manager while one can take over.
 func sendUnsavedAlerts(ctx context.Context, d *Daemon) {
+	observe := func(ctx context.Context, m peer.MemberInfo) (*apiv1.Observations, error) {
+		return server.NewMemberClient(d.mesh.transport.HTTPClient(m.ID), m.Name).Observe(ctx, &apiv1.ObserveRequest{})
+	}
+
 	for wake.After(ctx, unsavedRound) && d.core.Unsaved() != nil {
 		var alerts []lifecycle.Inputs
+		var others []peer.MemberInfo
 		err := d.core.Query(ctx, func(c *peer.Core) {
-			isOtherManager := func(m peer.MemberInfo) bool { return !m.Member && m.Name != c.Self().Name }
-			if d.mesh.transport.Present() || !slices.ContainsFunc(c.Members(), isOtherManager) {
-				alerts = alerting.SentBy(c)
-			}
+			alerts = alerting.SentBy(c)
+			others = slices.DeleteFunc(c.Members(), func(m peer.MemberInfo) bool { return m.ID == c.Self().ID })
 		})
 		if err != nil {
 			continue // the log can't be read either
+		}
+		if len(alerts) > 0 && !d.mesh.transport.Present() && hasSuccessor(ctx, others, observe) {
+			continue
 		}
 
 		for _, in := range alerts {
@@ -52,4 +65,31 @@ func sendUnsavedAlerts(ctx context.Context, d *Daemon) {
 			}
 		}
 	}
+}
+
+// hasSuccessor reports whether one of some machines is a manager that answers, and has not withdrawn. It calls their API, since the
+// core of a machine that has withdrawn finds all others silent.
+func hasSuccessor(
+	ctx context.Context, others []peer.MemberInfo, observe func(context.Context, peer.MemberInfo) (*apiv1.Observations, error),
+) bool {
+	ctx, cancel := context.WithTimeout(ctx, successorPatience)
+	defer cancel()
+
+	var found atomic.Bool
+	var calls sync.WaitGroup
+	for _, m := range others {
+		if m.Member {
+			continue
+		}
+
+		calls.Go(func() {
+			isWithdrawal := func(f *apiv1.Finding) bool { return f.GetCode() == api.DiskFailed && f.GetObject().GetName() == m.Name }
+			if report, err := observe(ctx, m); err == nil && !slices.ContainsFunc(report.GetFindings(), isWithdrawal) {
+				found.Store(true)
+				cancel()
+			}
+		})
+	}
+	calls.Wait()
+	return found.Load()
 }
