@@ -38,38 +38,23 @@ func Survey(ctx context.Context, s *Server, namespace string) (survey explain.Su
 	return survey, err
 }
 
-// maxHearsay limits one member's findings about one shared object, since an object shows only its first findings.
-const maxHearsay = 3
-
-// markHearsay returns the observations. Those of members about a shared object get the check [explain.Reported], so that they
-// can't take the ID of another problem, or are dropped if a manager sees the same.
+// markHearsay returns the observations. Those of members about a shared object get the check [finding.Reported], so that they
+// can't take the ID of another problem, and so that the explainer limits their number.
 func markHearsay(in explain.Input, catalog *api.Catalog, isUntrusted func(machine string) bool) (list []finding.Finding) {
-	type about struct {
-		object api.Key
-		text   string
-	}
-	confirmed, said := map[about]bool{}, map[about]int{} // by code, and by member
 	for _, f := range in.Observed {
-		if !isUntrusted(f.Machine) {
-			confirmed[about{f.Object, f.Code}] = true
-		}
-	}
-
-	for _, f := range in.Observed {
-		switch by := (about{f.Object, f.Machine}); {
+		switch {
 		case in.Hidden(f.Object):
 			continue // it could become visible as a machine's finding
 		case !isUntrusted(f.Machine) || catalog.Table(f.Object.Kind).OnMachine:
 		case f.Object.Name == "": // it concerns all objects of a kind, so the fault is the machine's
 			f.Object = api.Key{Kind: "Machine", Name: f.Machine}
-		case f.Figures[finding.FigureEvidence] != "", confirmed[about{f.Object, f.Code}], said[by] == maxHearsay:
+		case f.Figures[finding.FigureEvidence] != "":
 			continue // problems that follow from evidence would have no mark
 		default:
 			figures := map[string]string{}
 			maps.Copy(figures, f.Figures)
-			figures[finding.FigureCheck] = explain.Reported
+			figures[finding.FigureCheck] = finding.Reported
 			f.Figures = figures
-			said[by]++
 		}
 		list = append(list, f)
 	}

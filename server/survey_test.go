@@ -27,8 +27,8 @@ func TestWhatMembersSayOfASharedObjectKeepsThatObjectAndTakesNoOtherID(t *testin
 		got = append(got, explain.Problem{Finding: f}.ID())
 	}
 	want := append(
-		[]string{"site/shop/a:X", "site/shop/b:X:reported", "site/shop/b:X:reported", "pod/shop/x:X", "machine/m1:X"},
-		slices.Repeat([]string{"site/shop/c:X:reported"}, maxHearsay)...)
+		[]string{"site/shop/a:X:reported", "site/shop/a:X", "site/shop/b:X:reported", "site/shop/b:X:reported", "pod/shop/x:X", "machine/m1:X"},
+		slices.Repeat([]string{"site/shop/c:X:reported"}, 100)...)
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

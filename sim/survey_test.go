@@ -1,12 +1,16 @@
 package sim
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/service"
 )
 
 func TestASurveyKnowsWhatASilentMachineHides(t *testing.T) {
@@ -48,4 +52,48 @@ func TestASurveyKnowsWhatASilentMachineHides(t *testing.T) {
 	want("after the replacement", "site/shop", "", false)
 	want("after the replacement", "deployment/web", lost.name, false)
 	want("later", "deployment/deleted", lost.name, false)
+}
+
+func TestReportsOfMembersAddUpAndDisplaceNothing(t *testing.T) {
+	s := newScenario(t, 3, strings.Replace(web, "labels:", "replicas: 4, labels:", 1)+webService)
+	s.runFor(time.Minute)
+	at := s.machines[0]
+
+	observation := func(code, machine string, pod api.Key) finding.Finding {
+		f := finding.Finding{
+			Object: keyOf(t, "service/front"), Code: code, Severity: finding.Warning, Machine: machine, Observed: at.clock(),
+			Sentence: fmt.Sprint(code, machine, pod), Figures: map[string]string{"pod": pod.String(), "open": "0"},
+		}
+		if machine == "member" {
+			f.Figures[finding.FigureCheck] = finding.Reported
+		}
+		return f
+	}
+	closedOn := func(machines ...string) (list []finding.Finding) {
+		for i, machine := range machines {
+			list = append(list, observation(service.TargetClosed, machine, at.core.Objects("Pod")[i].Key))
+		}
+		return list
+	}
+	var flood []finding.Finding
+	for i := range 100 {
+		flood = append(flood, observation(fmt.Sprint("C", i), "member", api.Key{}))
+	}
+
+	for want, observed := range map[string][]finding.Finding{
+		"critical TargetClosed:reported": closedOn("member", "member", "member", "member"),
+		"critical TargetClosed":          closedOn("member", "m1", "member", "member"),
+		"warning TargetClosed":           closedOn("member", "m1"),
+		"warning C0:reported, warning C1:reported, warning C2:reported, warning TargetClosed": append(flood, closedOn("m1")...),
+	} {
+		got := strings.NewReplacer("service/front:", "", " 0", "").Replace(strings.Join(at.problems(observed...), ", "))
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+
+	found := explain.Problems(explain.New(at.core, explain.Input{Now: at.clock(), Observed: closedOn("m1", "m2", "m1")}), at.core.List(""))
+	if len(found) == 0 || !slices.Equal(found[0].Witnesses, []string{"m1", "m2"}) {
+		t.Errorf("the problems are %+v", found)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/alerting/decide"
 	"starling.dev/starling/internal/alerting/notify"
 	"starling.dev/starling/internal/explain"
@@ -18,10 +19,13 @@ import (
 type round struct {
 	cfg     Config
 	memory  *memory
+	catalog *api.Catalog
 	spec    alert.Spec
 	status  alert.Status
 	entries []decide.Entry
 	waits   []decide.Wait
+	// silenced holds the IDs of the entries that a silence covers, also those that were announced before it.
+	silenced map[string]bool
 }
 
 // beatEvery is a little less than a minute, so that the round at the full minute sends the heartbeat.
@@ -66,25 +70,27 @@ func (r *round) announce(ctx context.Context, all *surveys) error {
 }
 
 func (r *round) observe(rules decide.Rules, found survey) {
-	look := decide.Look{At: found.at, Waits: r.waits, Excluded: r.excluded(), Unknown: func(e decide.Entry) bool {
-		object, _ := partsOf(e.ID)
-		return found.Hides(object, e.Witness)
+	look := decide.Look{At: found.at, Waits: r.waits, Unknown: func(id, witness string) bool {
+		object, _ := partsOf(id)
+		return found.Hides(object, witness)
 	}}
 
 	words, now := map[string]explain.Problem{}, r.cfg.Now()
 	for _, p := range slices.Concat(found.Problems, r.overflow()) {
 		id := idOf(p)
-		one := decide.Problem{
-			ID: id, Severity: p.Severity, Selected: r.selects(p), Silenced: r.spec.Silenced(p.Object, p.Code, now),
-			Reserved: r.isOverflow(p), Hearsay: p.Figures[finding.FigureCheck] == explain.Reported,
+		if _, repeated := words[id]; repeated {
+			continue
 		}
-		if !p.Observed.IsZero() || one.Hearsay {
-			one.Witness = p.Machine
-		}
-		if _, repeated := words[id]; !repeated {
-			look.Problems, words[id] = append(look.Problems, one), p
-		}
+
+		words[id] = p
+		look.Problems = append(look.Problems, decide.Problem{
+			ID: id, Severity: p.Severity, Witnesses: p.Witnesses, Hearsay: p.IsReported(), Reserved: r.isOverflow(p),
+			Selected: r.selects(p), Silenced: r.spec.Silenced(p.Object, p.Code, now, p.Affected...),
+		})
 	}
+
+	look.Excluded, look.Silenced = r.judgeEntries(words, now)
+	r.silenced = look.Silenced
 	r.entries, r.memory.overflow = r.memory.tracker.Observe(rules, r.entries, look)
 	r.waits = r.memory.tracker.Waits(rules, r.entries)
 
@@ -104,16 +110,31 @@ func (r *round) isOverflow(p explain.Problem) bool {
 }
 
 func (r *round) selects(p explain.Problem) bool {
-	return r.isOverflow(p) || r.spec.Selects(p.Object, p.Code)
+	return r.isOverflow(p) || r.spec.Selects(p.Object, p.Code, p.Affected...)
 }
 
-// excluded returns the IDs of the entries that this sender has seen, and that the alert no longer covers.
-func (r *round) excluded() map[string]bool {
-	ids := map[string]bool{}
-	for id, p := range r.memory.words {
-		ids[id] = p.Code != "" && !r.selects(p)
+// judgeEntries returns the IDs of the entries that the alert no longer covers, and of those that a silence covers. shown holds the
+// present problems. An entry that only an earlier sender has seen is judged by its ID.
+func (r *round) judgeEntries(shown map[string]explain.Problem, now time.Time) (excluded, silenced map[string]bool) {
+	excluded, silenced = map[string]bool{}, map[string]bool{}
+	for _, e := range r.entries {
+		p, found := shown[e.ID]
+		if !found {
+			p = r.memory.words[e.ID]
+		}
+
+		if p.Code != "" {
+			excluded[e.ID], silenced[e.ID] = !r.selects(p), r.spec.Silenced(p.Object, p.Code, now, p.Affected...)
+			continue
+		}
+
+		object, code := partsOf(e.ID)
+		if key, err := r.catalog.KeyFromString(object); err == nil {
+			p.Object, p.Code = key, code
+			excluded[e.ID], silenced[e.ID] = !r.isOverflow(p) && !r.spec.MaySelect(key, code), r.spec.Silenced(key, code, now)
+		}
 	}
-	return ids
+	return excluded, silenced
 }
 
 // overflow returns the problem that stands for those without room, if there are any.
@@ -243,7 +264,7 @@ func (r *round) summary() alert.Status {
 		}
 	}
 
-	if !slices.ContainsFunc(r.entries, func(e decide.Entry) bool { return e.Waits() || e.Repeat }) {
+	if !slices.ContainsFunc(r.entries, func(e decide.Entry) bool { return e.Waits() || (e.Repeat && !r.silenced[e.ID]) }) {
 		s.Receiver = alert.Failure{} // no further attempt would end it
 	}
 	return s

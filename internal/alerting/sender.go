@@ -96,7 +96,7 @@ func (s *Sender) run(ctx context.Context, in lifecycle.Inputs, unsaved bool) (li
 
 	r := round{
 		cfg: s.cfg, memory: m, spec: alert.SpecOf(in.Key, in.Fields), status: alert.StatusOf(in.Previous),
-		entries: ledger.Entries, waits: ledger.Waits,
+		catalog: stored.Catalog, entries: ledger.Entries, waits: ledger.Waits,
 	}
 	r.status.Sender = in.Machine
 	if m.settings != stored.Settings {

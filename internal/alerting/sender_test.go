@@ -66,7 +66,7 @@ func (r *rig) start(machine string) {
 	r.machine, r.sender = machine, New(Config{
 		Now: func() time.Time { return r.now },
 		Stored: func(context.Context, api.Key) (Stored, error) {
-			return Stored{Ledgers: ledgersOf(r.object), Synced: true}, nil
+			return Stored{Ledgers: ledgersOf(r.object), Catalog: kinds.Catalog(), Synced: true}, nil
 		},
 		Secret: func(_ context.Context, _ api.Key, name string) (string, error) { return r.url + "/" + name, nil },
 		Survey: func(context.Context, string) (explain.Survey, error) {

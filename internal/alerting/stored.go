@@ -15,6 +15,7 @@ import (
 // Stored is the part of the replicated state that a round needs beside the inputs of its step.
 type Stored struct {
 	Ledgers []decide.Ledger
+	Catalog *api.Catalog
 	// Settings changes with the alert and with its secrets.
 	Settings string
 	// Synced says that this peer has had the others' state since its start.
@@ -23,7 +24,7 @@ type Stored struct {
 
 // StoredIn reads an alert from a core.
 func StoredIn(c *peer.Core, key api.Key) Stored {
-	s, cluster := Stored{Synced: c.SyncedWithManager()}, c.Cluster(nil)
+	s, cluster := Stored{Catalog: c.Catalog(), Synced: c.SyncedWithManager()}, c.Cluster(nil)
 	o, ok := cluster.Object(key)
 	if !ok {
 		return s

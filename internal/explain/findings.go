@@ -32,7 +32,7 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 
 	var list []finding.Finding
 	told := map[string]bool{} // the sentences that continue another one
-	for _, f := range e.own(s) {
+	for _, f := range limitReported(key, e.own(s)) {
 		f.Object = cmp.Or(f.Object, key)
 		whole, rest := e.continued(f, maxDepth)
 		if whole.Sentence != "" && (rest != "" || !f.Suspects) {

@@ -20,6 +20,8 @@ type Problem struct {
 	// Affected lists the pods that show the problem or, for a machine that is silent or lacks a majority, the objects that wait for it.
 	// It is sorted.
 	Affected []api.Key
+	// Witnesses lists the machines that observe the problem, that of the finding first. It has "" if the replicated state shows it.
+	Witnesses []string
 }
 
 // ID identifies a problem on every machine, for as long as it lasts.
@@ -196,12 +198,16 @@ func fold(list []Problem) (folded []Problem) {
 	for _, p := range list {
 		i, known := index[p.ID()]
 		if !known {
+			p.Witnesses = []string{witnessOf(p)}
 			index[p.ID()], folded = len(folded), append(folded, p)
 			continue
 		}
 
 		first := &folded[i]
 		first.Affected = append(first.Affected, p.Affected...)
+		if !slices.Contains(first.Witnesses, witnessOf(p)) {
+			first.Witnesses = append(first.Witnesses, witnessOf(p))
+		}
 		if !p.Since.IsZero() && (first.Since.IsZero() || p.Since.Before(first.Since)) {
 			first.Since = p.Since
 		}
@@ -212,4 +218,11 @@ func fold(list []Problem) (folded []Problem) {
 		folded[i].Affected = slices.Compact(folded[i].Affected)
 	}
 	return folded
+}
+
+func witnessOf(p Problem) string {
+	if p.Observed.IsZero() && !p.IsReported() {
+		return ""
+	}
+	return p.Machine
 }

@@ -20,9 +20,6 @@ type Survey struct {
 	obscured, unchecked map[string]bool
 }
 
-// Reported is the [finding.FigureCheck], and so the end of the ID, of a problem of a shared object that only members have observed.
-const Reported = "reported"
-
 // NewSurvey returns the survey of some objects.
 func NewSurvey(e *Explainer, all []engine.Seen) Survey {
 	s := Survey{Problems: Problems(e, all), unheard: map[string]bool{}, obscured: map[string]bool{}, unchecked: map[string]bool{}}

@@ -28,6 +28,12 @@ const FigureOtherEnd = "otherEnd"
 // FigureCheck is the figure of a [MachineCheck] that names the check.
 const FigureCheck = "check"
 
+// Reported is the [FigureCheck] that a survey for alerts gives to the observations of members about a shared object. It ends their ID.
+const Reported = "reported"
+
+// IsReported reports whether a finding has the check [Reported].
+func (f Finding) IsReported() bool { return f.Figures[FigureCheck] == Reported }
+
 // General documents the codes above.
 func General() []Doc {
 	return []Doc{

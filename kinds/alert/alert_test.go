@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
@@ -102,6 +103,34 @@ func TestSelection(t *testing.T) {
 		s := alert.SpecOf(key("default"), fields(t, ntfy+", "+spec))
 		if got := [2]bool{s.Selects(web, "ImageNotFound"), s.Selects(machine, "DiskFull")}; got != want || s.Selects(s.Key, "ReceiverDown") {
 			t.Errorf("%s: got %v, want %v", spec, got, want)
+		}
+	}
+}
+
+func TestASilentMachineIsSelectedThroughWhatWaitsForIt(t *testing.T) {
+	machine, now := api.Key{Kind: "Machine", Name: "m1"}, time.Unix(0, 0)
+	waiting := []api.Key{{Kind: "Job", Namespace: "shop", Name: "a"}, {Kind: "Job", Namespace: "blog", Name: "b"}}
+	for _, c := range []struct {
+		spec, silence      string
+		selected, silenced bool
+	}{
+		{"", "job", true, false},
+		{"only: [job/a]", "job/b", true, false},
+		{"only: [job/a]", "job/a", true, true},
+		{"only: [job/a]", "machine/m1", true, true},
+		{"only: [job]", "job/a", true, false},
+		{"only: [job/a, machine]", "job", true, false},
+		{"only: [job/c]", "job", false, false},
+		{`only: ["job/a:JobFailed"]`, "job", false, false},
+		{"only: [job/a], namespaces: [blog]", "volume", false, false},
+		{"only: [job], except: [job/a, job/b]", "volume", false, false},
+		{"only: [job], except: [machine/m1]", "volume", false, false},
+	} {
+		s := alert.SpecOf(key("default"), fields(t, ntfy+", "+c.spec))
+		s.Silences = []alert.Silence{{Match: []string{c.silence}, Until: now.Add(time.Hour)}}
+		selected, silenced := s.Selects(machine, api.MachineSilent, waiting...), s.Silenced(machine, api.MachineSilent, now, waiting...)
+		if selected != c.selected || silenced != c.silenced {
+			t.Errorf("%q with a silence of %s: selected %v, silenced %v", c.spec, c.silence, selected, silenced)
 		}
 	}
 }

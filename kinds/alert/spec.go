@@ -130,16 +130,62 @@ func (s Spec) Scope() string {
 	return s.Key.Namespace
 }
 
-// Selects reports whether a problem is one for the alert, whatever its severity. The alert's own problems never are.
-func (s Spec) Selects(object api.Key, code string) bool {
-	inNamespaces := len(s.namespaces) == 0 || object.Namespace == "" || slices.Contains(s.namespaces, object.Namespace)
-	wanted := len(s.only) == 0 || matchesAny(s.only, object, code)
-	return object != s.Key && inNamespaces && wanted && !matchesAny(s.except, object, code)
+// Selects reports whether a problem is one for the alert, whatever its severity. The alert's own problems never are. A machine that is
+// silent or lacks a majority is also selected through the affected objects, which wait for it.
+func (s Spec) Selects(object api.Key, code string, affected ...api.Key) bool {
+	return s.covers(object, code) && (s.wants(object, code) || len(s.wantedAmong(object, code, affected)) > 0)
 }
 
-// Silenced reports whether a silence holds back a problem at a time.
-func (s Spec) Silenced(object api.Key, code string, now time.Time) bool {
-	return slices.ContainsFunc(s.Silences, func(one Silence) bool {
-		return now.Before(one.Until) && (len(one.Match) == 0 || matchesAny(one.Match, object, code))
-	})
+// MaySelect is like [Spec.Selects], for a problem whose affected objects are unknown.
+func (s Spec) MaySelect(object api.Key, code string) bool {
+	return s.covers(object, code) && (s.wants(object, code) || standsForOthers(object, code))
+}
+
+// Silenced reports whether a silence holds back a problem at a time. One that is selected only through affected objects is also held
+// back if all of those are.
+func (s Spec) Silenced(object api.Key, code string, now time.Time, affected ...api.Key) bool {
+	isLoud := func(key api.Key) bool {
+		return !slices.ContainsFunc(s.Silences, func(one Silence) bool {
+			return now.Before(one.Until) && (len(one.Match) == 0 || matchesAny(one.Match, key, code))
+		})
+	}
+	if !isLoud(object) {
+		return true
+	}
+	if s.wants(object, code) {
+		return false
+	}
+
+	wanted := s.wantedAmong(object, code, affected)
+	return len(wanted) > 0 && !slices.ContainsFunc(wanted, isLoud)
+}
+
+// covers applies all of the selection but spec.only.
+func (s Spec) covers(object api.Key, code string) bool {
+	inNamespaces := len(s.namespaces) == 0 || object.Namespace == "" || slices.Contains(s.namespaces, object.Namespace)
+	return object != s.Key && inNamespaces && !matchesAny(s.except, object, code)
+}
+
+// wants applies spec.only.
+func (s Spec) wants(object api.Key, code string) bool {
+	return len(s.only) == 0 || matchesAny(s.only, object, code)
+}
+
+// wantedAmong returns the affected objects through which the alert selects a problem.
+func (s Spec) wantedAmong(object api.Key, code string, affected []api.Key) (wanted []api.Key) {
+	if !standsForOthers(object, code) {
+		return nil
+	}
+
+	for _, key := range affected {
+		if s.covers(key, code) && s.wants(key, code) {
+			wanted = append(wanted, key)
+		}
+	}
+	return wanted
+}
+
+// standsForOthers reports whether a problem replaces those of the objects that wait for a machine.
+func standsForOthers(object api.Key, code string) bool {
+	return object.Kind == "Machine" && (code == api.MachineSilent || code == api.NoMajority)
 }

@@ -148,7 +148,9 @@ func closedEverywhere(s *lifecycle.Scene, key api.Key, serving backend.Pods) []f
 		if i < 0 {
 			return nil
 		}
-		last = observed[i]
+		if last.Code == "" || !observed[i].IsReported() { // a manager's word gives the problem its ordinary ID
+			last = observed[i]
+		}
 	}
 	last.Severity = finding.Critical
 	return []finding.Finding{last}

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
-
-	"starling.dev/starling/internal/finding"
 )
 
 var managers = []string{"m1", "m2", "m3"}
@@ -71,10 +69,10 @@ func (w *world) step(dies bool) {
 
 func (w *world) round(name string, dies bool) {
 	n := w.nodes[name]
-	look := Look{At: w.now, Unknown: func(e Entry) bool { return !w.reaches(name, e.Witness) }}
+	look := Look{At: w.now, Unknown: func(_, witness string) bool { return !w.reaches(name, witness) }}
 	for _, other := range managers {
 		if w.nodes[other].faulty && w.reaches(name, other) {
-			look.Problems = append(look.Problems, Problem{ID: other + ":X", Severity: finding.Critical, Witness: other, Selected: true})
+			look.Problems = append(look.Problems, observedBy(other+":X", other))
 		}
 	}
 

@@ -19,7 +19,7 @@ type Entry struct {
 	// Since and Ended are Unix times in seconds. Ended is 0 while the problem lasts. The entry goes once its end is delivered.
 	Since int64 `json:"since"`
 	Ended int64 `json:"ended,omitempty"`
-	// Witness is the machine that has observed the problem, or "" if it follows from the replicated state.
+	// Witness is a machine that has observed the problem, or "" if it follows from the replicated state.
 	Witness string `json:"witness,omitempty"`
 	// Hearsay is that of the [Problem].
 	Hearsay bool `json:"hearsay,omitempty"`

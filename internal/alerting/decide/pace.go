@@ -33,7 +33,7 @@ func (t *Tracker) Due(stored, entries []Entry, now time.Time) (due []Entry) {
 
 	for _, e := range entries {
 		w := t.watched[e.ID] // Observe has made it
-		if (e.Waits() || (e.Repeat && w.seen)) && slices.Contains(stored, e) {
+		if (e.Waits() || (e.Repeat && w.seen && !w.silenced)) && slices.Contains(stored, e) {
 			due, w.unsent = append(due, e), false
 		}
 	}

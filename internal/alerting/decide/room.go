@@ -8,14 +8,15 @@ import (
 )
 
 // crowded reports whether a problem's object has enough entries of that severity. Hearsay counts against its witness instead.
+// Silenced problems count apart from the others.
 func crowded(entries []Entry, p Problem) bool {
 	object, _, _ := strings.Cut(p.ID, ":")
 	return maxOfObject <= count(entries, func(e Entry) bool {
 		switch {
-		case e.Severity != p.Severity || e.Hearsay != p.Hearsay:
+		case e.Severity != p.Severity || e.Hearsay != p.Hearsay || e.Silenced != p.Silenced:
 			return false
 		case p.Hearsay:
-			return e.Witness == p.Witness && e.Silenced == p.Silenced
+			return e.Witness == p.witness()
 		}
 		return strings.HasPrefix(e.ID, object+":")
 	})

@@ -19,8 +19,9 @@ type Problem struct {
 	// ID begins with the object's key and a colon.
 	ID       string
 	Severity finding.Severity
-	Witness  string
-	// Hearsay says that only untrusted machines claim the problem, and that the object is not theirs. Witness is one of them.
+	// Witnesses lists the machines that observe the problem. It has "" or is empty if that follows from the replicated state.
+	Witnesses []string
+	// Hearsay says that only untrusted machines claim the problem, and that the object is not theirs. They are the witnesses.
 	Hearsay bool
 	// Selected says that the alert covers the problem. One that it no longer covers is followed to its end if it was sent.
 	Selected bool
@@ -34,10 +35,13 @@ type Look struct {
 	At time.Time
 	// Problems lists the worst first.
 	Problems []Problem
-	// Unknown reports whether the absence of a problem proves nothing, because a machine that could show it was not heard.
-	Unknown func(Entry) bool
+	// Unknown reports whether the absence of a problem proves nothing, because its witness, or another machine that could show it,
+	// was not heard.
+	Unknown func(id, witness string) bool
 	// Excluded holds the IDs of entries that the alert no longer covers. It may lack those that are among Problems.
 	Excluded map[string]bool
+	// Silenced holds the IDs of entries that a silence covers. It may lack those that are among Problems.
+	Silenced map[string]bool
 	// Waits holds the waits of the ledger.
 	Waits []Wait
 }
@@ -71,10 +75,16 @@ type watch struct {
 	began, gone time.Time
 	// entered says that the problem has had a stored entry.
 	entered bool
+	// confirmed says that a later look than the first has shown the problem, or that the ledger has a wait for it.
+	confirmed bool
+	// silenced says that a silence covered the problem's entry in the last look.
+	silenced bool
 	// seen says that the last look showed the problem, and absent that it certainly did not.
 	seen, absent bool
 	// unsent says that this sender has ended the problem, and has not tried to send that yet.
 	unsent bool
+
+	witnesses witnesses
 }
 
 type flap struct {
@@ -105,7 +115,7 @@ func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, o
 		case w.lasted >= r.For:
 			after = append(makeRoom(after), Entry{
 				ID: p.ID, Severity: p.Severity, Since: look.At.Add(-w.lasted).Unix(),
-				Witness: p.Witness, Hearsay: p.Hearsay, Silenced: p.Silenced,
+				Witness: p.witness(), Hearsay: p.Hearsay, Silenced: p.Silenced,
 			})
 		}
 	}
@@ -131,17 +141,24 @@ func (t *Tracker) follow(r Rules, entries []Entry, look Look, step time.Duration
 
 		handled[e.ID] = true
 		present := found && p.Severity >= min(r.Severity, finding.Warning) // a critical problem is not over when it becomes a warning
-		w := t.note(e.ID, step, present, !present && look.Unknown(e))
-		w.entered = true
+		unheard := t.unheard(e, look)
+		w := t.note(e.ID, step, present, len(unheard) > 0)
+		w.entered, w.silenced = true, p.Silenced || look.Silenced[e.ID]
 
 		switch {
 		case present:
 			e = continued(e, p, w)
+			e.Witness = w.witnesses.update(e.Witness, p, unheard, look.At)
+		case len(unheard) > 0:
+			e.Witness = unheard[0] // the next sender must wait for it too
 		case e.Ended == 0 && w.absent && w.missed >= r.EndAfter<<min(t.flaps[e.ID].ends, maxFlaps):
 			e.Ended, w.unsent = max(look.At.Add(-w.missed).Unix(), e.Since), true
 			t.flaps[e.ID] = flap{t.flaps[e.ID].ends + 1, look.At}
 		}
 
+		if w.silenced {
+			e = heldBack(e)
+		}
 		excluded := e.Severity < r.Severity || (found && !p.Selected) || look.Excluded[e.ID]
 		unwanted := excluded && e.Told == finding.None && !e.Repeat
 		if !unwanted && (e.Ended == 0 || !e.Silenced) {
@@ -181,6 +198,7 @@ func (t *Tracker) note(id string, step time.Duration, present, unknown bool) *wa
 		w.missed, w.gone = 0, t.looked
 	}
 	w.lasted, w.seen, w.absent = w.lasted+step, present, absent
+	w.confirmed = w.confirmed || (present && step > 0)
 	return w
 }
 
@@ -200,6 +218,18 @@ func continued(e Entry, p Problem, w *watch) Entry {
 
 	if p.Selected && !p.Silenced {
 		e.Severity = max(e.Severity, p.Severity)
+	}
+	return e
+}
+
+// heldBack returns an entry without the news that a silence holds back: a beginning, or a higher severity. The end of a problem that
+// the receiver may know remains.
+func heldBack(e Entry) Entry {
+	switch {
+	case e.Told != finding.None:
+		e.Severity = e.Told
+	case !e.Repeat:
+		e.Silenced = true
 	}
 	return e
 }

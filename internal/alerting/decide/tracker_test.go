@@ -25,6 +25,7 @@ type single struct {
 	entries       []Entry
 	now           time.Time
 	down, unknown bool
+	mute          string // a machine whose findings are not available
 	overflow      int
 	messages      []string
 }
@@ -37,7 +38,8 @@ func warning(id string) Problem  { return Problem{ID: id, Severity: finding.Warn
 func (s *single) run(d time.Duration, problems ...Problem) {
 	for end := s.now.Add(d); s.now.Before(end); s.now = s.now.Add(round) {
 		stored := s.entries
-		s.entries, s.overflow = s.Observe(s.rules, stored, Look{At: s.now, Problems: problems, Unknown: func(Entry) bool { return s.unknown }})
+		unknown := func(_, witness string) bool { return s.unknown || (witness != "" && witness == s.mute) }
+		s.entries, s.overflow = s.Observe(s.rules, stored, Look{At: s.now, Problems: problems, Unknown: unknown})
 		switch due := s.Due(stored, s.entries, s.now); {
 		case len(due) == 0:
 		case s.down:
@@ -206,7 +208,7 @@ func TestWarningsLeaveRoomAndTheLargestLedgerFitsIntoAResult(t *testing.T) {
 	many := func(problem func(string) Problem, prefix string) (list []Problem) {
 		for i := range 500 {
 			p := problem(fmt.Sprintf("%s%0197d:X", prefix, i))
-			p.Witness = strings.Repeat("m", 63)
+			p.Witnesses = []string{strings.Repeat("m", 63)}
 			list = append(list, p)
 		}
 		return list
@@ -245,7 +247,7 @@ func FuzzRead(f *testing.F) {
 
 		merged := Merge([]Ledger{l})
 		describe(merged.Entries)
-		new(Tracker).Observe(defaults, merged.Entries, Look{At: epoch, Waits: merged.Waits, Unknown: func(Entry) bool { return false }})
+		new(Tracker).Observe(defaults, merged.Entries, Look{At: epoch, Waits: merged.Waits, Unknown: func(_, _ string) bool { return false }})
 		if again, ok := Read(merged.Fields("l"), "l"); !ok || !slices.Equal(again.Entries, merged.Entries) {
 			t.Errorf("%v is read as %v", merged, again)
 		}
@@ -326,7 +328,7 @@ func TestSilencedAndCriticalProblemsLeaveWarningsTheirRoom(t *testing.T) {
 
 func TestHearsayAboutManyObjectsDisplacesNothing(t *testing.T) {
 	invented := several(200, "site/s", func(id string) Problem {
-		return Problem{ID: id + ":reported", Severity: finding.Warning, Selected: true, Hearsay: true, Witness: "thief"}
+		return Problem{ID: id + ":reported", Severity: finding.Warning, Selected: true, Hearsay: true, Witnesses: []string{"thief"}}
 	})
 	s := newSingle()
 	s.run(time.Hour, invented...)
@@ -334,4 +336,11 @@ func TestHearsayAboutManyObjectsDisplacesNothing(t *testing.T) {
 	if len(s.entries) != maxOfObject+1 || s.overflow > 0 {
 		t.Errorf("%d problems have an entry, and %d have no room", len(s.entries), s.overflow)
 	}
+}
+
+func TestSilencedProblemsOfAnObjectLeaveItsOthersTheirRoom(t *testing.T) {
+	s, quiet := newSingle(), several(maxOfObject, "machine/m1:C", func(id string) Problem { return silenced(warning(id)) })
+	s.run(time.Hour, quiet...)
+	s.run(time.Hour, append(quiet, warning("machine/m1:DiskFull"))...)
+	s.want(t, "warning machine/m1:DiskFull")
 }

@@ -26,7 +26,7 @@ func (t *Tracker) Waits(r Rules, entries []Entry) (waits []Wait) {
 		switch over, entered := ended[id]; {
 		case entered && !over && w.missed > 0:
 			waits = append(waits, Wait{ID: id, Since: w.gone.Unix(), Gone: true})
-		case !entered && !w.entered && w.lasted > 0 && (w.lasted < r.For || !w.seen):
+		case !entered && !w.entered && w.confirmed && (w.lasted < r.For || !w.seen):
 			waits = append(waits, Wait{ID: id, Since: w.began.Unix()})
 		}
 	}
@@ -54,7 +54,7 @@ func (t *Tracker) resume(r Rules, entries []Entry, look Look, step time.Duration
 		case wait.Gone && passed < r.EndAfter+amnesia:
 			t.watched[wait.ID] = &watch{gone: since, missed: passed - step, absent: true}
 		case !wait.Gone && passed < r.For+amnesia:
-			t.watched[wait.ID] = &watch{began: since, lasted: passed - step}
+			t.watched[wait.ID] = &watch{began: since, lasted: passed - step, confirmed: true}
 		}
 	}
 }
