@@ -10,12 +10,22 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/containerd/cgroups/v3"
 )
 
 // cgroupRoot is the directory where every distribution mounts the cgroup hierarchies.
 const cgroupRoot = "/sys/fs/cgroup"
+
+// controlPath returns the path of a cgroup's file, whose name begins with that of its controller.
+func controlPath(root, cgroup, file string, unified bool) string {
+	if unified {
+		return filepath.Join(root, cgroup, file)
+	}
+	controller, _, _ := strings.Cut(file, ".")
+	return filepath.Join(root, controller, cgroup, file)
+}
 
 // oomKills returns how many processes of a cgroup the kernel killed because memory ran out.
 // Call it before deleting the task, because that removes the cgroup.
@@ -29,11 +39,36 @@ func oomKills(cgroup string) (uint64, error) {
 
 // readCounter reads one of the counters in a cgroup's file.
 func readCounter(path, name string) (uint64, error) {
-	text, err := os.ReadFile(path)
+	text, err := readKernelFile(path)
 	if err != nil {
 		return 0, err
 	}
-	return counter(string(text), name)
+	return counter(text, name)
+}
+
+// readKernelFile reads a file of a cgroup or of /proc. Several are read for each container every few seconds. [os.ReadFile] takes more
+// system calls and garbage, since it registers such a file with the runtime's poller, and finds no size.
+func readKernelFile(path string) (string, error) {
+	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return "", &fs.PathError{Op: "open", Path: path, Err: err}
+	}
+	defer func() { _ = syscall.Close(fd) }() // nothing was written
+
+	var text strings.Builder
+	var chunk [4096]byte
+	for {
+		n, err := syscall.Read(fd, chunk[:])
+		switch {
+		case errors.Is(err, syscall.EINTR):
+		case err != nil:
+			return "", &fs.PathError{Op: "read", Path: path, Err: err}
+		case n == 0:
+			return text.String(), nil
+		default:
+			text.Write(chunk[:n])
+		}
+	}
 }
 
 // counter returns the value of the line "name value" in a cgroup's file.

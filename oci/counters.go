@@ -3,7 +3,6 @@ package oci
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -51,14 +50,21 @@ func (c Running) Counters() (Counters, error) {
 	return readCounters(cgroupRoot, c.cgroup(), cgroups.Mode() == cgroups.Unified)
 }
 
+// OOMKills returns the container's [Counters.OOMKills] alone. It fails if the container has ended.
+func (c Running) OOMKills() (uint64, error) { return oomKills(c.cgroup()) }
+
+// Throttled returns the container's [Counters.Throttled] alone. It fails if the container has ended.
+func (c Running) Throttled() (time.Duration, error) {
+	return readThrottled(controlPath(cgroupRoot, c.cgroup(), "cpu.stat", cgroups.Mode() == cgroups.Unified))
+}
+
+func readThrottled(path string) (time.Duration, error) {
+	periods, err := readCounter(path, "nr_throttled")
+	return time.Duration(periods) * cpuPeriod * time.Microsecond, err
+}
+
 func readCounters(root, cgroup string, unified bool) (c Counters, err error) {
-	path := func(file string) string {
-		if unified {
-			return filepath.Join(root, cgroup, file)
-		}
-		controller, _, _ := strings.Cut(file, ".")
-		return filepath.Join(root, controller, cgroup, file)
-	}
+	path := func(file string) string { return controlPath(root, cgroup, file, unified) }
 	value := func(file string) int64 {
 		n, _ := number(path(file)) // "max" and a missing file count as 0
 		return n
@@ -70,7 +76,7 @@ func readCounters(root, cgroup string, unified bool) (c Counters, err error) {
 
 	c.FailedForks = count("pids.events", "max")
 	c.Processes, c.MaxProcesses = value("pids.current"), value("pids.max")
-	c.Throttled = time.Duration(count("cpu.stat", "nr_throttled")) * cpuPeriod * time.Microsecond
+	c.Throttled, _ = readThrottled(path("cpu.stat"))
 	if unified {
 		c.OOMKills = count("memory.events", "oom_kill")
 		c.AtMemoryLimit = c.OOMKills > 0 && count("memory.events", "oom") > 0
@@ -81,9 +87,9 @@ func readCounters(root, cgroup string, unified bool) (c Counters, err error) {
 		c.Frozen = value("freezer.self_freezing") == 1
 	}
 
-	stat, _ := os.ReadFile(path("memory.stat"))
-	c.Unreclaimable = sumCounters(string(stat), "anon", "rss", "shmem")                     // v1 says rss for anon
-	c.Refaults = sumCounters(string(stat), "workingset_refault_file", "workingset_refault") // the second before Linux 5.9
+	stat, _ := readKernelFile(path("memory.stat"))
+	c.Unreclaimable = sumCounters(stat, "anon", "rss", "shmem")                     // v1 says rss for anon
+	c.Refaults = sumCounters(stat, "workingset_refault_file", "workingset_refault") // the second before Linux 5.9
 
 	// Last, so that the zeros of a cgroup that was removed meanwhile are not returned.
 	if _, err := os.Stat(path("cpu.stat")); err != nil {

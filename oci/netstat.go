@@ -2,7 +2,6 @@ package oci
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,8 +18,7 @@ type TCPCounters struct {
 // TCPCounters returns those of the container's network namespace, or zeros if it has ended. The kernel adds up hundreds of counters
 // for each call.
 func (c Running) TCPCounters() TCPCounters {
-	raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/netstat", c.PID))
-	text := string(raw)
+	text, _ := readKernelFile(fmt.Sprintf("/proc/%d/net/netstat", c.PID))
 	return TCPCounters{ListenOverflows: netstatCounter(text, "ListenOverflows"), RepeatedSYNs: netstatCounter(text, "TCPSynRetrans")}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -160,8 +159,8 @@ func diskBytes(cgroup string) (read, written int64) {
 	if cgroups.Mode() == cgroups.Unified {
 		path = filepath.Join(cgroupRoot, cgroup, "io.stat")
 	}
-	text, _ := os.ReadFile(path) // the controller may be missing
-	return parseDiskBytes(string(text))
+	text, _ := readKernelFile(path) // the controller may be missing
+	return parseDiskBytes(text)
 }
 
 // parseDiskBytes reads lines such as "8:0 rbytes=1 wbytes=2" of cgroups v2, or "8:0 Read 1" of v1. It returns the figures of the
@@ -182,9 +181,9 @@ func parseDiskBytes(text string) (read, written int64) {
 
 // number reads a file that contains a single number.
 func number(path string) (int64, error) {
-	text, err := os.ReadFile(path)
+	text, err := readKernelFile(path)
 	if err != nil {
 		return 0, err
 	}
-	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	return strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 }

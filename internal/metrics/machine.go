@@ -63,15 +63,14 @@ func addPod(s *scrape, self string, p usage.Pod, meter *usage.Meter) {
 
 	for _, c := range p.Containers {
 		labels := append(pod, c.Name)
-		counters, kills := meter.Counters(c)
 		s.setBool("starling_container_running", c.Runs, labels...)
 		s.set("starling_container_restarts_total", float64(c.Restarts), labels...)
-		addKills(s, kills, labels)
+		addKills(s, meter.Kills(c), labels)
 		s.setPositive("starling_container_cpu_limit_cores", float64(c.CPULimit)/1000, labels...)
 		s.setPositive("starling_container_memory_limit_bytes", float64(c.MemoryLimit), labels...)
 		if c.Runs {
 			s.set("starling_container_cpu_seconds_total", c.CPU.Seconds(), labels...)
-			s.set("starling_container_cpu_throttled_seconds_total", counters.Throttled.Seconds(), labels...)
+			s.set("starling_container_cpu_throttled_seconds_total", c.Throttled().Seconds(), labels...)
 			s.set("starling_container_memory_bytes", float64(c.Memory), labels...)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/internal/traffic"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 )
 
@@ -231,8 +230,8 @@ func (m *Meter) Exited(pod api.Key, fields api.Fields, e host.Exit) {
 // Ended returns the containers that a kill has ended lately, and that are missing in a reading, such as those of a failed job.
 func (m *Meter) Ended(r Reading) []Killed { return m.kills.ended(r) }
 
-// Counters reads the further counters of a container. Only its kills are known unless it runs.
-func (m *Meter) Counters(c Container) (oci.Counters, Kills) {
-	counters, _ := c.Process.Counters() // zeros if it has ended
-	return counters, m.kills.observe(containerID{c.Process.PodID, c.Name}, c.Process.ID, c.Started, counters.OOMKills)
+// Kills reads how often a container's processes were killed.
+func (m *Meter) Kills(c Container) Kills {
+	killed, _ := c.Process.OOMKills() // 0 if it has ended
+	return m.kills.observe(containerID{c.Process.PodID, c.Name}, c.Process.ID, c.Started, killed)
 }

@@ -130,3 +130,11 @@ func (c Container) cores(last Container, now time.Time, passed time.Duration) fl
 	}
 	return (c.CPU - last.CPU).Seconds() / passed.Seconds()
 }
+
+// Throttled reads for how long the container has used up its CPU quota. It is 0 without a limit, and after its end.
+func (c Container) Throttled() (total time.Duration) {
+	if c.CPULimit > 0 {
+		total, _ = c.Process.Throttled()
+	}
+	return total
+}
