@@ -27,6 +27,7 @@ type handler struct {
 	mu      sync.Mutex // guards the last answer, and is held while the next one is made
 	text    []byte
 	expires time.Time
+	known   knownProblems
 }
 
 // restFactor limits the load that scrapes can cause: an answer is served again for this many times as long as it took, up to longestRest.
@@ -92,7 +93,7 @@ func (h *handler) metrics(ctx context.Context) ([]byte, error) {
 	if began.Before(h.expires) {
 		return h.text, nil
 	}
-	text, err := h.source.forPort(ctx)
+	text, err := h.source.forPort(ctx, &h.known)
 	if err == nil {
 		h.text, h.expires = text, time.Now().Add(min(restFactor*time.Since(began), longestRest))
 	}

@@ -35,12 +35,12 @@ type Sites func() []site.Site
 
 // All returns the metrics of the machine and of the cluster, in Prometheus' text format.
 func (src Source) All(ctx context.Context) ([]byte, error) {
-	return src.text(ctx, func(bool) []Family { return OfCluster() })
+	return src.text(ctx, &knownProblems{}, func(bool) []Family { return OfCluster() })
 }
 
 // forPort is like All, but has the metrics of the cluster only on the reporter.
-func (src Source) forPort(ctx context.Context) ([]byte, error) {
-	return src.text(ctx, func(reports bool) []Family {
+func (src Source) forPort(ctx context.Context, known *knownProblems) ([]byte, error) {
+	return src.text(ctx, known, func(reports bool) []Family {
 		if !reports {
 			return nil
 		}
@@ -56,13 +56,15 @@ func (src Source) forPort(ctx context.Context) ([]byte, error) {
 }
 
 // text returns the machine's metrics, and those of the cluster that choose returns.
-func (src Source) text(ctx context.Context, choose func(reports bool) []Family) ([]byte, error) {
+func (src Source) text(ctx context.Context, known *knownProblems, choose func(reports bool) []Family) ([]byte, error) {
 	var s *scrape
 	var self string
 	var ofCluster []Family
+	var basis []string
 	err := src.Core.Query(ctx, func(c *peer.Core) {
 		self = c.Self().Name
-		reports := reporter(c, failedPorts(src.Observed(self))) == self
+		observed := src.Observed(self)
+		reports := reporter(c, failedPorts(observed)) == self
 		ofCluster = choose(reports)
 
 		s = newScrape(slices.Concat(ofCluster, OfMachine()))
@@ -70,6 +72,7 @@ func (src Source) text(ctx context.Context, choose func(reports bool) []Family) 
 		addPeer(s, c)
 		if ofCluster != nil {
 			addCluster(s, c)
+			basis = basisOf(c.Figures()["entries"], c.Members(), observed)
 		}
 	})
 	if err != nil {
@@ -77,7 +80,7 @@ func (src Source) text(ctx context.Context, choose func(reports bool) []Family) 
 	}
 
 	if ofCluster != nil {
-		problems, err := src.Problems(ctx)
+		problems, err := known.of(ctx, basis, time.Now(), src.Problems)
 		if err != nil {
 			return nil, err
 		}
