@@ -87,6 +87,8 @@ type advertised struct {
 	mu     sync.Mutex
 	addr   netip.Addr
 	proven bool // Invariant: a proven address led to or from another machine.
+	// listed holds the machine's own addresses when they were last listed.
+	listed []netip.Addr
 }
 
 func newAdvertised(configured, bound netip.Addr, host addresses) *advertised {
@@ -148,13 +150,14 @@ func (a *advertised) reached(local, remote netip.Addr) (changed bool) {
 func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.fixed.IsValid() {
+	if a.fixed.IsValid() || a.settled(targets) {
 		return false, nil
 	}
 	own, err := a.host.Own()
 	if err != nil {
 		return false, err
 	}
+	a.listed = own
 	if a.proven && slices.Contains(own, a.addr) {
 		return false, nil
 	}
@@ -168,6 +171,16 @@ func (a *advertised) choose(targets []netip.Addr) (changed bool, err error) {
 	changed = a.addr != addr
 	a.addr, a.proven = addr, proven
 	return changed, nil
+}
+
+// settled reports whether no target can prove a better address, and the chosen one still routes to this machine itself. That is far
+// cheaper than a list of all interfaces, of which each pod has one.
+func (a *advertised) settled(targets []netip.Addr) bool {
+	if !a.proven && len(targets) > 0 || !slices.Contains(a.listed, a.addr) {
+		return false
+	}
+	src, err := a.host.Towards(a.addr)
+	return err == nil && src == a.addr
 }
 
 func (a *advertised) pick(targets, own []netip.Addr) (addr netip.Addr, proven bool) {

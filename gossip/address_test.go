@@ -70,6 +70,45 @@ func TestAddressStaysWhileTheNetworkRestarts(t *testing.T) {
 	}
 }
 
+func TestInterfacesAreListedOnlyWhenTheAddressMayChange(t *testing.T) {
+	const first, second, other = "192.0.2.7", "198.51.100.7", "198.51.100.9"
+	host := &listingHost{}
+	a := newAdvertised(netip.Addr{}, netip.Addr{}, host)
+	for _, step := range []struct {
+		name    string
+		own     []string
+		targets []netip.Addr
+		want    string
+		lists   int
+	}{
+		{"at the start", []string{first, second}, nil, first, 1},
+		{"alone", []string{first, second}, nil, first, 1},
+		{"with another machine", []string{first, second}, []netip.Addr{netip.MustParseAddr(other)}, second, 2},
+		{"once that is proven", []string{first, second}, []netip.Addr{netip.MustParseAddr(other)}, second, 2},
+		{"after its loss", []string{first}, []netip.Addr{netip.MustParseAddr(other)}, first, 3},
+	} {
+		routes := map[string]string{"default": first, other: step.own[len(step.own)-1]}
+		for _, own := range step.own {
+			routes[own] = own
+		}
+		host.set(step.own, routes)
+		if _, err := a.choose(step.targets); err != nil || a.current().String() != step.want || host.lists != step.lists {
+			t.Errorf("%s: got %v after %d lists, %v", step.name, a.current(), host.lists, err)
+		}
+	}
+}
+
+// listingHost counts the lists of its addresses.
+type listingHost struct {
+	fakeHost
+	lists int
+}
+
+func (h *listingHost) Own() ([]netip.Addr, error) {
+	h.lists++
+	return h.fakeHost.Own()
+}
+
 func TestAdvertisedAddress(t *testing.T) {
 	// Each virtual machine made by Vagrant has 10.0.2.15 on its first interface, and its
 	// own address on the second.
