@@ -40,6 +40,9 @@ var figures = []figure{
 	{listAll, "%.0f ms", "<= 1 x Swarm"},
 }
 
+// allOn is the name of a [watched] machine.
+const allOn = "all on"
+
 // settleTime is how long a system may finish its work before it counts as at rest.
 const settleTime = 10 * time.Second
 
@@ -68,12 +71,12 @@ func Peers(ctx context.Context, o Options) ([]report.Row, error) {
 			progress("round %d of %d, %s: %v", round+1, o.Rounds, c.name, c.samples)
 		}
 	}
-	return rowsOf(all), nil
+	return append(rowsOf(all), allOnRows(all)...), nil
 }
 
 // contenders returns Starling first.
 func contenders(w workshop, o Options) []contender {
-	all := []contender{{"Starling", starling{w.peer, 1}, samples{}}}
+	all := []contender{{"Starling", starling{w.peer, 1}, samples{}}, {allOn, &watched{starling: starling{w.peer, 1}}, samples{}}}
 	if o.Before != "" {
 		all = append(all, contender{"before", starling{o.Before, 1}, samples{}})
 	}
@@ -87,12 +90,33 @@ func contenders(w workshop, o Options) []contender {
 	return all
 }
 
-func rowsOf(all []contender) (rows []report.Row) {
-	ours, theirs := all[0].samples, samples{}
-	if at := slices.IndexFunc(all, func(c contender) bool { return c.name == "Swarm" }); at >= 0 {
-		theirs = all[at].samples
+// samplesOf returns nil for a contender that did not take part.
+func samplesOf(all []contender, name string) samples {
+	if at := slices.IndexFunc(all, func(c contender) bool { return c.name == name }); at >= 0 {
+		return all[at].samples
+	}
+	return nil
+}
+
+// allOnRows compares a watched machine with the build before, if that was measured, and else with the default settings.
+func allOnRows(all []contender) (rows []report.Row) {
+	base := all[0].name
+	if samplesOf(all, "before") != nil {
+		base = "before"
 	}
 
+	for _, f := range figures[:4] { // memory and rest
+		on, off := samplesOf(all, allOn).median(f.name), samplesOf(all, base).median(f.name)
+		rows = append(rows, report.Row{
+			What: f.name + ", with alerts, shipping and scrapes", Target: "<= 1.1 x " + base,
+			Measured: fmt.Sprintf(f.unit+"; %s "+f.unit, on, base, off), Ratio: report.Of(on, off),
+		})
+	}
+	return rows
+}
+
+func rowsOf(all []contender) (rows []report.Row) {
+	ours, theirs := all[0].samples, samplesOf(all, "Swarm")
 	for _, f := range figures {
 		var measured []string
 		for _, c := range all {

@@ -17,8 +17,11 @@ import (
 	"starling.dev/starling/lab"
 )
 
-// onMachine runs a program in the network namespace of the lab's machine.
-var onMachine = command{"nsenter", "--net=/run/netns/starling-lab." + labName + ".1"}
+// machineNamespace is the network namespace of the lab's machine.
+const machineNamespace = "/run/netns/starling-lab." + labName + ".1"
+
+// onMachine runs a program in it.
+var onMachine = command{"nsenter", "--net=" + machineNamespace}
 
 // secureHost is the host for TLS. Requests without TLS name an address.
 const secureHost = "secure.test"

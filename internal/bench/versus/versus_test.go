@@ -23,6 +23,18 @@ func TestRowsCompareMediansWithSwarm(t *testing.T) {
 	}
 }
 
+func TestAllOnIsComparedWithTheBuildBeforeOrElseWithTheDefaults(t *testing.T) {
+	all := []contender{{name: "Starling", samples: samples{memoryEmpty: {100}}}, {name: allOn, samples: samples{memoryEmpty: {105}}}}
+	if got := allOnRows(all)[0]; got.Ratio != "1.05" || got.Measured != "105 MB; Starling 100 MB" {
+		t.Errorf("without an earlier build: %+v", got)
+	}
+
+	all = append(all, contender{name: "before", samples: samples{memoryEmpty: {70}}})
+	if got := allOnRows(all)[0]; got.Ratio != "1.50" || got.Target != "<= 1.1 x before" {
+		t.Errorf("with one: %+v", got)
+	}
+}
+
 func TestLabRowsCompareTheLargestLab(t *testing.T) {
 	rows := labRows([]samples{{startCPU: {5}}, {}, {restCPU: {0.5}}, {startCPU: {20}, restCPU: {0.6}}})
 	var ratios []string
