@@ -219,7 +219,12 @@ func (r *round) deliver(ctx context.Context, m notify.Message) *notify.Error {
 		fault = client.Webhook(ctx, to, m)
 	}
 
-	if fault == nil {
+	switch {
+	case fault != nil:
+	case m.Test && r.summary().Waiting > 0: // the receiver may still refuse the news, so only their delivery ends its failure
+		r.status.Sent = r.now()
+		r.memory.tracker.Hurry()
+	default:
 		r.status.Sent, r.status.Receiver = r.now(), alert.Failure{}
 	}
 	return fault

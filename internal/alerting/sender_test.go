@@ -32,9 +32,10 @@ type rig struct {
 	writes   int // to the log
 	surveys  int
 
-	mu       sync.Mutex // guards the fields below
-	down     bool
-	received []string // the path and the body of each request
+	mu        sync.Mutex // guards the fields below
+	down      bool
+	onlyTests bool
+	received  []string // the path and the body of each request
 }
 
 func newRig(t *testing.T, spec string) *rig {
@@ -43,7 +44,7 @@ func newRig(t *testing.T, spec string) *rig {
 		body, _ := io.ReadAll(req.Body)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.down {
+		if r.down || (r.onlyTests && !strings.Contains(string(body), `"test":true`)) {
 			w.WriteHeader(http.StatusBadGateway)
 			return
 		}
@@ -201,6 +202,20 @@ func TestATestIsSentOnce(t *testing.T) {
 	r.run(time.Minute)
 	if s := r.status(); s.Tested != 2 || !strings.Contains(s.TestFailure, "502") {
 		t.Errorf("the status is %+v", s)
+	}
+}
+
+func TestATestDoesNotHideThatNewsAreRefused(t *testing.T) {
+	r := newRig(t, webhook)
+	r.onlyTests, r.problems = true, []explain.Problem{crash("web")}
+	r.run(20 * time.Minute)
+	before := r.status().Receiver
+
+	r.object.Fields[alert.FieldTest] = "1"
+	r.run(15 * time.Second)
+	r.wantOne(`"test":true`)
+	if s := r.status(); s.Receiver != before || before.Reason == "" {
+		t.Errorf("the failure was %+v, and is %+v", before, s.Receiver)
 	}
 }
 

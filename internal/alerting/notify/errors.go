@@ -16,6 +16,8 @@ type Error struct {
 	Reason string
 	// RetryAfter is the wait that the receiver demands, or 0.
 	RetryAfter time.Duration
+
+	ofContent bool // another message may be accepted
 }
 
 func (e *Error) Error() string { return e.Reason }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,7 @@ const patience = 20 * time.Second
 // The limits of texts in bytes. ntfy turns a longer message into an attachment, and some chats with Slack's form refuse one.
 const (
 	ntfyLimit  = 4000
-	slackLimit = 1700
+	slackLimit = 1950
 	mailLimit  = 256 << 10
 )
 
@@ -34,19 +35,33 @@ type Endpoint struct{ URL, Token string }
 
 // Webhook posts a message as JSON.
 func (c Client) Webhook(ctx context.Context, to Endpoint, m Message) *Error {
-	m.Problems = append([]Problem{}, m.Problems...) // never null
-	return c.postJSON(ctx, to, struct {
-		Title string `json:"title"`
-		Message
-	}{m.Title(), m})
+	return orBrief(m, func(m Message) *Error {
+		m.Problems = append([]Problem{}, m.Problems...) // never null
+		return c.postJSON(ctx, to, struct {
+			Title string `json:"title"`
+			Message
+		}{m.Title(), m})
+	})
 }
 
 // Slack posts a message in the form of Slack's incoming webhooks.
 func (c Client) Slack(ctx context.Context, to Endpoint, m Message) *Error {
+	return orBrief(m, func(m Message) *Error { return c.postJSON(ctx, to, map[string]string{"text": slackText(m)}) })
+}
+
+// slackText returns a message with its title, escaped, in at most slackLimit bytes.
+func slackText(m Message) string {
 	// A cause may quote a program's output, which must not become a link or mention a channel. Other chats know mentions without brackets.
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;",
 		"@channel", "@ channel", "@all", "@ all", "@here", "@ here", "@everyone", "@ everyone")
-	return c.postJSON(ctx, to, map[string]string{"text": escape.Replace("*" + m.Title() + "*\n" + m.Text(slackLimit))})
+
+	const least, step = 350, 50 // the least has room for the footer
+	for limit := slackLimit; ; limit -= step {
+		text := escape.Replace("*" + m.Title() + "*\n" + m.Text(limit))
+		if len(text) <= slackLimit || limit <= least {
+			return text
+		}
+	}
 }
 
 // Ntfy publishes a message to a topic of ntfy.
@@ -63,7 +78,17 @@ func (c Client) Ntfy(ctx context.Context, to Endpoint, m Message) *Error {
 		"Content-Type": {"text/plain; charset=utf-8"}, "Title": {mime.QEncoding.Encode("utf-8", m.Title())},
 		"Priority": {priority}, "Tags": {tag},
 	}
-	return c.request(ctx, http.MethodPost, to, header, []byte(m.Text(ntfyLimit)))
+	return orBrief(m, func(m Message) *Error { return c.request(ctx, http.MethodPost, to, header, []byte(m.Text(ntfyLimit))) })
+}
+
+// orBrief posts a message. If the receiver may have refused its size or its words, it posts it again without the details, since the
+// same message would otherwise hold up all later ones.
+func orBrief(m Message, post func(Message) *Error) *Error {
+	fault := post(m)
+	if fault != nil && fault.ofContent && len(m.Problems) > 0 {
+		return post(m.brief())
+	}
+	return fault
 }
 
 // Ping requests a URL.
@@ -118,5 +143,8 @@ func statusError(resp *http.Response) *Error {
 	if code/100 == 3 {
 		reason += ", and redirects are not followed"
 	}
-	return &Error{Reason: reason, RetryAfter: retryafter.Of(resp.Header, time.Now())}
+	ofContent := slices.Contains([]int{ // a web application firewall answers 403
+		http.StatusBadRequest, http.StatusForbidden, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
+	}, code)
+	return &Error{Reason: reason, RetryAfter: retryafter.Of(resp.Header, time.Now()), ofContent: ofContent}
 }

@@ -76,6 +76,16 @@ func (p Problem) heading() string {
 	return printable.Line(fmt.Sprintf("[%s] %s", state, p.ID))
 }
 
+// brief returns the message without the parts that may be long, or quote a program.
+func (m Message) brief() Message {
+	m.Problems = slices.Clone(m.Problems)
+	for i := range m.Problems {
+		p := &m.Problems[i]
+		p.Cause, p.Remedy, p.Command, p.Affected = "The receiver has refused the details.", "", "", nil
+	}
+	return m
+}
+
 // worst returns the greatest severity of the problems that are firing, or None.
 func (m Message) worst() (worst finding.Severity) {
 	for _, p := range m.Problems {

@@ -133,9 +133,10 @@ func TestErrorsSayWhatFailsWithoutTheURL(t *testing.T) {
 	defer untrusted.Close()
 	closed.Close()
 
+	const wait = 90 * time.Second
 	for url, want := range map[string]Error{
-		plain.URL + "/s3cret?answer=redirect": {"the server answers 302 Found, and redirects are not followed", 90 * time.Second},
-		plain.URL + "/s3cret?answer=busy":     {"the server answers 429 Too Many Requests", 90 * time.Second},
+		plain.URL + "/s3cret?answer=redirect": {Reason: "the server answers 302 Found, and redirects are not followed", RetryAfter: wait},
+		plain.URL + "/s3cret?answer=busy":     {Reason: "the server answers 429 Too Many Requests", RetryAfter: wait},
 		closed.URL + "/s3cret":                {Reason: "the server refuses connections"},
 		untrusted.URL + "/s3cret":             {Reason: "the machine does not trust the authority of the server's certificate"},
 		"s3cret/topic":                        {Reason: "the secret's value is not a URL that begins with https:// or http://"},
