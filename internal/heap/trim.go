@@ -24,12 +24,16 @@ const (
 // Trim returns memory to the machine after each burst of work, until ctx ends. The Go runtime by itself keeps as much again
 // as is in use.
 func Trim(ctx context.Context) {
+	burst := true
 	for before := readUse(); wake.After(ctx, trimEvery); {
 		now := readUse()
+		burst = burst || now.busySince(before)
 		if now.wastes(before) {
-			runtime.GC() // a sync.Pool keeps its buffers through one collection
+			if burst {
+				runtime.GC() // a sync.Pool keeps its buffers through one collection
+			}
 			debug.FreeOSMemory()
-			now = readUse()
+			now, burst = readUse(), false
 		}
 		before = now
 	}
@@ -46,8 +50,10 @@ type use struct {
 // wastes reports whether a collection would return much memory that isn't needed soon.
 func (u use) wastes(before use) bool {
 	garbage := u.used - min(u.live, u.used)
-	return u.allocated-before.allocated < trimBusy && u.free+garbage >= max(trimWorth, u.live/trimPart)
+	return !u.busySince(before) && u.free+garbage >= max(trimWorth, u.live/trimPart)
 }
+
+func (u use) busySince(before use) bool { return u.allocated-before.allocated >= trimBusy }
 
 func readUse() use {
 	samples := []metrics.Sample{

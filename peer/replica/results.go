@@ -73,6 +73,9 @@ func (c *Replica) Recent() map[crdt.Ref]bool {
 // Events returns the results that arrived after the one with the given number, ordered by their
 // clocks, and the latest number.
 func (r Reader) Events(after uint64) (list []Happened, latest uint64) {
+	if after == 0 {
+		list = slices.Grow(list, len(r.c.journal.recent.list))
+	}
 	for _, h := range r.c.journal.recent.list {
 		if h.Arrived > after {
 			list = append(list, *h)
