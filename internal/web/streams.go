@@ -96,7 +96,10 @@ func terminal(peer *client.Client) func(context.Context, page) error {
 		}
 
 		go func() {
-			defer cancel()
+			defer func() {
+				cancel()
+				_ = exec.CloseRequest() // the client notices the end only then
+			}()
 			for {
 				in := &apiv1.ExecInput{}
 				if p.receive(reading, in) != nil {

@@ -161,6 +161,19 @@ test("a link does not start a command", async (t) => {
   assert.deepEqual(sockets, ["/api/overview"]);
 });
 
+test("a command with quotes runs in a terminal, and ends with its tab", async (t) => {
+  const page = await open(t);
+  await page.getByRole("link", { name: "db", exact: true }).click();
+  await page.getByRole("link", { name: "Terminal" }).click();
+  await page.getByRole("textbox", { name: "Command" }).fill(`sh -c "echo 'it runs'; exec sleep 7707"`);
+  await page.getByRole("button", { name: "Connect" }).click();
+  await page.locator(".xterm-rows").getByText("it runs").waitFor();
+
+  await page.getByRole("link", { name: "History" }).click();
+  await page.getByRole("link", { name: "Terminal" }).click();
+  await inDatabase(page, "while grep -qs '770[7]' /proc/[0-9]*/cmdline; do sleep 1; done; echo $((6 * 7)) ended", "42 ended");
+});
+
 test("an edit overwrites nothing that its plan did not show", async (t) => {
   const pages = [await open(t), await open(t)];
   for (const [i, page] of pages.entries()) {

@@ -60,6 +60,18 @@ const choice = (label, options, chosen) => html`<select name=${label} aria-label
   ${options.map((name) => html`<option key=${name} defaultSelected=${name === chosen}>${name}</option>`)}
 </select>`;
 
+/**
+ * Splits a command at the spaces outside of quotes, and removes the quotes.
+ * @param {string} command
+ */
+const wordsOf = (command) => (command.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, "$1$2"));
+
+/**
+ * Quotes a word for a shell, if it needs that.
+ * @param {string} word
+ */
+const quoted = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'"'"'`)}'`;
+
 /** A link from another site must not start a command. */
 const clicked = () => navigator.userActivation?.isActive ?? false;
 
@@ -68,7 +80,7 @@ function Session({ of, pods }) {
   const containers = members(of.fields, "spec.containers");
   /** @type {(pod: string, container: string, command: string) => Start} */
   const startOf = (name, container, command) => ({
-    key: { kind: "Pod", namespace: of.key.namespace, name }, container, args: command.trim().split(/\s+/),
+    key: { kind: "Pod", namespace: of.key.namespace, name }, container, args: wordsOf(command),
   });
   const [start, setStart] = useState(() => startOf(pods[0], containers.includes("app") ? "app" : containers[0], "sh"));
   const [wanted, setWanted] = useState(clicked);
@@ -100,8 +112,8 @@ function Session({ of, pods }) {
     <${Failed} failure=${failure} />
     <div class="terminal-frame"><div ref=${screen} /></div>
     <footer class="muted">
-      <code>peer exec -it ${start.key.namespace}/${start.key.name} -c ${start.container} -- ${start.args.join(" ")}</code>
-      ${" "}Shift+Escape leaves the terminal.
+      <code>peer exec -it ${start.key.namespace}/${start.key.name} -c ${start.container} -- ${start.args.map(quoted).join(" ")}</code>
+      ${" "}Shift+Escape moves the focus out. The command ends when you leave this tab.
     </footer>
   <//>`;
 }
