@@ -59,7 +59,7 @@ func (r *round) announce(ctx context.Context, all *surveys) error {
 	message.Problems = problemsOf(due, r.memory.words)
 	fault := r.deliver(ctx, message)
 	switch {
-	case fault == nil:
+	case fault == nil || fault.Partial:
 		tracker.Sent(rules, r.cfg.Now())
 		r.entries = decide.Delivered(r.entries, due)
 	case ctx.Err() == nil: // otherwise an edit or a stop has ended the round
@@ -219,8 +219,12 @@ func (r *round) deliver(ctx context.Context, m notify.Message) *notify.Error {
 		fault = client.Webhook(ctx, to, m)
 	}
 
+	if fault != nil && !fault.Partial {
+		return fault
+	}
+
+	r.status.Recipient = r.failure(r.status.Recipient, fault)
 	switch {
-	case fault != nil:
 	case m.Test && r.summary().Waiting > 0: // the receiver may still refuse the news, so only their delivery ends its failure
 		r.status.Sent = r.now()
 		r.memory.tracker.Hurry()

@@ -214,3 +214,15 @@ func TestTheDescriptionNamesTheFilter(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestARefusedRecipientIsAFinding(t *testing.T) {
+	status := alert.Status{Recipient: alert.Failure{Reason: "the server refuses the recipient ops@typo.example"}}
+	o := &lifecycle.Object{
+		Key: key("default"), Fields: fields(t, `mail: {to: [ops@typo.example], from: peer@example.com, server: "mail.example:587"}`),
+		Results: map[string]lifecycle.Result{"send": {Outputs: status.Fields()}},
+	}
+	got := alert.Kind().Explainer.Findings(&lifecycle.Scene{Cluster: kindtest.NewCluster()}, lifecycle.Subject{Object: o})
+	if len(got) != 1 || got[0].Code != "RecipientRefused" || !strings.Contains(got[0].Sentence, "ops@typo.example") {
+		t.Errorf("got %v", got)
+	}
+}

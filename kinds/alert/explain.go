@@ -17,15 +17,17 @@ import (
 const TooManyProblems = "TooManyProblems"
 
 const (
-	receiverDown   = "ReceiverDown"
-	heartbeatFails = "HeartbeatFails"
-	senderTooOld   = "SenderTooOld"
+	receiverDown     = "ReceiverDown"
+	recipientRefused = "RecipientRefused"
+	heartbeatFails   = "HeartbeatFails"
+	senderTooOld     = "SenderTooOld"
 )
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			{Code: receiverDown, Means: "The alert's last message was not delivered. It is kept, and retried."},
+			{Code: recipientRefused, Means: "The mail server refused a recipient of the alert's last message. Only the others got it."},
 			{Code: heartbeatFails, Means: "The last request for the URL of the alert's heartbeat has failed."},
 			{Code: senderTooOld, Means: "A manager's release lacks alerts. An alert that falls to that machine is not sent."},
 			{Code: TooManyProblems, Means: "More problems are firing than an alert keeps track of. Only its receiver is told that."},
@@ -53,6 +55,13 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			Sentence: fmt.Sprintf("%s has delivered no message for %s: %s", o.Key, s.Ago(f.Since), f.Reason),
 			Remedy: finding.Run("Check the receiver, its address and login, and that "+status.Sender+" reaches it. "+
 				"Then run %s. The messages are kept, and retried.", test),
+		})
+	}
+	if f := status.Recipient; f.Reason != "" && SpecOf(o.Key, o.Fields).Form == FormMail {
+		list = append(list, finding.Finding{
+			Code: recipientRefused, Severity: finding.Warning, Machine: status.Sender, Since: f.Since,
+			Sentence: fmt.Sprintf("the last mail of %s has reached only some recipients: %s", o.Key, f.Reason),
+			Remedy:   finding.Run("Correct spec.mail.to, or look for the reason in the mail server's log. Then run %s.", test),
 		})
 	}
 	if f := status.Heartbeat; f.Reason != "" {

@@ -76,7 +76,7 @@ var table = api.Table{
 		{Path: FieldSilences + ".*", Key: api.KeyName, Doc: "One silence."},
 		{Path: "status", Doc: "The observed state, which loops write."},
 		{Path: groupProblems, Doc: "The IDs of the worst problems."},
-		{Path: groupFailures, Doc: "Why deliveries fail: those to the receiver, and those of the heartbeat."},
+		{Path: groupFailures, Doc: "Why deliveries fail: those to the receiver, to one recipient of mail, and those of the heartbeat."},
 		{Path: groupFailures + ".*", Key: api.KeyName, Doc: "One kind of delivery."},
 		{Path: groupTest, Doc: "The result of the last `peer alert test`."},
 		{Path: FieldLedgers, Doc: "The state of each machine that has been the sender. A new sender continues from it."},

@@ -16,6 +16,8 @@ type Status struct {
 	Sent    time.Time
 
 	Receiver, Heartbeat Failure
+	// Recipient says why the last mail has reached only some of its recipients.
+	Recipient Failure
 
 	// Tested is the value of [FieldTest] that was last handled, and TestFailure is "" if that test succeeded.
 	Tested      int64
@@ -33,6 +35,7 @@ const (
 
 	fieldReceiverFailure  = groupFailures + ".receiver"
 	fieldHeartbeatFailure = groupFailures + ".heartbeat"
+	fieldRecipientFailure = groupFailures + ".recipient"
 )
 
 // StatusOf reads the status fields of an alert.
@@ -41,7 +44,7 @@ func StatusOf(f api.Fields) Status {
 	return Status{
 		Sender: f.String(fieldSender), Firing: f.Strings(groupProblems + ".firing"), Silenced: f.Strings(groupProblems + ".silenced"),
 		Waiting: int(f.Int(fieldWaiting)), Sent: f.Time(fieldSent),
-		Receiver: failure(fieldReceiverFailure), Heartbeat: failure(fieldHeartbeatFailure),
+		Receiver: failure(fieldReceiverFailure), Heartbeat: failure(fieldHeartbeatFailure), Recipient: failure(fieldRecipientFailure),
 		Tested: f.Int(groupTest + ".number"), TestFailure: f.String(groupTest + ".failure"),
 	}
 }
@@ -61,7 +64,9 @@ func (s Status) Fields() api.Fields {
 			f[path] = api.List(ids[:min(len(ids), maxListed)]...)
 		}
 	}
-	for path, failure := range map[string]Failure{fieldReceiverFailure: s.Receiver, fieldHeartbeatFailure: s.Heartbeat} {
+	for path, failure := range map[string]Failure{
+		fieldReceiverFailure: s.Receiver, fieldHeartbeatFailure: s.Heartbeat, fieldRecipientFailure: s.Recipient,
+	} {
 		if failure.Reason != "" {
 			f[path+".reason"], f[path+".since"] = api.Str(failure.Reason), api.Time(failure.Since)
 		}

@@ -16,6 +16,8 @@ type Error struct {
 	Reason string
 	// RetryAfter is the wait that the receiver demands, or 0.
 	RetryAfter time.Duration
+	// Partial says that some recipients have got the message, so it must not be repeated.
+	Partial bool
 
 	ofContent bool // another message may be accepted
 }

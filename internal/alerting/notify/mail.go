@@ -19,8 +19,8 @@ import (
 	"starling.dev/starling/kinds/alert"
 )
 
-// Mail sends a message through an SMTP server. Recipients that the server refuses are skipped, unless it refuses all: one wrong
-// address must not keep the message from the others. A test skips none.
+// Mail sends a message through an SMTP server. Recipients that the server refuses are skipped, since one wrong address must not keep
+// the message from the others. The error is then [Error.Partial]. That includes temporary refusals, which may last for ever.
 func (c Client) Mail(ctx context.Context, to alert.Mail, password string, m Message) *Error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -41,8 +41,9 @@ func (c Client) Mail(ctx context.Context, to alert.Mail, password string, m Mess
 			return smtpError("the login", err)
 		}
 	}
-	if fault := address(session, to, m.Test); fault != nil {
-		return fault
+	refusal := address(session, to)
+	if refusal != nil && !refusal.Partial {
+		return refusal
 	}
 
 	w, err := session.Data()
@@ -56,7 +57,7 @@ func (c Client) Mail(ctx context.Context, to alert.Mail, password string, m Mess
 		return smtpError("the message", err)
 	}
 	_ = session.Quit() // the server has accepted the message
-	return nil
+	return refusal
 }
 
 // greet begins a session, with the encryption that the spec asks for.
@@ -84,26 +85,38 @@ func (c Client) greet(conn net.Conn, to alert.Mail) (*smtp.Client, *Error) {
 }
 
 // address names the sender and the recipients.
-func address(session *smtp.Client, to alert.Mail, needsAll bool) (fault *Error) {
+func address(session *smtp.Client, to alert.Mail) *Error {
 	if err := session.Mail(to.From); err != nil {
-		return smtpError("the sender "+to.From, err)
+		return addressError(to, "the sender "+to.From, err)
 	}
 
-	accepted := false
+	var refusals []*Error
 	for _, recipient := range to.To {
 		err := session.Rcpt(recipient)
-		if err == nil {
-			accepted = true
-			continue
-		}
-
-		fault = smtpError("the recipient "+recipient, err)
-		if reply, ok := errors.AsType[*textproto.Error](err); needsAll || !ok || reply.Code < 500 { // a later attempt may succeed
-			return fault
+		if is[*textproto.Error](err) {
+			refusals = append(refusals, addressError(to, "the recipient "+recipient, err))
+		} else if err != nil {
+			return connectionError(err)
 		}
 	}
-	if accepted {
+	if len(refusals) == 0 {
 		return nil
+	}
+
+	fault := refusals[0]
+	fault.Partial = len(refusals) < len(to.To)
+	if len(refusals) > 1 {
+		fault.Reason += fmt.Sprintf("; it refuses %d of the %d recipients", len(refusals), len(to.To))
+	}
+	return fault
+}
+
+// addressError adds a hint to the codes with which servers refuse to relay without a login.
+func addressError(to alert.Mail, what string, err error) *Error {
+	fault := smtpError(what, err)
+	reply, ok := errors.AsType[*textproto.Error](err)
+	if ok && to.User == "" && slices.Contains([]int{454, 530, 550, 553, 554}, reply.Code) {
+		fault.Reason += "; if it needs a login, set spec.mail.user and spec.mail.password"
 	}
 	return fault
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -148,7 +149,7 @@ func TestErrorsSayWhatFailsWithoutTheURL(t *testing.T) {
 	}
 }
 
-// mailbox is the backend of an SMTP server. It knows the user ops, and refuses the recipient gone@example.com.
+// mailbox is the backend of an SMTP server. It knows the user ops, and refuses some recipients.
 type mailbox struct {
 	mechanism string
 	letters   chan string
@@ -184,8 +185,9 @@ func (s *loginServer) Next(answer []byte) (challenge []byte, done bool, err erro
 }
 
 func (b *mailbox) Rcpt(to string, _ *smtp.RcptOptions) error {
-	if to == "gone@example.com" {
-		return &smtp.SMTPError{Code: 550, Message: "no such user"}
+	codes := map[string]int{"gone@example.com": 550, "ops@typo.example": 450, "ops@elsewhere.example": 554}
+	if codes[to] != 0 {
+		return &smtp.SMTPError{Code: codes[to], Message: "refused"}
 	}
 	return nil
 }
@@ -232,7 +234,7 @@ func TestMailArrivesWithEachEncryptionAndLogin(t *testing.T) {
 	} {
 		client, to, box := mailServer(t, c[0], c[1])
 		for p, want := range map[*Problem]string{&firing: "größe <!channel>  [2J\r\n.\r\nends", new(resolved(firing)): "lasted 1h0m0s"} {
-			if fault := client.Mail(t.Context(), to, "s3cret\n", messageOf(*p)); fault != nil {
+			if fault := client.Mail(t.Context(), to, "s3cret\n", messageOf(*p)); fault == nil || !fault.Partial {
 				t.Fatalf("%v: %v", c, fault)
 			}
 
@@ -266,6 +268,28 @@ func TestMailErrorsSayWhatFailsWithoutThePassword(t *testing.T) {
 	} {
 		if c.got == nil || c.got.Reason != c.want {
 			t.Errorf("got %v, want %s", c.got, c.want)
+		}
+	}
+}
+
+func TestARefusedRecipientIsNamedAndHoldsUpNobody(t *testing.T) {
+	client, to, box := mailServer(t, alert.TLSNone, "")
+	const typo = "the server refuses the recipient ops@typo.example with the code 450"
+	for recipients, want := range map[string]Error{
+		"ops@example.com":                                   {},
+		"ops@typo.example":                                  {Reason: typo},
+		"ops@typo.example ops@example.com":                  {Reason: typo, Partial: true},
+		"ops@example.com ops@typo.example gone@example.com": {Reason: typo + "; it refuses 2 of the 3 recipients", Partial: true},
+		"ops@elsewhere.example": {Reason: "the server refuses the recipient ops@elsewhere.example with the code 554; " +
+			"if it needs a login, set spec.mail.user and spec.mail.password"},
+	} {
+		to.To = strings.Fields(recipients)
+		got := cmp.Or(client.Mail(t.Context(), to, "", messageOf(firing)), &Error{})
+		if sent := len(box.letters) == 1; *got != want || sent != slices.Contains(to.To, "ops@example.com") {
+			t.Errorf("%s: got %+v and %d letters, want %+v", recipients, *got, len(box.letters), want)
+		}
+		for len(box.letters) > 0 {
+			<-box.letters
 		}
 	}
 }
