@@ -66,7 +66,9 @@ func openInBrowser(browser []string, link string) (remove func()) {
 
 	_, err = fmt.Fprintf(f, `<!doctype html><meta http-equiv="refresh" content="0;url=%s">`, link)
 	if errors.Join(err, f.Close()) == nil {
-		go func() { _ = exec.Command(browser[0], append(browser[1:], f.Name())...).Run() }()
+		cmd := exec.Command(browser[0], append(browser[1:], f.Name())...)
+		detachFromTerminal(cmd)
+		go func() { _ = cmd.Run() }()
 	}
 	return func() { _ = os.Remove(f.Name()) }
 }

@@ -24,6 +24,9 @@ func editorCommand(ctx context.Context, editor, file string) *exec.Cmd {
 	return exec.CommandContext(ctx, "/bin/sh", "-c", editor+` "$1"`, "sh", file)
 }
 
+// detachFromTerminal keeps Ctrl-C and the end of the terminal from ending a command.
+func detachFromTerminal(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
+
 // onResize calls changed in the background whenever the size of the terminal may have changed, until ctx ends.
 func onResize(ctx context.Context, changed func()) {
 	resized := make(chan os.Signal, 1) // one signal is enough, because the size is read afterwards

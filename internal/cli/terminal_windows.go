@@ -24,6 +24,9 @@ func editorCommand(ctx context.Context, editor, file string) *exec.Cmd {
 	return cmd
 }
 
+// detachFromTerminal does nothing, since programs with windows don't share the console.
+func detachFromTerminal(*exec.Cmd) {}
+
 // onResize calls changed in the background whenever the size of the terminal has changed, until ctx ends. Windows has
 // no signal for that.
 func onResize(ctx context.Context, changed func()) {
