@@ -246,7 +246,7 @@ func machineRules() []Rule {
 			Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"},
 			Own: []string{
 				"api/v1", "internal/finding", "internal/fsync", "internal/logs", "internal/machine/podlogs", "internal/printable",
-				"internal/wake", "oci",
+				"internal/retryafter", "internal/wake", "oci",
 			}},
 		{Of: "internal/machine/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
 		{Of: "internal/machine/pressure", Libraries: system, Own: []string{

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/internal/retryafter"
 )
 
 // otlp posts lines as an ExportLogsServiceRequest of the OpenTelemetry protocol. It encodes the few fields itself, because the
@@ -62,19 +64,35 @@ func (o *otlp) send(ctx context.Context, batch []excerpt) error {
 	}
 	defer answer.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(answer.Body, 64<<10)) // the status decides
+	return o.errorOf(answer, body)
+}
 
-	status := fmt.Sprintf("%s answers %d %s", o.address.Host, answer.StatusCode, http.StatusText(answer.StatusCode))
-	switch code := answer.StatusCode; {
+// errorOf returns nil if an answer confirms all lines.
+func (o *otlp) errorOf(answer *http.Response, body []byte) error {
+	code := answer.StatusCode
+	status := fmt.Sprintf("%s answers %d %s", o.address.Host, code, http.StatusText(code))
+	switch {
+	case code/100 == 2 && strings.HasPrefix(strings.ToLower(answer.Header.Get("Content-Type")), "text/html"):
+		return fmt.Errorf("%s answers with a web page, which no receiver of OTLP does; check the port and the path", o.address.Host)
 	case code/100 == 2 && rejectedIn(body) > 0:
 		return rejected{fmt.Sprintf("%s has rejected %d of them", o.address.Host, rejectedIn(body))}
 	case code/100 == 2:
 		return nil
 	case code == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")): // as servers that expect TLS answer
 		return fmt.Errorf("%s; write https://", status)
-	case code == http.StatusBadRequest || code == http.StatusRequestEntityTooLarge:
+	case code == http.StatusBadRequest:
 		return rejected{status}
+	case code == http.StatusRequestEntityTooLarge:
+		return tooLarge{status}
 	case code == http.StatusUnauthorized || code == http.StatusForbidden:
 		return fmt.Errorf("%s; set its credentials with `peer secret set %s Authorization`", status, logs.Shipping)
+	}
+
+	if wait := retryafter.Of(answer.Header, time.Now()); wait > 0 {
+		return postponed{status, wait}
+	}
+	if code == http.StatusInternalServerError {
+		return unexplained{status}
 	}
 	return errors.New(status)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"starling.dev/starling/internal/logs"
@@ -13,23 +14,20 @@ import (
 const (
 	// gatherFor is how long new lines collect before they are sent.
 	gatherFor = 500 * time.Millisecond
-	// sendWithin bounds one attempt.
+	// sendWithin bounds the sending of one batch.
 	sendWithin = 20 * time.Second
 	// The pause after a failure doubles from firstRetry to lastRetry.
 	firstRetry = 500 * time.Millisecond
 	lastRetry  = 32 * time.Second
+	// maxPostponed bounds the pause that a receiver can demand, since the logs are rotated meanwhile.
+	maxPostponed = 5 * time.Minute
 )
 
-// receiver takes lines. After an error other than [rejected], it is closed and gets no more.
+// receiver takes lines.
 type receiver interface {
 	send(context.Context, []excerpt) error
 	close()
 }
-
-// rejected means that a receiver works, but will never take some of the lines.
-type rejected struct{ reason string }
-
-func (r rejected) Error() string { return r.reason }
 
 // sender sends the logs to one receiver.
 type sender struct {
@@ -39,8 +37,8 @@ type sender struct {
 	health  *health
 	backlog backlog
 
-	to    receiver  // nil until an attempt needs it
-	batch []excerpt // read, and not sent yet
+	to    receiver // nil until an attempt needs it
+	queue queue
 }
 
 func (s *sender) run(ctx context.Context) {
@@ -49,6 +47,9 @@ func (s *sender) run(ctx context.Context) {
 	s.backlog.lost = func(what string) {
 		s.health.lost(what, "keep the receiver running, or raise resources.logs of the container so that its lines can wait longer")
 	}
+	s.queue = queue{read: s.backlog.read, send: s.send, lost: func(reason string) {
+		s.health.lost(reason, "look for the reason in the receiver's own log; many limit the age, size or rate of lines")
+	}}
 
 	for pause := firstRetry; ctx.Err() == nil; {
 		more, err := s.attempt(ctx)
@@ -62,7 +63,7 @@ func (s *sender) run(ctx context.Context) {
 		}
 		if err != nil {
 			s.disconnect()
-			wake.After(ctx, pause)
+			wake.After(ctx, retryDelay(pause, err))
 			pause = min(2*pause, lastRetry)
 			continue
 		}
@@ -83,26 +84,35 @@ func (s *sender) attempt(ctx context.Context) (more bool, err error) {
 	if err := s.connect(ctx); err != nil {
 		return false, err
 	}
-	if s.batch == nil {
-		if s.batch, more, err = s.backlog.read(); err != nil {
+	if len(s.queue.batches) == 0 {
+		if more, err = s.queue.fill(); err != nil {
 			return false, err
 		}
 	}
 
-	if len(s.batch) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, sendWithin)
-		defer cancel()
-		err = s.to.send(ctx, s.batch)
+	if len(s.queue.batches) > 0 {
+		if err := s.queue.advance(ctx); err != nil {
+			return false, err
+		}
 	}
-	if refusal, ok := errors.AsType[rejected](err); ok {
-		s.health.lost(refusal.reason, "look for the reason in the receiver's own log; many limit the age, size or rate of lines")
-	} else if err != nil {
-		return false, err
+	if len(s.queue.batches) > 0 {
+		return true, nil
 	}
-
-	s.batch = nil
 	s.backlog.commit()
 	return more, nil
+}
+
+func (s *sender) send(ctx context.Context, batch []excerpt) error {
+	ctx, cancel := context.WithTimeout(ctx, sendWithin)
+	defer cancel()
+	return s.to.send(ctx, batch)
+}
+
+// retryDelay returns the wait after a failure. Its jitter keeps the machines from retrying together.
+func retryDelay(pause time.Duration, err error) time.Duration {
+	demand, _ := errors.AsType[postponed](err)
+	wait := max(pause, min(demand.wait, maxPostponed))
+	return wait + rand.N(wait/4)
 }
 
 func (s *sender) connect(ctx context.Context) (err error) {

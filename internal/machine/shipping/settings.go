@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/internal/wake"
 )
 
 // The entries of the config.
@@ -95,7 +96,7 @@ func newReceiver(entry string, entries, headers map[string]string, machine strin
 	}
 
 	if entry == entrySyslog {
-		return &syslog{address: address, tls: secure, machine: machine}, nil
+		return &syslog{address: address, tls: secure, machine: machine, pause: wake.After}, nil
 	}
 	return newOTLP(address, secure, headers, machine)
 }

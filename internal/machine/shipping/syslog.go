@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net"
 	"net/url"
 	"os"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
 
@@ -21,8 +23,14 @@ import (
 const (
 	// priority is the facility user with the severity info. Many programs write all their lines to the standard error output.
 	priority = 14
-	// maxDatagram is the size at which a message over UDP is cut.
-	maxDatagram = 8000
+	// maxMessage is the most bytes in a message, with its header and newline. By default, rsyslog takes 8,096 and parses the rest as
+	// further messages, whose headers a container could then choose.
+	maxMessage = 8000
+	// Datagrams go out in bursts that fill a small part of a receiver's buffer, which Linux limits to 208 KiB by default. Each takes
+	// about datagramOverhead bytes there beside its content.
+	burstBytes       = 32 << 10
+	datagramOverhead = 1 << 10
+	burstPause       = 5 * time.Millisecond
 	// refusalWithin is how long a sender listens for the end of its connection.
 	refusalWithin = 5 * time.Millisecond
 )
@@ -32,6 +40,7 @@ type syslog struct {
 	address *url.URL
 	tls     *tls.Config
 	machine string
+	pause   func(context.Context, time.Duration) bool // between bursts
 
 	conn   net.Conn // nil until there are lines
 	socket net.Conn // below conn
@@ -56,7 +65,7 @@ func (s *syslog) send(ctx context.Context, batch []excerpt) error {
 	socket := s.socket
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
 
-	err := s.write(batch)
+	err := s.write(ctx, batch)
 	if err == nil {
 		err = s.awaitDelivery(ctx)
 	}
@@ -90,29 +99,72 @@ func (s *syslog) dial(ctx context.Context) (err error) {
 	return secure.HandshakeContext(ctx)
 }
 
-func (s *syslog) write(batch []excerpt) error {
-	var frames, message []byte
-	for _, e := range batch {
-		for _, l := range e.lines {
-			message = s.appendMessage(message[:0], e, l)
-			if !s.isUDP() {
-				frames = fmt.Appendf(frames, "%d %s", len(message), message)
-			} else if _, err := s.conn.Write(message[:min(len(message), maxDatagram)]); err != nil {
-				return err
-			}
-		}
-	}
+func (s *syslog) write(ctx context.Context, batch []excerpt) error {
 	if s.isUDP() {
-		return nil
+		return s.writeDatagrams(ctx, batch)
+	}
+
+	var frames []byte
+	for message := range s.messages(batch) {
+		// rsyslog and syslog-ng drop the newline. It keeps the messages apart at a receiver that ignores the length.
+		frames = fmt.Appendf(frames, "%d %s\n", len(message)+1, message)
 	}
 	_, err := s.conn.Write(frames)
 	return err
 }
 
-func (s *syslog) appendMessage(to []byte, e excerpt, l oci.LogLine) []byte {
+func (s *syslog) writeDatagrams(ctx context.Context, batch []excerpt) error {
+	burst := 0
+	for message := range s.messages(batch) {
+		if burst >= burstBytes {
+			s.pause(ctx, burstPause) // the end of ctx closes the socket
+			burst = 0
+		}
+		if _, err := s.conn.Write(message); err != nil {
+			return err
+		}
+		burst += len(message) + datagramOverhead
+	}
+	return nil
+}
+
+// messages yields one message for each line, or several with the same header for a long one. It reuses the slice.
+func (s *syslog) messages(batch []excerpt) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		var message []byte
+		for _, e := range batch {
+			for _, l := range e.lines {
+				message = s.appendHeader(message[:0], e, l)
+				header := len(message)
+				for rest, first := l.Text, true; first || rest != ""; first = false {
+					size := fitting(rest, maxMessage-header-len("\n"))
+					message, rest = append(message[:header], rest[:size]...), rest[size:]
+					if !yield(message) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+func (s *syslog) appendHeader(to []byte, e excerpt, l oci.LogLine) []byte {
 	source := e.log.Pod.Namespace + "/" + e.log.Pod.Name + "/" + e.log.Container
 	at := l.At.UTC().Format("2006-01-02T15:04:05.000000Z")
-	return fmt.Appendf(to, "<%d>1 %s %s %.48s %.128s %s - %s", priority, at, s.machine, e.workload(), source, l.Stream, l.Text)
+	return fmt.Appendf(to, "<%d>1 %s %.255s %.48s %.128s %s - ", priority, at, s.machine, e.workload(), source, l.Stream)
+}
+
+// fitting returns the length of the longest prefix of a text that has at most room bytes, and splits no character.
+func fitting(text string, room int) int {
+	if len(text) <= room {
+		return len(text)
+	}
+	for size := room; size > room-utf8.UTFMax; size-- {
+		if utf8.RuneStart(text[size]) {
+			return size
+		}
+	}
+	return room // it is not UTF-8
 }
 
 // awaitDelivery waits until the receiver's kernel has taken all that was written. The protocol confirms nothing.

@@ -1,17 +1,24 @@
 package shipping
 
 import (
+	"context"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
@@ -52,6 +59,70 @@ func freePort(t *testing.T) string {
 	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
 }
 
+// textsAfter checks that each stored line has the head and whole characters, and returns the rest of each.
+func textsAfter(t *testing.T, head, stored string) (texts []string) {
+	for line := range strings.Lines(stored) {
+		text, ok := strings.CutPrefix(line, head)
+		if !ok || !utf8.ValidString(text) {
+			t.Errorf("rsyslog has stored %.200q", line)
+		}
+		texts = append(texts, strings.TrimSuffix(text, "\n"))
+	}
+	return texts
+}
+
+func TestMessagesKeepTheirLimitAndAllBytes(t *testing.T) {
+	for _, text := range []string{"", "a", "😀", "a😀", "\x80"} {
+		text = strings.Repeat(text, 20000)
+		var parts []string
+		for message := range (&syslog{}).messages(batchOf(text)) {
+			_, part, _ := strings.Cut(string(message), " - ")
+			if len(message) >= 8000 || utf8.ValidString(part) != utf8.ValidString(text) {
+				t.Errorf("%.2q: a message has %d bytes, or a part of a character", text, len(message))
+			}
+			parts = append(parts, part)
+		}
+		if len(parts) == 0 || strings.Join(parts, "") != text {
+			t.Errorf("%.2q: the %d parts differ from the line", text, len(parts))
+		}
+	}
+}
+
+func TestFramesEndWithANewlineThatTheyCount(t *testing.T) {
+	ours, theirs := net.Pipe()
+	s := &syslog{address: &url.URL{Scheme: "tcp"}, conn: ours}
+	go func() { _ = errors.Join(s.write(t.Context(), batchOf("line")), ours.Close()) }() // a failure shows below
+
+	frame, err := io.ReadAll(theirs)
+	length, message, _ := strings.Cut(string(frame), " ")
+	if err != nil || length != fmt.Sprint(len(message)) || !strings.HasSuffix(message, " line\n") {
+		t.Errorf("the frame is %q: %v", frame, err)
+	}
+}
+
+func TestDatagramsFitAReceiverThatReadsOnlyDuringPauses(t *testing.T) {
+	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
+	check(t, err)
+	defer socket.Close()
+	raw, err := socket.(*net.UDPConn).SyscallConn()
+	check(t, err)
+
+	received, buffer := 0, make([]byte, 1)
+	drain := func(context.Context, time.Duration) bool {
+		return raw.Control(func(fd uintptr) {
+			for _, err := syscall.Read(int(fd), buffer); err == nil; _, err = syscall.Read(int(fd), buffer) {
+				received++
+			}
+		}) == nil
+	}
+	s := &syslog{address: &url.URL{Scheme: "udp", Host: socket.LocalAddr().String()}, pause: drain}
+	defer s.close()
+
+	lines := append(slices.Repeat([]string{"short"}, 5000), slices.Repeat([]string{strings.Repeat("long", 1900)}, 100)...)
+	check(t, s.send(t.Context(), batchOf(lines...)))
+	until(t, "all datagrams have arrived", func() bool { return drain(t.Context(), 0) && received == len(lines) })
+}
+
 func TestRsyslogGetsTheLinesThatWaitedForIt(t *testing.T) {
 	const program = "/usr/sbin/rsyslogd"
 	if _, err := os.Stat(program); err != nil {
@@ -65,7 +136,8 @@ func TestRsyslogGetsTheLinesThatWaitedForIt(t *testing.T) {
 			config := strings.NewReplacer("DIR", dir, "PORT", port).Replace(input + rsyslogOutput)
 			check(t, os.WriteFile(filepath.Join(dir, "conf"), []byte(config), 0o600))
 
-			m.Write("web-0", 1, 1, logtest.Line(at, "12 [first] <line>"), logtest.Line(at, "second"))
+			long := strings.Repeat("€€ <14>1 2020-01-01T00:00:00Z forged sshd - - - x", 400)
+			m.Write("web-0", 1, 1, logtest.Line(at, "12 [first] <line>"), logtest.Line(at, long), logtest.Line(at, "second"))
 			s, _ := ship(t, m, map[string]string{"syslog": scheme + "://127.0.0.1:" + port, "ca.crt": writeCertificate(t, dir)})
 			awaitFinding(t, s, finding.LogShippingFailed, "connection refused")
 
@@ -79,8 +151,9 @@ func TestRsyslogGetsTheLinesThatWaitedForIt(t *testing.T) {
 				return strings.HasSuffix(string(got), "second\n")
 			})
 			head := "1|user.info|" + at.UTC().Format("2006-01-02T15:04:05.000000Z") + "|m1|web|shop/web-0/app|stdout|"
-			if want := head + "12 [first] <line>\n" + head + "second\n"; string(got) != want {
-				t.Errorf("got %q, want %q", got, want)
+			texts := textsAfter(t, head, string(got))
+			if len(texts) != 5 || texts[0] != "12 [first] <line>" || strings.Join(texts[1:4], "") != long || texts[4] != "second" {
+				t.Errorf("got %d messages: %.200q", len(texts), texts)
 			}
 			until(t, "the finding has ended", func() bool { return findingOf(t, s, finding.LogShippingFailed) == nil })
 		})
