@@ -3,6 +3,7 @@ package oci
 import (
 	"cmp"
 	"strings"
+	"unicode/utf8"
 )
 
 // maxJoinedLine is the length of the longest line that readers get whole. A longer one comes in parts, so that a program
@@ -55,7 +56,20 @@ func (j *lineJoiner) add(part LogLine, each func(LogLine) error) error {
 	if part.Partial && open.text.Len() < cmp.Or(j.limit, maxJoinedLine) {
 		return nil
 	}
-	return j.emit(stream, part.Partial, each)
+	if !part.Partial {
+		return j.emit(stream, 0, false, each)
+	}
+	return j.emit(stream, cutCharacter(open.text.String()), true, each)
+}
+
+// cutCharacter returns how many bytes at the end of a text are only the beginning of a character.
+func cutCharacter(text string) int {
+	for n := 1; n < utf8.UTFMax && n <= len(text); n++ {
+		if end := text[len(text)-n:]; !utf8.FullRuneInString(end) {
+			return n
+		}
+	}
+	return 0
 }
 
 // skip records that parts are missing. Before the first part, the log just begins later.
@@ -67,17 +81,20 @@ func (j *lineJoiner) flush(each func(LogLine) error) error {
 		if j.open[stream].text.Len() == 0 {
 			continue
 		}
-		if err := j.emit(stream, true, each); err != nil {
+		if err := j.emit(stream, 0, true, each); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *lineJoiner) emit(stream int, partial bool, each func(LogLine) error) error {
+// emit passes on the text of a stream, apart from its last keep bytes, which begin the next part.
+func (j *lineJoiner) emit(stream, keep int, partial bool, each func(LogLine) error) error {
 	open := &j.open[stream]
-	line := open.last
-	line.Text, line.Partial = open.text.String(), partial
+	line, text := open.last, open.text.String()
+	line.Text, line.Partial = text[:len(text)-keep], partial
+
 	open.text.Reset()
+	open.text.WriteString(text[len(text)-keep:])
 	return each(line)
 }

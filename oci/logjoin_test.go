@@ -44,3 +44,23 @@ func TestLongLinesAreReadWhole(t *testing.T) {
 		t.Errorf("the last two lines are %.10q: %v", tail, err)
 	}
 }
+
+func TestPartsOfALongLineEndWithWholeCharacters(t *testing.T) {
+	for _, character := range []string{"ü", "語", "🐦"} {
+		want, got, parts := "x"+strings.Repeat(character, 40_000), "", 0
+		j := &lineJoiner{limit: 2 * maxLogLine}
+
+		for output := []byte(want + "\n"); len(output) > 0; {
+			text, rest, partial, _ := splitOutput(output)
+			output = rest
+			_ = j.add(LogLine{Stream: Stdout, Text: string(text), Partial: partial}, func(l LogLine) error { // it never fails
+				got += strings.ToValidUTF8(l.Text, "?")
+				parts++
+				return nil
+			})
+		}
+		if got != want || parts < 2 {
+			t.Errorf("%s: %d parts, with %d broken characters", character, parts, strings.Count(got, "?"))
+		}
+	}
+}
