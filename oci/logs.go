@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"starling.dev/starling/internal/printable"
 )
 
 // LogOptions selects the lines of a log. The zero value selects all stored lines of all
@@ -27,7 +29,7 @@ type LogOptions struct {
 	Tail int
 	// Since selects only lines at or after this time.
 	Since time.Time
-	// Grep selects only the lines that it matches. Tail counts these.
+	// Grep selects only the lines that it matches, with or without their escape sequences and a final \r. Tail counts these.
 	Grep *regexp.Regexp
 }
 
@@ -123,7 +125,7 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 // matching passes on the lines that a pattern matches, or all without one.
 func matching(ctx context.Context, pattern *regexp.Regexp, each func(LogLine) error) func(LogLine) error {
 	return func(l LogLine) error {
-		if pattern != nil && !pattern.MatchString(l.Text) {
+		if pattern != nil && !printable.Matches(pattern, l.Text) {
 			return ctx.Err()
 		}
 		return each(l)

@@ -107,7 +107,8 @@ func outerRules() []Rule {
 		}, system...)},
 		{Of: "gossip/join", Own: []string{"api", "crdt", "gossip", "identity"}},
 		{Of: "oci", Libraries: runtimes, Own: []string{
-			"api", "crdt", "host", "identity", "internal/keeper", "internal/keyed", "internal/wake", "lifecycle", "netstack/relay",
+			"api", "crdt", "host", "identity", "internal/keeper", "internal/keyed", "internal/printable",
+			"internal/wake", "lifecycle", "netstack/relay",
 			"oci/confine", "oci/datadir", "oci/declared", "oci/fault", "oci/imagestore", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
 		}},
 		{Of: "internal/apparmor", Libraries: runtimes},
@@ -236,7 +237,7 @@ func machineRules() []Rule {
 			"netstack", "oci", "peer",
 		}},
 		{Of: "internal/machine/images", Own: []string{"internal/machine/pressure", "internal/wake", "oci/imagestore"}},
-		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/wake", "kinds"}},
+		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/printable", "internal/wake", "kinds"}},
 		{
 			Of: "internal/machine/podlogs", Libraries: system,
 			Own: []string{"api/v1", "host", "internal/fsync", "internal/logs", "internal/wake", "oci"},

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/kinds"
 )
 
@@ -142,5 +143,5 @@ func (q Query) Selects(p Pod) bool {
 
 // Matches reports whether the query selects a line, apart from its tail.
 func (q Query) Matches(at time.Time, text string) bool {
-	return !at.Before(q.Since) && (q.Grep == nil || q.Grep.MatchString(text))
+	return !at.Before(q.Since) && (q.Grep == nil || printable.Matches(q.Grep, text))
 }
