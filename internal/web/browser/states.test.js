@@ -74,6 +74,22 @@ test("each machine's notice outlasts a flood of lines, until it is resolved", as
   assert.deepEqual(shown.map((text) => text.trim()), ["waiting for m1", "waiting for m3"]);
 });
 
+test("a line has its date, no escape sequences, and all its text on request", async (t) => {
+  const { page, server } = await show(t, item("Deployment"), { tab: "/logs" });
+  const timeNs = `${Date.UTC(2030, 2, 14, 12)}000000`;
+  const say = (text) => server.send("logs", { timeNs, stream: "stdout", machine: "m1", line: btoa(text) });
+
+  await say("\x1b[38:5:9mred\x1b(B\x1b[m \x1b]8;;https://example.com\x1b\\link\x1b]8;;\x07\r");
+  await say(`${"x".repeat(5000)} the end`);
+  await page.getByText("red link", { exact: true }).waitFor();
+  await page.getByRole("button", { name: "Show all" }).waitFor();
+  assert.match(await page.getByRole("log").innerText(), /1[45] Mar/);
+  assert.doesNotMatch(await page.getByRole("log").innerText(), /the end/);
+
+  await page.getByRole("button", { name: "Show all" }).click();
+  await page.getByText("the end").waitFor();
+});
+
 const pods = [{ verdict: "blocked", phase: "waiting", severity: "", revision: "1", count: 1, first: [{ name: "web-0", machine: "m1" }] }];
 
 for (const [panel, object, fails] of [

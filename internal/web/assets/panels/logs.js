@@ -12,10 +12,15 @@ import { Failed } from "../parts/notes.js";
 
 const firstLines = 300;
 const keptLines = 2000;
+const keptCharacters = 16e6;
 const longestLine = 4000;
 
+// Control sequences such as colours, strings such as links, and the short ones. A search on the pod's machine ignores the same.
 // eslint-disable-next-line no-control-regex -- these are the escape sequences of a terminal
-const colours = /\u001b\[[0-9;?]*[A-Za-z]/g;
+const escapes = /\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]PX^_][^\x07\x1b]*(?:\x07|\x1b\\)|[ -/]*[0-~])/g;
+
+// It has the date on every line, since a page may stay open past midnight.
+const clock = new Intl.DateTimeFormat("en-GB", { day: "2-digit", month: "short", hour: "2-digit", minute: "2-digit", second: "2-digit" });
 
 /**
  * @param {LogLine} line
@@ -23,10 +28,39 @@ const colours = /\u001b\[[0-9;?]*[A-Za-z]/g;
  * @returns {Line}
  */
 function lineOf(line, id) {
-  const text = new TextDecoder().decode(bytesOf(line.line)).replace(colours, "").trimEnd();
-  const time = Number(line.timeNs) ? new Date(Number(line.timeNs) / 1e6).toLocaleTimeString("en-GB") : "";
+  const text = new TextDecoder().decode(bytesOf(line.line)).replace(escapes, "").trimEnd();
+  const time = Number(line.timeNs) ? clock.format(Number(line.timeNs) / 1e6) : "";
   const source = [line.pod || line.machine, line.container !== "app" && line.container].filter(Boolean).join("/");
-  return { id, time, source, stream: line.stream, text: text.length > longestLine ? `${text.slice(0, longestLine)}…` : text };
+  return { id, time, source, stream: line.stream, text };
+}
+
+/**
+ * Shows the beginning of a long line, and the rest on request.
+ * @param {{text: string}} props
+ */
+function Text({ text }) {
+  const [whole, setWhole] = useState(false);
+  if (text.length <= longestLine) return html`<span>${text}</span>`;
+
+  const toggle = html`<button aria-expanded=${whole} onClick=${() => setWhole(!whole)}>${whole ? "Show less" : "Show all"}</button>`;
+  return html`<span>${whole ? text : `${text.slice(0, longestLine)}…`} ${toggle}</span>`;
+}
+
+/**
+ * Replaces the advice for a terminal with that for this panel.
+ * @param {Error} failure
+ */
+const withButton = (failure) => new Error(failure.message.replace(/(run the command|ask) again/, "choose “Follow again”"));
+
+/**
+ * Returns the last lines that the page has room for.
+ * @param {Line[]} lines
+ */
+function newest(lines) {
+  let characters = lines.reduce((sum, line) => sum + line.text.length, 0);
+  let first = 0;
+  while (lines.length - first > keptLines || characters > keptCharacters) characters -= lines[first++].text.length;
+  return lines.slice(first);
 }
 
 /**
@@ -53,7 +87,7 @@ function useLines(request, attempt) {
     };
     const flush = () => {
       const added = arrived.splice(0).slice(-keptLines).map((line) => lineOf(line, ids++));
-      if (added.length > 0) setState((s) => ({ ...s, lines: [...s.lines, ...added].slice(-keptLines), notices: [...notices.values()] }));
+      if (added.length > 0) setState((s) => ({ ...s, lines: newest([...s.lines, ...added]), notices: [...notices.values()] }));
     };
 
     setState(empty);
@@ -90,19 +124,23 @@ export function Logs({ target }) {
     setHeld(undefined);
     setGrep(event.target.elements.grep.value);
   };
+  const followAgain = () => {
+    setHeld(undefined);
+    setAttempt(attempt + 1);
+  };
 
   const controls = html`<form onSubmit=${filter}>
       <input name="grep" type="search" aria-label="Filter" placeholder="Regular expression ⏎" />
     </form>
-    ${ended && !held
-      ? html`<button class="primary" onClick=${() => setAttempt(attempt + 1)}>Follow again</button>`
+    ${ended && (failure || !held)
+      ? html`<button class="primary" onClick=${followAgain}>Follow again</button>`
       : html`<button onClick=${() => setHeld(held ? undefined : lines)}>${held ? "Follow" : "Pause"}</button>`}`;
   return html`<${Card} title=${target.kind === "Site" ? "Requests" : "Logs"} aside=${controls}>
-    <${Failed} failure=${failure} />
+    <${Failed} failure=${failure && withButton(failure)} />
     ${notices.map((notice) => html`<p key=${notice.id} class="caution" role="status">${notice.time} ${notice.text}</p>`)}
     <div class="logs" role="log" aria-live="off" aria-label="Lines" tabindex="0" ref=${box} onScroll=${scrolled}>
       ${(held ?? lines).map((line) => html`<div key=${line.id} class=${line.stream}>
-        <span class="muted">${line.time}</span><span class="hue${hueOf(line.source)}">${line.source}</span><span>${line.text}</span>
+        <span class="muted">${line.time}</span><span class="hue${hueOf(line.source)}">${line.source}</span><${Text} text=${line.text} />
       </div>`)}
       ${lines.length === 0 && !failure && html`<p class="muted">${grep ? "No line matches" : "No lines"}${ended ? "." : " yet."}</p>`}
     </div>
