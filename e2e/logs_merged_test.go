@@ -69,6 +69,29 @@ func TestLogsOfAllMachinesAreOneStream(t *testing.T) {
 	}
 }
 
+func TestOneLogIsFollowedThroughRestartsOfItsPeer(t *testing.T) {
+	c := need(t)
+	c.remove(t, "deployment/talk/steady")
+	c.whole(t)
+	c.apply(t, 1, "alice", talkers("steady", "require: {node.hostname: m2}"))
+	c.awaitReady(t, 1, "deployment/talk/steady")
+
+	lines, n := c.follow(t, 1, "deployment/talk/steady"), 0
+	awaitLine(t, lines, regexp.MustCompile(`^hello: line 1$`))
+	for _, end := range []func(int) error{c.lab.KillPeer, c.lab.Stop} {
+		check(t, end(2))
+		c.laboratory(t, "start", "2")
+
+		newest := c.awaitSaid(t, 2, "hello: line", "logs", "deployment/talk/steady", "--tail", "1").out
+		for got := ""; got+"\n" != newest; n++ {
+			got = <-lines
+			if want := fmt.Sprintf("hello: line %d", n+2); got != want {
+				t.Fatalf("got %q, want %q", got, want)
+			}
+		}
+	}
+}
+
 func awaitLine(t *testing.T, lines <-chan string, want *regexp.Regexp) {
 	t.Helper()
 	for line := range lines {

@@ -46,11 +46,11 @@ func sendOneLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, q logs.Q
 	if err != nil {
 		return err
 	}
-	if p.other != nil && s.callers.isUntrusted(p.machine) {
-		return passMemberLog(ctx, p, req, send)
+	if p.other != nil && q.Follow {
+		return followOtherLog(ctx, s, p, q, send)
 	}
 	if p.other != nil {
-		return passLogs(ctx, p.other, req, send)
+		return passOneLog(ctx, s, p, req, send)
 	}
 
 	o := oci.LogOptions{Follow: req.GetFollow(), Previous: q.Previous, Tail: q.Tail, Since: q.Since, Grep: q.Grep}
@@ -61,6 +61,34 @@ func sendOneLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, q logs.Q
 		return api.Errorf(api.NotFound, "%s: the pod is stopped, or container %s has not run yet: %w", q.Key, p.container, err)
 	}
 	return err
+}
+
+// followOtherLog follows a container on another machine, also through restarts of that machine's peer.
+func followOtherLog(ctx context.Context, s *Server, first place, q logs.Query, send sendLine) error {
+	return logs.Follow(ctx, first.machine, q, func(ctx context.Context, rest logs.Query, each sendLine) error {
+		p, err := s.locate(ctx, q.Key, first.container)
+		if api.CodeOf(err) == api.NotFound || (err == nil && p.machine != first.machine) {
+			return api.Errorf(api.Invalid, "%s is no longer on %s; add --all to get its remaining and later output", q.Key, first.machine)
+		}
+		if err == nil {
+			req := requestOf(rest)
+			req.All, req.Container = false, p.container
+			err = passOneLog(ctx, s, p, req, each)
+		}
+
+		if err != nil && connect.CodeOf(wire(err)) == connect.CodeUnavailable {
+			return api.Errorf(api.MachineUnreachable, "it can't be reached")
+		}
+		return err
+	}, send)
+}
+
+// passOneLog passes on the output of one container from another machine.
+func passOneLog(ctx context.Context, s *Server, p place, req *apiv1.LogsRequest, send sendLine) error {
+	if s.callers.isUntrusted(p.machine) {
+		return passMemberLog(ctx, p, req, send)
+	}
+	return passLogs(ctx, p.other, req, send)
 }
 
 // passMemberLog passes on the output of one container from a machine with the rank member, which may be stolen.

@@ -159,13 +159,14 @@ type reading struct {
 }
 
 func (r *reading) run(ctx context.Context, m Machine, q Query) {
-	f, from := r.feed, q.Since.UnixNano()
+	f := r.feed
 	r.silence = time.AfterFunc(patience, func() { r.stop(errors.New("it does not answer in time")) })
 	r.progress = time.Now()
 
 	err := m.Read(ctx, q, func(l *apiv1.LogLine) error {
 		r.silence.Stop()
-		if err := r.take(ctx, l, !q.Since.IsZero() && l.GetTimeNs() < from, l.GetTimeNs() == from); err != nil {
+		early, atStart := placeOf(l, q)
+		if err := r.take(ctx, l, early, atStart); err != nil {
 			return err
 		}
 		if !r.caughtUp {
@@ -189,8 +190,14 @@ func (r *reading) run(ctx context.Context, m Machine, q Query) {
 	wake.Signal(f.arrived)
 }
 
-// take handles a line, and waits while the queue is full. A request has only milliseconds, so a line may be too early, or at the
-// very time from which it was asked for.
+// placeOf compares a line with the start of a query. A request has only milliseconds, so a line may be too early, or at the very time
+// from which it was asked for.
+func placeOf(l *apiv1.LogLine, q Query) (early, atStart bool) {
+	from := q.Since.UnixNano()
+	return !q.Since.IsZero() && l.GetTimeNs() < from, l.GetTimeNs() == from
+}
+
+// take handles a line, and waits while the queue is full.
 func (r *reading) take(ctx context.Context, l *apiv1.LogLine, early, atStart bool) error {
 	switch stream := l.GetStream(); {
 	case stream == StreamCount && r.counted, stream == StreamLive && (r.caughtUp || !r.feed.query.Follow):

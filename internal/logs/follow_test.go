@@ -1,0 +1,54 @@
+package logs
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+)
+
+func TestOneLogResumesWithoutGapOrDuplicate(t *testing.T) {
+	log := []*apiv1.LogLine{line(1, "a"), line(1, "b"), line(1, "c"), line(2, "d"), line(2, "e"), line(3, "f")}
+	const lost, back = "the lines of m1 are missing: gone", "m1 answers again; the lines that were missing follow"
+
+	for _, c := range []struct {
+		tail, before int // before is the length of the log when the machine fails
+		want         []string
+	}{
+		{0, 0, []string{lost, back, "a", "b", "c", "d", "e", "f"}},
+		{0, 4, []string{"a", "b", "c", "d", lost, back, "e", "f"}},
+		{1, 3, []string{"c", lost, back, "d", "e", "f"}},
+		{2, 4, []string{"c", "d", lost, back, "e", "f"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			lengths := []int{c.before, 0, len(log)}
+			read := func(_ context.Context, q Query, each sender) error {
+				lines := log[:lengths[0]]
+				if q.Tail > 0 {
+					lines = lines[len(lines)-q.Tail:]
+				}
+				for _, l := range lines {
+					_ = each(l) // it never fails
+				}
+
+				lengths = lengths[1:]
+				if len(lengths) == 0 {
+					return nil
+				}
+				return api.Errorf(api.MachineUnreachable, "gone")
+			}
+
+			var got []string
+			err := Follow(t.Context(), "m1", Query{Follow: true, Tail: c.tail}, read, func(l *apiv1.LogLine) error {
+				got = append(got, string(l.GetLine()))
+				return nil
+			})
+			if err != nil || !slices.Equal(got, c.want) {
+				t.Errorf("got %q, %v, want %q", got, err, c.want)
+			}
+		})
+	}
+}
