@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/net/http/httpguts"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -111,7 +110,6 @@ const (
 	attributeKey        = 1
 	attributeValue      = 2
 	valueString         = 1
-	valueBytes          = 7
 	responsePartial     = 1
 	partialRejected     = 1
 )
@@ -151,12 +149,9 @@ func attribute(key, text string) []byte {
 	return appendField(appendField(nil, attributeKey, []byte(key)), attributeValue, value(text))
 }
 
-// value encodes an AnyValue. A receiver would refuse a whole request for a string that is not UTF-8.
+// value encodes an AnyValue. A receiver would refuse a whole request for a string that is not UTF-8, and would not search bytes.
 func value(text string) []byte {
-	if utf8.ValidString(text) {
-		return appendField(nil, valueString, []byte(text))
-	}
-	return appendField(nil, valueBytes, []byte(text))
+	return appendField(nil, valueString, []byte(strings.ToValidUTF8(text, "\uFFFD")))
 }
 
 // rejectedIn returns the number of rejected lines in an ExportLogsServiceResponse, or 0 if it can't be decoded.

@@ -138,7 +138,7 @@ func (r *otlpReceiver) expect(t *testing.T, want ...string) {
 
 func TestOTLPIsDecodedByTheProtocolsOwnTypes(t *testing.T) {
 	m, r, at := logtest.New(t, 1<<20), receiveOTLP(t), time.Now()
-	m.Write("web-0", 1, 1, logtest.Line(at.Add(-time.Hour), "too old"), logtest.Line(at, "grüße"), logtest.Line(at, "\xff"))
+	m.Write("web-0", 1, 1, logtest.Line(at.Add(-time.Hour), "too old"), logtest.Line(at, "grüße"), logtest.Line(at, "caf\xe9"))
 	ship(t, m, r.entries)
 
 	resource := (<-r.requests).GetResourceLogs()[0]
@@ -153,7 +153,7 @@ func TestOTLPIsDecodedByTheProtocolsOwnTypes(t *testing.T) {
 	}
 
 	records := resource.GetScopeLogs()[0].GetLogRecords()
-	if len(records) != 2 || records[0].GetBody().GetStringValue() != "grüße" || string(records[1].GetBody().GetBytesValue()) != "\xff" ||
+	if len(records) != 2 || records[0].GetBody().GetStringValue() != "grüße" || records[1].GetBody().GetStringValue() != "caf\uFFFD" ||
 		records[0].GetTimeUnixNano() != uint64(at.UnixNano()) || records[0].GetAttributes()[0].GetValue().GetStringValue() != "stdout" {
 		t.Errorf("the records are %v", records)
 	}
