@@ -38,10 +38,10 @@ func (c Client) Mail(ctx context.Context, to alert.Mail, password string, m Mess
 	}
 	if to.User != "" {
 		if err := session.Auth(&login{user: to.User, password: strings.TrimRight(password, "\r\n")}); err != nil {
-			return smtpError("the login", err)
+			return loginError(err)
 		}
 	}
-	refusal := address(session, to)
+	refusal := address(session, to, password)
 	if refusal != nil && !refusal.Partial {
 		return refusal
 	}
@@ -54,7 +54,7 @@ func (c Client) Mail(ctx context.Context, to alert.Mail, password string, m Mess
 		err = w.Close()
 	}
 	if err != nil {
-		return smtpError("the message", err)
+		return smtpError("the message", password, err)
 	}
 	_ = session.Quit() // the server has accepted the message
 	return refusal
@@ -79,22 +79,22 @@ func (c Client) greet(conn net.Conn, to alert.Mail) (*smtp.Client, *Error) {
 		err = session.StartTLS(config)
 	}
 	if err != nil {
-		return nil, smtpError("the connection", err)
+		return nil, smtpError("the connection", "", err) // the server has not seen the password
 	}
 	return session, nil
 }
 
 // address names the sender and the recipients.
-func address(session *smtp.Client, to alert.Mail) *Error {
+func address(session *smtp.Client, to alert.Mail, password string) *Error {
 	if err := session.Mail(to.From); err != nil {
-		return addressError(to, "the sender "+to.From, err)
+		return addressError(to, "the sender "+to.From, password, err)
 	}
 
 	var refusals []*Error
 	for _, recipient := range to.To {
 		err := session.Rcpt(recipient)
 		if is[*textproto.Error](err) {
-			refusals = append(refusals, addressError(to, "the recipient "+recipient, err))
+			refusals = append(refusals, addressError(to, "the recipient "+recipient, password, err))
 		} else if err != nil {
 			return connectionError(err)
 		}
@@ -112,8 +112,8 @@ func address(session *smtp.Client, to alert.Mail) *Error {
 }
 
 // addressError adds a hint to the codes with which servers refuse to relay without a login.
-func addressError(to alert.Mail, what string, err error) *Error {
-	fault := smtpError(what, err)
+func addressError(to alert.Mail, what, password string, err error) *Error {
+	fault := smtpError(what, password, err)
 	reply, ok := errors.AsType[*textproto.Error](err)
 	if ok && to.User == "" && slices.Contains([]int{454, 530, 550, 553, 554}, reply.Code) {
 		fault.Reason += "; if it needs a login, set spec.mail.user and spec.mail.password"
@@ -121,9 +121,17 @@ func addressError(to alert.Mail, what string, err error) *Error {
 	return fault
 }
 
-func smtpError(what string, err error) *Error {
+// loginError has none of the server's text, which may quote any part of the login.
+func loginError(err error) *Error {
 	if reply, ok := errors.AsType[*textproto.Error](err); ok {
-		return &Error{Reason: fmt.Sprintf("the server refuses %s with the code %d", what, reply.Code)}
+		err = &textproto.Error{Code: reply.Code}
+	}
+	return smtpError("the login", "", err)
+}
+
+func smtpError(what, password string, err error) *Error {
+	if reply, ok := errors.AsType[*textproto.Error](err); ok {
+		return &Error{Reason: fmt.Sprintf("the server refuses %s with the code %s", what, describeReply(reply, password))}
 	}
 	if known, ok := errors.AsType[*Error](err); ok {
 		return known

@@ -254,14 +254,15 @@ func TestMailErrorsSayWhatFailsWithoutThePassword(t *testing.T) {
 	unencrypted.TLS = alert.TLSStart
 	implicit, nobody := to, to
 	implicit.TLS, nobody.To = alert.TLSImplicit, to.To[:1]
+	const gone = "the server refuses the recipient gone@example.com with the code 550 5.0.0 (refused)"
 
 	for _, c := range []struct {
 		got  *Error
 		want string
 	}{
 		{client.Mail(t.Context(), to, "wrong", messageOf(firing)), "the server refuses the login with the code 535"},
-		{client.Mail(t.Context(), nobody, "s3cret", messageOf(firing)), "the server refuses the recipient gone@example.com with the code 550"},
-		{client.Mail(t.Context(), to, "s3cret", Message{Test: true}), "the server refuses the recipient gone@example.com with the code 550"},
+		{client.Mail(t.Context(), nobody, "s3cret", messageOf(firing)), gone},
+		{client.Mail(t.Context(), to, "s3cret", Message{Test: true}), gone},
 		{client.Mail(t.Context(), unencrypted, "s3cret", Message{}), "the server does not offer STARTTLS; check its port, and spec.mail.tls"},
 		{client.Mail(t.Context(), implicit, "s3cret", messageOf(firing)), "the server does not speak TLS on that port"},
 		{Client{}.Mail(t.Context(), to, "s3cret", messageOf(firing)), "the machine does not trust the authority of the server's certificate"},
@@ -274,13 +275,13 @@ func TestMailErrorsSayWhatFailsWithoutThePassword(t *testing.T) {
 
 func TestARefusedRecipientIsNamedAndHoldsUpNobody(t *testing.T) {
 	client, to, box := mailServer(t, alert.TLSNone, "")
-	const typo = "the server refuses the recipient ops@typo.example with the code 450"
+	const typo = "the server refuses the recipient ops@typo.example with the code 450 4.0.0 (refused)"
 	for recipients, want := range map[string]Error{
 		"ops@example.com":                                   {},
 		"ops@typo.example":                                  {Reason: typo},
 		"ops@typo.example ops@example.com":                  {Reason: typo, Partial: true},
 		"ops@example.com ops@typo.example gone@example.com": {Reason: typo + "; it refuses 2 of the 3 recipients", Partial: true},
-		"ops@elsewhere.example": {Reason: "the server refuses the recipient ops@elsewhere.example with the code 554; " +
+		"ops@elsewhere.example": {Reason: "the server refuses the recipient ops@elsewhere.example with the code 554 5.0.0 (refused); " +
 			"if it needs a login, set spec.mail.user and spec.mail.password"},
 	} {
 		to.To = strings.Fields(recipients)
