@@ -46,8 +46,8 @@ type conn struct {
 	retired  chan struct{}   // closed by retire
 	done     chan struct{}   // closed when run returns
 	once     sync.Once       // closes retired
-	lastUse  atomic.Int64    // Unix nanoseconds of the last data frame in either direction
-	lastPing atomic.Int64    // the same for the last ping or pong that arrived
+	lastUse  moment          // of the last data frame in either direction
+	lastPing moment          // of the last ping or pong that arrived
 }
 
 // retire closes the connection gracefully. For at most a second, it still writes the frames
@@ -98,14 +98,26 @@ func (c *conn) run(ctx context.Context) error {
 	return rerr
 }
 
-func (c *conn) touch() { c.lastUse.Store(time.Now().UnixNano()) }
+// moment is a time for concurrent use. It keeps the monotonic reading, so a clock that is set does not move it.
+type moment struct{ at atomic.Pointer[time.Time] }
+
+func (m *moment) setNow() { m.at.Store(new(time.Now())) }
+
+func (m *moment) get() time.Time {
+	if at := m.at.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}
+
+func (c *conn) touch() { c.lastUse.setNow() }
 
 func (c *conn) idleFor(now time.Time) time.Duration {
-	return now.Sub(time.Unix(0, c.lastUse.Load()))
+	return now.Sub(c.lastUse.get())
 }
 
 func (c *conn) pingedWithin(d time.Duration) bool {
-	return time.Since(time.Unix(0, c.lastPing.Load())) < d
+	return time.Since(c.lastPing.get()) < d
 }
 
 // read handles frames until the connection ends. The peer sends something every KeepAlive,
@@ -123,7 +135,7 @@ func (c *conn) read() error {
 			c.touch()
 			c.handler(c.peer, f.body)
 		case framePing:
-			c.lastPing.Store(time.Now().UnixNano())
+			c.lastPing.setNow()
 			// A full queue drops the pong; the sender of the ping has a deadline.
 			_ = c.queue.push(frame{framePong, f.body}, true)
 		case frameDoubt, frameLost:
@@ -131,7 +143,7 @@ func (c *conn) read() error {
 				c.hints(f.kind, crdt.MachineID(f.body))
 			}
 		case framePong:
-			c.lastPing.Store(time.Now().UnixNano())
+			c.lastPing.setNow()
 			if len(f.body) == 8 {
 				c.pongs(binary.BigEndian.Uint64(f.body))
 			}

@@ -133,7 +133,7 @@ const maxReturns = 7
 
 // lingerLeft returns the time until a lingering connection is closed. The caller holds Transport.mu.
 func (p *peer) lingerLeft(linger time.Duration) time.Duration {
-	if pinged := time.Unix(0, p.conn.lastPing.Load()); pinged.After(p.needed) {
+	if pinged := p.conn.lastPing.get(); pinged.After(p.needed) {
 		p.needed = pinged
 	}
 	return time.Until(p.needed.Add(linger << p.returns))
