@@ -74,7 +74,7 @@ func (b *backlog) refresh(ctx context.Context) (err error) {
 		}
 	}
 	for id := range b.watcher.Take() {
-		if src := b.sources[id]; src != nil {
+		if src := b.sources[id]; src != nil && !src.log.Ended { // a watch also fires when its directory is removed
 			src.unread = true
 		}
 	}
