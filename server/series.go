@@ -42,7 +42,7 @@ func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.S
 	if err != nil {
 		return nil, err
 	}
-	out.Series, out.Missing = result.Series(subject, window.Points)
+	out.Series, out.Missing = result.Series(subject, window)
 	return out, nil
 }
 

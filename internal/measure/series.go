@@ -24,18 +24,19 @@ type Subject struct {
 // maxValue keeps sums from overflowing.
 const maxValue = 1e18
 
-// Series adds up the machines' shares. Each series has the given number of points. missing names the machines that don't count, and why.
-func (r Result) Series(of Subject, points int) (list []*apiv1.Series, missing map[string]string) {
+// Series adds up the machines' shares. Each series has a value for each step. missing names the machines that don't count, and why.
+func (r Result) Series(of Subject, w history.Window) (list []*apiv1.Series, missing map[string]string) {
 	missing = map[string]string{}
 	maps.Copy(missing, r.Missing)
-	sums := sums{points: points, values: map[string][]float64{}}
+	sums := sums{points: w.Points, values: map[string][]float64{}}
 	for _, name := range []string{CPU, Memory, Received, Sent, Restarts, ErrorRate, DiskUsed, DiskSize} {
 		sums.values[name] = sums.gaps()
 	}
 	for bucket := range history.Buckets {
-		sums.values[bucketName(bucket)] = make([]float64, points)
+		sums.values[bucketName(bucket)] = make([]float64, w.Points)
 	}
 
+	var counted []string
 	for _, machine := range slices.Sorted(maps.Keys(r.Answers)) {
 		answer := r.Answers[machine]
 		_, untrusted := r.Members[machine]
@@ -44,8 +45,15 @@ func (r Result) Series(of Subject, points int) (list []*apiv1.Series, missing ma
 			missing[machine] = "runs an older release, which keeps no history"
 		case !untrusted || of.Hosts == nil || of.Hosts[machine]:
 			sums.add(answer.GetHistory(), of.Single)
+			counted = append(counted, machine)
 		case slices.ContainsFunc(answer.GetHistory(), isAboutObject):
 			missing[machine] = "has the rank member, so its figures count only for what is placed on it now"
+		}
+	}
+
+	for _, machine := range counted {
+		if !of.Single && sums.bridge(r.Answers[machine].GetHistory(), w.Step) {
+			missing[machine] = "has no figures for the latest steps, so its clock may be ahead"
 		}
 	}
 

@@ -53,7 +53,7 @@ func TestSharesOfMachinesAreAdded(t *testing.T) {
 		"m1": answerOf(t, web, history.Usage, nil, []float64{history.CPU: 10}, []float64{history.CPU: 10}),
 		"m2": answerOf(t, web, history.Usage, nil, []float64{history.CPU: 5, history.Restarts: 2}), // its last step has not begun
 		"m3": {},
-	}}.Series(Subject{Usage: true, Restarts: true}, 3)
+	}}.Series(Subject{Usage: true, Restarts: true}, threeSteps)
 
 	expectSeries(t, list, CPU, "[NaN 1.5 1.5]")
 	expectSeries(t, list, Restarts, "[NaN 2 0]")
@@ -66,7 +66,7 @@ func TestLatenciesAreThoseOfAllRequests(t *testing.T) {
 	list, _ := Result{Answers: map[string]*apiv1.Measurements{
 		"m1": answerOf(t, shop, history.Requests, []float64{history.FirstBucket + 2: 980}, nil, nil),
 		"m2": answerOf(t, shop, history.Requests, []float64{history.Failed: 10, history.FirstBucket + 12: 20}, nil, nil),
-	}}.Series(Subject{Requests: true}, 3)
+	}}.Series(Subject{Requests: true}, threeSteps)
 
 	expectSeries(t, list, RequestRate, "[100 0 0]")
 	expectSeries(t, list, ErrorRate, "[1 0 0]")
@@ -82,7 +82,7 @@ func TestMemberCountsOnlyForWhatItHosts(t *testing.T) {
 			"host": answerOf(t, web, history.Usage, one, one, one), "liar": answerOf(t, web, history.Usage, one, one, one),
 			"other": answerOf(t, web, history.Usage, nil, nil, nil),
 		},
-	}.Series(Subject{Usage: true, Hosts: map[string]bool{"host": true}}, 3)
+	}.Series(Subject{Usage: true, Hosts: map[string]bool{"host": true}}, threeSteps)
 
 	expectSeries(t, list, CPU, "[1 1 1]")
 	if len(missing) != 1 || missing["liar"] == "" {
@@ -94,7 +94,7 @@ func TestMovedVolumeIsNotCountedTwice(t *testing.T) {
 	data, used := api.Key{Kind: "Volume", Namespace: "default", Name: "data"}, []float64{history.DiskUsed: 70}
 	list, missing := Result{Missing: map[string]string{"m3": "is away"}, Answers: map[string]*apiv1.Measurements{
 		"m1": answerOf(t, data, history.Disk, used, used, nil), "m2": answerOf(t, data, history.Disk, nil, used, used),
-	}}.Series(Subject{Disk: true, Single: true, Hosts: map[string]bool{"m2": true}}, 3)
+	}}.Series(Subject{Disk: true, Single: true, Hosts: map[string]bool{"m2": true}}, threeSteps)
 
 	expectSeries(t, list, DiskUsed, "[7 7 7]")
 	expectSeries(t, list, DiskSize, "[NaN NaN NaN]")
@@ -133,7 +133,7 @@ func FuzzShare(f *testing.F) {
 			return
 		}
 		r := Result{Answers: map[string]*apiv1.Measurements{"m1": answer, "m2": answer}}
-		list, _ := r.Series(Subject{Usage: true, Restarts: true, Requests: true, Disk: true}, 3)
+		list, _ := r.Series(Subject{Usage: true, Restarts: true, Requests: true, Disk: true}, threeSteps)
 		for _, s := range list {
 			if len(s.GetValues()) != 3 || slices.ContainsFunc(s.GetValues(), func(v float64) bool { return v < 0 || math.IsInf(v, 0) }) {
 				t.Errorf("got %v", s)
@@ -154,7 +154,7 @@ func TestWorkloadThatMovesWithinAStepCountsOnce(t *testing.T) {
 	}
 
 	for _, single := range []bool{false, true} {
-		list, _ := Result{Answers: answers}.Series(Subject{Usage: true, Single: single}, 3)
+		list, _ := Result{Answers: answers}.Series(Subject{Usage: true, Single: single}, threeSteps)
 		expectSeries(t, list, CPU, "[1 NaN NaN]")
 		expectSeries(t, list, Memory, "[6 NaN NaN]")
 	}
@@ -176,7 +176,7 @@ func TestRequestsThatFoundNoRoomAreAGap(t *testing.T) {
 	}
 
 	for i, want := range map[int]string{0: "[1 0 0]", 3999: "[NaN 0 0]"} {
-		list, _ := Result{Answers: map[string]*apiv1.Measurements{"m1": shareOf(t, store, site(i))}}.Series(Subject{Requests: true}, 3)
+		list, _ := Result{Answers: map[string]*apiv1.Measurements{"m1": shareOf(t, store, site(i))}}.Series(Subject{Requests: true}, threeSteps)
 		expectSeries(t, list, ErrorRate, want)
 	}
 }
