@@ -22,6 +22,7 @@ import (
 func newMeter(d *Daemon) *usage.Meter {
 	return usage.NewMeter(usage.Config{
 		Core: d.core, Scope: d.cfg.Namespace, Data: d.cfg.Data, Uplink: d.network.Uplink, Traffic: follower.Traffic(d.follower),
+		Address:    d.facts.address.Load,
 		History:    history.New(filepath.Join(d.cfg.Data, history.Dir)),
 		VolumeSize: func(key api.Key, version string) (int64, error) { return volumes.Used(d.volumes, key, version) },
 	})

@@ -41,8 +41,8 @@ func OfMachine() []Family {
 		gauge("starling_machine_cpu_cores", machine, "Number of the machine's cores."),
 		gauge("starling_machine_memory_bytes", machine, "Memory of the machine that new programs can't get."),
 		gauge("starling_machine_memory_size_bytes", machine, "Memory that the machine has."),
-		counter("starling_machine_network_received_bytes_total", machine, "Bytes received on the link with the default route."),
-		counter("starling_machine_network_sent_bytes_total", machine, "Bytes sent on the link with the default route."),
+		counter("starling_machine_network_received_bytes_total", machine, "Bytes received on the default and the advertised link."),
+		counter("starling_machine_network_sent_bytes_total", machine, "Bytes sent on the default and the advertised link."),
 		gauge("starling_machine_disk_used_bytes", machine, "Used space of the file system with the peer's data."),
 		gauge("starling_machine_disk_size_bytes", machine, "Size of the file system with the peer's data."),
 

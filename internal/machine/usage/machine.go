@@ -16,8 +16,7 @@ type Machine struct {
 	Cores int
 	// Memory is the part of MemorySize that new programs can't get, in bytes.
 	Memory, MemorySize int64
-	// Network counts the bytes of Uplink, the link with the default route.
-	Uplink  string
+	// Network counts the bytes of the links with the default route and with the advertised address, since the peer started.
 	Network Link
 	// DiskUsed and DiskSize describe the file system with the peer's data, in bytes. Like df, they leave out the space reserved for root.
 	DiskUsed, DiskSize int64
@@ -37,9 +36,6 @@ func (l Link) Since(earlier Link) Link {
 // Since returns the machine with the processor time and the traffic since an earlier reading.
 func (m Machine) Since(earlier Machine) Machine {
 	m.CPU, m.Network = max(m.CPU-earlier.CPU, 0), m.Network.Since(earlier.Network)
-	if m.Uplink != earlier.Uplink {
-		m.Network = Link{}
-	}
 	return m
 }
 

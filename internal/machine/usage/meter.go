@@ -3,6 +3,7 @@ package usage
 import (
 	"context"
 	"maps"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -21,7 +22,9 @@ type Config struct {
 	// Scope is the peer's namespace in containerd, and Data its data directory.
 	Scope, Data string
 	// Uplink returns the name of the link with the default route.
-	Uplink     func() (string, error)
+	Uplink func() (string, error)
+	// Address returns the advertised address, or nil. It is called for each reading.
+	Address    func() *netip.Addr
 	VolumeSize VolumeSize
 	Traffic    *traffic.Recorder
 	History    *history.Store
@@ -40,8 +43,6 @@ type Reading struct {
 const (
 	// minAge is the least time between two readings.
 	minAge = time.Second
-	// uplinkEvery is how often the meter asks which link has the default route.
-	uplinkEvery = 5 * time.Minute
 	// lastSaveWithin is how long a peer that stops waits for its turn at the history's files.
 	lastSaveWithin = 5 * time.Second
 )
@@ -58,13 +59,13 @@ type Meter struct {
 	podVersion, volumeVersion uint64     // of the core's changes that pods and volumes include
 	pods                      map[api.Key]Pod
 	last                      Reading
-	uplink                    string
-	uplinkAt                  time.Time
+	uplinks                   uplinks
 }
 
 // NewMeter returns a meter that has read nothing yet.
 func NewMeter(cfg Config) *Meter {
 	m := &Meter{cfg: cfg, due: make(chan struct{}, 1), pods: map[api.Key]Pod{}}
+	m.uplinks = uplinks{defaultLink: cfg.Uplink, address: cfg.Address, linkWith: linkWith}
 	m.kills.since, m.kills.counts = time.Now(), map[containerID]killCount{}
 	m.volumes.size, m.volumes.held, m.volumes.measured = cfg.VolumeSize, map[api.Key]heldVolume{}, func() { wake.Signal(m.due) }
 	return m
@@ -140,8 +141,7 @@ func (m *Meter) Current(ctx context.Context) (Reading, error) {
 	if m.last.At.IsZero() {
 		wake.Signal(m.due) // rates need a second reading
 	} else {
-		middle := now.At.Add(-min(now.At.Sub(m.last.At), history.FineStep) / 2)
-		m.cfg.History.Add(middle, samples(m.last, now))
+		record(m.cfg.History, m.last, now)
 	}
 	m.kills.keep(now)
 	m.last = now
@@ -149,13 +149,8 @@ func (m *Meter) Current(ctx context.Context) (Reading, error) {
 }
 
 func (m *Meter) readMachineLocked(now time.Time) (Machine, map[string]Link) {
-	if m.uplink == "" || now.Sub(m.uplinkAt) > uplinkEvery {
-		m.uplink, _ = m.cfg.Uplink() // a machine without one has no traffic to count
-		m.uplinkAt = now
-	}
-
 	machine, links := readMachine(m.cfg.Data), readLinks()
-	machine.Uplink, machine.Network = m.uplink, links[m.uplink]
+	machine.Network = m.uplinks.count(now, links)
 	return machine, links
 }
 
