@@ -65,7 +65,7 @@ func mayShip(ctx context.Context, core *peer.Driver) error {
 	err := core.Query(ctx, func(c *peer.Core) { old = features.ManagerBehind(c.Cluster(nil), features.Operations) })
 	if old != "" {
 		cause := fmt.Sprintf("%s runs an older release, which does not protect config/%s", old, logs.Shipping)
-		return shipping.Blocked{Cause: cause, Remedy: "run `peer upgrade`"}
+		return shipping.Blocked{Cause: cause}
 	}
 	return err
 }

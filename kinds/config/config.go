@@ -14,8 +14,9 @@ import (
 // Kind returns the kind Config. It has no steps, since its objects only hold data.
 func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
-		Table:   table,
-		Targets: []lifecycle.Target{{Name: api.TargetReady, Goal: true, Doc: "The values and files can be read."}},
+		Table:     table,
+		Targets:   []lifecycle.Target{{Name: api.TargetReady, Goal: true, Doc: "The values and files can be read."}},
+		Explainer: lifecycle.Explainer{Findings: findings},
 	}
 }
 
