@@ -117,9 +117,6 @@ func firstLine(l *apiv1.LogLine) *apiv1.LogLine {
 	return &apiv1.LogLine{TimeNs: l.GetTimeNs(), Stream: l.GetStream(), Line: text}
 }
 
-// errOldLogs means that a machine has ignored the fields all and grep.
-var errOldLogs = api.Errorf(api.Invalid, "its release can't merge or search logs; run `peer upgrade`, or read one pod without --grep")
-
 // passLogs passes on the answer of another machine.
 func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1.LogsRequest, send sendLine) error {
 	in, err := other.Logs(ctx, req)
@@ -132,9 +129,9 @@ func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1
 	answered := in.Err() == nil || connect.IsWireError(in.Err())
 	if answered && (req.GetAll() || req.GetGrep() != "") && in.ResponseHeader().Get(apiv1.LogsHeader) == "" {
 		if req.GetAll() {
-			return errOldLogs
+			return logs.ErrOldRelease
 		}
-		return api.Errorf(api.Invalid, "the machine of %s: %w", keyOf(req.GetKey()), errOldLogs)
+		return api.Errorf(api.Invalid, "the machine of %s: %w", keyOf(req.GetKey()), logs.ErrOldRelease)
 	}
 
 	for ; more; more = in.Receive() {

@@ -163,10 +163,11 @@ func readLogsOf(ctx context.Context, s *Server, m peer.MemberInfo, q logs.Query,
 		each = own.take
 	}
 
-	if err := passLogs(ctx, s.memberClient(m.ID, m.Name), requestOf(q), each); err != nil {
-		return fmt.Errorf("%.500s", printable.Line(messageOf(err)))
+	err := passLogs(ctx, s.memberClient(m.ID, m.Name), requestOf(q), each)
+	if err == nil || errors.Is(err, logs.ErrOldRelease) {
+		return err
 	}
-	return nil
+	return fmt.Errorf("%.500s", printable.Line(messageOf(err)))
 }
 
 // memberLines confines the stream of a machine with the rank member, which may be stolen.

@@ -23,6 +23,9 @@ const (
 // ErrNoLog means that all machines have answered, and none has a selected log.
 var ErrNoLog = errors.New("no machine has a log")
 
+// ErrOldRelease means that a machine has ignored the fields all and grep.
+var ErrOldRelease = api.Errorf(api.Invalid, "its release can't merge or search logs; run `peer upgrade`, or read one pod without --grep")
+
 // Machine is a machine that may have selected logs.
 type Machine struct {
 	// Read calls each for the lines of the machine's stream.
@@ -51,7 +54,8 @@ type Merge struct {
 }
 
 // Run sends the lines until all machines have ended, or, if the query follows, until the context ends. A machine that fails gets a
-// notice. If it has selected pods, a stream that doesn't follow ends with the code MachineUnreachable.
+// notice. If it has selected pods, a stream that doesn't follow ends with the code MachineUnreachable, or Invalid if only
+// older releases are at fault.
 func (m *Merge) Run(ctx context.Context) error {
 	defer m.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -175,16 +179,19 @@ func (m *Merge) count() (found bool) {
 
 func (m *Merge) verdict() error {
 	var lacking []string
-	found := false
+	found, onlyOld := false, true
 	for _, name := range slices.Sorted(maps.Keys(m.feeds)) {
 		_, hasLog, failed := m.feeds[name].outcome()
 		found = found || hasLog
 		if failed && (hasLog || m.feeds[name].hasPods) {
 			lacking = append(lacking, name)
+			onlyOld = onlyOld && m.feeds[name].isOld()
 		}
 	}
 
 	switch {
+	case len(lacking) > 0 && onlyOld:
+		return api.Errorf(api.Invalid, "the output is incomplete: it lacks the pods on %s; run `peer upgrade`", strings.Join(lacking, ", "))
 	case len(lacking) > 0:
 		return api.Errorf(api.MachineUnreachable, "the output is incomplete: it lacks the pods on %s", strings.Join(lacking, ", "))
 	case !found:
