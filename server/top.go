@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -44,6 +45,7 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	if err != nil {
 		return nil, err
 	}
+	out.Older = olderIn(out, slices.Sorted(maps.Keys(others)))
 	for _, u := range here {
 		u.Machine = self
 	}
@@ -62,6 +64,14 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	data, err := s.Volumes(ctx, &apiv1.VolumesRequest{})
 	out.Volumes = slices.DeleteFunc(data.GetData(), func(d *apiv1.VolumeData) bool { return d.GetRole() != string(record.Home) })
 	return out, err
+}
+
+// olderIn returns those of the asked machines that have answered without their own usage.
+func olderIn(answer *apiv1.TopResponse, asked []string) []string {
+	return slices.DeleteFunc(asked, func(name string) bool {
+		return slices.Contains(answer.GetView().GetUnreachable(), name) ||
+			slices.ContainsFunc(answer.GetMachines(), func(m *apiv1.MachineUsage) bool { return m.GetMachine() == name })
+	})
 }
 
 // counters are those of a machine at one time.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +35,11 @@ func topCommand(c *cli) *cobra.Command {
 			ask := func(ctx context.Context) (frame, error) {
 				got, err := c.conn.peer().Top(ctx, &apiv1.TopRequest{WindowMs: window.Milliseconds()})
 				return func(t *terminal, output string) error {
-					return t.show(got, output, topTables(t.style(), got, order == "memory", watch))
+					err := t.show(got, output, topTables(t.style(), got, order == "memory", watch))
+					if output == "" {
+						t.note(olderNote(got))
+					}
+					return err
 				}, err
 			}
 			return liveView{ask: ask, output: output, measures: window}.show(cmd.Context(), c.term, watch)
@@ -49,7 +54,7 @@ func topCommand(c *cli) *cobra.Command {
 
 // topTables returns the tables of an answer. A live view has the longest one last, since it is cut at the screen's end.
 func topTables(style text.Style, got *apiv1.TopResponse, byMemory, live bool) string {
-	tables := []string{style.Top(got.GetContainers(), byMemory)}
+	tables := []string{text.ContainerUsage(got.GetContainers(), byMemory, withoutRates(got))}
 	if len(got.GetVolumes()) > 0 {
 		tables = append(tables, style.Volumes(got.GetVolumes()))
 	}
@@ -61,4 +66,29 @@ func topTables(style text.Style, got *apiv1.TopResponse, byMemory, live bool) st
 		slices.Reverse(tables)
 	}
 	return strings.Join(tables, "\n")
+}
+
+// withoutRates returns the machines whose containers have no figures for network and disk. An older peer lists no machines, and can't
+// tell which of the others measure them.
+func withoutRates(got *apiv1.TopResponse) (machines []string) {
+	if len(got.GetMachines()) > 0 {
+		return got.GetOlder()
+	}
+	for _, u := range got.GetContainers() {
+		machines = append(machines, u.GetMachine())
+	}
+	return machines
+}
+
+// olderNote returns a line about the figures that older releases leave out, or "".
+func olderNote(got *apiv1.TopResponse) string {
+	older := got.GetOlder()
+	if len(got.GetMachines()) == 0 {
+		older = []string{got.GetView().GetMachine()}
+	}
+	if len(older) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the older release on %s measures neither machines nor the network and disk of pods; run `peer upgrade`\n",
+		strings.Join(older, ", "))
 }
