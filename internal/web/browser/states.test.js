@@ -15,7 +15,7 @@ const finding = (object, severity) => ({
 });
 
 /** Opens a tab of an object. It returns the page, and a server whose calls fail if fails says so, and that can send on its streams. */
-async function show(t, object, { tab = "", problems = [], pods = [] } = {}) {
+async function show(t, object, { tab = "", problems = [], pods = [], partial = false } = {}) {
   const connected = {};
   const socketOf = (name) => new Promise((resolve) => (connected[name] = resolve));
   const sockets = { overview: socketOf("overview"), logs: socketOf("logs") };
@@ -23,15 +23,17 @@ async function show(t, object, { tab = "", problems = [], pods = [] } = {}) {
     session: { user: "ada", context: "" },
     status: { objects: [{ object, steps: [], findings: [], severity: "" }] },
     why: { verdict: "blocked", cause: finding(object, "critical"), findings: [], description: "" },
+    history: { entries: [] },
     series: { startMs: "0", stepMs: "1", series: [], missing: {} },
   };
 
   let minutes = 0;
   const server = {
+    partial,
     fails: () => false,
     send: async (stream, message) => (await sockets[stream]).send(JSON.stringify(message)),
     tick: () => server.send("overview", {
-      objects: [{ object, severity: "", pods }], problems, machines: [], moreProblems: 0,
+      objects: server.partial ? [] : [{ object, severity: "", pods }], partial: server.partial, problems, machines: [], moreProblems: 0,
       view: { machine: "m1", timeMs: String(++minutes * 60e3), unreachable: [], voters: 1, majority: 1 },
     }),
   };
@@ -105,5 +107,24 @@ for (const [panel, object, fails] of [
     await server.tick();
     await page.getByRole("alert").getByText("No answer").waitFor();
     await page.getByRole("region", { name: "Why" }).waitFor();
+  });
+}
+
+for (const [kind, address, text] of [
+  ["Config", "#/", "No apps yet"],
+  ["Config", "#/apps", "No apps yet"],
+  ["Deployment", "#/Deployment/default/web", "It has no pods now"],
+  ["Deployment", "#/Deployment/default/web/terminal", "No pod runs"],
+]) {
+  test(`${address} says "${text}" only once the overview is complete`, async (t) => {
+    const { page, server } = await show(t, item(kind), { partial: true });
+    await page.getByRole("region", { name: "Why" }).waitFor();
+    await page.evaluate((hash) => (location.hash = hash), address);
+    await page.locator(".card", { hasText: "Loading…" }).or(page.getByText(text)).first().waitFor();
+    assert.equal(await page.getByText(text).count(), 0);
+
+    server.partial = false;
+    await server.tick();
+    await page.getByText(text).waitFor();
   });
 }

@@ -53,7 +53,7 @@ function Search() {
       onInput=${(/** @type {any} */ e) => setText(e.target.value)} />
     ${text && html`<ul>
       ${found.map((key) => html`<li><a href=${hrefOf(key)} onClick=${() => setText("")}>${keyText(key)}</a></li>`)}
-      ${found.length === 0 && html`<li class="muted">Nothing matches</li>`}
+      ${found.length === 0 && html`<li class="muted">${cluster && !cluster.partial ? "Nothing matches" : "Loading…"}</li>`}
     </ul>`}
   </form>`;
 }

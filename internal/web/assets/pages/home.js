@@ -8,7 +8,7 @@ import { RecentChanges } from "../panels/history.js";
 import { podCount } from "../panels/pods.js";
 import { FindingNote, toneOfFinding } from "../parts/finding.js";
 import { Card, Heading, Table } from "../parts/layout.js";
-import { Badge, Empty } from "../parts/notes.js";
+import { Badge, EmptyOnceLoaded } from "../parts/notes.js";
 import { appColumns, lists, nameAndState, rowKey, rowsOf } from "./lists.js";
 
 const firstProblems = 5;
@@ -75,7 +75,9 @@ export function Home() {
       <${Card} title="Apps" aside=${apps.length > firstApps && html`<a href="#/apps">All ${apps.length.toLocaleString("en")}</a>`}>
         ${apps.length > 0
           ? html`<${Table} label="Apps" columns=${[...nameAndState, ...appColumns]} rows=${apps.slice(0, firstApps)} keyOf=${rowKey} />`
-          : html`<${Empty} title="No apps yet"><a href="#/new">Write a spec</a>, or run <code>peer apply -f compose.yaml</code>.<//>`}
+          : html`<${EmptyOnceLoaded} title="No apps yet">
+            <a href="#/new">Write a spec</a>, or run <code>peer apply -f compose.yaml</code>.
+          <//>`}
       <//>
       <${RecentChanges} />
     </div>

@@ -8,7 +8,7 @@ import { Backend, Certificate, routesOf } from "../panels/kinds.js";
 import { PodBar, Pods } from "../panels/pods.js";
 import { Actions } from "../parts/actions.js";
 import { Heading, Meter, Table } from "../parts/layout.js";
-import { Empty, Link, MachineLink, None, State, Time } from "../parts/notes.js";
+import { EmptyOnceLoaded, Link, MachineLink, None, State, Time } from "../parts/notes.js";
 
 /**
  * @import { Children, Machine, Summary } from "../core/types.js"
@@ -142,9 +142,9 @@ export function List({ list }) {
 
   let content = html`<${Table} label=${list.title} columns=${[...nameAndState, ...list.columns]} rows=${rows} keyOf=${rowKey} />`;
   if (all.length === 0) {
-    content = html`<${Empty} title="No ${list.title.toLowerCase()} yet">${list.empty} <a href="#/new">Write a spec</a>.<//>`;
+    content = html`<${EmptyOnceLoaded} title="No ${list.title.toLowerCase()} yet">${list.empty} <a href="#/new">Write a spec</a>.<//>`;
   } else if (rows.length === 0) {
-    content = filter ? html`<${Empty} title="Nothing matches" />` : [];
+    content = filter ? html`<${EmptyOnceLoaded} title="Nothing matches" />` : [];
   }
 
   return html`<${Heading} title=${list.title}>

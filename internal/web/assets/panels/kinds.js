@@ -6,7 +6,7 @@ import { html } from "../core/html.js";
 import { child, field, keyText, members, shortName } from "../core/keys.js";
 import { CommandButton } from "../parts/command.js";
 import { Card, Table } from "../parts/layout.js";
-import { answered, Badge, Empty, Failed, Link, MachineLink, None, Time } from "../parts/notes.js";
+import { answered, Badge, Empty, EmptyOnceLoaded, Failed, Link, MachineLink, None, Time } from "../parts/notes.js";
 
 /**
  * @import { Figures, Item, Status, Tone, VolumeData } from "../core/types.js"
@@ -152,7 +152,7 @@ export function PodsHere({ of }) {
   const others = (cluster.machines.find((m) => m.name === of.key.name)?.pods ?? 0) - pods.length;
 
   return html`<${Card} title="Pods">
-    ${pods.length === 0 && others <= 0 ? html`<${Empty} title="No pod is placed here" />` : html`<ul class="chips group">
+    ${pods.length === 0 && others <= 0 ? html`<${EmptyOnceLoaded} title="No pod is placed here" />` : html`<ul class="chips group">
       ${pods.map(({ key, phase }) => html`<li><${Link} to=${key}>${shortName(key)} <span class="muted">${phase}</span><//></li>`)}
       ${others > 0 && html`<li class="muted">and ${others} more</li>`}
     </ul>`}

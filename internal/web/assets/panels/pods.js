@@ -3,7 +3,7 @@ import { toneOf, tones, useCluster } from "../core/cluster.js";
 import { count } from "../core/format.js";
 import { html } from "../core/html.js";
 import { Card } from "../parts/layout.js";
-import { Badge, Empty, Link, None } from "../parts/notes.js";
+import { Badge, EmptyOnceLoaded, Link, None } from "../parts/notes.js";
 
 /** @import { PodGroup, Summary } from "../core/types.js" */
 
@@ -45,7 +45,7 @@ export function Pods({ of, title = "Pods" }) {
   const { namespace } = of.object.key;
 
   return html`<${Card} title=${title}>
-    ${of.pods.length === 0 && html`<${Empty} title="It has no pods now" />`}
+    ${of.pods.length === 0 && html`<${EmptyOnceLoaded} title="It has no pods now" />`}
     ${groupsOf(of).map((group) => html`<div class="group">
       <p class="about">
         <${Badge} tone=${toneIn(cluster, of, group)}>${group.phase}<//>

@@ -4,7 +4,7 @@ import { html } from "../core/html.js";
 import { members } from "../core/keys.js";
 import { base64Of, bytesOf, open } from "../core/server.js";
 import { Card } from "../parts/layout.js";
-import { Empty, Failed } from "../parts/notes.js";
+import { EmptyOnceLoaded, Failed } from "../parts/notes.js";
 
 /**
  * @import { Item, Key } from "../core/types.js"
@@ -122,6 +122,6 @@ function Session({ of, pods }) {
 export function Terminal({ of, pods }) {
   const hadPods = useRef(false); // a session stays on the screen when its pod is gone
   hadPods.current ||= pods.length > 0;
-  if (!hadPods.current) return html`<${Card} title="Terminal"><${Empty} title="No pod runs" /><//>`;
+  if (!hadPods.current) return html`<${Card} title="Terminal"><${EmptyOnceLoaded} title="No pod runs" /><//>`;
   return html`<${Session} of=${of} pods=${pods} />`;
 }

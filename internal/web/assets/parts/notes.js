@@ -51,6 +51,12 @@ export const Empty = ({ title, children }) => html`<div class="empty">
 
 export const Waiting = () => html`<p class="waiting" role="status">Loading…</p>`;
 
+/**
+ * Says that the overview has nothing of some sort, once it is complete.
+ * @param {{title: string, children?: Children}} props
+ */
+export const EmptyOnceLoaded = (props) => (useCluster().partial ? html`<${Waiting} />` : html`<${Empty} ...${props} />`);
+
 /** @param {{failure?: Error}} props */
 export const Failed = ({ failure }) => failure && html`
   <p class="failure" role="alert"><${Sentence} text=${capital(failure.message)} /></p>`;
