@@ -10,6 +10,8 @@ import (
 
 // A router that can't be converted is left out. That is not safe if it guards some paths of a host, and another router serves them.
 
+const traefikServices = "traefik.http.services."
+
 var (
 	// harmless matches the settings of middleware that refuses nobody for who they are.
 	harmless = regexp.MustCompile(`(?i)^(addprefix|buffering|circuitbreaker|compress|errors|headers|inflightreq|ratelimit|redirect\w+|` +
@@ -73,17 +75,25 @@ func hostsOf(rule string) (hosts []string) {
 type routers struct {
 	labels    map[string]string // see foldRouters
 	converted []string          // as the part of their labels before ".rule"
-	hosts     []string          // for which they have made a route
+	serving   []string          // those of them that have made a route
+	hosts     []string          // for which they have made one
 }
 
 // refuseLostGuards refuses a project if a router was left out with its guard, and a converted one gets those requests instead.
-// It does not ask to which service the router leads, since Traefik has many ways to name one.
+// In doubt, a router may lead to any service, since Traefik has many ways to name one.
 func refuseLostGuards(p *conversion) {
 	services, project := p.source.AllServices(), projectLabels(p)
 	for _, owner := range slices.Sorted(maps.Keys(services)) {
 		r := cmp.Or(p.routers[owner], &routers{labels: foldRouters(labelsOf(services[owner]))}) // it may be left out itself
 		for _, router := range r.guarding(project) {
+			if p.routers[owner] == nil && r.leavesWith(p, owner, router, project) {
+				continue
+			}
+
 			for _, heir := range slices.Sorted(maps.Keys(p.routers)) {
+				if r.redirectsBeside(p.routers[heir], router, project) {
+					continue
+				}
 				if !r.isLost(router, heir == owner) || !p.routers[heir].servesAny(hostsOf(r.labels[router+".rule"])) {
 					continue
 				}
@@ -126,9 +136,75 @@ func (r *routers) isLost(router string, own bool) bool {
 
 	// A converted router leads to the service with its labels, even if it names another one.
 	staysHome := target == "" || slices.ContainsFunc(slices.Collect(maps.Keys(r.labels)), func(key string) bool {
-		return strings.HasPrefix(key, "traefik.http.services."+target+".")
+		return strings.HasPrefix(key, traefikServices+target+".")
 	})
 	return !strings.HasSuffix(target, "@internal") && (!converted || !staysHome)
+}
+
+// leavesWith reports whether a router guards only its owner, a service that is left out.
+func (r *routers) leavesWith(p *conversion, owner, router string, project map[string]string) bool {
+	services := p.source.AllServices()
+	if strings.Contains(services[owner].NetworkMode, ":") { // its ports are those of another container
+		return false
+	}
+
+	// Traefik would run this router with the others, and nothing tells what its middleware does for the host.
+	unknown := slices.ContainsFunc(commaList(r.labels[router+".middlewares"]), func(name string) bool {
+		return !hasSetting(project, middlewares+middlewareName(name)+".")
+	})
+	if unknown && len(services[owner].Profiles) == 0 && hostsOf(r.labels[router+".rule"]) != nil {
+		return false
+	}
+
+	targets := commaList(strings.TrimSuffix(r.labels[router+".service"], "@docker"))
+	if len(targets) == 0 { // Traefik takes the one that the labels declare, or else the container
+		for key := range r.labels {
+			if rest, ok := strings.CutPrefix(strings.ToLower(key), traefikServices); ok {
+				targets = append(targets, strings.Split(rest, ".")[0])
+			}
+		}
+	}
+	for _, target := range targets {
+		if !hasSetting(r.labels, traefikServices+target+".loadbalancer.server.port") {
+			return false
+		}
+		for name, other := range services {
+			if name != owner && (target == name+"-"+p.source.Name || hasSetting(labelsOf(other), traefikServices+target+".")) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// hasSetting reports whether a label begins with a prefix, in any case.
+func hasSetting(labels map[string]string, prefix string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(labels)), func(key string) bool {
+		return strings.HasPrefix(strings.ToLower(key), strings.ToLower(prefix))
+	})
+}
+
+// redirectsBeside reports whether a router is the usual redirect of all hosts to HTTPS, by a middleware of the proxy's own files, and
+// gets none of the requests that another service's routers serve.
+func (r *routers) redirectsBeside(heir *routers, router string, project map[string]string) bool {
+	entries := commaList(r.labels[router+".entrypoints"])
+	if len(entries) == 0 || usesTLS(router, r.labels) || hostsOf(r.labels[router+".rule"]) != nil ||
+		mayGuard(project, r.labels[router+".middlewares"], false) {
+		return false
+	}
+
+	for _, other := range heir.serving {
+		theirs := commaList(heir.labels[other+".entrypoints"]) // none stands for all
+		onlyTLS := heir.labels[other+".tls"] == "true" || heir.labels[other+".tls.certresolver"] != ""
+		for _, entry := range entries {
+			shared := len(theirs) == 0 || slices.Contains(theirs, entry)
+			plain := entry == "web" || entry == "http" // another entry point may turn TLS on for all its routers
+			if shared && (!onlyTLS || !plain) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // servesAny reports whether the routers have made a route for one of some hosts. Nil stands for all hosts.

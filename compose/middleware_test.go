@@ -233,3 +233,50 @@ func TestARouterOfAnotherServiceLosesNoGuard(t *testing.T) {
 		}
 	}
 }
+
+func TestARouterThatGuardsNoOtherServiceRefusesNothing(t *testing.T) {
+	const (
+		services = `web: {image: a, expose: [80], labels: ["R.a.rule=Host('a.test')", %s]}, other: {image: a, %s labels: [%s]}`
+		catchAll = `"R.b.rule=HostRegexp('.+')", "R.b.entrypoints=web", "R.b.middlewares=https-redirect@file"`
+		admin    = `"R.b.rule=Host('a.test') && PathPrefix('/adminer')", "M.m.basicauth.users=ada:{SHA}x", "R.b.middlewares=m"`
+		port     = `"S.own.loadbalancer.server.port=80"`
+		debug    = "profiles: [debug],"
+	)
+	expand := strings.NewReplacer("R.", "traefik.http.routers.", "S.", "traefik.http.services.", "M.", middlewares, "'", "`")
+	office := strings.Replace(catchAll, "https-redirect@file", `m", "M.m.ipallowlist.sourcerange=10.0.0.0/8`, 1)
+
+	for _, c := range []struct {
+		web, settings, other string
+		without, refused     bool
+	}{
+		{"", "", catchAll, true, false},
+		{`"R.a.entrypoints=websecure"`, "", catchAll, false, false},
+		{`"R.a.entrypoints=other"`, "", catchAll, false, false},
+		{`"R.a.tls=true"`, "", catchAll, false, false},
+		{`"R.a.tls=true", "R.a.entrypoints=web,websecure"`, "", catchAll, false, false},
+		{`"R.a.entrypoints=web,websecure"`, "", catchAll, false, true},
+		{"", "", catchAll, false, true},
+		{`"R.a.tls=true"`, "", office, false, true},
+		{`"R.a.tls=true"`, "", catchAll + `, "R.b.tls=true"`, false, true},
+		{`"R.a.tls=true"`, "", strings.Replace(catchAll, `"R.b.entrypoints=web", `, "", 1), false, true},
+		{"", "", catchAll + `, "R.b.service=web-shop"`, true, true},
+		{"", debug, admin, false, false},
+		{"", "", admin, true, false},
+		{"", debug, strings.Replace(admin, "middlewares=m", "middlewares=auth@file", 1), false, false},
+		{"", debug, admin + `, "R.b.service=own", ` + port, false, false},
+		{"", debug, admin + `, "R.b.service=web-shop"`, false, true},
+		{port, debug, admin + `, "R.b.service=own", ` + port, false, true},
+		{port, debug, admin + ", " + port, false, true},
+		{"", debug, admin + `, "S.own.loadbalancer.server.url=http://web"`, false, true},
+		{"", debug + ` network_mode: "service:web",`, admin, false, true},
+	} {
+		var options Options
+		if c.without {
+			options.Without = []string{"other"}
+		}
+		_, err := read(t, expand.Replace(fmt.Sprintf(services, c.web, c.settings, c.other)), options)
+		if (err != nil) != c.refused || (err != nil && !strings.Contains(err.Error(), "would serve its requests without")) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

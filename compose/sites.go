@@ -121,7 +121,7 @@ func (s *service) traefik(router string, labels map[string]string) []string {
 		s.route(host, options, port, tls)
 		own.hosts = append(own.hosts, host)
 	}
-	own.converted = append(own.converted, router)
+	own.converted, own.serving = append(own.converted, router), append(own.serving, router)
 	return used
 }
 
