@@ -70,8 +70,9 @@ func (o *otlp) send(ctx context.Context, batch []excerpt) error {
 func (o *otlp) errorOf(answer *http.Response, body []byte) error {
 	code := answer.StatusCode
 	status := fmt.Sprintf("%s answers %d %s", o.address.Host, code, http.StatusText(code))
+	isHTML := strings.HasPrefix(strings.ToLower(answer.Header.Get("Content-Type")), "text/html")
 	switch {
-	case code/100 == 2 && strings.HasPrefix(strings.ToLower(answer.Header.Get("Content-Type")), "text/html"):
+	case code/100 == 2 && isHTML && len(bytes.TrimSpace(body)) > 0: // web frameworks also call an empty answer HTML
 		return fmt.Errorf("%s answers with a web page, which no receiver of OTLP does; check the port and the path", o.address.Host)
 	case code/100 == 2 && rejectedIn(body) > 0:
 		return rejected{fmt.Sprintf("%s has rejected %d of them", o.address.Host, rejectedIn(body))}

@@ -132,11 +132,12 @@ func TestShippingGoesOnAfterTheStatuses413And500(t *testing.T) {
 	until(t, "the other lines have arrived", func() bool { return taken.Load() == 210 })
 }
 
-// answerOf returns the result of sending a line to a server that answers with a status and a header.
-func answerOf(t *testing.T, status int, header, value string) error {
+// answerOf returns the result of sending a line to a server that answers with a status, a header and a body.
+func answerOf(t *testing.T, status int, header, value, body string) error {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(header, value)
 		w.WriteHeader(status)
+		fmt.Fprint(w, body)
 	}))
 	defer server.Close()
 
@@ -147,15 +148,20 @@ func answerOf(t *testing.T, status int, header, value string) error {
 }
 
 func TestAWebPageConfirmsNothing(t *testing.T) {
-	err := answerOf(t, http.StatusOK, "Content-Type", "text/html; charset=utf-8")
+	err := answerOf(t, http.StatusOK, "Content-Type", "text/html; charset=utf-8", "<html></html>")
 	if is[rejected](err) || !strings.Contains(fmt.Sprint(err), "check the port and the path") {
 		t.Errorf("got %v", err)
 	}
 }
 
+// Web frameworks call every answer HTML unless they are told otherwise.
+func TestAnEmptyAnswerIsNoWebPage(t *testing.T) {
+	check(t, answerOf(t, http.StatusOK, "Content-Type", "text/html; charset=utf-8", ""))
+}
+
 func TestRetriesWaitAsTheReceiverDemandsWithinALimit(t *testing.T) {
 	for value, least := range map[string]time.Duration{"": firstRetry, "90": 90 * time.Second, "86400": maxPostponed} {
-		err := answerOf(t, http.StatusTooManyRequests, "Retry-After", value)
+		err := answerOf(t, http.StatusTooManyRequests, "Retry-After", value, "")
 		var delays []time.Duration
 		for range 20 {
 			delays = append(delays, retryDelay(firstRetry, err))
