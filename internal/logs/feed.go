@@ -146,6 +146,13 @@ func (f *feed) fail(err error) {
 	f.failed, f.notice = true, notice(f.name, fmt.Sprintf("the lines of %s are missing: %v", f.name, err), false)
 }
 
+// endFailure notes that the machine has answered. The caller holds the lock.
+func (f *feed) endFailure() {
+	if f.failed {
+		f.failed, f.notice = false, notice(f.name, f.name+" answers again; the lines that were missing follow", true)
+	}
+}
+
 // notice returns a line about a machine. With resolves, it says that the earlier ones no longer hold.
 func notice(machine, text string, resolves bool) *apiv1.LogLine {
 	return &apiv1.LogLine{TimeNs: time.Now().UnixNano(), Stream: StreamNotice, Machine: machine, Line: []byte(text), Resolves: resolves}
@@ -256,9 +263,7 @@ func (r *reading) store(l *apiv1.LogLine, early, atStart bool) (full bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	if f.failed {
-		f.failed, f.notice = false, notice(f.name, f.name+" answers again; the lines that were missing follow", true)
-	}
+	f.endFailure()
 
 	switch {
 	case l.GetStream() == StreamCount:

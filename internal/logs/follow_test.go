@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
@@ -26,6 +27,10 @@ func TestOneLogResumesWithoutGapOrDuplicate(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			lengths := []int{c.before, 0, len(log)}
 			read := func(_ context.Context, q Query, each sender) error {
+				if !q.Follow {
+					return api.Errorf(api.TimedOut, "only the lines show that the machine is back")
+				}
+
 				lines := log[:lengths[0]]
 				if q.Tail > 0 {
 					lines = lines[len(lines)-q.Tail:]
@@ -48,6 +53,49 @@ func TestOneLogResumesWithoutGapOrDuplicate(t *testing.T) {
 			})
 			if err != nil || !slices.Equal(got, c.want) {
 				t.Errorf("got %q, %v, want %q", got, err, c.want)
+			}
+		})
+	}
+}
+
+func TestOneLogResumesBeforeItsFirstLine(t *testing.T) {
+	const lost, back = "the lines of m1 are missing: gone", "m1 answers again; the lines that were missing follow"
+
+	for name, c := range map[string]struct{ old, missed, want []string }{
+		"the tail is kept":           {[]string{"a", "b", "c"}, nil, []string{lost, back, "b", "c"}},
+		"the tail leaves no gap":     {nil, []string{"a", "b", "c"}, []string{lost, back, "a", "b", "c"}},
+		"the container says nothing": {nil, nil, []string{lost, back}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log []*apiv1.LogLine
+			for i, text := range slices.Concat(c.old, c.missed) {
+				at := time.Now().Add(time.Duration(2*(i-len(c.old))+1) * time.Millisecond)
+				log = append(log, &apiv1.LogLine{TimeNs: at.UnixNano(), Line: []byte(text)})
+			}
+
+			returns := time.Now().Add(time.Minute)
+			read := func(_ context.Context, q Query, each sender) error {
+				if time.Now().Before(returns) {
+					return api.Errorf(api.MachineUnreachable, "gone")
+				}
+				for i, l := range log {
+					if q.Tail > 0 && i < len(log)-q.Tail {
+						continue
+					}
+					if err := each(l); err != nil {
+						return err
+					}
+				}
+				return nil
+			}
+
+			var got []string
+			err := Follow(t.Context(), "m1", Query{Follow: true, Tail: 2}, read, func(l *apiv1.LogLine) error {
+				got = append(got, string(l.GetLine()))
+				return nil
+			})
+			if err != nil || !slices.Equal(got, c.want) {
+				t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want)
 			}
 		})
 	}
