@@ -32,6 +32,9 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 		err = sendOneLog(ctx, s, req, q, out.Send)
 	}
 
+	if req.GetFollow() && isStopping(ctx) { // the caller must not take this for the end of the log
+		return wire(api.Errorf(api.MachineUnreachable, "the peer has stopped"))
+	}
 	if ctx.Err() != nil && req.GetFollow() {
 		return nil
 	}

@@ -314,6 +314,15 @@ func keyTo(k api.Key) *apiv1.Key {
 	return &apiv1.Key{Kind: k.Kind, Namespace: k.Namespace, Name: k.Name}
 }
 
+// servingKey is the key of the context of [Serve], in the context of a call.
+type servingKey struct{}
+
+// isStopping reports whether a call ends because its server does, and not because the caller has left.
+func isStopping(ctx context.Context) bool {
+	serving, ok := ctx.Value(servingKey{}).(context.Context)
+	return ok && serving.Err() != nil
+}
+
 // Serve serves HTTP/1 and HTTP/2 without TLS until the context ends.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	protocols := &http.Protocols{}
@@ -321,7 +330,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	protocols.SetUnencryptedHTTP2(true)
 	srv := &http.Server{
 		Handler: h, Protocols: protocols, ReadHeaderTimeout: 10 * time.Second,
-		BaseContext: func(net.Listener) context.Context { return ctx },
+		BaseContext: func(net.Listener) context.Context { return context.WithValue(ctx, servingKey{}, ctx) },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 	}
 	stopped := make(chan struct{})
