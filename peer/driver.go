@@ -124,11 +124,6 @@ func (d *Driver) Run(ctx context.Context) error {
 			d.fail(asError(err))
 			continue
 		}
-		if errors.Is(err, errSetBack) {
-			d.cfg.Logger.Warn("the clock was set back; reloading the state")
-			d.fail(asError(err))
-			continue
-		}
 		if errors.As(err, new(*crdt.Unreadable)) {
 			d.cfg.Logger.Warn("can't read the checkpoint; replaying the log", "error", err)
 			d.fail(asError(err))

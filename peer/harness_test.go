@@ -298,14 +298,12 @@ type fakeHost struct {
 	disk    volumetest.Disk
 	// stale counts the starts on data that lacks earlier writes. Each start writes once.
 	stale int
+
+	alertRounds int
 }
 
 func newFakeHost(name string) *fakeHost {
 	return &fakeHost{name: name, pods: map[string]int{}, nets: map[string]bool{}}
-}
-
-func (h *fakeHost) SendAlerts(context.Context, lifecycle.Inputs) (lifecycle.Outputs, error) {
-	return nil, nil
 }
 
 func (h *fakeHost) Certify(context.Context, host.Certificate) (time.Time, error) {

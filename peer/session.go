@@ -21,7 +21,6 @@ type session struct {
 	core    *Core
 	disk    Disk
 	wake    time.Time
-	clock   clockWatch
 	more    bool
 	actions sync.WaitGroup
 	cancels map[uint64]context.CancelFunc // of running actions; only Run's goroutine uses it
@@ -36,9 +35,6 @@ func (s *session) run(ctx context.Context) error {
 	for {
 		if err := s.turn(ctx); err != nil {
 			return err
-		}
-		if s.clock.setBack {
-			return errSetBack
 		}
 		if s.more {
 			timer.Reset(0)
@@ -90,13 +86,10 @@ func (s *session) take(e any) {
 func (s *session) step(e Event) {
 	s.d.version.Add(1)
 	s.stepped = true
-	now := time.Now()
 	if s.d.cfg.Boot != nil {
-		sinceBoot := s.d.cfg.Boot()
-		s.core.Boot(sinceBoot)
-		s.clock.note(now, sinceBoot)
+		s.core.Boot(s.d.cfg.Boot())
 	}
-	s.core.Step(now, e)
+	s.core.Step(time.Now(), e)
 }
 
 // drain takes all queued events, so that they share the turn's sync. It yields the processor to

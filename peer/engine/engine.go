@@ -161,7 +161,7 @@ func (e *Engine) NextWake() time.Time {
 	if len(e.agenda.queue) > 0 {
 		return e.turn.Now
 	}
-	return turn.Earliest(e.agenda.wakes.next(), e.nextAsk(), e.loader.nextLook(), e.barrier.lateUntil, e.leases.NextWake())
+	return turn.Earliest(e.agenda.wakes.next(e.turn.Now), e.nextAsk(), e.loader.nextLook(), e.barrier.lateUntil, e.leases.NextWake())
 }
 
 // ensureMachines creates the object that describes this machine, once the log is complete enough to
