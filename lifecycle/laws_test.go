@@ -33,13 +33,17 @@ func (l *life) checkRun(m *machine, r Run) {
 
 // done reports whether a step is done with its current reads where it belongs, or whether
 // everything that a target requires is done.
+// A skipped step counts as done, whatever it requires.
 func (l *life) done(n *node) bool {
+	if !n.concerns(l.w.o) {
+		return true
+	}
 	for i := range n.requires.all {
 		if !l.done(l.w.g.nodes[i]) {
 			return false
 		}
 	}
-	if n.step == nil || !n.concerns(l.w.o) {
+	if n.step == nil {
 		return true
 	}
 	r := l.w.o.Results[n.name]
