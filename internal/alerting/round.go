@@ -96,11 +96,12 @@ func (r *round) observe(rules decide.Rules, found survey) {
 
 	kept := map[string]explain.Problem{}
 	for _, e := range r.entries {
-		if p, shown := words[e.ID]; shown {
-			kept[e.ID] = p
-		} else {
-			kept[e.ID] = r.memory.words[e.ID]
+		p, shown := words[e.ID]
+		earlier := r.memory.words[e.ID]
+		if !shown || (earlier.Severity == e.Severity && p.Severity != e.Severity) { // a message has the entry's severity
+			p = earlier
 		}
+		kept[e.ID] = p
 	}
 	r.memory.words = kept
 }

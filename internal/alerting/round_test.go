@@ -131,3 +131,27 @@ func TestAnAlertForAJobTellsOfTheMachineThatItWaitsFor(t *testing.T) {
 	r.run(10 * time.Minute)
 	r.wantOne(`"missed":true`)
 }
+
+func TestTheCauseFitsTheSeverityOfAProblemThatHasBecomeMilder(t *testing.T) {
+	milder := crash("web")
+	milder.Severity, milder.Sentence = finding.Warning, "web was restarted"
+
+	for sender, cause := range map[string]string{
+		"same": "web quotes its output",
+		"next": "an earlier sender has found it more severe than this: web was restarted",
+	} {
+		r := newRig(t, webhook)
+		r.setDown(true)
+		r.problems = []explain.Problem{crash("web")}
+		r.run(5 * time.Minute)
+		r.problems = []explain.Problem{milder}
+		r.run(time.Minute)
+
+		if sender == "next" {
+			r.start("m2")
+		}
+		r.setDown(false)
+		r.run(10 * time.Minute)
+		r.wantOne(`"severity":"critical"`, `"cause":"`+cause+`"`)
+	}
+}

@@ -44,6 +44,9 @@ func problemsOf(entries []decide.Entry, words map[string]explain.Problem) []noti
 		p := notify.Problem{ID: e.ID, State: notify.Firing, Severity: e.Severity.String(), Since: e.Began()}
 		p.Object, p.Code = partsOf(e.ID)
 		p.Cause = cmp.Or(seen.Sentence, fmt.Sprintf("an earlier sender has found %s at %s", p.Code, p.Object))
+		if seen.Sentence != "" && seen.Severity < e.Severity {
+			p.Cause = fmt.Sprintf("an earlier sender has found it more severe than this: %s", seen.Sentence)
+		}
 		if e.Ended != 0 {
 			p.State, p.Ended, p.Missed = notify.Resolved, time.Unix(e.Ended, 0).UTC(), e.Told == 0
 			resolved = append(resolved, p)

@@ -3,6 +3,8 @@ package decide
 import (
 	"slices"
 	"time"
+
+	"starling.dev/starling/internal/finding"
 )
 
 const (
@@ -10,6 +12,8 @@ const (
 	maxPause = 5 * time.Minute
 	// calmAfter is the time without a message after which the next one does not wait.
 	calmAfter = 2 * maxPause
+	// urgentBurst is how many messages with critical news may follow each other without a pause. Each maxPause allows one more.
+	urgentBurst = 5
 	// firstRetry is the wait after the first failure. It doubles with each further one.
 	firstRetry = 2 * time.Second
 	// maxRetryAfter limits the wait that a receiver can demand.
@@ -22,20 +26,48 @@ type pace struct {
 	wait time.Duration // from then until the next one
 	// pause is the wait after the last delivered message, and retry that after the last failure, or 0 after a success.
 	pause, retry time.Duration
+
+	// urgent says that the message that was last due has critical news.
+	urgent bool
+	// debt is a leaky bucket, with its level at the time charged. Each urgent message adds maxPause, up to urgentBurst times that.
+	debt    time.Duration
+	charged time.Time
+}
+
+// allows reports whether a message may go. An urgent one may cut a pause short, but not the wait after a failure.
+func (p *pace) allows(urgent bool, now time.Time) bool {
+	if since := now.Sub(p.last); since < 0 || since >= p.wait {
+		return true
+	}
+	return urgent && p.retry == 0 && p.debtAt(now) <= (urgentBurst-1)*maxPause
+}
+
+func (p *pace) debtAt(now time.Time) time.Duration {
+	return max(p.debt-max(now.Sub(p.charged), 0), 0)
+}
+
+// isUrgent reports whether a problem is critical and lasts, and the receiver does not know it as critical.
+func isUrgent(e Entry) bool {
+	return e.Severity == finding.Critical && e.Told < e.Severity && e.Ended == 0
 }
 
 // Due returns the entries that the next message has, or none if it is too early. stored holds the entries at the beginning of the
 // round, and entries those after [Tracker.Observe].
 func (t *Tracker) Due(stored, entries []Entry, now time.Time) (due []Entry) {
-	if since := now.Sub(t.pace.last); since >= 0 && since < t.pace.wait {
-		return nil
-	}
-
 	for _, e := range entries {
 		w := t.watched[e.ID] // Observe has made it
 		if (e.Waits() || (e.Repeat && w.seen && !w.silenced)) && slices.Contains(stored, e) {
-			due, w.unsent = append(due, e), false
+			due = append(due, e)
 		}
+	}
+
+	t.pace.urgent = slices.ContainsFunc(due, isUrgent)
+	if !t.pace.allows(t.pace.urgent, now) {
+		return nil
+	}
+
+	for _, e := range due {
+		t.watched[e.ID].unsent = false
 	}
 	return due
 }
@@ -48,6 +80,10 @@ func (t *Tracker) Sent(r Rules, now time.Time) {
 	}
 	p.pause = min(max(2*p.pause, r.For/8), maxPause)
 	p.last, p.wait, p.retry = now, p.pause, 0
+
+	if p.urgent {
+		p.debt, p.charged = min(p.debtAt(now)+maxPause, urgentBurst*maxPause), now
+	}
 }
 
 // Failed records a message that was not delivered. after is the wait that the receiver demands, or 0.
