@@ -111,5 +111,20 @@ type reaching struct {
 
 // Receive reads from the stream.
 func (r reaching) Receive(msg any) error {
-	return r.m.fault(r.ctx, r.StreamingClientConn.Receive(msg))
+	err := r.StreamingClientConn.Receive(msg)
+	if r.brokeOff(err) {
+		return wire(api.Errorf(api.MachineUnreachable, "the connection to machine %s was lost", string(r.m)))
+	}
+	return r.m.fault(r.ctx, err)
+}
+
+// brokeOff reports whether an error means that the connection has ended after the machine began to answer.
+func (r reaching) brokeOff(err error) bool {
+	if err == nil || errors.Is(err, io.EOF) || connect.IsWireError(err) || r.ctx.Err() != nil {
+		return false
+	}
+
+	code := connect.CodeOf(err)
+	badMessage := code == connect.CodeResourceExhausted || code == connect.CodeInvalidArgument
+	return !badMessage && len(r.ResponseHeader()) > 0
 }

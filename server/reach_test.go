@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"connectrpc.com/connect"
@@ -38,5 +40,25 @@ func TestFaultsOnTheWayNameTheMachine(t *testing.T) {
 	slow := m.fault(late, connect.NewError(connect.CodeDeadlineExceeded, context.DeadlineExceeded))
 	if want := "machine m3 did not answer in time"; messageOf(slow) != want {
 		t.Errorf("got %q, want %q", messageOf(slow), want)
+	}
+}
+
+func TestAStreamThatBreaksOffSaysThatTheConnectionWasLost(t *testing.T) {
+	// The answer ends within the five bytes that precede a message, or within the message.
+	for _, sent := range []string{"\x00\x00", "\x00\x00\x00\x00\x09cut"} {
+		machine := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
+			w.Header().Set("Content-Length", "100")
+			_, _ = io.WriteString(w, sent)
+		}))
+		defer machine.Close()
+
+		name := machine.Listener.Addr().String()
+		err := passLogs(t.Context(), NewMemberClient(machine.Client(), name), &apiv1.LogsRequest{}, nil)
+		if want := "the connection to machine " + name + " was lost"; err == nil || messageOf(err) != want {
+			t.Errorf("after %q, got %v, want %q", sent, err, want)
+		} else if code := api.CodeOf(err); code != api.MachineUnreachable {
+			t.Errorf("after %q, the code is %s", sent, code)
+		}
 	}
 }
