@@ -20,6 +20,7 @@ func (n serverNetwork) checks() []observe.Check {
 	tags, output := &tagCheck{containerChecks: containerChecks(n)}, &checks.Output{Now: time.Now}
 	ports := &tlsPorts{}
 	return []observe.Check{
+		faultCheck(n.d),
 		{Name: "the ports of pods", Every: 30 * time.Second, Run: n.checkPorts},
 		containerChecks(n).limits(),
 		containerChecks(n).volumes(),

@@ -10,10 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/apparmor"
-	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/internal/machine/sleep"
 	"starling.dev/starling/netstack/linux"
@@ -90,24 +88,6 @@ func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
 	_, sites := n.d.follower.Health()
 	out = append(out, siteFindings(sites)...)
 	out = append(out, appArmorFindings(n.d.apparmor.Failed())...)
-
-	found, critical := n.d.facts.faults(), finding.Critical.String()
-	if found.Runtime != "" {
-		restart := "systemctl restart containerd"
-		if n.d.containerd != nil { // the peer runs its own
-			restart = "systemctl restart starling"
-		}
-		out = append(out, &apiv1.Finding{
-			What: "container runtime", Code: api.RuntimeUnavailable, Severity: critical, Rule: found.Runtime,
-			Remedy: "run `" + restart + "`, which leaves the containers running", Command: restart,
-		})
-	}
-	if found.Disk != "" {
-		out = append(out, &apiv1.Finding{
-			What: "disk", Code: api.DiskFull, Severity: critical, Rule: found.Disk, Remedy: "free some space",
-			Figures: map[string]string{finding.FigureExplains: finding.ExplainsSpace},
-		})
-	}
 	return out, err
 }
 

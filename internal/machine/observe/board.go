@@ -84,9 +84,18 @@ func New(cfg Config) *Board {
 
 // Run runs the checks and spreads their findings until the context ends.
 func (b *Board) Run(ctx context.Context) error {
-	var changed <-chan struct{}
+	changed := make(chan struct{}, 1) // a token stands for all changes since the last round
+	var forwarders sync.WaitGroup
+	defer forwarders.Wait()
 	for _, c := range b.cfg.Checks {
-		changed = cmp.Or(changed, c.Changed)
+		if c.Changed == nil {
+			continue
+		}
+		forwarders.Go(func() {
+			for wake.On(ctx, c.Changed) {
+				wake.Signal(changed)
+			}
+		})
 	}
 
 	for wake.After(ctx, shortestTick) {

@@ -19,7 +19,7 @@ type Check struct {
 	Name string
 	// Every is the time between two runs, unless somebody asks earlier.
 	Every time.Duration
-	// Changed delivers a value when the findings should be spread before the next round. Optional, and only for one check of a board.
+	// Changed delivers a value when the findings should be spread before the next round. It is never closed. Optional.
 	Changed <-chan struct{}
 	// Run returns the findings in the words of `peer doctor`. One without an object is about this machine, and one without a
 	// severity is a warning. Findings count even if it also returns an error.

@@ -2,7 +2,9 @@ package observe
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -24,4 +26,25 @@ func TestARareCheckRunsAgainSoonAfterAWarning(t *testing.T) {
 			t.Errorf("after a %s, it ran %d times in a minute, want %d", severity, runs, want)
 		}
 	}
+}
+
+func TestAChangeOfAnyCheckBeginsARound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var runs atomic.Int64
+		run := func(context.Context) ([]*apiv1.Finding, error) { runs.Add(1); return nil, nil }
+		first, second := make(chan struct{}, 1), make(chan struct{}, 1)
+		b := New(Config{
+			Checks: []Check{{Changed: first, Run: run}, {Changed: second, Run: run}}, Now: time.Now,
+			Machines: func(context.Context) (string, []string, error) { return "m1", nil, nil },
+		})
+		go func() { _ = b.Run(t.Context()) }()
+
+		for i, changed := range []chan struct{}{first, second} {
+			changed <- struct{}{}
+			<-time.After(2 * shortestTick)
+			if runs.Swap(0) == 0 {
+				t.Errorf("a change of check %d has begun no round", i)
+			}
+		}
+	})
 }

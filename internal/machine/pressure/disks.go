@@ -111,10 +111,15 @@ type Config struct {
 type Monitor struct {
 	cfg    Config
 	faults atomic.Pointer[Faults] // nil before the first check
+	// changed has capacity 1. A token means that a fault has begun or ended.
+	changed chan struct{}
 }
 
 // NewMonitor returns a monitor. It starts nothing.
-func NewMonitor(cfg Config) *Monitor { return &Monitor{cfg: cfg} }
+func NewMonitor(cfg Config) *Monitor { return &Monitor{cfg: cfg, changed: make(chan struct{}, 1)} }
+
+// Changed delivers a value after a fault has begun or ended. It is for one receiver.
+func (m *Monitor) Changed() <-chan struct{} { return m.changed }
 
 // Faults returns the latest faults.
 func (m *Monitor) Faults() Faults {
@@ -143,6 +148,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		m.faults.Store(&found)
 		if (found.Runtime == "") != (known.Runtime == "") || found.Disk != known.Disk {
 			m.cfg.Core.Post(ctx, engine.Again{Key: m.cfg.Self(), Step: "runtime"})
+			wake.Signal(m.changed)
 		}
 		if found.Disk != "" && time.Since(relieved) >= relieveEvery {
 			relieved = time.Now()

@@ -1,0 +1,42 @@
+package daemon
+
+import (
+	"context"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/machine/pressure"
+)
+
+// faultCheck reports the faults of the container runtime and the disks. It only reads the monitor's last result, so it runs in
+// every round.
+func faultCheck(d *Daemon) observe.Check {
+	run := func(context.Context) ([]*apiv1.Finding, error) {
+		return faultFindings(d.facts.faults(), d.containerd != nil), nil
+	}
+	return observe.Check{Name: "the runtime and the disks", Changed: d.pressure.Changed(), Run: run}
+}
+
+// faultFindings describes faults. ownContainerd says that the peer runs containerd itself.
+func faultFindings(found pressure.Faults, ownContainerd bool) (out []*apiv1.Finding) {
+	critical := finding.Critical.String()
+	if found.Runtime != "" {
+		restart := "systemctl restart containerd"
+		if ownContainerd {
+			restart = "systemctl restart starling"
+		}
+		out = append(out, &apiv1.Finding{
+			What: "container runtime", Code: api.RuntimeUnavailable, Severity: critical, Rule: found.Runtime,
+			Remedy: "run `" + restart + "`, which leaves the containers running", Command: restart,
+		})
+	}
+	if found.Disk != "" {
+		out = append(out, &apiv1.Finding{
+			What: "disk", Code: api.DiskFull, Severity: critical, Rule: found.Disk, Remedy: "free some space",
+			Figures: map[string]string{finding.FigureExplains: finding.ExplainsSpace},
+		})
+	}
+	return out
+}
