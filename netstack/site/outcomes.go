@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// A pod is judged by its last keptOutcomes requests, unless they are older than outcomeAge.
+	// A pod or a route is judged by its last keptOutcomes requests, until outcomeAge has passed since its last failure.
 	keptOutcomes = 20
 	outcomeAge   = 5 * time.Minute
 	// minFailures is the least number of failures that is reported. As many successes in a row end the report.
@@ -28,12 +28,15 @@ type FailingRoute struct {
 	// Pods lists the failing pods, sorted. Ready is the number of all pods of the route.
 	Pods  []netip.AddrPort
 	Ready int
-	// Requests counts the recent requests to all pods, and Failed those that the failing pods failed.
+	// Requests and Failed count the route's latest requests if it is down. Otherwise Requests counts the recent requests of each pod,
+	// and Failed those that the failing pods failed.
 	Requests, Failed int
+	// Partial says that the route's latest requests show no outage, whatever the counts. A process of an earlier release leaves it out.
+	Partial bool `json:",omitempty"`
 }
 
 // Down reports whether nearly all requests of the route fail.
-func (f FailingRoute) Down() bool { return nearlyAll(f.Failed, f.Requests) }
+func (f FailingRoute) Down() bool { return !f.Partial && nearlyAll(f.Failed, f.Requests) }
 
 func nearlyAll(part, all int) bool { return part*10 >= all*9 }
 
@@ -50,15 +53,25 @@ func targetOf(site api.Key, r Route, pod netip.AddrPort) target {
 	return target{site, r.Path, r.HTTP2, r.Timeout, pod}
 }
 
+// allPods returns the target that stands for the whole route.
+func (t target) allPods() target {
+	t.pod = netip.AddrPort{}
+	return t
+}
+
+// routeHistory holds the last outcomes of a route. Those of its pods can't show an outage, since a skipped pod gets few requests.
+type routeHistory struct {
+	tally
+	lastDown time.Time // of the last failure with which the route was down
+	// repaired is lastDown as it was when a pod last recovered from an outage. No pod is blamed unless it has failed since.
+	repaired time.Time
+}
+
 // history holds the last outcomes of a target.
 type history struct {
-	ring [keptOutcomes]struct {
-		at    time.Time
-		cause Cause // "" for a success
-	}
-	next      int  // the index of the oldest outcome
-	successes int  // in a row, since the last failure
-	answered  bool // whether the pod has ever answered in the route's protocol
+	tally
+	inOutage bool // whether the route was down at the pod's last failure
+	answered bool // whether the pod has ever answered in the route's protocol
 
 	rejections rejections
 	counts     traffic.Counts
@@ -68,6 +81,8 @@ type history struct {
 type outcomes struct {
 	mu sync.Mutex
 	of map[target]*history // failing removes the targets that no longer exist
+	// latest holds the histories of whole routes, by [target.allPods]. failing removes those too.
+	latest map[target]*routeHistory
 	// routes holds the counts of whole routes. samples removes those that no longer exist.
 	routes map[routeKey]*traffic.Counts
 }
@@ -77,22 +92,36 @@ func (o *outcomes) record(t target, cause Cause, now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	h := o.historyLocked(t)
-	if cause == "" || cause == CauseServerError {
-		h.forgetUnreachable()
-	}
-
+	h, route := o.historyLocked(t), o.routeHistoryLocked(t.allPods())
 	h.answered = h.answered || cause == "" || cause == CauseServerError
 	if cause == CauseProtocol && h.answered {
 		cause = CauseClosed // it does speak the protocol
 	}
 
-	h.ring[h.next].at, h.ring[h.next].cause = now, cause
-	h.next = (h.next + 1) % keptOutcomes
-	h.successes++
-	if cause != "" {
-		h.successes = 0
+	h.add(outcome{now, t.pod, cause})
+	route.add(outcome{now, t.pod, cause})
+	switch {
+	case cause != "":
+		h.inOutage = route.down(now)
+		if h.inOutage {
+			route.lastDown = now
+		}
+	case h.inOutage && h.successes == minFailures:
+		route.repaired = route.lastDown
 	}
+}
+
+func (o *outcomes) routeHistoryLocked(t target) *routeHistory {
+	if o.latest == nil {
+		o.latest = map[target]*routeHistory{}
+	}
+
+	route := o.latest[t]
+	if route == nil {
+		route = new(routeHistory)
+		o.latest[t] = route
+	}
+	return route
 }
 
 func (o *outcomes) historyLocked(t target) *history {
@@ -105,15 +134,6 @@ func (o *outcomes) historyLocked(t target) *history {
 	return o.of[t]
 }
 
-// forgetUnreachable drops the requests that did not reach the pod. One answer shows that the way and the port are open again.
-func (h *history) forgetUnreachable() {
-	for i := range h.ring {
-		if h.ring[i].cause == CauseUnreachable || h.ring[i].cause == CauseRefused {
-			h.ring[i].at, h.ring[i].cause = time.Time{}, ""
-		}
-	}
-}
-
 // failing returns the failing routes of the sites. It forgets the pods that have left their routes, as in a rollout.
 func (o *outcomes) failing(sites []Site, endpoints Endpoints, now time.Time) (list []FailingRoute) {
 	current := map[target]bool{}
@@ -123,7 +143,10 @@ func (o *outcomes) failing(sites []Site, endpoints Endpoints, now time.Time) (li
 			for at := range histories {
 				current[targetOf(s.Key, r, at)] = true
 			}
-			if f, ok := judge(histories, now); ok {
+
+			whole := targetOf(s.Key, r, netip.AddrPort{})
+			current[whole] = true
+			if f, ok := judge(o.pruneRoute(whole, histories), histories, now); ok {
 				f.Site, f.Path = s.Key, r.Path
 				list = append(list, f)
 			}
@@ -133,6 +156,7 @@ func (o *outcomes) failing(sites []Site, endpoints Endpoints, now time.Time) (li
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	maps.DeleteFunc(o.of, func(t target, _ *history) bool { return !current[t] })
+	maps.DeleteFunc(o.latest, func(t target, _ *routeHistory) bool { return !current[t] })
 	return list
 }
 
@@ -158,44 +182,57 @@ func (o *outcomes) historyOf(t target) history {
 	return history{}
 }
 
-// judge reports whether a route fails: one of its pods has failed often, or all of them together have failed nearly always.
-func judge(histories map[netip.AddrPort]history, now time.Time) (f FailingRoute, fails bool) {
-	f.Ready = len(histories)
-	causes := map[Cause]int{}
+// pruneRoute forgets the failures of the pods that have left a route, and returns a copy of its history.
+func (o *outcomes) pruneRoute(t target, pods map[netip.AddrPort]history) routeHistory {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	route := o.latest[t]
+	if route == nil {
+		return routeHistory{}
+	}
+	route.forget(func(old *outcome) bool {
+		_, current := pods[old.pod]
+		return old.cause != "" && !current
+	})
+	return *route
+}
+
+// judge reports whether a route fails: nearly all of its latest requests have failed, or one of its pods has failed often.
+func judge(route routeHistory, histories map[netip.AddrPort]history, now time.Time) (f FailingRoute, fails bool) {
+	down := route.down(now)
+	if down {
+		now = route.failed // the verdict stays as it is, until it expires as a whole
+	}
+
+	var causes []Cause
 	for at, h := range histories {
 		requests, failures := h.recent(now)
 		f.Requests += requests
-		if h.successes >= minFailures || !tooMany(failures, requests) {
-			continue
-		}
-
-		f.Pods, f.Failed = append(f.Pods, at), f.Failed+len(failures)
-		fails = fails || len(failures) >= minFailures
-		for _, cause := range failures {
-			causes[cause]++
+		blamed := tooMany(failures, requests) && h.failed.After(route.repaired)
+		if h.successes < minFailures && (blamed || (down && len(failures) > 0)) {
+			f.Pods, causes = append(f.Pods, at), append(causes, failures...)
+			fails = fails || down || len(failures) >= minFailures
 		}
 	}
-	if !fails && (f.Failed < minFailures || !f.Down()) {
+	if !fails {
 		return FailingRoute{}, false
 	}
 
+	if down {
+		f.Requests, causes = route.recent(now)
+	}
+	f.Ready, f.Failed, f.Partial, f.Cause = len(histories), len(causes), !down, mostFrequent(causes)
 	slices.SortFunc(f.Pods, netip.AddrPort.Compare)
-	f.Cause = slices.MaxFunc(slices.Sorted(maps.Keys(causes)), func(a, b Cause) int { return cmp.Compare(causes[a], causes[b]) })
 	return f, true
 }
 
-// recent returns the number of the requests that still count, and the cause of each that failed.
-func (h *history) recent(now time.Time) (requests int, failures []Cause) {
-	for _, o := range h.ring {
-		if o.at.IsZero() || now.Sub(o.at) >= outcomeAge {
-			continue
-		}
-		requests++
-		if o.cause != "" {
-			failures = append(failures, o.cause)
-		}
+func mostFrequent(causes []Cause) Cause {
+	count := map[Cause]int{}
+	for _, cause := range causes {
+		count[cause]++
 	}
-	return requests, failures
+	return slices.MaxFunc(slices.Sorted(maps.Keys(count)), func(a, b Cause) int { return cmp.Compare(count[a], count[b]) })
 }
 
 // tooMany reports whether a pod left half of its requests unanswered, or failed nearly all. An error status needs the higher share,

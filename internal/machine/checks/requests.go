@@ -41,14 +41,14 @@ func Requests(sites []site.Site, report site.Report, directory *service.Director
 	return found
 }
 
-// manyRequests is how many requests it takes to tell a route that is down from one page that is slow or broken.
-const manyRequests = 20
+// manyFailures is how many failures it takes to tell a route that is down from one page that is slow or broken: nine in ten of 20.
+const manyFailures = 18
 
 // isOutage reports whether a route is down for all visitors. Pods that this machine can't reach may serve through other machines, and
 // visitors may give up each long poll.
 func isOutage(f site.FailingRoute) bool {
 	perPage := f.Cause == site.CauseTimeout || f.Cause == site.CauseServerError
-	return f.Down() && f.Cause != site.CauseUnreachable && f.Cause != site.CauseAbandoned && (!perPage || f.Requests >= manyRequests)
+	return f.Down() && f.Cause != site.CauseUnreachable && f.Cause != site.CauseAbandoned && (!perPage || f.Failed >= manyFailures)
 }
 
 // routeFinding describes a failing route. The sentence has no counts, because each change of it is sent to all machines.

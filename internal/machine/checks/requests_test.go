@@ -35,6 +35,7 @@ func TestWordsForFailingRequests(t *testing.T) {
 		switch cause {
 		case site.CauseTimeout, site.CauseServerError: // a few may all be for one page
 			severities[[2]int{6, 6}] = "warning"
+			severities[[2]int{19, 19}], severities[[2]int{19, 20}] = "critical", "critical" // a success makes nothing worse
 		case site.CauseUnreachable: // other machines may reach the pod
 			severities[[2]int{6, 6}], severities[[2]int{20, 20}] = "warning", "warning"
 		}
