@@ -52,7 +52,7 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 			list = append(list, p)
 		}
 		if s.Eval.Silent == "" { // otherwise the cause includes the reason, and the rest is outdated
-			list = append(list, ownFindings(e, key)...)
+			list = append(list, ownFindings(e, s)...)
 		}
 	}
 
@@ -173,7 +173,8 @@ func podsOf(e *Explainer, s engine.Seen) (working int, others []api.Key) {
 }
 
 // ownFindings returns the findings about an object and its pods, without those that it inherits from others.
-func ownFindings(e *Explainer, key api.Key) (list []Problem) {
+func ownFindings(e *Explainer, s engine.Seen) (list []Problem) {
+	key := s.Object.Key
 	for _, f := range e.Findings(key) {
 		p := Problem{Finding: f}
 		if f.Continues != "" {
@@ -185,6 +186,7 @@ func ownFindings(e *Explainer, key api.Key) (list []Problem) {
 		if f.Object != key {
 			p.Object, p.Affected = key, []api.Key{f.Object}
 		}
+		p.Finding = withCause(e, s, p.Finding)
 		list = append(list, p)
 	}
 	return list

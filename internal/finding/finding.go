@@ -130,6 +130,10 @@ const (
 // FigureVague marks a finding whose remedy only says where to look. That remedy is dropped if a warning has a precise one.
 const FigureVague = "vague"
 
+// FigureBehind is a figure of a vague finding: the names of the objects that do the failing work, separated by spaces. Without it, the
+// cause may lie with any object that works for the finding's object.
+const FigureBehind = "behind"
+
 // The values of [FigureExplains].
 const (
 	ExplainsLookups     = "name"
@@ -144,6 +148,30 @@ func (f Finding) explains(effect Finding) bool {
 	cause := effect.Figures[FigureCause]
 	near := f.Object == effect.Object || f.Object == api.Key{Kind: "Machine", Name: effect.Machine}
 	return cause != "" && near && slices.Contains(strings.Split(f.Figures[FigureExplains], ","), cause)
+}
+
+// LikelyCause returns the finding with a precise remedy that best accounts for a vague one. beside holds the findings of the same
+// object, and behind those of the objects that do the failing work. What only members report is no cause.
+func (f Finding) LikelyCause(beside, behind []Finding) (Finding, bool) {
+	first := func(list []Finding, fits func(Finding) bool) (Finding, bool) {
+		for _, c := range list {
+			if fits(c) && c.Remedy.Text != "" && c.Figures[FigureVague] == "" && !c.IsReported() {
+				return c, true
+			}
+		}
+		return Finding{}, false
+	}
+
+	if c, ok := first(beside, func(c Finding) bool { return c.Severity >= Warning && c.explains(f) }); ok {
+		return c, true
+	}
+	if slices.Contains(strings.Split(ExplainsConnections, ","), f.Figures[FigureCause]) {
+		return Finding{}, false // the request has not reached the program, so its servers don't matter
+	}
+	if c, ok := first(behind, func(c Finding) bool { return c.Suspects }); ok {
+		return c, true
+	}
+	return first(behind, func(c Finding) bool { return c.Severity >= Warning })
 }
 
 // Rank sorts the worst findings first, and keeps the order of equally bad ones. Among those, a reason moves before the error that it

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
@@ -99,10 +100,21 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 		f.Remedy = finding.Run("See with %s whether the program crashes, or expects TLS or another protocol on that port.", logs)
 	}
 	if failing.Cause == site.CauseServerError || failing.Cause == site.CauseUnreachable {
-		f.Figures[finding.FigureVague] = "true"
+		f.Figures[finding.FigureVague], f.Figures[finding.FigureBehind] = "true", backendNames(r)
 	}
 	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason)
 	return f
+}
+
+// backendNames returns the names of the services that get a route's requests, separated by spaces.
+func backendNames(r site.Route) string {
+	var names []string
+	for _, b := range r.Backends {
+		if b.Weight > 0 {
+			names = append(names, b.Service)
+		}
+	}
+	return strings.Join(names, " ")
 }
 
 func wrongProtocol(r site.Route, port uint16, edit string) (reason string, remedy finding.Remedy) {

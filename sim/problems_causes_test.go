@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/site"
+)
+
+func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {
+	const db = "{kind: Pod, name: db-0, spec: {labels: {app: db}, onLoss: wait, require: {node.hostname: m3}, " + plain + "}}\n---\n" +
+		"{kind: Service, name: db, spec: {select: {app: db}}}\n---\n"
+	front := strings.Replace(web, "labels:", "require: {node.hostname: m1}, labels:", 1)
+	routed := strings.Replace(webSite, "hosts:", `routes: {docs: {path: /docs, to: "docs:http"}}, hosts:`, 1)
+	s := newScenario(t, 3, front+strings.ReplaceAll(front, "web", "docs")+strings.ReplaceAll(front, "web", "api")+db+routed)
+	s.runFor(time.Minute)
+	at := s.machines[1]
+
+	problem := func(cause, behind string) string {
+		observed := []finding.Finding{{
+			Object: keyOf(t, "site/shop"), Machine: "m1", Code: site.ServerErrors, Severity: finding.Critical, Sentence: "requests fail",
+			Figures: map[string]string{finding.FigureVague: "true", finding.FigureCause: cause, finding.FigureBehind: behind},
+			Remedy:  finding.Run("Look at %s.", "peer logs"),
+		}}
+		for _, o := range at.core.Objects("Pod") {
+			owner, _, _ := strings.Cut(o.Key.Name, "-")
+			if name := map[string]string{"web": "api.default", "api": "db.default"}[owner]; name != "" {
+				f := lookedUp(t, name, name)
+				f.Object, f.Observed = o.Key, at.clock()
+				observed = append(observed, f)
+			}
+		}
+
+		e := explain.New(at.core, explain.Input{Now: at.clock(), Observed: observed})
+		for _, p := range explain.Problems(e, at.core.List("")) {
+			if p.ID() == "site/shop:ServerErrors" {
+				return p.Severity.String() + " " + p.Sentence + ". " + p.Remedy.Text + " " + p.Remedy.Command
+			}
+		}
+		return "no problem has the ID"
+	}
+	says(t, problem("5xx", "web"), "critical requests fail. Look at `peer logs`.")
+
+	s.machines[2].cutPower()
+	s.runFor(time.Minute)
+	says(t, problem("5xx", "web"), "critical requests fail; ", "uses deployment/api", "uses service/db", "m3, which has been silent",
+		"Bring the machine back", "!peer logs")
+	says(t, problem("5xx", ""), "m3, which has been silent") // as an earlier release reports it
+	says(t, problem("5xx", "docs"), "critical requests fail. Look at `peer logs`.")
+	says(t, problem("unreachable", "web"), "critical requests fail. Look at `peer logs`.")
+}
