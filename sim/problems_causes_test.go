@@ -19,7 +19,7 @@ func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {
 	s.runFor(time.Minute)
 	at := s.machines[1]
 
-	problem := func(cause, behind string) string {
+	problem := func(cause, behind string, others ...finding.Finding) string {
 		observed := []finding.Finding{{
 			Object: keyOf(t, "site/shop"), Machine: "m1", Code: site.ServerErrors, Severity: finding.Critical, Sentence: "requests fail",
 			Figures: map[string]string{finding.FigureVague: "true", finding.FigureCause: cause, finding.FigureBehind: behind},
@@ -34,7 +34,7 @@ func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {
 			}
 		}
 
-		e := explain.New(at.core, explain.Input{Now: at.clock(), Observed: observed})
+		e := explain.New(at.core, explain.Input{Now: at.clock(), Observed: append(observed, others...)})
 		for _, p := range explain.Problems(e, at.core.List("")) {
 			if p.ID() == "site/shop:ServerErrors" {
 				return p.Severity.String() + " " + p.Sentence + ". " + p.Remedy.Text + " " + p.Remedy.Command
@@ -43,6 +43,13 @@ func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {
 		return "no problem has the ID"
 	}
 	says(t, problem("5xx", "web"), "critical requests fail. Look at `peer logs`.")
+	for _, o := range at.core.Objects("Pod") {
+		unrelated := finding.Finding{
+			Object: o.Key, Machine: o.Fields.String("spec.require.node.hostname"), Code: "CPUThrottled", Severity: finding.Warning,
+			Observed: at.clock(), Sentence: "it is slow", Remedy: finding.Advise("Raise its limit."),
+		}
+		says(t, problem("5xx", "web", unrelated), "critical requests fail. Look at `peer logs`.")
+	}
 
 	s.machines[2].cutPower()
 	s.runFor(time.Minute)

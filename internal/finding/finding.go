@@ -57,6 +57,8 @@ type Finding struct {
 	Because api.Key
 	// Suspects says that Because is only a suspect. The finding is dropped if nothing is known against that object.
 	Suspects bool
+	// ServerDown says that the suspect is down, or one that it suspects in turn. No report of a member is part of that chain.
+	ServerDown bool
 	// Blocks says that `why` calls the object blocked, although its steps are done.
 	Blocks bool
 	// Intended says that people have asked for this state, as by scaling to 0. Among the cluster's problems, it is only a notice.
@@ -168,10 +170,7 @@ func (f Finding) LikelyCause(beside, behind []Finding) (Finding, bool) {
 	if slices.Contains(strings.Split(ExplainsConnections, ","), f.Figures[FigureCause]) {
 		return Finding{}, false // the request has not reached the program, so its servers don't matter
 	}
-	if c, ok := first(behind, func(c Finding) bool { return c.Suspects }); ok {
-		return c, true
-	}
-	return first(behind, func(c Finding) bool { return c.Severity >= Warning })
+	return first(behind, func(c Finding) bool { return c.ServerDown }) // any other finding may have nothing to do with it
 }
 
 // Rank sorts the worst findings first, and keeps the order of equally bad ones. Among those, a reason moves before the error that it

@@ -125,7 +125,7 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 		}
 
 		f := finding.Finding{
-			Code: serverAtFault, Severity: finding.Notice, Because: sv.key, Suspects: true,
+			Code: serverAtFault, Severity: finding.Notice, Because: sv.key, Suspects: true, ServerDown: sv.down,
 			Figures: map[string]string{"server": sv.key.String()}, Sentence: fmt.Sprintf("%s uses %s", pod.Owner(o), sv.key),
 		}
 		if sv.down {
