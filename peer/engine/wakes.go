@@ -16,7 +16,7 @@ type wakeQueue struct {
 }
 
 // jumpSlack is how far a clock may be set without a correction of the queue.
-const jumpSlack = time.Second
+const jumpSlack = 10 * time.Millisecond
 
 func dateOf(t time.Time) time.Duration { return time.Duration(t.UnixNano()) }
 
