@@ -24,7 +24,7 @@ func Follow(ctx context.Context, machine string, q Query, read readLog, send fun
 	skipTail := false // the tail is too short for the lines that were missed
 
 	for again := false; ; again = true {
-		rest, r := f.resumed(skipTail || (again && q.Tail < 0)), &reading{feed: f, repeated: f.sameTime}
+		rest, r := f.resumed(skipTail), &reading{feed: f, repeated: f.sameTime}
 		if q.Tail > 0 && first != 0 && f.last == first { // the tail may have left out any number of lines with this time
 			r.repeated = math.MaxInt
 		}
