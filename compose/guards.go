@@ -86,12 +86,12 @@ func refuseLostGuards(p *conversion) {
 	for _, owner := range slices.Sorted(maps.Keys(services)) {
 		r := cmp.Or(p.routers[owner], &routers{labels: foldRouters(labelsOf(services[owner]))}) // it may be left out itself
 		for _, router := range r.guarding(project) {
-			if p.routers[owner] == nil && r.leavesWith(p, owner, router) {
+			if p.routers[owner] == nil && r.leavesWith(p, owner, router, project) {
 				continue
 			}
 
 			for _, heir := range slices.Sorted(maps.Keys(p.routers)) {
-				if r.redirectsBeside(p.routers[heir], router, project) {
+				if heir != owner && r.redirectsBeside(p.routers[heir], router, project) {
 					continue
 				}
 				if !r.isLost(router, heir == owner) || !p.routers[heir].servesAny(hostsOf(r.labels[router+".rule"])) {
@@ -142,13 +142,17 @@ func (r *routers) isLost(router string, own bool) bool {
 }
 
 // leavesWith reports whether a router guards only its owner, a service that is left out.
-func (r *routers) leavesWith(p *conversion, owner, router string) bool {
+func (r *routers) leavesWith(p *conversion, owner, router string, project map[string]string) bool {
 	services := p.source.AllServices()
 	if strings.Contains(services[owner].NetworkMode, ":") { // its ports are those of another container
 		return false
 	}
 
-	if len(services[owner].Profiles) == 0 && !r.onlyRedirects(router) { // Traefik has run it, and it may shield a path of another service
+	// Traefik would run this router with the others, and nothing tells what its middleware does for the host.
+	unknown := slices.ContainsFunc(commaList(r.labels[router+".middlewares"]), func(name string) bool {
+		return !hasSetting(project, middlewares+middlewareName(name)+".")
+	})
+	if unknown && len(services[owner].Profiles) == 0 && hostsOf(r.labels[router+".rule"]) != nil {
 		return false
 	}
 
@@ -180,21 +184,17 @@ func hasSetting(labels map[string]string, prefix string) bool {
 	})
 }
 
-// onlyRedirects reports whether a router is for all hosts, and the names of its middlewares say that they redirect.
-func (r *routers) onlyRedirects(router string) bool {
-	names := commaList(strings.ToLower(r.labels[router+".middlewares"]))
-	return hostsOf(r.labels[router+".rule"]) == nil && !slices.ContainsFunc(names, func(name string) bool {
-		return !strings.Contains(name, "redirect") && !strings.Contains(name, "https")
-	})
-}
-
 // redirectsBeside reports whether a router is the usual redirect of all hosts to HTTPS, by a middleware of the proxy's own files, and
 // gets none of the requests that another service's routers serve.
 func (r *routers) redirectsBeside(heir *routers, router string, project map[string]string) bool {
 	entries := commaList(r.labels[router+".entrypoints"])
-	if len(entries) == 0 || usesTLS(router, r.labels) || !r.onlyRedirects(router) ||
+	if len(entries) == 0 || usesTLS(router, r.labels) || hostsOf(r.labels[router+".rule"]) != nil ||
 		mayGuard(project, r.labels[router+".middlewares"], false) {
 		return false
+	}
+
+	if target := r.labels[router+".service"]; target != "" && !hasSetting(r.labels, traefikServices+target+".") {
+		return false // it may lead to that service, behind a login
 	}
 
 	for _, other := range heir.serving {

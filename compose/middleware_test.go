@@ -243,7 +243,6 @@ func TestARouterThatGuardsNoOtherServiceRefusesNothing(t *testing.T) {
 		debug    = "profiles: [debug],"
 	)
 	expand := strings.NewReplacer("R.", "traefik.http.routers.", "S.", "traefik.http.services.", "M.", middlewares, "'", "`")
-	login := strings.Replace(catchAll, "https-redirect", "login", 1)
 	office := strings.Replace(catchAll, "https-redirect@file", `m", "M.m.ipallowlist.sourcerange=10.0.0.0/8`, 1)
 
 	for _, c := range []struct {
@@ -261,10 +260,10 @@ func TestARouterThatGuardsNoOtherServiceRefusesNothing(t *testing.T) {
 		{`"R.a.tls=true"`, "", catchAll + `, "R.b.tls=true"`, false, true},
 		{`"R.a.tls=true"`, "", strings.Replace(catchAll, `"R.b.entrypoints=web", `, "", 1), false, true},
 		{"", "", catchAll + `, "R.b.service=web-shop"`, true, true},
+		{`"R.a.entrypoints=other"`, "", catchAll + `, "R.b.service=web-shop"`, false, true},
+		{`"R.a.entrypoints=other", ` + catchAll, "", "", false, true},
 		{"", debug, admin, false, false},
-		{"", "", admin, true, true},
-		{`"R.a.entrypoints=other"`, "", login, false, true},
-		{"", "", login, true, true},
+		{"", "", admin, true, false},
 		{"", debug, strings.Replace(admin, "middlewares=m", "middlewares=auth@file", 1), false, false},
 		{"", debug, admin + `, "R.b.service=own", ` + port, false, false},
 		{"", debug, admin + `, "R.b.service=web-shop"`, false, true},
