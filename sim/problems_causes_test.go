@@ -59,3 +59,25 @@ func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {
 	says(t, problem("5xx", "docs"), "critical requests fail. Look at `peer logs`.")
 	says(t, problem("unreachable", "web"), "critical requests fail. Look at `peer logs`.")
 }
+
+func TestADeclaredDependencyIsALikelyCauseToo(t *testing.T) {
+	const db = "{kind: Pod, name: db, spec: {onLoss: wait, require: {node.hostname: m3}, " + plain + "}}\n---\n"
+	front := strings.Replace(web, "labels:", "require: {node.hostname: m1}, dependsOn: [pod/db], labels:", 1)
+	s := newScenario(t, 3, front+db+webSite)
+	s.runFor(time.Minute)
+	s.machines[2].cutPower()
+	s.runFor(time.Minute)
+
+	at := s.machines[1]
+	e := explain.New(at.core, explain.Input{Now: at.clock(), Observed: []finding.Finding{{
+		Object: keyOf(t, "site/shop"), Machine: "m1", Code: site.ServerErrors, Severity: finding.Critical, Sentence: "requests fail",
+		Figures: map[string]string{finding.FigureVague: "true", finding.FigureCause: "5xx"},
+	}}})
+	var sentences string
+	for _, p := range explain.Problems(e, at.core.List("")) {
+		if p.ID() == "site/shop:ServerErrors" {
+			sentences += p.Sentence
+		}
+	}
+	says(t, sentences, "the likely cause: ", "requires pod/db", "m3, which has been silent")
+}

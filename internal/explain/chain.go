@@ -97,7 +97,7 @@ func (e *Explainer) continued(f finding.Finding, depth int) (finding.Finding, st
 		f.Sentence += "; "
 	}
 	f.Sentence += next.Sentence
-	f.ServerDown = f.Suspects && (f.ServerDown || next.ServerDown) && !next.IsReported()
+	f.ServerDown = (f.ServerDown || f.Suspects && next.ServerDown) && !next.IsReported()
 	if next.Remedy.Text != "" || next.Code != "" {
 		f.Remedy = next.Remedy
 	}

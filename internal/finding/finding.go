@@ -57,7 +57,7 @@ type Finding struct {
 	Because api.Key
 	// Suspects says that Because is only a suspect. The finding is dropped if nothing is known against that object.
 	Suspects bool
-	// ServerDown says that the suspect is down, or one that it suspects in turn. No report of a member is part of that chain.
+	// ServerDown says that Because is down, or, for a suspect, a server that it needs in turn. No report of a member is part of that chain.
 	ServerDown bool
 	// Blocks says that `why` calls the object blocked, although its steps are done.
 	Blocks bool

@@ -242,7 +242,7 @@ func requirementsDown(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.F
 		list = append(list, finding.Finding{
 			Code: requirementDown, Severity: finding.Warning, Because: key, Figures: map[string]string{"requires": key.String()},
 			Sentence: fmt.Sprintf("%s requires %s, which is not up", Owner(o), key),
-			Remedy:   finding.ForCode(api.ObjectMissing),
+			Remedy:   finding.ForCode(api.ObjectMissing), ServerDown: true,
 		})
 	}
 	return list

@@ -93,7 +93,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 		down++
 		list = append(list, finding.Finding{
 			Code: routeDown, Severity: finding.Warning, Because: spec.Key, Figures: map[string]string{"to": spec.Key.String()},
-			Sentence: fmt.Sprintf("%s has no ready pod for its requests to %s", key, e.name),
+			Sentence: fmt.Sprintf("%s has no ready pod for its requests to %s", key, e.name), ServerDown: true,
 		})
 	}
 	if down == len(all) {
