@@ -184,6 +184,7 @@ func (t *Transport) connect(ctx context.Context, id crdt.MachineID, proto string
 			case first <- secure:
 			case <-ctx.Done():
 				secure.Close()
+				errs <- fmt.Errorf("connect to %s at %s: %w", id, addr, ctx.Err())
 			}
 		}()
 	}
