@@ -85,7 +85,7 @@ func (r *round) observe(rules decide.Rules, found survey) {
 		words[id] = p
 		look.Problems = append(look.Problems, decide.Problem{
 			ID: id, Severity: p.Severity, Witnesses: p.Witnesses, Hearsay: p.IsReported(), Reserved: r.isOverflow(p),
-			Selected: r.selects(p), Silenced: r.spec.Silenced(p.Object, p.Code, now, p.Affected...),
+			Selected: r.selects(p), Silenced: r.spec.SilencedThrough(p.Object, p.Code, now, p.Affected),
 		})
 	}
 
@@ -111,7 +111,7 @@ func (r *round) isOverflow(p explain.Problem) bool {
 }
 
 func (r *round) selects(p explain.Problem) bool {
-	return r.isOverflow(p) || r.spec.Selects(p.Object, p.Code, p.Affected...)
+	return r.isOverflow(p) || r.spec.SelectsThrough(p.Object, p.Code, p.Affected)
 }
 
 // judgeEntries returns the IDs of the entries that the alert no longer covers, and of those that a silence covers. shown holds the
@@ -125,7 +125,7 @@ func (r *round) judgeEntries(shown map[string]explain.Problem, now time.Time) (e
 		}
 
 		if p.Code != "" {
-			excluded[e.ID], silenced[e.ID] = !r.selects(p), r.spec.Silenced(p.Object, p.Code, now, p.Affected...)
+			excluded[e.ID], silenced[e.ID] = !r.selects(p), r.spec.SilencedThrough(p.Object, p.Code, now, p.Affected)
 			continue
 		}
 

@@ -128,7 +128,8 @@ func TestASilentMachineIsSelectedThroughWhatWaitsForIt(t *testing.T) {
 	} {
 		s := alert.SpecOf(key("default"), fields(t, ntfy+", "+c.spec))
 		s.Silences = []alert.Silence{{Match: []string{c.silence}, Until: now.Add(time.Hour)}}
-		selected, silenced := s.Selects(machine, api.MachineSilent, waiting...), s.Silenced(machine, api.MachineSilent, now, waiting...)
+		selected := s.SelectsThrough(machine, api.MachineSilent, waiting)
+		silenced := s.SilencedThrough(machine, api.MachineSilent, now, waiting)
 		if selected != c.selected || silenced != c.silenced {
 			t.Errorf("%q with a silence of %s: selected %v, silenced %v", c.spec, c.silence, selected, silenced)
 		}

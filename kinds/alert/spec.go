@@ -130,20 +130,27 @@ func (s Spec) Scope() string {
 	return s.Key.Namespace
 }
 
-// Selects reports whether a problem is one for the alert, whatever its severity. The alert's own problems never are. A machine that is
-// silent or lacks a majority is also selected through the affected objects, which wait for it.
-func (s Spec) Selects(object api.Key, code string, affected ...api.Key) bool {
+// Selects reports whether a problem is one for the alert, whatever its severity. The alert's own problems never are.
+func (s Spec) Selects(object api.Key, code string) bool { return s.SelectsThrough(object, code, nil) }
+
+// SelectsThrough is like [Spec.Selects]. It also selects a machine that is silent or lacks a majority through the affected objects,
+// which wait for it.
+func (s Spec) SelectsThrough(object api.Key, code string, affected []api.Key) bool {
 	return s.covers(object, code) && (s.wants(object, code) || len(s.wantedAmong(object, code, affected)) > 0)
 }
 
-// MaySelect is like [Spec.Selects], for a problem whose affected objects are unknown.
+// MaySelect is like [Spec.SelectsThrough], for a problem whose affected objects are unknown.
 func (s Spec) MaySelect(object api.Key, code string) bool {
 	return s.covers(object, code) && (s.wants(object, code) || standsForOthers(object, code))
 }
 
-// Silenced reports whether a silence holds back a problem at a time. One that is selected only through affected objects is also held
-// back if all of those are.
-func (s Spec) Silenced(object api.Key, code string, now time.Time, affected ...api.Key) bool {
+// Silenced reports whether a silence holds back a problem at a time.
+func (s Spec) Silenced(object api.Key, code string, now time.Time) bool {
+	return s.SilencedThrough(object, code, now, nil)
+}
+
+// SilencedThrough is like [Spec.Silenced]. A problem that is selected only through affected objects is also held back if all of those are.
+func (s Spec) SilencedThrough(object api.Key, code string, now time.Time, affected []api.Key) bool {
 	isLoud := func(key api.Key) bool {
 		return !slices.ContainsFunc(s.Silences, func(one Silence) bool {
 			return now.Before(one.Until) && (len(one.Match) == 0 || matchesAny(one.Match, key, code))
