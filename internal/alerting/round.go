@@ -201,7 +201,7 @@ func (r *round) message() notify.Message {
 
 func (r *round) now() time.Time { return r.cfg.Now().UTC().Truncate(time.Second) }
 
-// deliver sends a message to the receiver, and records a success.
+// deliver sends a message to the receiver, and records a success, also a partial one.
 func (r *round) deliver(ctx context.Context, m notify.Message) *notify.Error {
 	url, noURL := r.value(ctx, r.spec.URL)
 	token, noToken := r.value(ctx, r.spec.Token)
@@ -224,13 +224,11 @@ func (r *round) deliver(ctx context.Context, m notify.Message) *notify.Error {
 		return fault
 	}
 
-	r.status.Recipient = r.failure(r.status.Recipient, fault)
-	switch {
-	case m.Test && r.summary().Waiting > 0: // the receiver may still refuse the news, so only their delivery ends its failure
-		r.status.Sent = r.now()
+	r.status.Sent, r.status.Recipient = r.now(), r.failure(r.status.Recipient, fault)
+	if m.Test && r.summary().Waiting > 0 { // the receiver may still refuse the waiting messages, so only they can end its failure
 		r.memory.tracker.Hurry()
-	default:
-		r.status.Sent, r.status.Receiver = r.now(), alert.Failure{}
+	} else {
+		r.status.Receiver = alert.Failure{}
 	}
 	return fault
 }
