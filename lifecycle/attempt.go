@@ -8,7 +8,7 @@ import (
 // MaxBackoff is the longest wait between two attempts, whatever a server demands.
 const MaxBackoff = 48 * time.Hour
 
-// clockSlack is how far a clock may be set back without ending the wait that a [Backoff] chose.
+// clockSlack is how far a clock may be set back without ending the wait of a [Backoff] or of a repeated step.
 const clockSlack = time.Minute
 
 // Backoff is a failure that says when its step is retried.

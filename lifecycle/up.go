@@ -214,7 +214,7 @@ func (v *evaluator) lookAgain(n *node, s *StepState, reads [32]byte) {
 		return
 	}
 	last := v.env.Looked(n.name)
-	if last.After(v.env.Now) || last.Round(0).Sub(v.env.Now) > clockSlack { // the clock was set back
+	if last.After(v.env.Now) || last.Round(0).Sub(v.env.Now) > clockSlack { // the clock was set back; Round(0) compares the dates
 		last = time.Unix(0, 0)
 	}
 	due := last.Add(n.step.Every)

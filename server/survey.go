@@ -14,8 +14,8 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Survey is like [Problems], for an alert. It sees what a viewer of a namespace may read, or with "" everything. What only machines
-// with the rank member say about objects that are not placed on them has IDs of its own.
+// Survey is like [Problems], for an alert. It has the rights of a viewer of a namespace, or with "" of the whole cluster.
+// A problem gets a separate ID if only members report it, and its object is not placed on them.
 func Survey(ctx context.Context, s *Server, namespace string) (survey explain.Survey, err error) {
 	if err := s.board.Refresh(ctx, observe.Scope{}); err != nil {
 		return survey, err

@@ -71,7 +71,7 @@ type logReader struct {
 	stamps bool
 	// podByPod says that the request has nothing that older releases lack, so that their pods can be read one by one.
 	podByPod bool
-	older    []string // the values of [logs.OlderHeader], if that is why they are
+	older    []string // the values of [logs.OlderHeader], if it made the reader go pod by pod
 }
 
 // printOne prints the output of one container, or the requests of a site.

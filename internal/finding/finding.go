@@ -57,7 +57,8 @@ type Finding struct {
 	Because api.Key
 	// Suspects says that Because is only a suspect. The finding is dropped if nothing is known against that object.
 	Suspects bool
-	// ServerDown says that Because is down, or, for a suspect, a server that it needs in turn. No report of a member is part of that chain.
+	// ServerDown says that Because is down, or is a suspect that needs a server that is down.
+	// It is false if that rests on a member's report.
 	ServerDown bool
 	// Blocks says that `why` calls the object blocked, although its steps are done.
 	Blocks bool

@@ -16,7 +16,7 @@ func BoundSilence(ctx context.Context, machine string, read func(context.Context
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	lines, ended := make(chan *apiv1.LogLine), make(chan error, 1) // so that the reader ends although nobody waits for it
+	lines, ended := make(chan *apiv1.LogLine), make(chan error, 1) // buffered, so that the reader can end after the caller
 	go func() {
 		ended <- read(ctx, func(l *apiv1.LogLine) error {
 			select {

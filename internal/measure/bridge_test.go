@@ -46,7 +46,7 @@ func TestShortGapOfOneMachineIsNoDrop(t *testing.T) {
 		"moved away":             {m1: "2  -", m2: "1111", want: "[3 1 1 1]"},
 		"moved away and back":    {m1: "2--2", m2: "1111", want: "[3 1 1 3]"},
 		"not there before":       {m1: "  22", m2: "1111", want: "[1 1 3 3]"},
-		"nobody has measured":    {m1: "2  2", m2: "1 11", want: "[3 NaN 3 3]"},
+		"no machine measured":    {m1: "2  2", m2: "1 11", want: "[3 NaN 3 3]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := history.Window{Start: threeSteps.Start, Step: history.FineStep, Points: len(c.m1)}
