@@ -94,7 +94,7 @@ func (i *inventory) followAddress(ctx context.Context) error {
 		if !i.advertise.IsValid() {
 			i.setAddress(ctx, i.membership.Addr().Addr())
 		}
-		if !wake.After(ctx, addressRecheck) {
+		if !wake.Tick(ctx, addressRecheck) {
 			return nil
 		}
 	}

@@ -64,7 +64,7 @@ func (g *mesh) followAddresses(ctx context.Context) error {
 			g.book.logged.Store(&logged)
 		}
 
-		if !wake.After(ctx, addressBookRound) {
+		if !wake.Tick(ctx, addressBookRound) {
 			return nil
 		}
 	}

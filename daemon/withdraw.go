@@ -71,7 +71,7 @@ func (w *withdrawer) Run(ctx context.Context) error {
 	var started sync.WaitGroup
 	defer started.Wait()
 
-	for wake.After(ctx, diskLook) {
+	for wake.Tick(ctx, diskLook) {
 		if w.core.Unsaved() != nil && busy.TryLock() {
 			started.Go(func() {
 				defer busy.Unlock()

@@ -25,7 +25,7 @@ const (
 // as is in use.
 func Trim(ctx context.Context) {
 	burst := true
-	for before := readUse(); wake.After(ctx, trimEvery); {
+	for before := readUse(); wake.Tick(ctx, trimEvery); {
 		now := readUse()
 		burst = burst || now.busySince(before)
 		if now.wastes(before) {

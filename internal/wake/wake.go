@@ -9,6 +9,23 @@ import (
 // After waits for d. It returns false if ctx ends first.
 func After(ctx context.Context, d time.Duration) bool { return On(ctx, time.After(d)) }
 
+// start is the origin of the ticks. Each process has its own, so the machines of a cluster do not act in step.
+var start = time.Now()
+
+// Tick waits for d, give or take half a second, until a whole second since the start of the process. It returns false if ctx ends
+// first. Periodic checks use it so that they run together: waking an idle process costs more than most of them do.
+func Tick(ctx context.Context, d time.Duration) bool {
+	return After(ctx, untilTick(time.Since(start), d))
+}
+
+// untilTick returns the wait of Tick in a process of the given age. A wait of less than a second is not rounded.
+func untilTick(age, d time.Duration) time.Duration {
+	if d < time.Second {
+		return d
+	}
+	return (age + d).Round(time.Second) - age
+}
+
 // On waits until c delivers a value or is closed. It returns false if ctx ends first.
 func On[T any](ctx context.Context, c <-chan T) bool {
 	select {

@@ -61,7 +61,7 @@ func (d *Device) String() string { return "wireguard " + d.cfg.Link }
 
 // Run records which peers are heard until the context ends, and then closes the device.
 func (d *Device) Run(ctx context.Context) error {
-	for wake.After(ctx, sampling) {
+	for wake.Tick(ctx, sampling) {
 		if _, err := d.Tunnels(); err != nil {
 			d.cfg.Log.Debug("check the tunnels", "error", err)
 		}

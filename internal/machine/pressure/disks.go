@@ -154,7 +154,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 			relieved = time.Now()
 			m.relieve(ctx)
 		}
-		if !wake.After(ctx, runtimeLook) {
+		if !wake.Tick(ctx, runtimeLook) {
 			return nil
 		}
 	}

@@ -27,7 +27,7 @@ func NewLimiter(cfg LimiterConfig) *Limiter { return &Limiter{cfg} }
 // Run enforces resources.disk. It measures, since few root file systems have quotas. That takes long if there are
 // many files, so it pauses ten times as long, up to a minute.
 func (l *Limiter) Run(ctx context.Context) error {
-	for pause := diskRound; wake.After(ctx, pause); {
+	for pause := diskRound; wake.Tick(ctx, pause); {
 		began := time.Now()
 		if err := l.cfg.Limit(ctx); err != nil {
 			l.cfg.Log.Debug("can't check the disk limits of all containers", "error", err)
