@@ -61,7 +61,7 @@ const timeToListen = 5 * time.Second
 func (n serverNetwork) checkPorts(ctx context.Context) ([]*apiv1.Finding, error) {
 	return checks.Pods{
 		Directory: n.d.follower.Directory(), Self: n.d.home.selfKey().Name,
-		Listening: func(id string) ([]linux.Listener, error) {
+		Listening: func(id string, withUDP bool) ([]linux.Listener, error) {
 			if n.d.sleeper.State(id).Phase != sleep.Awake {
 				return nil, errAsleep
 			}
@@ -70,7 +70,10 @@ func (n serverNetwork) checkPorts(ctx context.Context) ([]*apiv1.Finding, error)
 				return nil, err
 			}
 			defer unix.Close(fd)
-			return linux.Listening(fd)
+			if withUDP {
+				return linux.Listening(fd)
+			}
+			return linux.ListeningTCP(fd)
 		},
 		Settled: func(id string) bool {
 			_, fields, ok := n.d.placed.podByID(ctx, id)

@@ -27,12 +27,20 @@ type Listener struct {
 
 // Listening returns the listeners in the network namespace that is open at fd. See proc_net(5) and
 // Documentation/networking/proc_net_tcp.rst.
-func Listening(fd int) (list []Listener, err error) {
+func Listening(fd int) (list []Listener, err error) { return listening(fd, true) }
+
+// ListeningTCP returns the TCP listeners among those of [Listening], in half of the time.
+func ListeningTCP(fd int) ([]Listener, error) { return listening(fd, false) }
+
+func listening(fd int, withUDP bool) (list []Listener, err error) {
 	// A TCP socket listens in state 10. A UDP socket in state 7 has no peer and accepts packets
 	// from any sender.
 	const listen, unconnected = "0A", "07"
 	err = Within(fd, func() error {
-		files := map[string]string{"udp": unconnected, "udp6": unconnected}
+		files := map[string]string{}
+		if withUDP {
+			files["udp"], files["udp6"] = unconnected, unconnected
+		}
 		list, err = tcpListeners()
 		if err != nil { // a kernel may lack the module tcp_diag
 			files["tcp"], files["tcp6"] = listen, listen

@@ -24,8 +24,8 @@ import (
 type Pods struct {
 	Directory *service.Directory
 	Self      string
-	// Listening returns the listeners in a pod's network namespace.
-	Listening func(podID string) ([]linux.Listener, error)
+	// Listening returns the listeners in a pod's network namespace: those for TCP, and on request also those for UDP.
+	Listening func(podID string, withUDP bool) ([]linux.Listener, error)
 	// Settled reports whether a pod's programs have had the time to open their ports.
 	Settled func(podID string) bool
 }
@@ -44,11 +44,10 @@ func (c Pods) Ports() (found []*apiv1.Finding) {
 			continue
 		}
 
-		listeners, err := c.Listening(p.ID)
-		if err != nil {
-			continue // the pod sleeps, or is being removed
+		list := c.faults(p, services, false)
+		if len(list) > 0 { // most pods serve only TCP, and the UDP sockets take as long to read
+			list = c.faults(p, services, true)
 		}
-		list := append(declaredPorts(p, listeners), c.targets(p, services, listeners)...)
 		if len(list) > 0 && !c.Settled(p.ID) {
 			list = slices.DeleteFunc(list, func(f finding.Finding) bool { return f.Code != pod.PortUnreachable })
 		}
@@ -57,6 +56,15 @@ func (c Pods) Ports() (found []*apiv1.Finding) {
 		}
 	}
 	return found
+}
+
+// faults compares the ports of a pod and of its services with the pod's listeners.
+func (c Pods) faults(p service.Pod, services []service.Service, withUDP bool) []finding.Finding {
+	listeners, err := c.Listening(p.ID, withUDP)
+	if err != nil {
+		return nil // the pod sleeps, or is being removed
+	}
+	return append(declaredPorts(p, listeners), c.targets(p, services, listeners)...)
 }
 
 // sockets are the listeners of one pod.

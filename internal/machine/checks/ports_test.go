@@ -20,7 +20,7 @@ func machine(ports map[string]uint16, services []service.Spec, addresses ...stri
 	}}})
 	return Pods{
 		Directory: d, Self: "m1", Settled: func(string) bool { return true },
-		Listening: func(string) (list []linux.Listener, _ error) {
+		Listening: func(string, bool) (list []linux.Listener, _ error) {
 			for _, at := range addresses {
 				list = append(list, linux.Listener{At: netip.MustParseAddrPort(at), Protocol: "tcp"})
 			}
@@ -47,6 +47,25 @@ func TestPortsThatAcceptNothing(t *testing.T) {
 		"warning pod/web: port a (80) listens on 0.0.0.0 only, so it can't be reached at the pod's IPv6 address",
 		"warning pod/web: port c (82) listens on 127.0.0.1 and ::1 only, so it can't be reached at the pod's IPv6 address",
 		"warning pod/web: nothing listens on port e (84); the pod listens on 80, 81, 83")
+}
+
+func TestUDPSocketsAreReadOnlyIfTCPLeavesAPortClosed(t *testing.T) {
+	for protocol, want := range map[string][]bool{"tcp": {false}, "udp": {false, true}} {
+		var asked []bool
+		c := machine(map[string]uint16{"dns": 53}, nil)
+		c.Listening = func(_ string, withUDP bool) ([]linux.Listener, error) {
+			asked = append(asked, withUDP)
+			if protocol == "udp" && !withUDP {
+				return nil, nil
+			}
+			return []linux.Listener{{At: netip.MustParseAddrPort("[::]:53"), Protocol: protocol}}, nil
+		}
+
+		expect(t, c)
+		if !slices.Equal(asked, want) {
+			t.Errorf("a pod that listens for %s: UDP was asked for %v, want %v", protocol, asked, want)
+		}
+	}
 }
 
 func TestPodWithoutAnyOpenPortIsCriticalOnceItHasSettled(t *testing.T) {

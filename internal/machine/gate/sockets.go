@@ -9,7 +9,6 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/relay"
 )
@@ -17,8 +16,7 @@ import (
 // Listening returns the TCP ports at which the pod's programs accept connections from outside, sorted. A port for IPv4 alone
 // counts only while the pod's relay runs.
 func (g *Gate) Listening() (ports []uint16, err error) {
-	all, err := linux.Listening(g.namespace)
-	all = slices.DeleteFunc(all, func(l linux.Listener) bool { return l.Protocol != netstack.ProtocolTCP })
+	all, err := linux.ListeningTCP(g.namespace)
 	relayed := slices.ContainsFunc(all, func(l linux.Listener) bool { return l.At == relay.At })
 
 	for _, l := range all {
