@@ -12,8 +12,8 @@ func After(ctx context.Context, d time.Duration) bool { return On(ctx, time.Afte
 // start is the origin of the ticks. Each process has its own, so the machines of a cluster do not act in step.
 var start = time.Now()
 
-// Tick waits for d, give or take half a second, until a whole second since the start of the process. It returns false if ctx ends
-// first. Periodic checks use it so that they run together: waking an idle process costs more than most of them do.
+// Tick is like After, but rounds the end of the wait to the nearest tick. Ticks are a second apart. Periodic checks use it so that
+// they run together, since waking an idle process costs more than most checks do.
 func Tick(ctx context.Context, d time.Duration) bool {
 	return After(ctx, untilTick(time.Since(start), d))
 }

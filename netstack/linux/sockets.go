@@ -29,7 +29,7 @@ type Listener struct {
 // Documentation/networking/proc_net_tcp.rst.
 func Listening(fd int) (list []Listener, err error) { return listening(fd, true) }
 
-// ListeningTCP returns the TCP listeners among those of [Listening], in half of the time.
+// ListeningTCP is like [Listening], but does not read the UDP sockets.
 func ListeningTCP(fd int) ([]Listener, error) { return listening(fd, false) }
 
 func listening(fd int, withUDP bool) (list []Listener, err error) {
