@@ -116,10 +116,13 @@ func TestSiteSkipsAFailingPod(t *testing.T) {
 		}
 		return len(answered) == 3
 	})
+	reasons := map[string]int{}
 	failuresOf := func(requests int) (failed int) {
+		clear(reasons)
 		for range requests {
-			if _, err := get(client, "http://trio.example.com/"); err != nil {
+			if body, err := get(client, "http://trio.example.com/"); err != nil {
 				failed++
+				reasons[fmt.Sprintf("%v: %s", err, body)]++
 			}
 		}
 		return failed
@@ -130,6 +133,6 @@ func TestSiteSkipsAFailingPod(t *testing.T) {
 		t.Fatal("the failing pod got no request")
 	}
 	if failed := failuresOf(500); failed >= 5 {
-		t.Errorf("%d of 500 requests failed", failed)
+		t.Errorf("%d of 500 requests failed: %v", failed, reasons)
 	}
 }
