@@ -141,6 +141,7 @@ func TestReinstalledMachineTakesItsPlaceAgain(t *testing.T) {
 	}
 	g.start(t, "up")
 	c.awaitMachines(t, machines+1)
+	c.awaitPhase(t, 2, g.name, "ready") // m2 lists it from the log, maybe before gossip has reported it
 	g.stop(t, syscall.SIGKILL)
 	g.forget(t)
 
