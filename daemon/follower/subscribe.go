@@ -93,9 +93,14 @@ func sorted[T any](entries map[api.Key]T) (list []T) {
 	return list
 }
 
-// State describes the machine's services, sites and policies, one line each.
+// State describes the machines in doubt, and this machine's services, sites and policies, one line each.
 func (f *Follower) State() string {
 	var b strings.Builder
+	for _, m := range f.directory.Machines() {
+		if m.Doubtful {
+			fmt.Fprintf(&b, "machine/%s is in doubt: its pods get connections only if their service has no others\n", m.Name)
+		}
+	}
 	for _, s := range f.directory.Services() {
 		for _, forward := range s.Forwards() {
 			fmt.Fprintf(&b, "%s\n  %s\n", s.Key, forward)
