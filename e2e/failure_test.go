@@ -60,7 +60,7 @@ func (c *cluster) laboratory(t testing.TB, verb string, args ...string) {
 	}
 }
 
-// whole repairs the lab after the test, and waits until all machines see each other. Cleanups run in reverse
+// whole repairs the lab after the test, and waits until all machines see each other and use each other's pods. Cleanups run in reverse
 // order, so those that need a whole lab must be registered before.
 func (c *cluster) whole(t testing.TB) {
 	t.Helper()
@@ -72,9 +72,18 @@ func (c *cluster) whole(t testing.TB) {
 		for n := 1; n <= machines; n++ {
 			for m := 1; m <= machines; m++ {
 				c.awaitPhase(t, n, fmt.Sprintf("m%d", m), "ready")
+				until(t, fmt.Sprintf("m%d no longer doubts m%d", n, m), func() bool { return c.usesPodsOf(t, n, m) })
 			}
 		}
 	})
+}
+
+// usesPodsOf reports whether machine n gives the pods of machine m their share. It doesn't for some seconds after m has returned.
+func (c *cluster) usesPodsOf(t testing.TB, n, m int) bool {
+	t.Helper()
+	request := &apiv1.StatusRequest{Key: &apiv1.Key{Kind: "Machine", Name: fmt.Sprintf("m%d", n)}, Net: true}
+	got, err := c.lab.Client(n).Status(context.WithoutCancel(t.Context()), request)
+	return err == nil && !strings.Contains(got.GetNet(), fmt.Sprintf("machine/m%d is in doubt", m))
 }
 
 // other returns a machine that is not among the given ones.
