@@ -44,10 +44,15 @@ func (c Pods) Ports() (found []*apiv1.Finding) {
 			continue
 		}
 
-		list := c.faults(p, services, false)
-		if len(list) > 0 { // most pods serve only TCP, and the UDP sockets take as long to read
-			list = c.faults(p, services, true)
+		// Most pods serve only TCP, and reading the UDP sockets as well takes twice as long.
+		listeners, err := c.Listening(p.ID, false)
+		if err == nil && !sockets(listeners).serveAllByTCP(p, services) {
+			listeners, err = c.Listening(p.ID, true)
 		}
+		if err != nil {
+			continue // the pod sleeps, or is being removed
+		}
+		list := append(declaredPorts(p, listeners), c.targets(p, services, listeners)...)
 		if len(list) > 0 && !c.Settled(p.ID) {
 			list = slices.DeleteFunc(list, func(f finding.Finding) bool { return f.Code != pod.PortUnreachable })
 		}
@@ -56,15 +61,6 @@ func (c Pods) Ports() (found []*apiv1.Finding) {
 		}
 	}
 	return found
-}
-
-// faults compares the ports of a pod and of its services with the pod's listeners.
-func (c Pods) faults(p service.Pod, services []service.Service, withUDP bool) []finding.Finding {
-	listeners, err := c.Listening(p.ID, withUDP)
-	if err != nil {
-		return nil // the pod sleeps, or is being removed
-	}
-	return append(declaredPorts(p, listeners), c.targets(p, services, listeners)...)
 }
 
 // sockets are the listeners of one pod.
@@ -81,6 +77,22 @@ func (s sockets) at(port uint16) (addresses []string, reachable bool) {
 	}
 	slices.Sort(addresses)
 	return slices.Compact(addresses), reachable
+}
+
+// serveAllByTCP reports whether these TCP sockets serve all ports of a pod and of its services.
+func (s sockets) serveAllByTCP(p service.Pod, services []service.Service) bool {
+	ports := slices.Collect(maps.Values(p.Ports))
+	for _, of := range services {
+		if slices.ContainsFunc(of.Ports, func(port service.Port) bool { return port.Protocol != netstack.ProtocolTCP }) {
+			return false
+		}
+		ports = append(ports, of.Endpoint(p).Ports...)
+	}
+
+	return !slices.ContainsFunc(ports, func(port uint16) bool {
+		_, reachable := s.at(port)
+		return !reachable
+	})
 }
 
 // others names the ports that the pod's programs do listen on, as a clause, or returns "".

@@ -126,3 +126,22 @@ func TestServiceWithTheWrongProtocol(t *testing.T) {
 	expect(t, with(address, tcp, udp))
 	expect(t, with(netip.Addr{}, udp))
 }
+
+// A deployment's own service is not blamed for a closed port, so the pod's TCP sockets alone show no fault.
+func TestOwnServiceWithTheWrongProtocol(t *testing.T) {
+	c := machine(nil, []service.Spec{{
+		Key: api.Key{Kind: "Service", Namespace: "default", Name: "web"}, Parent: "deployment/web", Address: netip.MustParseAddr("fd00::53"),
+		Ports: []service.Port{{Name: "dns", Protocol: "tcp", Port: 53}},
+	}})
+	child := c.Directory.Pods()[0]
+	child.Parent = "deployment/web"
+	c.Directory.Update(service.Change{Pods: []service.Pod{child}})
+	c.Listening = func(_ string, withUDP bool) ([]linux.Listener, error) {
+		if !withUDP {
+			return nil, nil
+		}
+		return []linux.Listener{{At: netip.MustParseAddrPort("[::]:53"), Protocol: "udp"}}, nil
+	}
+
+	expect(t, c, "warning service/web: its port dns (53) is for TCP, but pod/web listens on port 53 only for UDP")
+}
