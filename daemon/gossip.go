@@ -69,13 +69,16 @@ func (g *mesh) build(name string) (err error) {
 	if err != nil {
 		return err
 	}
+
+	timing := gossip.LAN()
+	timing.Gossip = 500 * time.Millisecond // each round wakes the process, even without news
 	g.membership, err = gossip.NewMembership(gossip.MembershipConfig{
 		Cluster:   g.home.log.Cluster().String(),
 		Self:      gossip.Self{ID: g.home.id(), Name: name, StreamPort: g.cfg.StreamPort},
 		Bind:      netip.AddrPortFrom(g.cfg.Bind, g.cfg.GossipPort),
 		Advertise: g.cfg.Advertise, Known: table.knownPeers(), Admitted: g.admitted,
 		Removals: func() uint64 { return g.verifier.Snapshot().Removals() },
-		Streams:  g.transport, OnMember: g.member, OnPeers: table.savePeers, Log: log,
+		Streams:  g.transport, OnMember: g.member, OnPeers: table.savePeers, Timing: timing, Log: log,
 		OnUnreachable: func(id crdt.MachineID) { gossip.SpreadDoubt(g.transport, id) },
 		Filter:        func(crdt.MachineID) bool { return g.transport.Present() },
 	})

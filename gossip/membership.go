@@ -90,7 +90,7 @@ type Timing struct {
 func LAN() Timing {
 	return Timing{
 		Probe: time.Second, ProbeTimeout: 500 * time.Millisecond, Reach: connectTimeout, SuspicionMult: 4,
-		Gossip: 500 * time.Millisecond, PushPull: 30 * time.Second, Stream: 10 * time.Second,
+		Gossip: 200 * time.Millisecond, PushPull: 30 * time.Second, Stream: 10 * time.Second,
 		RejoinMin: 500 * time.Millisecond, RejoinMax: 5 * time.Second,
 		AddressRecheck: 10 * time.Second, Broadcast: 2 * time.Second, Rekey: 10 * time.Second,
 	}
@@ -279,7 +279,7 @@ func (m *Membership) listConfig(w *wire) *memberlist.Config {
 	// machine that is cut off would then need half a minute to notice. A wrong suspicion is harmless here: see verify.
 	c.SuspicionMaxTimeoutMult, c.AwarenessMaxMultiplier = 1, 2
 	c.GossipInterval, c.PushPullInterval, c.TCPTimeout = t.Gossip, t.PushPull, t.Stream
-	// Each round wakes the process, even without news. So rounds are rarer than memberlist's 5 a second, and go to more than its 3 machines.
+	// memberlist's default is 3. With 8, news spreads about as fast if Timing.Gossip is half a second.
 	c.GossipNodes = 8
 	// Messages are small; compressing each costs more time and memory than it saves.
 	c.EnableCompression = false
