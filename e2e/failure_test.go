@@ -78,7 +78,7 @@ func (c *cluster) whole(t testing.TB) {
 	})
 }
 
-// usesPodsOf reports whether machine n gives the pods of machine m their share. It doesn't for some seconds after m has returned.
+// usesPodsOf reports whether machine n has no doubt about machine m. A doubt lasts for some seconds after m has returned.
 func (c *cluster) usesPodsOf(t testing.TB, n, m int) bool {
 	t.Helper()
 	request := &apiv1.StatusRequest{Key: &apiv1.Key{Kind: "Machine", Name: fmt.Sprintf("m%d", n)}, Net: true}

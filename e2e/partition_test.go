@@ -24,6 +24,7 @@ func TestPartitionedMinorityStartsNothingAndLosesNothing(t *testing.T) {
 	c.awaitPhase(t, 1, "m2", "silent")
 	c.awaitPhase(t, 1, "m3", "silent")
 	c.awaitPhase(t, 2, "m1", "silent")
+	until(t, "m2 doubts only m1", func() bool { return !c.usesPodsOf(t, 2, 1) && c.usesPodsOf(t, 2, 3) })
 
 	// The majority replaces the pod that it can't reach. The minority keeps its pods, and replaces none.
 	moved := c.await(t, 2, "minority", "in the majority", func(s seen) bool { return s.ready() && s.status("machine") != "m1" })
