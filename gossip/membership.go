@@ -279,7 +279,7 @@ func (m *Membership) listConfig(w *wire) *memberlist.Config {
 	// machine that is cut off would then need half a minute to notice. A wrong suspicion is harmless here: see verify.
 	c.SuspicionMaxTimeoutMult, c.AwarenessMaxMultiplier = 1, 2
 	c.GossipInterval, c.PushPullInterval, c.TCPTimeout = t.Gossip, t.PushPull, t.Stream
-	// memberlist's default is 3. With 8, news spreads about as fast if Timing.Gossip is half a second.
+	// memberlist sends each piece of news at most 8 times in a cluster of up to 99 machines. So one round is enough, and rounds can be rare.
 	c.GossipNodes = 8
 	// Messages are small; compressing each costs more time and memory than it saves.
 	c.EnableCompression = false

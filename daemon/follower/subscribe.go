@@ -98,7 +98,7 @@ func (f *Follower) State() string {
 	var b strings.Builder
 	for _, m := range f.directory.Machines() {
 		if m.Doubtful {
-			fmt.Fprintf(&b, "machine/%s is in doubt: its pods get connections only if their service has no others\n", m.Name)
+			fmt.Fprintf(&b, "machine/%s is in doubt: its pods get connections only if no other pod can take them\n", m.Name)
 		}
 	}
 	for _, s := range f.directory.Services() {

@@ -13,7 +13,7 @@ func After(ctx context.Context, d time.Duration) bool { return On(ctx, time.Afte
 var start = time.Now()
 
 // Tick is like After, but rounds the end of the wait to the nearest tick. Ticks are a second apart. Periodic checks use it so that
-// they run together, since waking an idle process costs more than most checks do.
+// they run together, since waking an idle process costs more than most checks do. A wait of under a second is not rounded.
 func Tick(ctx context.Context, d time.Duration) bool {
 	return After(ctx, untilTick(time.Since(start), d))
 }
