@@ -125,7 +125,8 @@ func alertSilenceCommand(c *cli) *cobra.Command {
 			if err := patchAlert(cmd.Context(), c, o, strings.TrimSuffix("silence: "+note, ": "), set, unset); err != nil {
 				return err
 			}
-			c.term.print(fmt.Sprintf("%s: silenced %s until %s\n", client.KeyOf(o.GetKey()), problemNames(match), until.Format(time.DateTime)))
+			end := until.UTC().Format(time.DateTime + " MST")
+			c.term.print(fmt.Sprintf("%s: silenced %s until %s\n", client.KeyOf(o.GetKey()), problemNames(match), end))
 			return nil
 		},
 	}

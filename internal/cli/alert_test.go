@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -27,8 +26,8 @@ func TestUnsilenceNamesWhatWasSilenced(t *testing.T) {
 }
 
 func TestLengthsOfTimeMayBeDays(t *testing.T) {
-	day, _, _ := strings.Cut(at.Add(24*time.Hour).Format(time.DateTime), " ")
-	silencedAlert().run(t, "alert", "silence", "ops", "--for", "1d").wantOut(t, "silenced everything until "+day)
+	end := at.Add(24 * time.Hour).UTC().Format(time.DateTime)
+	silencedAlert().run(t, "alert", "silence", "ops", "--for", "1d").wantOut(t, "silenced everything until "+end+" UTC")
 
 	c := clock{now: func() time.Time { return at }}
 	if got, err := c.since("1d"); err != nil || got != at.Add(-24*time.Hour).UnixMilli() {
