@@ -98,6 +98,7 @@ func outerRules() []Rule {
 		{Of: "netstack/dns64", Own: []string{"netstack/xlat"}, Libraries: []string{"github.com/miekg/dns"}},
 		{Of: "netstack/linux/firewall", Own: []string{"netstack", "netstack/linux/nft"},
 			Libraries: append([]string{"github.com/google/nftables"}, system...)},
+		{Of: "netstack/wireguard", Own: []string{"internal/udpstream", "internal/wake", "netstack", "netstack/linux"}, Libraries: kernel},
 		{Of: "netstack/...", Own: []string{"api", "host", "internal/lobby", "netstack/...", "internal/wake"}, Libraries: append([]string{"github.com/miekg/dns"}, kernel...)},
 		// Disk, connections and containerd.
 		{Of: "store", Own: []string{"api", "crdt", "internal/fsync"}, Libraries: append([]string{"github.com/dgraph-io/badger/v4"}, system...)},
@@ -231,6 +232,7 @@ func machineRules() []Rule {
 			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
 			"internal/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
 		}},
+		{Of: "internal/udpstream", Own: []string{"internal/wake"}, Libraries: system},
 		{Of: "internal/history", Own: []string{"api", "internal/traffic"}},
 		{Of: "internal/machine/usage", Libraries: system, Own: []string{
 			"api", "host", "internal/history", "internal/traffic", "internal/wake", "kinds", "kinds/pod", "kinds/volume", "lifecycle",
