@@ -19,6 +19,7 @@ const (
 	overhead     = netstack.TunnelOverhead
 	minMTU       = 1280 // RFC 8200
 	underlayGood = minMTU + overhead
+	loopbackMTU  = 65536
 )
 
 // keepalive is the interval of packets on an idle tunnel, so that NATs keep its entry and both ends
@@ -28,6 +29,13 @@ const (
 	silence   = 65 * time.Second
 	// sampling is the interval at which the peers' counters are read.
 	sampling = 5 * time.Second
+)
+
+// A tunnel is stalled if it has sent stallBytes since it last received a packet, at least stallTime ago. WireGuard answers any data
+// within 10 seconds. Three handshakes are enough bytes, and the keepalives between two sessions are not.
+const (
+	stallBytes = 400
+	stallTime  = 15 * time.Second
 )
 
 // Key is a public or private key.
@@ -53,6 +61,8 @@ type Config struct {
 	Underlay func() (int, error)
 	// InProcess disables the kernel's WireGuard.
 	InProcess bool
+	// Paths lets the device find other endpoints than the advertised ones, and use connections where packets don't arrive. Optional.
+	Paths Paths
 	// Log is required.
 	Log *slog.Logger
 }
@@ -103,6 +113,12 @@ type Tunnel struct {
 	Handshake      time.Time      // time of the last handshake; zero if there was none
 	Last           time.Time      // when the last packet arrived, within some seconds; zero if none did
 	Sent, Received uint64         // bytes
+	// Forwarded says that the packets travel through a connection. Seen is then a socket of this machine.
+	Forwarded bool
+	// Carrier names the machine that carries that connection. It is empty if there is none.
+	Carrier string
+
+	stalled bool // this end sends, and an answer is overdue
 }
 
 // Heard reports whether a packet from the peer arrived recently.

@@ -17,26 +17,23 @@ import (
 
 // Device is a machine's WireGuard device.
 type Device struct {
-	cfg Config
-	now func() time.Time
+	cfg      Config
+	now      func() time.Time
+	steering *steering
 
-	mu      sync.Mutex // guards the fields below
-	backend backend    // nil while the device is off
-	mode    Mode
-	mtu     int
-	wanted  map[Key]Peer
-	heard   map[Key]hearing
-}
-
-// hearing is the last sign of a peer.
-type hearing struct {
-	bytes uint64
-	at    time.Time
+	mu       sync.Mutex // guards the fields below
+	backend  backend    // nil while the device is off
+	mode     Mode
+	mtu      int
+	underlay int // the MTU of the machine's links
+	wanted   map[Key]Peer
+	heard    map[Key]hearing
+	sample   sample // the latest reading of all tunnels; zero after a change of the peers
 }
 
 // backend is one kind of device. Its methods are called in the machine's namespace.
 type backend interface {
-	// configure sets the device's own key and port, and applies the changes of peers.
+	// configure sets the device's own key and port, and applies the changes of peers. The port 0 keeps the port.
 	configure(private Key, port uint16, changes []change) error
 	peers() ([]state, error)
 	// alive reports whether the device still exists.
@@ -53,20 +50,31 @@ func New(cfg Config) (*Device, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("configure WireGuard: %w", err)
 	}
-	return &Device{cfg: cfg, now: time.Now, wanted: map[Key]Peer{}, heard: map[Key]hearing{}}, nil
+	d := &Device{cfg: cfg, now: time.Now, wanted: map[Key]Peer{}, heard: map[Key]hearing{}}
+	d.steering = newSteering(d)
+	return d, nil
 }
 
 // String returns the task's name.
 func (d *Device) String() string { return "wireguard " + d.cfg.Link }
 
-// Run records which peers are heard until the context ends, and then closes the device.
+// Run records which peers are heard, and chooses their endpoints, until the context ends. It then closes the device.
 func (d *Device) Run(ctx context.Context) error {
 	for wake.Tick(ctx, sampling) {
-		if _, err := d.Tunnels(); err != nil {
-			d.cfg.Log.Debug("check the tunnels", "error", err)
-		}
+		d.review()
 	}
+	d.steering.stop()
 	return d.close()
+}
+
+// review reads all tunnels, and shows them to the steering.
+func (d *Device) review() {
+	list, err := d.Tunnels()
+	if err != nil {
+		d.cfg.Log.Debug("check the tunnels", "error", err)
+		return
+	}
+	d.steering.review(list)
 }
 
 func (d *Device) close() error {
@@ -129,6 +137,7 @@ func (d *Device) off() error {
 	if b := d.backend; b != nil {
 		d.backend = nil
 		clear(d.wanted)
+		d.sample = sample{}
 		return b.remove()
 	}
 	return linux.DeleteLink(d.cfg.Link)
@@ -148,7 +157,7 @@ func (d *Device) on() error {
 	if underlay < underlayGood {
 		return fmt.Errorf("the machine's links have an MTU of %d, but %w", underlay, errSmallMTU)
 	}
-	d.mtu = underlay - overhead
+	d.underlay, d.mtu = underlay, underlay-overhead
 	if d.backend == nil {
 		if err := d.open(); err != nil {
 			return err
@@ -168,9 +177,16 @@ func (d *Device) fitLink() error {
 	}
 	var mtus []int
 	for _, p := range peers {
-		if mtu, err := linux.RouteMTU(p.Endpoint.Addr()); err == nil { // without a route, the peer gets no packets
-			mtus = append(mtus, mtu)
+		mtu, err := linux.RouteMTU(p.Endpoint.Addr())
+		if err != nil {
+			continue // without a route, the peer gets no packets
 		}
+		// The endpoint is a forwarder, or the private address of another place that this machine has too. The tunnel may
+		// become direct at any time.
+		if p.Endpoint.Addr().IsLoopback() || mtu >= loopbackMTU {
+			mtu = d.underlay
+		}
+		mtus = append(mtus, mtu)
 	}
 	if len(mtus) > 0 {
 		d.mtu = max(slices.Min(mtus)-overhead, minMTU)
@@ -225,24 +241,44 @@ func Purge() error {
 // SetPeers replaces the device's peers. It is idempotent. It returns an error if peers is not empty
 // while the device is off.
 func (d *Device) SetPeers(peers []Peer) error {
+	added, err := d.setPeers(peers)
+	if err != nil || d.cfg.Paths == nil {
+		return err
+	}
+
+	d.review() // an adopted device may still point at the forwarders of an earlier process
+	for _, machine := range added {
+		if d.cfg.Paths.Link(machine).Connected {
+			d.steering.check(machine)
+		}
+	}
+	return nil
+}
+
+// setPeers replaces the device's peers, and returns the machines that are new.
+func (d *Device) setPeers(peers []Peer) (added []string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.backend == nil {
 		if len(peers) == 0 {
-			return nil
+			return nil, nil
 		}
-		return errors.New("set WireGuard's peers: the device is not set up")
+		return nil, errors.New("set WireGuard's peers: the device is not set up")
 	}
 	wanted := make(map[Key]Peer, len(peers))
 	for _, p := range peers {
 		wanted[p.Public] = p
+		if _, known := d.wanted[p.Public]; !known {
+			added = append(added, p.Machine)
+		}
 	}
 	for key := range d.heard {
 		if _, ok := wanted[key]; !ok {
 			delete(d.heard, key)
 		}
 	}
-	err := d.within(func() error {
+	d.sample = sample{}
+	err = d.within(func() error {
 		have, err := d.backend.peers()
 		if err != nil {
 			return err
@@ -253,10 +289,10 @@ func (d *Device) SetPeers(peers []Peer) error {
 		return d.fitLink()
 	})
 	if err != nil {
-		return fmt.Errorf("set WireGuard's peers: %w", err)
+		return nil, fmt.Errorf("set WireGuard's peers: %w", err)
 	}
 	d.wanted = wanted
-	return nil
+	return added, nil
 }
 
 // Repair restores the device if it is on and others have changed or deleted it.
@@ -270,43 +306,6 @@ func (d *Device) Repair() error {
 		return fmt.Errorf("repair WireGuard: %w", err)
 	}
 	return nil
-}
-
-// Tunnels returns the state of each tunnel, sorted by machine. It returns nil while the device is
-// off.
-func (d *Device) Tunnels() (list []Tunnel, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.backend == nil {
-		return nil, nil
-	}
-	var have []state
-	err = d.within(func() (err error) {
-		have, err = d.backend.peers()
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read WireGuard's peers: %w", err)
-	}
-	for _, s := range have {
-		p, ok := d.wanted[s.Public]
-		if !ok {
-			continue
-		}
-		h := d.heard[s.Public]
-		if s.Received != h.bytes {
-			h = hearing{s.Received, d.now()}
-			if s.Received == 0 { // the device was recreated
-				h.at = time.Time{}
-			}
-			d.heard[s.Public] = h
-		}
-		list = append(list, Tunnel{
-			Peer: p, Seen: s.Endpoint, Handshake: s.Handshake, Last: h.at, Sent: s.Sent, Received: s.Received,
-		})
-	}
-	sortTunnels(list)
-	return list, nil
 }
 
 // setUpLink sets the MTU of the device's link and sets the link up.

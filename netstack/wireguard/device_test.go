@@ -161,26 +161,28 @@ func TestSmallUnderlay(t *testing.T) {
 	}
 }
 
-// TestPlan shows that plan sets an endpoint if the device has none, if the machine has moved, or if
-// the tunnel is dead.
+// TestPlan shows that plan sets an endpoint if the device has none, if the machine has moved away from it, or if
+// an adopted tunnel is dead.
 func TestPlan(t *testing.T) {
 	now := time.Unix(1000, 0)
 	key, err := NewKey()
 	check(t, err)
 	at, moved := netip.MustParseAddrPort("10.0.0.1:51820"), netip.MustParseAddrPort("10.0.0.9:51820")
 	learned := netip.MustParseAddrPort("203.0.113.1:4444")
-	want := map[Key]Peer{key: {Public: key, Endpoint: at}}
+	want, before := map[Key]Peer{key: {Public: key, Endpoint: at}}, map[Key]Peer{key: {Public: key, Endpoint: moved}}
 	for name, c := range map[string]struct {
 		have   []state
 		before map[Key]Peer
 		want   netip.AddrPort
 	}{
-		"new":                   {nil, nil, at},
-		"no endpoint":           {[]state{{Public: key}}, want, at},
-		"learned, alive":        {[]state{{Public: key, Endpoint: learned, Handshake: now.Add(-time.Minute)}}, want, netip.AddrPort{}},
-		"adopted, alive":        {[]state{{Public: key, Endpoint: learned, Handshake: now.Add(-time.Minute)}}, nil, netip.AddrPort{}},
-		"learned, dead":         {[]state{{Public: key, Endpoint: learned, Handshake: now.Add(-time.Hour)}}, want, at},
-		"alive, but it is told": {[]state{{Public: key, Endpoint: learned, Handshake: now}}, map[Key]Peer{key: {Public: key, Endpoint: moved}}, at},
+		"new":                  {nil, nil, at},
+		"no endpoint":          {[]state{{Public: key}}, want, at},
+		"learned, alive":       {[]state{{Public: key, Endpoint: learned, Handshake: now.Add(-time.Minute)}}, want, netip.AddrPort{}},
+		"adopted, alive":       {[]state{{Public: key, Endpoint: learned, Handshake: now.Add(-time.Minute)}}, nil, netip.AddrPort{}},
+		"adopted, dead":        {[]state{{Public: key, Endpoint: learned, Handshake: now.Add(-time.Hour)}}, nil, at},
+		"chosen, no handshake": {[]state{{Public: key, Endpoint: learned}}, want, netip.AddrPort{}},
+		"moved":                {[]state{{Public: key, Endpoint: moved, Handshake: now}}, before, at},
+		"moved behind its NAT": {[]state{{Public: key, Endpoint: learned, Handshake: now}}, before, netip.AddrPort{}},
 	} {
 		got := plan(c.have, c.before, want, now)
 		if len(got) != 1 || got[0].Endpoint != c.want || got[0].Remove {

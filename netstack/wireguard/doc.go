@@ -6,15 +6,21 @@
 //
 // A peer's endpoint is the address that its machine advertises, until a packet from the peer
 // arrives from another address. WireGuard then answers to that address, so a machine behind a NAT
-// is reachable once it has sent a packet. Every machine sends a packet to its peers every 25
-// seconds. The package keeps a learned endpoint as long as the tunnel works.
+// is reachable once it has sent a packet. An idle tunnel carries a packet every 25 seconds.
+//
+// With [Paths], the device checks a tunnel when its machine connects, and when packets stay
+// unanswered. It sends an echo request, and keeps an endpoint from which anything comes back.
+// Otherwise it begins a new session at the address where the machine answers dials. If neither
+// machine can dial the other, it points the peer at a forwarder: a socket on the loopback link whose
+// packets travel through a connection, which a third machine carries (package udpstream). Once the
+// machine can be dialled, the device tries a direct handshake, and leaves the forwarder if that succeeds.
 //
 // The kernel's device outlives the process, and the next process adopts it. The device in this
-// process ends with it, and its tunnels work again within seconds after the next start.
+// process and the forwarders end with it, and their tunnels work again within seconds after the next start.
 //
 // Each end reports when it last received a packet from the other. Package server compares both
 // reports, and names the side that receives nothing.
 //
 // Start reading at config.go, then device.go, peers.go, kernel.go and process.go (the two kinds of
-// device).
+// device). steering.go and watch.go choose the endpoints.
 package wireguard

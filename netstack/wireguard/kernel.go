@@ -57,8 +57,10 @@ func (k *kernel) close() error { return k.ctl.Close() }
 func (k *kernel) remove() error { return errors.Join(k.ctl.Close(), linux.DeleteLink(k.link)) }
 
 func (k *kernel) configure(private Key, port uint16, changes []change) error {
-	listen := int(port)
-	cfg := wgtypes.Config{PrivateKey: &private, ListenPort: &listen, Peers: kernelPeers(changes)}
+	cfg := wgtypes.Config{PrivateKey: &private, Peers: kernelPeers(changes)}
+	if port != 0 {
+		cfg.ListenPort = new(int(port))
+	}
 	if err := k.ctl.ConfigureDevice(k.link, cfg); err != nil {
 		return fmt.Errorf("configure link %s: %w", k.link, err)
 	}

@@ -2,7 +2,6 @@ package wireguard
 
 import (
 	"bytes"
-	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -27,8 +26,8 @@ type state struct {
 
 // plan returns the changes that replace the peers in have with the wanted ones. before holds the
 // peers of the previous call. plan keeps the endpoint of a known peer, because the device may have
-// learned a better one. It sets the endpoint if the machine has moved since before, or if the last
-// handshake is so old that the learned endpoint is useless.
+// learned or been given a better one. It sets the endpoint if the machine has moved away from it, or
+// if the peer of an adopted device has had no handshake for so long that its endpoint is useless.
 func plan(have []state, before, wanted map[Key]Peer, now time.Time) (changes []change) {
 	known := make(map[Key]state, len(have))
 	for _, s := range have {
@@ -41,8 +40,9 @@ func plan(have []state, before, wanted map[Key]Peer, now time.Time) (changes []c
 		c := change{Public: p.Public, Prefixes: p.Prefixes}
 		s, ok := known[p.Public]
 		old, asked := before[p.Public]
-		stale := now.Sub(s.Handshake) > expiry
-		if !ok || !s.Endpoint.IsValid() || stale || asked && old.Endpoint != p.Endpoint {
+		stale := !asked && now.Sub(s.Handshake) > expiry
+		moved := asked && old.Endpoint != p.Endpoint && s.Endpoint == old.Endpoint
+		if !ok || !s.Endpoint.IsValid() || stale || moved {
 			c.Endpoint = p.Endpoint
 		}
 		changes = append(changes, c)
@@ -77,7 +77,3 @@ func discard(have []state, wanted map[Key]Peer) []change {
 
 // expiry is the time after which a session's keys are invalid (WireGuard's REJECT_AFTER_TIME).
 const expiry = 180 * time.Second
-
-func sortTunnels(list []Tunnel) {
-	slices.SortFunc(list, func(a, b Tunnel) int { return cmp.Compare(a.Machine, b.Machine) })
-}

@@ -94,7 +94,10 @@ func (p *process) configure(private Key, port uint16, changes []change) error {
 // settings converts changes to wireguard-go's configuration protocol.
 func settings(private Key, port uint16, changes []change) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "private_key=%s\nlisten_port=%d\n", hex.EncodeToString(private[:]), port)
+	fmt.Fprintf(&b, "private_key=%s\n", hex.EncodeToString(private[:]))
+	if port != 0 { // even the same port makes the device open its sockets again
+		fmt.Fprintf(&b, "listen_port=%d\n", port)
+	}
 	for _, c := range changes {
 		fmt.Fprintf(&b, "public_key=%s\n", hex.EncodeToString(c.Public[:]))
 		if c.Remove {

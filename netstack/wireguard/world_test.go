@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,7 +27,9 @@ type machine struct {
 	address netip.Addr // on the LAN
 	inside  netip.Addr // the address behind the tunnel
 	private Key
+	paths   Paths // for the next start; may be nil
 	device  *Device
+	current atomic.Pointer[Device] // device, for other goroutines
 	stop    func()
 }
 
@@ -101,8 +104,10 @@ func (m *machine) start() {
 	var err error
 	m.device, err = New(Config{
 		Machine: m.path, Private: m.private, Underlay: func() (int, error) { return 1500, nil }, Log: slog.New(slog.DiscardHandler),
+		Paths: m.paths,
 	})
 	check(m.t, err)
+	m.current.Store(m.device)
 	_, err = m.device.Ensure(On)
 	check(m.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -138,9 +143,14 @@ func (m *machine) reaches(o *machine) bool {
 // until waits until done returns true. It fails the test after a timeout.
 func until(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); {
+	untilWithin(t, patience, what, done)
+}
+
+func untilWithin(t testing.TB, timeout time.Duration, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(timeout); !done(); {
 		if time.Now().After(deadline) {
-			t.Fatalf("waited %s: %s", patience, what)
+			t.Fatalf("waited %s: %s", timeout, what)
 		}
 	}
 }

@@ -1,0 +1,264 @@
+package wireguard
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"starling.dev/starling/internal/udpstream"
+	"starling.dev/starling/internal/wake"
+)
+
+const (
+	// answerWait is how long the other machine may take to answer through a tunnel, and polling how often the device is read meanwhile.
+	answerWait, polling = 2 * time.Second, 250 * time.Millisecond
+	// turn is how long one end lets the other act first. Two handshakes that cross both fail.
+	turn = answerWait + time.Second
+	// handshakeRetry is WireGuard's interval between handshakes that get no answer (REKEY_TIMEOUT).
+	handshakeRetry = 5 * time.Second
+	// drain is how long packets may still arrive through a carrier after a tunnel has left it.
+	drain = time.Second
+	// connectWait bounds the wait for a connection to the machine.
+	connectWait = 15 * time.Second
+)
+
+// watch looks after the tunnel to one machine, until it works directly.
+type watch struct {
+	steering *steering
+	device   *Device
+	paths    Paths
+	machine  string
+	ctx      context.Context // ends with the watch
+	cancel   context.CancelFunc
+	changed  chan struct{} // asks for a check
+
+	forwarder *udpstream.Forwarder // nil until one is needed; guarded by steering.mu
+}
+
+// verdict is the result of a check.
+type verdict int
+
+const (
+	settled   verdict = iota // the tunnel works directly, or there is none
+	forwarded                // it uses its forwarder
+	failing
+)
+
+func (w *watch) run() {
+	for pause := recheckMin; w.ctx.Err() == nil; {
+		wake.After(w.ctx, polling) // one check serves a burst of changes
+		select {
+		case <-w.changed:
+		default:
+		}
+
+		limit := recheckFailing
+		switch w.check() {
+		case settled:
+			if w.steering.retire(w) {
+				return
+			}
+		case forwarded:
+			limit = recheckForwarded
+		}
+
+		pause = min(pause, limit)
+		if w.awaitChange(pause) {
+			pause = recheckMin
+			continue
+		}
+		if pause == recheckForwarded {
+			w.connect() // in a large cluster, nothing else may find out that the machine can be dialled now
+		}
+		pause *= 2
+	}
+}
+
+// awaitChange waits at most for the pause, and reports whether a check was asked for.
+func (w *watch) awaitChange(pause time.Duration) bool {
+	ctx, cancel := context.WithTimeout(w.ctx, pause)
+	defer cancel()
+	return wake.On(ctx, w.changed)
+}
+
+// isAstrayLocked reports whether the device sends past the forwarder, or to one that doesn't exist.
+func (w *watch) isAstrayLocked(t Tunnel) bool {
+	if w.forwarder == nil {
+		return t.Forwarded
+	}
+	return t.Seen != w.forwarder.Addr()
+}
+
+// check keeps a direct endpoint that works, and otherwise looks for a better one.
+func (w *watch) check() verdict {
+	t, ok := w.tunnel()
+	if !ok {
+		return settled
+	}
+	if !t.Forwarded && w.answersDirectly(answerWait+w.delay(t)) {
+		return settled
+	}
+	if t, _ = w.tunnel(); t.Forwarded || w.steering.forwarderOf(w.machine) != nil {
+		return w.checkForwarded()
+	}
+	if !w.connect() {
+		return failing
+	}
+
+	link := w.paths.Link(w.machine)
+	switch {
+	case link.Carried:
+		// The other machine may not have known this one's key at the first handshake.
+		if t.Handshake.IsZero() && w.answersDirectly(handshakeRetry-answerWait) {
+			return settled
+		}
+		return w.checkForwarded()
+	case link.Addr.IsValid() && w.tryAddresses(link.Addr):
+		return settled
+	}
+	// A machine that this one has not dialled does the same at its end, and the device learns its address from its packets.
+	return failing
+}
+
+// tryAddresses renews the tunnel at the address where the machine answers dials, and reports whether it works. If handshakes fail there
+// already, the advertised address gets another chance first.
+func (w *watch) tryAddresses(dialled netip.Addr) bool {
+	t, ok := w.tunnel()
+	if !ok || t.Forwarded {
+		return false
+	}
+
+	endpoint := netip.AddrPortFrom(dialled, t.Endpoint.Port())
+	if t.Seen == endpoint && t.Handshake.IsZero() {
+		if t.Endpoint == endpoint {
+			return false // the device keeps trying
+		}
+		if w.handshakesAt(t.Endpoint) {
+			return true
+		}
+	}
+	return w.handshakesAt(endpoint)
+}
+
+// checkForwarded makes the tunnel use its forwarder. It then tries to leave it, if the machine can be dialled.
+func (w *watch) checkForwarded() verdict {
+	t, ok := w.tunnel()
+	if !ok {
+		return failing
+	}
+	f, err := w.steering.openForwarder(w, t.Peer)
+	if err != nil {
+		if w.ctx.Err() == nil {
+			w.device.cfg.Log.Warn("can't forward a tunnel through a connection", "machine", w.machine, "error", err)
+		}
+		return failing
+	}
+	if t.Seen != f.Addr() {
+		w.point(f.Addr(), t.Handshake.IsZero())
+		w.device.echo(t.Peer) // makes the forwarder dial, and the other device follow
+	}
+
+	if !w.directAddr().IsValid() {
+		return forwarded
+	}
+	wake.After(w.ctx, w.delay(t))
+	t, _ = w.tunnel()
+	if addr := w.directAddr(); addr.IsValid() && t.Forwarded && w.leave(f, netip.AddrPortFrom(addr, t.Endpoint.Port())) {
+		return settled
+	}
+	return forwarded
+}
+
+// directAddr returns the address at which the machine can be dialled now. It is invalid if there is none.
+func (w *watch) directAddr() netip.Addr {
+	if link := w.paths.Link(w.machine); !link.Carried {
+		return link.Addr
+	}
+	return netip.Addr{}
+}
+
+// leave moves the tunnel from its forwarder to a direct endpoint, or back if that fails. It reports whether the endpoint works.
+//
+// A device answers to the source of the latest packet. So the forwarder is muted, or a late packet would move this end back. A late
+// packet may move the other end back, too, so this end sends directly once more when none is left on the way.
+func (w *watch) leave(f *udpstream.Forwarder, endpoint netip.AddrPort) bool {
+	f.Mute(true)
+	if !w.handshakesAt(endpoint) {
+		f.Mute(false)
+		w.point(f.Addr(), true)
+		return false
+	}
+
+	wake.After(w.ctx, drain)
+	w.answersDirectly(answerWait) // the handshake is proof enough, and a firewall may drop echo requests
+	f.Mute(false)
+	return true
+}
+
+// answersDirectly sends echo requests through the tunnel, and reports whether any packet comes back by a direct endpoint in time.
+// The requests also open the way through a NAT, and show the other device where this machine is.
+func (w *watch) answersDirectly(within time.Duration) bool {
+	before, _ := w.tunnel()
+	t := before
+	for range within / polling {
+		w.device.echo(t.Peer)
+		if !wake.After(w.ctx, polling) {
+			return false
+		}
+		if t, _ = w.tunnel(); t.Forwarded || t.Received > before.Received {
+			return !t.Forwarded
+		}
+	}
+	return false
+}
+
+// handshakesAt begins a new session at an endpoint, and reports whether a direct handshake succeeds in time.
+func (w *watch) handshakesAt(endpoint netip.AddrPort) bool {
+	if !w.point(endpoint, true) {
+		return false
+	}
+	for range answerWait / polling {
+		if !wake.After(w.ctx, polling) {
+			return false
+		}
+		if t, _ := w.tunnel(); !t.Handshake.IsZero() {
+			return !t.Forwarded
+		}
+	}
+	return false
+}
+
+// point sets the tunnel's endpoint, and reports whether it could. With renew, it also begins a new session at once.
+func (w *watch) point(endpoint netip.AddrPort, renew bool) bool {
+	if w.ctx.Err() != nil {
+		return false
+	}
+	err := w.device.point(w.machine, endpoint, renew)
+	if err != nil {
+		w.device.cfg.Log.Warn("can't set the endpoint of a tunnel", "machine", w.machine, "endpoint", endpoint, "error", err)
+	}
+	return err == nil
+}
+
+// tunnel returns the state of the tunnel. ok is false if there is none.
+func (w *watch) tunnel() (t Tunnel, ok bool) {
+	return findTunnel(w.device.recentTunnels(), w.machine)
+}
+
+// connect reports whether the machine is connected, or can be.
+func (w *watch) connect() bool {
+	if w.paths.Link(w.machine).Connected {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(w.ctx, connectWait)
+	defer cancel()
+	return w.paths.Connect(ctx, w.machine) == nil
+}
+
+// delay returns how long this end waits before it begins a handshake that the other end may begin too.
+func (w *watch) delay(t Tunnel) time.Duration {
+	if w.device.goesFirst(t.Peer) {
+		return 0
+	}
+	return turn
+}
