@@ -226,7 +226,8 @@ func findPeers(plan host.RoutePlan, state machineState, uplinks []string) ([]net
 			continue
 		}
 		if !isReachable {
-			errs = append(errs, fmt.Errorf("route %s: machine %s at %s is not on a link of this machine: connect both to the same network", r.Prefix, r.Machine, r.Via))
+			errs = append(errs, fmt.Errorf("route %s: machine %s at %s is not on a link of this machine, and there is no tunnel to it: "+
+				"turn WireGuard on for both with `peer machine wireguard NAME on`, or connect both to the same network", r.Prefix, r.Machine, r.Via))
 			continue
 		}
 		peers = append(peers, netstack.Peer{Prefix: r.Prefix, Via: r.Via.Unmap(), Link: link, Home: home})
