@@ -106,10 +106,14 @@ func (n serverNetwork) Tunnels(context.Context) (*apiv1.TunnelsResponse, error) 
 	}
 	now := time.Now()
 	for _, t := range list {
-		out.Tunnels = append(out.Tunnels, &apiv1.Tunnel{
-			Machine: t.Machine, Endpoint: t.Seen.String(), Works: t.Works(now), Heard: t.Heard(now),
+		tunnel := &apiv1.Tunnel{
+			Machine: t.Machine, Forwarded: t.Forwarded, Carrier: t.Carrier, Works: t.Works(now), Heard: t.Heard(now),
 			HeardMsAgo: msAgo(t.Last, now), HandshakeMsAgo: msAgo(t.Handshake, now), Sent: t.Sent, Received: t.Received,
-		})
+		}
+		if !t.Forwarded {
+			tunnel.Endpoint = t.Seen.String()
+		}
+		out.Tunnels = append(out.Tunnels, tunnel)
 	}
 	return out, nil
 }
@@ -136,10 +140,21 @@ func (n serverNetwork) tunnelState() (string, error) {
 		if !t.Works(now) {
 			word = "fails"
 		}
-		fmt.Fprintf(&b, "  tunnel to %s at %s %s, heard %s, handshake %s, sent %d received %d\n",
-			t.Machine, t.Seen, word, ago(t.Last, now), ago(t.Handshake, now), t.Sent, t.Received)
+		fmt.Fprintf(&b, "  tunnel to %s %s %s, heard %s, handshake %s, sent %d received %d\n",
+			t.Machine, wayOf(t), word, ago(t.Last, now), ago(t.Handshake, now), t.Sent, t.Received)
 	}
 	return b.String(), err
+}
+
+// wayOf says where a tunnel's packets go.
+func wayOf(t wireguard.Tunnel) string {
+	switch {
+	case t.Carrier != "":
+		return "carried by " + t.Carrier
+	case t.Forwarded:
+		return "over TCP"
+	}
+	return "at " + t.Seen.String()
 }
 
 func ago(t, now time.Time) string {

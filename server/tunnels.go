@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,8 +28,8 @@ const (
 	sidesAtOnce  = 32
 )
 
-// tunnelFaults returns the faults of a machine's tunnels, each with a remedy. It asks both ends of each tunnel,
-// because the end that can't send is the last to notice.
+// tunnelFaults returns the faults of a machine's tunnels, each with a remedy, and notices about those that are carried. It asks both
+// ends of each tunnel, because the end that can't send is the last to notice.
 func (s *Server) tunnelFaults(ctx context.Context, key api.Key) []finding.Finding {
 	machine := key.Name
 	if !s.hasTunnels(ctx, machine) {
@@ -53,6 +55,9 @@ func (s *Server) tunnelFaults(ctx context.Context, key api.Key) []finding.Findin
 			turns <- struct{}{}
 			defer func() { <-turns }()
 			sentence, fix := judge(sideOf(machine, mine, t), s.otherSide(ctx, t.GetMachine(), machine))
+			if t.GetCarrier() != "" {
+				fix = fmt.Sprintf("%s carries the tunnel: see `peer why machine/%[1]s`.", t.GetCarrier())
+			}
 			faults[i] = finding.Finding{
 				Object: key, Code: finding.TunnelFailed, Severity: finding.Warning, Machine: machine, Observed: time.Now(),
 				Figures: map[string]string{"to": t.GetMachine()}, Sentence: sentence, Remedy: finding.Remedy{Text: fix},
@@ -60,7 +65,35 @@ func (s *Server) tunnelFaults(ctx context.Context, key api.Key) []finding.Findin
 		})
 	}
 	asked.Wait()
-	return slices.DeleteFunc(faults, func(f finding.Finding) bool { return f.Sentence == "" })
+	faults = slices.DeleteFunc(faults, func(f finding.Finding) bool { return f.Sentence == "" })
+	return append(faults, carriedTunnels(key, mine)...)
+}
+
+// carriedTunnels returns a notice for each carrier of a machine's tunnels, and one for those that use a connection without a carrier.
+func carriedTunnels(key api.Key, all *apiv1.TunnelsResponse) (notices []finding.Finding) {
+	byCarrier := map[string][]string{}
+	for _, t := range all.GetTunnels() {
+		if t.GetForwarded() && t.GetHeard() {
+			byCarrier[t.GetCarrier()] = append(byCarrier[t.GetCarrier()], t.GetMachine())
+		}
+	}
+
+	for _, carrier := range slices.Sorted(maps.Keys(byCarrier)) {
+		others := strings.Join(byCarrier[carrier], ", ")
+		way := "is carried by " + carrier + ", which can't read it"
+		if carrier == "" {
+			way = "travels through a TCP connection, because UDP does not arrive"
+		}
+		notices = append(notices, finding.Finding{
+			Object: key, Code: finding.TunnelCarried, Severity: finding.Notice, Machine: key.Name, Observed: time.Now(),
+			Figures:  map[string]string{"to": others, "carrier": carrier},
+			Sentence: fmt.Sprintf("the pods' traffic from %s to %s %s", key.Name, others, way),
+			Remedy: finding.Remedy{
+				Text: fmt.Sprintf("For a direct tunnel, let UDP port %d and the peer's TCP port into one of its ends.", all.GetPort()),
+			},
+		})
+	}
+	return notices
 }
 
 // hasTunnels reports whether the machine has a WireGuard device.

@@ -1,9 +1,13 @@
 package server
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 )
 
 func TestTunnelIsJudged(t *testing.T) {
@@ -30,5 +34,26 @@ func TestTunnelIsJudged(t *testing.T) {
 		if !strings.HasPrefix(fault, c.fault) || !strings.HasPrefix(remedy, c.remedy) || c.fault == "" && fault != "" || c.remedy == "" && remedy != "" {
 			t.Errorf("%+v\n%+v\ngot  %q %q\nwant %q %q", c.here, c.there, fault, remedy, c.fault, c.remedy)
 		}
+	}
+}
+
+func TestCarriedTunnelsAreNamedByCarrier(t *testing.T) {
+	all := &apiv1.TunnelsResponse{Port: 51820, Tunnels: []*apiv1.Tunnel{
+		{Machine: "m1", Heard: true},
+		{Machine: "m3", Heard: true, Forwarded: true, Carrier: "m1"},
+		{Machine: "m4", Heard: true, Forwarded: true, Carrier: "m1"},
+		{Machine: "m5", Heard: true, Forwarded: true},
+		{Machine: "silent", Forwarded: true, Carrier: "m1"},
+	}}
+	var got []string
+	for _, f := range carriedTunnels(api.Key{Kind: "Machine", Name: "m2"}, all) {
+		got = append(got, f.Sentence)
+	}
+	want := []string{
+		"the pods' traffic from m2 to m5 travels through a TCP connection, because UDP does not arrive",
+		"the pods' traffic from m2 to m3, m4 is carried by m1, which can't read it",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -2620,6 +2620,8 @@ type Tunnel struct {
 	HandshakeMsAgo int64                  `protobuf:"varint,6,opt,name=handshake_ms_ago,json=handshakeMsAgo,proto3" json:"handshake_ms_ago,omitempty"` // negative: never
 	Sent           uint64                 `protobuf:"varint,7,opt,name=sent,proto3" json:"sent,omitempty"`
 	Received       uint64                 `protobuf:"varint,8,opt,name=received,proto3" json:"received,omitempty"`
+	Forwarded      bool                   `protobuf:"varint,9,opt,name=forwarded,proto3" json:"forwarded,omitempty"` // its packets travel through a connection between the peers; the endpoint is then empty
+	Carrier        string                 `protobuf:"bytes,10,opt,name=carrier,proto3" json:"carrier,omitempty"`     // the machine that carries that connection, if any
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2708,6 +2710,20 @@ func (x *Tunnel) GetReceived() uint64 {
 		return x.Received
 	}
 	return 0
+}
+
+func (x *Tunnel) GetForwarded() bool {
+	if x != nil {
+		return x.Forwarded
+	}
+	return false
+}
+
+func (x *Tunnel) GetCarrier() string {
+	if x != nil {
+		return x.Carrier
+	}
+	return ""
 }
 
 type RoundTripsRequest struct {
@@ -9675,7 +9691,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fTunnelsResponse\x12\x12\n" +
 	"\x04port\x18\x01 \x01(\rR\x04port\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12-\n" +
-	"\atunnels\x18\x03 \x03(\v2\x13.starling.v1.TunnelR\atunnels\"\xe6\x01\n" +
+	"\atunnels\x18\x03 \x03(\v2\x13.starling.v1.TunnelR\atunnels\"\x9e\x02\n" +
 	"\x06Tunnel\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12\x1a\n" +
 	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12\x14\n" +
@@ -9685,7 +9701,10 @@ const file_starling_proto_rawDesc = "" +
 	"heardMsAgo\x12(\n" +
 	"\x10handshake_ms_ago\x18\x06 \x01(\x03R\x0ehandshakeMsAgo\x12\x12\n" +
 	"\x04sent\x18\a \x01(\x04R\x04sent\x12\x1a\n" +
-	"\breceived\x18\b \x01(\x04R\breceived\"/\n" +
+	"\breceived\x18\b \x01(\x04R\breceived\x12\x1c\n" +
+	"\tforwarded\x18\t \x01(\bR\tforwarded\x12\x18\n" +
+	"\acarrier\x18\n" +
+	" \x01(\tR\acarrier\"/\n" +
 	"\x11RoundTripsRequest\x12\x1a\n" +
 	"\bmachines\x18\x01 \x03(\tR\bmachines\"\x85\x01\n" +
 	"\x12RoundTripsResponse\x12\x1a\n" +

@@ -14,6 +14,7 @@ const (
 	PeerMute          = "PeerMute"
 	PeerStopped       = "PeerStopped"
 	SourceUnused      = "SourceUnused"
+	TunnelCarried     = "TunnelCarried"
 	TunnelFailed      = "TunnelFailed"
 	TwinInDefault     = "TwinInDefault"
 )
@@ -48,6 +49,7 @@ func General() []Doc {
 		{PeerMute, "A silent machine answers a ping, but no connection to its peer's port. Only `why` looks for that."},
 		{PeerStopped, "A machine is silent because it was shut down, or its peer was stopped. Only those that were connected then know it."},
 		{SourceUnused, "A person wrote a config or secret of the namespace in the last hour, and nothing uses it. Only `why` shows that."},
+		{TunnelCarried, "WireGuard's packets travel through a connection, usually by way of a third machine. Only `why` shows that."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},
 		{TwinInDefault, "A namesake was created in the namespace default in the last hour, as by a file that lacks its namespace."},
 	}
