@@ -64,6 +64,7 @@ func (g *mesh) build(name string) (err error) {
 		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },
 		OnLoss:    func(id crdt.MachineID) { follower.Suspect(g.follower, id) },
 		OnReached: func(local, remote netip.Addr) { g.membership.Reached(local, remote) },
+		OnSeen:    func(s gossip.Sighting) { gossip.SeenAt(g.membership, s) },
 		Join:      sponsor.Serve, User: g.door.Serve, Relay: g.relay, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,
 	})
 	if err != nil {
@@ -71,7 +72,8 @@ func (g *mesh) build(name string) (err error) {
 	}
 
 	timing := gossip.LAN()
-	timing.Gossip = 500 * time.Millisecond // each round wakes the process, even without news
+	timing.Gossip = 500 * time.Millisecond           // each round wakes the process, even without news
+	timing.Reach = gossip.DefaultStreamTiming().Dial // for a way through a carrier; a dead machine fails sooner
 	g.membership, err = gossip.NewMembership(gossip.MembershipConfig{
 		Cluster:   g.home.log.Cluster().String(),
 		Self:      gossip.Self{ID: g.home.id(), Name: name, StreamPort: g.cfg.StreamPort},
@@ -79,6 +81,7 @@ func (g *mesh) build(name string) (err error) {
 		Advertise: g.cfg.Advertise, Known: table.knownPeers(), Admitted: g.admitted,
 		Removals: func() uint64 { return g.verifier.Snapshot().Removals() },
 		Streams:  g.transport, OnMember: g.member, OnPeers: table.savePeers, Timing: timing, Log: log,
+		Paths:         gossip.PathsOf(g.transport),
 		OnUnreachable: func(id crdt.MachineID) { gossip.SpreadDoubt(g.transport, id) },
 		Filter:        func(crdt.MachineID) bool { return g.transport.Present() },
 	})
@@ -167,7 +170,8 @@ const viewTurn = 5 * time.Minute
 
 func (g *mesh) choosePeers() {
 	number := uint64(time.Now().Unix()) / uint64(viewTurn.Seconds())
-	g.transport.SetPeers(gossip.View(g.home.id(), g.membership.Members(), turn.MaxLinks, number))
+	members := g.membership.Members()
+	g.transport.SetPeers(append(gossip.View(g.home.id(), members, turn.MaxLinks, number), gossip.Fronts(members)...))
 	g.follower.Nudge()
 }
 

@@ -40,7 +40,7 @@ func (t *Transport) accept(ctx context.Context, tasks *sync.WaitGroup) error {
 			continue
 		}
 		wait = 5 * time.Millisecond
-		g := t.newGuest(raw)
+		g := t.newGuest(raw, crdt.MachineID{})
 		tasks.Go(func() { t.greet(ctx, g) })
 	}
 }
@@ -52,7 +52,7 @@ func (t *Transport) greet(ctx context.Context, g *guest) {
 	if raw == nil {
 		return
 	}
-	secure, err := t.shake(ctx, raw)
+	secure, err := t.shake(ctx, raw, g.via)
 	if err != nil {
 		t.cfg.Log.Debug("refuse a connection", "from", g.RemoteAddr().String(), "err", err)
 		return
@@ -82,8 +82,14 @@ func (t *Transport) greet(ctx context.Context, g *guest) {
 		secure.Close()
 		return
 	}
-	t.noteReached(secure)
+	if g.via.IsZero() {
+		t.noteReached(secure)
+	}
 	switch proto {
+	case identity.ALPNPassage:
+		t.paths.passages.serve(ctx, secure, id)
+	case identity.ALPNTunnel:
+		t.paths.tunnels.offer(secure)
 	case identity.ALPNAPI:
 		t.api.offer(secure)
 	case identity.ALPNGossip:
@@ -93,10 +99,10 @@ func (t *Transport) greet(ctx context.Context, g *guest) {
 	}
 }
 
-func (t *Transport) shake(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
+func (t *Transport) shake(ctx context.Context, raw net.Conn, via crdt.MachineID) (*tls.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.cfg.Timing.Dial)
 	defer cancel()
-	secure := tls.Server(t.raw(raw), t.tls.server)
+	secure := tls.Server(t.raw(raw, via), t.tls.server)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		raw.Close()
 		return nil, err
@@ -205,9 +211,14 @@ type rawConn struct {
 	traffic *traffic
 	once    sync.Once
 	closed  func()
+	// via is the machine at the other end of the socket, if an earlier handshake on it has shown that (passage.go). It is either
+	// the peer itself, or a carrier.
+	via crdt.MachineID
 }
 
-func (t *Transport) raw(c net.Conn) *rawConn { return &rawConn{Conn: c, traffic: &t.traffic} }
+func (t *Transport) raw(c net.Conn, via crdt.MachineID) *rawConn {
+	return &rawConn{Conn: c, traffic: &t.traffic, via: via}
+}
 
 // Write writes to the socket and counts the bytes.
 func (c *rawConn) Write(b []byte) (int, error) {
@@ -217,11 +228,14 @@ func (c *rawConn) Write(b []byte) (int, error) {
 }
 
 // Close closes the socket.
-func (c *rawConn) Close() error {
+func (c *rawConn) Close() error { return c.release().Close() }
+
+// release ends the tracking of the socket, and returns it.
+func (c *rawConn) release() net.Conn {
 	c.once.Do(func() {
 		if c.closed != nil {
 			c.closed()
 		}
 	})
-	return c.Conn.Close()
+	return c.Conn
 }

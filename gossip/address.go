@@ -221,6 +221,14 @@ func usable(a netip.Addr) bool {
 	return a.IsValid() && !a.IsUnspecified() && !a.IsLinkLocalUnicast() && !a.IsMulticast()
 }
 
+// sharedSpace is the range of providers' NATs (RFC 6598).
+var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
+
+// isPublic reports whether an address means the same in every place.
+func isPublic(a netip.Addr) bool {
+	return a.IsGlobalUnicast() && !a.IsPrivate() && !sharedSpace.Contains(a)
+}
+
 // bindOrDefault fills in the missing parts of a listen address. The wildcard is 0.0.0.0: Go
 // then also listens on IPv6 if the kernel supports it.
 func bindOrDefault(bind netip.AddrPort, port uint16) netip.AddrPort {

@@ -2,18 +2,14 @@ package gossip
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/wake"
 )
 
 // backlog limits the connections of one protocol that wait for Accept. More are closed.
@@ -99,7 +95,12 @@ func (t *Transport) Reach(ctx context.Context, id crdt.MachineID) error {
 	if t.connected(id) {
 		return nil
 	}
-	c, err := t.DialGossip(ctx, id)
+
+	// The handshake of a frozen machine never ends. That must not take as long as a way through a carrier may.
+	ctx, cancel := context.WithTimeout(ctx, t.cfg.Timing.Dial)
+	defer cancel()
+	d := &dial{t: t, id: id, proto: identity.ALPNGossip, directWithin: connectTimeout}
+	c, err := d.run(ctx)
 	if err != nil && t.Withdrawn(id) != "" {
 		return errWithdrawn
 	}
@@ -146,82 +147,4 @@ func (t *Transport) HTTPClient(id crdt.MachineID) *http.Client {
 	}}
 	t.clients[id] = c
 	return c
-}
-
-// headStart is the delay before the next address is dialed in parallel.
-const headStart = 250 * time.Millisecond
-
-// connect dials the machine at all its addresses and returns the first connection. It
-// checks that the other side is that machine, and is admitted. It always tries the last
-// address that worked, too, because Lookup may return a forged hint.
-func (t *Transport) connect(ctx context.Context, id crdt.MachineID, proto string) (*tls.Conn, error) {
-	if t.cfg.Filter != nil && !t.cfg.Filter(id) {
-		return nil, fmt.Errorf("connect to %s: %w", id, errFiltered)
-	}
-	if proto != identity.ALPNAPI && !t.Present() {
-		return nil, fmt.Errorf("connect to %s: this machine has withdrawn from the cluster", id)
-	}
-	addrs := t.cfg.Lookup(id)
-	if last, ok := t.last.Load(id); ok && !slices.Contains(addrs, last.(string)) {
-		addrs = append(slices.Clone(addrs), last.(string))
-	}
-	if len(addrs) == 0 {
-		return nil, fmt.Errorf("connect to %s: %w", id, ErrUnknownMachine)
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // cancels the remaining attempts
-	first := make(chan *tls.Conn)
-	errs := make(chan error, len(addrs))
-	for i, addr := range addrs {
-		go func() {
-			wake.After(ctx, time.Duration(i)*headStart)
-			secure, err := t.connectAt(ctx, id, addr, proto)
-			if err != nil {
-				errs <- fmt.Errorf("connect to %s at %s: %w", id, addr, err)
-				return
-			}
-			select {
-			case first <- secure:
-			case <-ctx.Done():
-				secure.Close()
-				errs <- fmt.Errorf("connect to %s at %s: %w", id, addr, ctx.Err())
-			}
-		}()
-	}
-	var all error
-	for range addrs {
-		select {
-		case secure := <-first:
-			return secure, nil
-		case err := <-errs:
-			all = errors.Join(all, err)
-		}
-	}
-	return nil, all
-}
-
-func (t *Transport) connectAt(ctx context.Context, id crdt.MachineID, addr, proto string) (*tls.Conn, error) {
-	dialer := net.Dialer{Timeout: connectTimeout}
-	raw, err := dialer.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	secure := tls.Client(t.raw(raw), t.tls.client[proto])
-	if err := secure.HandshakeContext(ctx); err != nil {
-		raw.Close()
-		return nil, err
-	}
-	got, ok := t.admit(secure)
-	switch {
-	case !ok:
-		err = errors.New("the machine is no longer admitted, or has too many open connections")
-	case got != id:
-		err = fmt.Errorf("another machine answers there: %s", got)
-	}
-	if err != nil {
-		secure.Close()
-		return nil, err
-	}
-	t.last.Store(id, addr)
-	return secure, nil
 }

@@ -199,7 +199,8 @@ func (t *Transport) askTwin(ctx context.Context, address string) {
 	c.refused = true
 	c.mu.Unlock()
 
-	secure, err := t.connectAt(ctx, t.self, at.String(), identity.ALPNFrames)
+	twin := &dial{t: t, id: t.self, proto: identity.ALPNFrames}
+	secure, err := twin.at(ctx, at.String())
 	if err != nil {
 		t.cfg.Log.Warn("a member says that another computer has this machine's key, but it doesn't answer", "at", at.String(), "err", err)
 		return

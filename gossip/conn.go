@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -32,11 +33,13 @@ type conn struct {
 	peer     crdt.MachineID
 	instance uint64 // of the peer; see clone.go
 	dialedBy crdt.MachineID
+	carrier  crdt.MachineID // zero unless a third machine carries the connection
 	queue    *queue
 	timing   StreamTiming
 	handler  func(from crdt.MachineID, frame []byte)
 	pongs    func(nonce uint64)
 	hints    func(frameType, crdt.MachineID) // may be nil
+	paths    func(*conn, frame)              // receives the frames of all other types; may be nil, must not block
 	dark     func() bool                     // for tests: reports whether to drop frames to the peer
 	sent     *atomic.Uint64                  // counts the bytes of frames
 	heard    *atomic.Uint64                  // counts the frames that were read
@@ -48,6 +51,7 @@ type conn struct {
 	once     sync.Once       // closes retired
 	lastUse  moment          // of the last data frame in either direction
 	lastPing moment          // of the last ping or pong that arrived
+	errands  atomic.Int32    // calls and questions of the peer that this machine is working on
 }
 
 // retire closes the connection gracefully. For at most a second, it still writes the frames
@@ -147,15 +151,22 @@ func (c *conn) read() error {
 			if len(f.body) == 8 {
 				c.pongs(binary.BigEndian.Uint64(f.body))
 			}
+		default:
+			if c.paths != nil {
+				c.paths(c, f)
+			}
 		}
 	}
 }
 
-var errPeerClosed = errors.New("the peer closed the connection")
+var (
+	errPeerClosed = errors.New("the peer closed the connection")
+	errSilence    = errors.New("nothing was heard")
+)
 
 func readError(err error, silence time.Duration) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return errors.New("nothing was heard for " + silence.String())
+		return fmt.Errorf("%w for %s", errSilence, silence)
 	}
 	if errors.Is(err, io.EOF) {
 		return errPeerClosed

@@ -13,7 +13,11 @@ import (
 type delegate struct{ m *Membership }
 
 // NodeMeta returns the metadata that this machine advertises.
-func (d delegate) NodeMeta(int) []byte { return d.m.cfg.Self.meta(d.m.Addr()) }
+func (d delegate) NodeMeta(int) []byte {
+	d.m.mu.Lock()
+	defer d.m.mu.Unlock()
+	return d.m.cfg.Self.meta(d.m.where, d.m.outside)
+}
 
 // NotifyMsg ignores messages.
 func (delegate) NotifyMsg([]byte) {}

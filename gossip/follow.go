@@ -110,6 +110,7 @@ func (m *Membership) Recheck() {
 // followAddress checks this machine's address periodically and after Readdress. It
 // announces a changed address to the other machines.
 func (m *Membership) followAddress(ctx context.Context) error {
+	var announced Sighting
 	for {
 		select {
 		case <-m.readdr:
@@ -120,15 +121,23 @@ func (m *Membership) followAddress(ctx context.Context) error {
 		if _, err := m.addr.choose(m.targets()); err != nil {
 			m.cfg.Log.Debug("keep the advertised address", "err", err)
 		}
-		if m.addr.current() == m.Addr().Addr() {
-			continue
-		}
+
 		m.mu.Lock()
 		old := m.where
 		m.where = netip.AddrPortFrom(m.addr.current(), m.port)
-		now := m.where
+		now, seen := m.where, m.outside
 		m.mu.Unlock()
-		m.cfg.Log.Info("the advertised address changed", "from", old.String(), "to", now.String())
+		if now == old && seen == announced {
+			continue
+		}
+
+		if now != old {
+			m.cfg.Log.Info("the advertised address changed", "from", old.String(), "to", now.String())
+		}
+		if seen != announced {
+			m.cfg.Log.Info("other machines see this one through a NAT", "at", seen.Addr.String(), "dialable", seen.Dialable)
+			announced = seen
+		}
 		if err := m.list.UpdateNode(m.cfg.Timing.Broadcast); err != nil {
 			m.cfg.Log.Debug("tell the others", "err", err)
 		}

@@ -25,6 +25,15 @@ const (
 	frameRefuse  frameType = 6 // body: one byte, the refusal, and its details
 	frameDoubt   frameType = 7 // body: the ID of a member that the sender can't reach
 	frameLost    frameType = 8 // body: the ID of a member that has just stopped answering the sender's probes
+
+	// The following types are sent only over connections that are not carried, except framePacket.
+
+	frameCall    frameType = 9  // body: a nonce of 8 bytes; asks the receiver to dial the sender (callback.go)
+	frameAsk     frameType = 10 // body: a nonce and the ID of a machine; asks whether the receiver can carry to it (carriers.go)
+	frameOffer   frameType = 11 // body: the nonce of a frameAsk, and one byte: 1 for yes
+	framePacket  frameType = 12 // body: a packet of membership (detour.go)
+	frameArrived frameType = 13 // body: the nonce of a trial packet that has arrived by UDP
+	frameSeen    frameType = 14 // body: the IP address at which the sender sees the receiver (seen.go)
 )
 
 // refusal is the reason why the accepting side refuses a connection.

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/lobby"
 )
 
@@ -22,10 +23,11 @@ type guest struct {
 	place *lobby.Guest
 	known atomic.Bool
 	read  int
+	via   crdt.MachineID // see [rawConn]
 }
 
-func (t *Transport) newGuest(c net.Conn) *guest {
-	return &guest{Conn: c, place: t.lobby.Enter(addrOf(c.RemoteAddr()), func() { c.Close() })}
+func (t *Transport) newGuest(c net.Conn, via crdt.MachineID) *guest {
+	return &guest{Conn: c, via: via, place: t.lobby.Enter(addrOf(c.RemoteAddr()), func() { c.Close() })}
 }
 
 // leave lifts the limits from the connection.

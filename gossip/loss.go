@@ -29,27 +29,27 @@ const (
 // Loss returns the percentage of the probes to a machine that got no answer in the last two minutes, or false if there were too few.
 // It is 0 unless the loss is steady. An answer counts however late it is, so a busy machine loses nothing.
 func (m *Membership) Loss(id crdt.MachineID) (percent int, known bool) {
-	k, ok := m.table.where(id)
-	if !ok {
+	to, byUDP := packetAddress(m.table, m.cfg.Paths, id)
+	if !byUDP {
 		return 0, false
 	}
-	return m.losses.percent(k.Addr, time.Now())
+	return m.losses.percent(to, time.Now())
 }
 
 // ProbeClosely sends further probes to a machine that has lately lost some, and does not wait for the answers. Call it about every
 // ten seconds, after Ready. It reports whether it has sent any, which it does not over a sound path or a dead one.
 func (m *Membership) ProbeClosely(id crdt.MachineID) (sent bool) {
-	k, ok := m.table.where(id)
+	to, byUDP := packetAddress(m.table, m.cfg.Paths, id)
 	m.mu.Lock()
 	list := m.list
 	m.mu.Unlock()
-	if !ok || list == nil {
+	if !byUDP || list == nil {
 		return false
 	}
 
-	lacking := m.losses.lacking(k.Addr, time.Now())
+	lacking := m.losses.lacking(to, time.Now())
 	for range lacking {
-		go func() { _, _ = list.Ping(id.String(), net.UDPAddrFromAddrPort(k.Addr)) }() // the wire counts the answers
+		go func() { _, _ = list.Ping(id.String(), net.UDPAddrFromAddrPort(to)) }() // the wire counts the answers
 	}
 	return lacking > 0
 }
@@ -68,25 +68,29 @@ type probeCount struct {
 
 func (c probeCount) lost() int { return c.probes - c.answers }
 
-// sent counts the probes in the plaintext of a packet.
-func (l *losses) sent(to netip.AddrPort, plain []byte, now time.Time) {
+// sent counts the probes in the plaintext of a packet, and reports whether it has any.
+func (l *losses) sent(to netip.AddrPort, plain []byte, now time.Time) (hasProbe bool) {
 	_ = eachPart(plain, func(message []byte) error { // memberlist has made the packet
 		if len(message) > 0 && message[0] == pingMessage {
 			l.add(to, probeCount{began: now, probes: 1})
+			hasProbe = true
 		}
 		return nil
 	})
+	return hasProbe
 }
 
 // received counts the answers in the plaintext of a checked packet. An answer that its sender relays for a third machine is
-// shorter than a coordinate, since it has none.
-func (l *losses) received(from netip.AddrPort, plain []byte, now time.Time) {
+// shorter than a coordinate, since it has none. It reports whether it has counted any.
+func (l *losses) received(from netip.AddrPort, plain []byte, now time.Time) (hasAnswer bool) {
 	_ = eachPart(plain, func(message []byte) error {
 		if message[0] == ackMessage && len(message) > binary.Size(packedCoordinate{}) {
 			l.add(from, probeCount{began: now, answers: 1})
+			hasAnswer = true
 		}
 		return nil
 	})
+	return hasAnswer
 }
 
 // plainAddress returns an address in the form that is the same for a socket and for the peer table.

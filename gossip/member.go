@@ -22,6 +22,10 @@ type Member struct {
 	Addr netip.AddrPort
 	// StreamPort is the TCP port of the machine's [Transport], on the same address.
 	StreamPort uint16
+	// Seen is the address at which others see the machine through a NAT. It is invalid if there is none.
+	Seen netip.Addr
+	// Dialable means that a machine has dialed Seen and reached this one, as with a cloud's NAT.
+	Dialable bool
 	// Alive means that the machine answers, or has not been silent for long enough.
 	Alive bool
 	// Since is the time of the last change of Alive.
@@ -35,6 +39,7 @@ type Known struct {
 	Name       string
 	Addr       netip.AddrPort
 	StreamPort uint16
+	Seen       netip.Addr `json:",omitzero"` // see [Member]
 }
 
 // Self describes the machine that a [Membership] speaks for.
@@ -44,12 +49,23 @@ type Self struct {
 	StreamPort uint16         // required
 }
 
-const maxNameBytes = 63
+const (
+	maxNameBytes = 63
+	dialableMark = "dialable"
+)
 
 // meta returns the metadata that memberlist spreads with the machine's ID. It has a line
-// each for the address, the stream port and the name. Readers ignore further lines.
-func (s Self) meta(addr netip.AddrPort) []byte {
-	return fmt.Appendf(nil, "%s\n%d\n%s", addr, s.StreamPort, s.Name)
+// each for the address, the stream port and the name, and may have one for the address that
+// others see, followed by one with the word "dialable". Readers ignore further lines.
+func (s Self) meta(addr netip.AddrPort, seen Sighting) []byte {
+	meta := fmt.Appendf(nil, "%s\n%d\n%s", addr, s.StreamPort, s.Name)
+	if seen.Addr.IsValid() {
+		meta = fmt.Appendf(meta, "\n%s", seen.Addr)
+	}
+	if seen.Dialable {
+		meta = append(meta, "\n"+dialableMark...)
+	}
+	return meta
 }
 
 // parseMember reads a member from its gossip name and metadata. The caller sets Alive and
@@ -86,7 +102,14 @@ func parseMeta(meta string) (Member, error) {
 	if len(lines[2]) > maxNameBytes {
 		return Member{}, errors.New("the name is too long")
 	}
-	return Member{Name: lines[2], Addr: unmap(addr), StreamPort: uint16(streams)}, nil
+
+	m := Member{Name: lines[2], Addr: unmap(addr), StreamPort: uint16(streams)}
+	if len(lines) > 3 {
+		if seen, _ := netip.ParseAddr(lines[3]); usable(seen.Unmap()) && seen.Zone() == "" {
+			m.Seen, m.Dialable = seen.Unmap(), len(lines) > 4 && lines[4] == dialableMark
+		}
+	}
+	return m, nil
 }
 
 func parseMachineID(s string) (crdt.MachineID, error) {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,6 +52,8 @@ type MembershipConfig struct {
 	// Required; it must not block.
 	Removals func() uint64
 	Streams  Streams // required
+	// Paths takes packets where UDP does not arrive; see [PathsOf]. Optional.
+	Paths *Paths
 	// OnMember receives the latest state of each member that changed, so quick changes may
 	// be merged into one call. OnPeers receives the rows to save. One goroutine calls both,
 	// one call at a time. While a call blocks, later changes wait but gossip continues.
@@ -128,10 +131,11 @@ type Membership struct {
 	traffic  traffic
 	losses   losses
 
-	mu    sync.Mutex
-	port  uint16                 // the bound port; set before ready is closed
-	list  *memberlist.Memberlist // set before ready is closed
-	where netip.AddrPort
+	mu      sync.Mutex
+	port    uint16                 // the bound port; set before ready is closed
+	list    *memberlist.Memberlist // set before ready is closed
+	where   netip.AddrPort
+	outside Sighting // where others see this machine through a NAT
 }
 
 // NewMembership returns a membership, or an error if cfg is invalid. Run starts it.
@@ -179,14 +183,19 @@ func (m *Membership) Ready() <-chan struct{} { return m.ready }
 // ID.
 func (m *Membership) Members() []Member { return m.table.list() }
 
-// StreamAddrs returns the last known address of a machine's streams, or nil. Use it as
-// [TransportConfig].Lookup.
+// StreamAddrs returns the last known addresses of a machine's streams, or nil: the advertised
+// one, and the one that others see. Use it as [TransportConfig].Lookup.
 func (m *Membership) StreamAddrs(id crdt.MachineID) []string {
 	k, ok := m.table.where(id)
 	if !ok || k.StreamPort == 0 {
 		return nil
 	}
-	return []string{netip.AddrPortFrom(k.Addr.Addr(), k.StreamPort).String()}
+
+	addrs := []string{netip.AddrPortFrom(k.Addr.Addr(), k.StreamPort).String()}
+	if k.Seen.IsValid() && k.Seen != k.Addr.Addr() {
+		addrs = append(addrs, netip.AddrPortFrom(k.Seen, k.StreamPort).String())
+	}
+	return addrs
 }
 
 // Addr returns the advertised address and gossip port. It is invalid before Ready.
@@ -198,7 +207,16 @@ func (m *Membership) Addr() netip.AddrPort {
 
 // JoinAddrs returns the addresses at which a newcomer may reach this machine, the best
 // first; see [MembershipConfig].Advertise. Call it after Ready.
-func (m *Membership) JoinAddrs() ([]netip.Addr, error) { return m.addr.candidates() }
+func (m *Membership) JoinAddrs() ([]netip.Addr, error) {
+	list, err := m.addr.candidates()
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err == nil && m.outside.Dialable && !slices.Contains(list, m.outside.Addr) {
+		list = slices.Insert(list, 1, m.outside.Addr)
+	}
+	return list, err
+}
 
 // maxReplyPeers limits the members listed for a newcomer. They lead to the others.
 const maxReplyPeers = 64
@@ -232,6 +250,7 @@ func (m *Membership) Run(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { w.receive(); return nil })
+	g.Go(func() error { w.receiveFrames(); return nil })
 	g.Go(func() error { w.accept(); return nil })
 	list, err := memberlist.Create(m.listConfig(w))
 	if err != nil {

@@ -120,7 +120,7 @@ func startMachine(t testing.TB, i int, trust *admitted, streams StreamTiming, fi
 		Cluster: "test", Bind: loopback, Timing: fast(),
 		Self:     Self{ID: keyID(i), Name: fmt.Sprintf("m%d", i), StreamPort: n.stream.Port()},
 		Admitted: trust.has, Removals: func() uint64 { return 0 }, Streams: n.stream, Filter: filter,
-		OnMember: n.member, OnPeers: n.peers, Log: testLog(t),
+		Paths: PathsOf(n.stream.Transport), OnMember: n.member, OnPeers: n.peers, Log: testLog(t),
 	}
 	if change != nil {
 		change(&cfg)

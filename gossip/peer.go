@@ -174,16 +174,21 @@ func (t *Transport) dial(ctx context.Context, p *peer) error {
 	if err != nil {
 		return err
 	}
-	c := t.newConn(secure, p.id, t.self)
+	return t.adopt(ctx, p.id, secure)
+}
+
+// adopt serves a connection for frames that this machine has opened, unless another one is kept.
+func (t *Transport) adopt(ctx context.Context, id crdt.MachineID, secure *tls.Conn) (err error) {
+	c := t.newConn(secure, id, t.self)
 	if err := t.awaitWelcome(c); err != nil {
 		c.close()
 		if twin, ok := errors.AsType[twinAt](err); ok {
 			t.askTwin(ctx, string(twin))
 		}
-		return fmt.Errorf("connect to %s: %w", p.id, err)
+		return fmt.Errorf("connect to %s: %w", id, err)
 	}
 	if !t.register(c) {
-		c.surplus, c.queue = true, p.queue
+		c.surplus = true
 		c.retire()
 		err = errDuplicate
 	}
@@ -224,7 +229,7 @@ func (t *Transport) newConn(secure secureConn, id, dialedBy crdt.MachineID) *con
 	c := &conn{
 		tls: secure, peer: id, dialedBy: dialedBy, timing: t.cfg.Timing,
 		handler: t.cfg.Handler, pongs: t.pings.answer, hints: t.cfg.hint, sent: &t.sent, heard: new(atomic.Uint64),
-		retired: make(chan struct{}), done: make(chan struct{}),
+		retired: make(chan struct{}), done: make(chan struct{}), paths: t.paths.handle, carrier: CarrierOf(secure),
 	}
 	if t.cfg.Filter != nil {
 		c.dark = func() bool { return !t.cfg.Filter(id) }
@@ -237,19 +242,19 @@ func (t *Transport) newConn(secure secureConn, id, dialedBy crdt.MachineID) *con
 }
 
 // register makes c the peer's connection, unless the existing one is kept. Both machines
-// decide alike, in whatever order they see two connections. They keep the one dialed by the
-// machine with the lower ID. If one machine dialed both, they keep the newer one.
+// decide alike, in whatever order they see two connections. They keep one that is not carried, else the one
+// dialed by the machine with the lower ID. If one machine dialed both, they keep the newer one.
 func (t *Transport) register(c *conn) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.reason != "" { // this machine has withdrawn since it dialed
-		return false
-	}
 	p := t.peers[c.peer]
 	if p == nil {
 		p = t.addPeerLocked(c.peer)
 	}
-	c.heard = &p.heard
+	c.heard, c.queue = &p.heard, p.queue
+	if t.reason != "" { // this machine has withdrawn since it dialed
+		return false
+	}
 	old := p.conn
 	if old != nil && !prevails(c, old) {
 		// If the old connection is left over from before a restart of the peer, this write
@@ -258,7 +263,6 @@ func (t *Transport) register(c *conn) bool {
 		return false
 	}
 	delete(t.reasons, c.peer)
-	c.queue = p.queue
 	leftover := time.Since(p.needed) < t.cfg.Timing.Linger/30 // frames of replication that the last connection missed
 	if p.asked && !p.wanted && !p.needed.IsZero() && !leftover {
 		p.returns = min(p.returns+1, maxReturns)
@@ -275,6 +279,9 @@ func (t *Transport) register(c *conn) bool {
 }
 
 func prevails(c, old *conn) bool {
+	if c.carrier.IsZero() != old.carrier.IsZero() {
+		return c.carrier.IsZero()
+	}
 	if c.dialedBy == old.dialedBy {
 		return true
 	}
@@ -284,7 +291,10 @@ func prevails(c, old *conn) bool {
 // serve runs a registered connection until it ends, and then unregisters it.
 func (t *Transport) serve(ctx context.Context, c *conn) {
 	t.cfg.Log.Debug("connected", "id", c.peer.String(), "dialed", c.dialedBy == t.self)
+	t.paths.opened(c)
 	err := c.run(ctx)
+	defer t.paths.closed(c, err)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[c.peer]

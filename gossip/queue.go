@@ -111,11 +111,11 @@ func (q *queue) waiting() (bulk, control int) {
 	return q.bytes, len(q.control)
 }
 
-// needsConn reports whether the waiting frames are worth a new connection. Keep-alives and doubts are not.
+// needsConn reports whether the waiting frames are worth a new connection. Keep-alives and hints are not.
 func (q *queue) needsConn() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	matters := func(f frame) bool { return f.kind != frameIdle && f.kind != frameDoubt && f.kind != frameLost }
+	matters := func(f frame) bool { return f.kind == framePing || f.kind == framePong }
 	return len(q.bulk) > 0 || slices.ContainsFunc(q.control, matters)
 }
 

@@ -8,12 +8,10 @@ import (
 	"io"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/lobby"
 )
 
 // A machine that must not serve people passes their connections on. It copies the TCP stream from the first byte, so TLS runs between
@@ -30,9 +28,8 @@ const (
 
 // relay passes people's connections on.
 type relay struct {
-	t      *Transport
-	places *lobby.Lobby
-	idle   time.Duration
+	t *Transport
+	splicer
 }
 
 // take passes a connection on if it should, and returns nil when that has ended. Otherwise it returns a connection that this machine
@@ -60,7 +57,7 @@ func (r *relay) take(ctx context.Context, g *guest) net.Conn {
 		return replay(g, hello)
 	}
 	g.leave()
-	r.splice(ctx, g, far)
+	r.splice(ctx, addrOf(g.RemoteAddr()), g, far)
 	return nil
 }
 
@@ -136,18 +133,30 @@ func (r *relay) find(ctx context.Context, machines []crdt.MachineID, hello []byt
 // offer returns a connection on which a machine has begun to answer a ClientHello, or nil. Gossip can forge addresses, so it dials
 // only one at which mutual TLS has found the machine.
 func (r *relay) offer(ctx context.Context, id crdt.MachineID, hello []byte) net.Conn {
-	if last, known := r.t.last.Load(id); known {
-		if c := offerAt(ctx, last.(string), hello); c != nil {
+	last := r.t.paths.routes.to(id)
+	if last.address != "" && !last.indirect {
+		if c := offerAt(ctx, last.address, hello); c != nil {
 			return c
 		}
 	}
 
-	verified, err := r.t.DialGossip(ctx, id)
+	if !last.indirect {
+		verified, err := r.t.DialGossip(ctx, id)
+		if err != nil {
+			return nil
+		}
+		verified.Close()
+		if viaOf(verified).IsZero() {
+			return offerAt(ctx, verified.RemoteAddr().String(), hello)
+		}
+	}
+
+	passage := &dial{t: r.t, id: id}
+	c, err := passage.run(ctx)
 	if err != nil {
 		return nil
 	}
-	verified.Close()
-	return offerAt(ctx, verified.RemoteAddr().String(), hello)
+	return offerOn(ctx, c, hello)
 }
 
 func offerAt(ctx context.Context, address string, hello []byte) net.Conn {
@@ -155,10 +164,14 @@ func offerAt(ctx context.Context, address string, hello []byte) net.Conn {
 	if err != nil {
 		return nil
 	}
+	return offerOn(ctx, c, hello)
+}
 
+func offerOn(ctx context.Context, c net.Conn, hello []byte) net.Conn {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	first := make([]byte, 1)
-	if _, err = c.Write(hello); err == nil {
+	_, err := c.Write(hello)
+	if err == nil {
 		_, err = io.ReadFull(c, first)
 	}
 	if !stop() || err != nil {
@@ -166,35 +179,4 @@ func offerAt(ctx context.Context, address string, hello []byte) net.Conn {
 		return nil
 	}
 	return replay(c, first)
-}
-
-// splice copies in both directions until one ends, and closes both connections.
-func (r *relay) splice(ctx context.Context, near, far net.Conn) {
-	end := func() {
-		near.Close()
-		far.Close()
-	}
-	defer context.AfterFunc(ctx, end)()
-	place := r.places.Enter(addrOf(near.RemoteAddr()), end)
-	defer place.Leave()
-	watchdog := time.AfterFunc(r.idle, end)
-	defer watchdog.Stop()
-
-	pump := func(to, from net.Conn) {
-		defer end()
-		buffer := make([]byte, 32<<10)
-		for {
-			n, readErr := from.Read(buffer)
-			place.Touch()
-			watchdog.Reset(r.idle)
-			if _, err := to.Write(buffer[:n]); err != nil || readErr != nil {
-				return
-			}
-		}
-	}
-
-	var both sync.WaitGroup
-	both.Go(func() { pump(near, far) })
-	pump(far, near)
-	both.Wait()
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -87,20 +88,20 @@ func TestAPersonIsNotPassedOnToAForgedAddress(t *testing.T) {
 }
 
 func TestPassedOnConnectionsAreBounded(t *testing.T) {
-	open := func(r *relay) (ended chan struct{}) {
+	open := func(r *splicer) (ended chan struct{}) {
 		near, _ := net.Pipe()
 		far, _ := net.Pipe()
 		ended = make(chan struct{})
 		go func() {
 			defer close(ended)
-			r.splice(t.Context(), near, far)
+			r.splice(t.Context(), netip.Addr{}, near, far)
 		}()
 		return ended
 	}
 
-	<-open(&relay{places: lobby.New(1), idle: time.Millisecond})
+	<-open(&splicer{places: lobby.New(1), idle: time.Millisecond})
 
-	crowded := &relay{places: lobby.New(1), idle: time.Hour}
+	crowded := &splicer{places: lobby.New(1), idle: time.Hour}
 	select {
 	case <-open(crowded):
 	case <-open(crowded):

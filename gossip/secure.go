@@ -21,7 +21,8 @@ type secrets struct {
 
 func newSecrets(cfg TransportConfig) (secrets, error) {
 	server, err := identity.ServerConfig(cfg.Key, greeted{cfg.Trust, cfg.Removed},
-		identity.ALPNFrames, identity.ALPNAPI, identity.ALPNGossip, identity.ALPNJoin, identity.ALPNUser)
+		identity.ALPNFrames, identity.ALPNAPI, identity.ALPNGossip, identity.ALPNJoin, identity.ALPNUser,
+		identity.ALPNPassage, identity.ALPNTunnel)
 	if err != nil {
 		return secrets{}, fmt.Errorf("configure the transport: %w", err)
 	}
@@ -31,13 +32,31 @@ func newSecrets(cfg TransportConfig) (secrets, error) {
 		return secrets{}, fmt.Errorf("configure the transport: %w", err)
 	}
 	server.Certificates = []tls.Certificate{certificate}
-	for _, proto := range []string{identity.ALPNFrames, identity.ALPNAPI, identity.ALPNGossip} {
+	for _, proto := range []string{identity.ALPNFrames, identity.ALPNAPI, identity.ALPNGossip, identity.ALPNPassage, identity.ALPNTunnel} {
 		if s.client[proto], err = identity.ClientConfig(cfg.Key, cfg.Trust, proto); err != nil {
 			return secrets{}, fmt.Errorf("configure the transport: %w", err)
 		}
 		s.client[proto].Certificates = server.Certificates
 	}
 	return s, nil
+}
+
+// clientOf returns the configuration for a connection to one machine. Two homes may use the same private addresses, so another
+// member may answer. The handshake then fails before that member has learned who calls, and its connections stay as they are.
+func (s secrets) clientOf(id crdt.MachineID, proto string) *tls.Config {
+	config := s.client[proto].Clone()
+	isMember := config.VerifyConnection
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if err := isMember(state); err != nil {
+			return err
+		}
+		key, _ := identity.PeerKey(state) // isMember has checked it
+		if got := identity.IDOf(key); got != id {
+			return fmt.Errorf("another machine answers there: %s", got)
+		}
+		return nil
+	}
+	return config
 }
 
 // greeted also admits removed machines to the handshake, but only to inform them of their

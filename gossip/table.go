@@ -93,11 +93,25 @@ func (t *table) setLocked(r *record, m Member) {
 	}
 	r.Member = m
 	t.changed[m.ID] = m
-	if row := (Known{ID: m.ID, Name: m.Name, Addr: m.Addr, StreamPort: m.StreamPort}); t.known[m.ID] != row {
+	if row := rowOf(m, t.known[m.ID]); t.known[m.ID] != row {
 		t.known[m.ID] = row
 		t.knownChanged = true
 	}
 	wake.Signal(t.wake)
+}
+
+// rowOf returns a member's row of the peer table. A machine that has just started does not know yet where others see it, and
+// that address may be the only way to it. So the row keeps the one from before, or the public address that it was joined at.
+func rowOf(m Member, before Known) Known {
+	row := Known{ID: m.ID, Name: m.Name, Addr: m.Addr, StreamPort: m.StreamPort, Seen: m.Seen}
+	switch {
+	case row.Seen.IsValid() || isPublic(m.Addr.Addr()):
+	case isPublic(before.Addr.Addr()):
+		row.Seen = before.Addr.Addr()
+	default:
+		row.Seen = before.Seen
+	}
+	return row
 }
 
 func (t *table) setAliveLocked(r *record, alive bool) {
@@ -170,7 +184,7 @@ func (t *table) meet(m Member) {
 	if len(t.outsiders) >= maxOutsiders {
 		clear(t.outsiders)
 	}
-	t.outsiders[m.ID] = Known{ID: m.ID, Name: m.Name, Addr: m.Addr, StreamPort: m.StreamPort}
+	t.outsiders[m.ID] = rowOf(m, Known{})
 }
 
 // newcomers returns the outsiders that have been admitted meanwhile.

@@ -3,14 +3,10 @@ package gossip
 import (
 	"context"
 	"crypto/ed25519"
-	"crypto/tls"
-	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net"
 	"net/http"
-	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,98 +15,8 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/wake"
 )
-
-// DefaultStreamPort is the TCP port of streams.
-const DefaultStreamPort = 7947
-
-// TransportConfig configures a [Transport].
-type TransportConfig struct {
-	// Key is the machine's key. Required.
-	Key ed25519.PrivateKey
-	// Trust decides at every handshake whether a key is admitted. Required; called
-	// concurrently, must not block.
-	Trust identity.Trust
-	// Bind is the address to listen on. The zero value means all addresses, port 7947. Port
-	// 0 selects a free port.
-	Bind netip.AddrPort
-	// Lookup returns the addresses (host:port) of a machine's streams, best first.
-	// Required; called concurrently.
-	Lookup func(crdt.MachineID) []string
-	// Handler receives each frame and owns it. While it blocks, nothing more is read from
-	// that peer, so the sender's queue fills and not this machine's memory. Calls for
-	// different peers are concurrent; calls for one peer are in order, one at a time.
-	// Required.
-	Handler func(from crdt.MachineID, frame []byte)
-	// OnPeer is called when a peer connects or disconnects. One goroutine makes all calls
-	// and reports only the latest state. Optional.
-	OnPeer func(id crdt.MachineID, connected bool)
-	// OnDoubt receives a member that this machine has failed to dial, or that a neighbour can't reach. Optional; called
-	// concurrently, must not block.
-	OnDoubt func(crdt.MachineID)
-	// OnLoss receives the members of a neighbour's [SpreadLoss]. Optional; called like OnDoubt.
-	OnLoss func(crdt.MachineID)
-	// OnReached receives the local address at which another machine reached this one; see
-	// [Membership.Reached]. Optional.
-	OnReached func(local, remote netip.Addr)
-	// Join handles a newcomer whose key has not been checked yet; see package join. The
-	// connection is closed when it returns. Optional: without it newcomers are refused.
-	Join func(context.Context, *tls.Conn)
-	// User serves a person whose key has not been checked yet, until the connection or the context ends. It calls known
-	// to lift the limits for strangers. Optional: without it people are refused.
-	User func(ctx context.Context, conn *tls.Conn, known func())
-	// Relay reports whether people's connections are passed on unread, and to which machines, the best first. If none of these
-	// answers, User gets the connection. Optional; called concurrently, must not block.
-	Relay func() (to []crdt.MachineID, on bool)
-	// Removed reports whether another machine was removed. RemovalProof returns the frame that
-	// proves it, for a machine that was away at the time. That machine receives it like any
-	// other frame from the member that it dialed. Optional, both or neither; called
-	// concurrently, Removed must not block.
-	Removed      func(crdt.MachineID) bool
-	RemovalProof func(context.Context, crdt.MachineID) []byte
-	// Timing is optional; the zero value means [DefaultStreamTiming].
-	Timing StreamTiming
-	Log    *slog.Logger // required
-	// Filter reports whether anything may go to a machine. For tests. Optional.
-	Filter func(to crdt.MachineID) bool
-}
-
-// StreamTiming holds the intervals and timeouts of a [Transport].
-type StreamTiming struct {
-	KeepAlive    time.Duration // between two frames on an idle connection
-	DeadAfter    time.Duration // a connection that is silent for this long is dead
-	WriteTimeout time.Duration // a peer that takes nothing for this long is stuck
-	Coalesce     time.Duration // how long a busy writer gathers frames
-	Dial         time.Duration // timeout of one dial and handshake
-	RedialMin    time.Duration // first backoff before dialing again
-	RedialMax    time.Duration // longest backoff
-	Idle         time.Duration // an unneeded connection is closed after this long without data
-	// Linger closes an unneeded connection even if it carries data; 0 means never. Replication uses every connection that
-	// exists, so without it a large cluster ends up with a connection between any two machines. A connection stays while
-	// it carries pings, and lingers twice as long each time that it has to be opened again.
-	Linger time.Duration
-}
-
-// DefaultStreamTiming returns the timing for a LAN, or a WAN with a latency of some 100 ms.
-func DefaultStreamTiming() StreamTiming {
-	return StreamTiming{
-		KeepAlive: 2 * time.Second, DeadAfter: 5 * time.Second, WriteTimeout: 30 * time.Second,
-		Coalesce: 2 * time.Millisecond, Dial: 5 * time.Second,
-		RedialMin: 100 * time.Millisecond, RedialMax: 10 * time.Second, Idle: 2 * time.Minute, Linger: 30 * time.Second,
-	}
-}
-
-func (c *TransportConfig) validate() error {
-	switch {
-	case len(c.Key) != ed25519.PrivateKeySize:
-		return errors.New("configure the transport: the machine's key is required")
-	case c.Trust == nil || c.Lookup == nil || c.Handler == nil || c.Log == nil:
-		return errors.New("configure the transport: Trust, Lookup, Handler and Log are required")
-	case (c.Removed == nil) != (c.RemovalProof == nil):
-		return errors.New("configure the transport: Removed and RemovalProof are given together")
-	}
-	return nil
-}
 
 // Transport is the task that keeps connections to other members.
 type Transport struct {
@@ -127,7 +33,7 @@ type Transport struct {
 	news    *news
 	clones  *clones
 	relay   *relay
-	last    sync.Map // the last working address of each machine, a string by crdt.MachineID
+	paths   *Paths
 
 	mu       sync.Mutex
 	listener net.Listener
@@ -168,7 +74,8 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 	}
 	t.refuseGossipWhenWithdrawn(tls.server)
 	t.pings.waiting = map[uint64]chan struct{}{}
-	t.relay = &relay{t: t, places: lobby.New(maxRelayed), idle: relayIdle}
+	t.relay = &relay{t: t, splicer: splicer{places: lobby.New(maxRelayed), idle: relayIdle}}
+	t.paths = newPaths(t)
 	t.api, t.gossip = newListener(t), newListener(t)
 	return t, nil
 }
@@ -216,6 +123,8 @@ func (t *Transport) Run(ctx context.Context) error {
 	defer tasks.Wait()
 	defer t.api.Close()
 	defer t.gossip.Close()
+	defer t.paths.tunnels.Close()
+	tasks.Go(func() { t.paths.retryDirect(ctx) })
 	tasks.Go(func() { t.news.tell(ctx, t.cfg.OnPeer) })
 	t.startKeepers(ctx, &tasks)
 	stop := context.AfterFunc(ctx, func() { t.listener.Close() })
@@ -254,6 +163,7 @@ func (t *Transport) closeAll() {
 // other machines only to send something. Call SetPeers whenever membership changes, even
 // with the same list: it ends the backoff before the next dial.
 func (t *Transport) SetPeers(ids []crdt.MachineID) {
+	wake.Signal(t.paths.retry) // a machine may have a new address
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, p := range t.peers {

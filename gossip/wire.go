@@ -41,14 +41,15 @@ func standIn(id crdt.MachineID) netip.AddrPort {
 
 var errFiltered = errors.New("no route to the machine (filtered)")
 
-// wire is memberlist's transport. Packets use UDP. Streams use mutual TLS, so that only
-// members can send a whole state. Machines are addressed by name.
+// wire is memberlist's transport. Packets use UDP, or else a connection (detour.go). Streams use
+// mutual TLS, so that only members can send a whole state. Machines are addressed by name.
 type wire struct {
 	socket  *net.UDPConn
 	label   string
 	self    crdt.MachineID
 	table   *table
 	streams Streams
+	paths   *Paths // may be nil
 	keys    *keys
 	filter  func(to crdt.MachineID) bool
 	packets chan *memberlist.Packet // unbuffered: packets wait in the kernel's buffer
@@ -72,7 +73,7 @@ func newWire(socket *net.UDPConn, m *Membership) *wire {
 	return &wire{
 		socket: socket, label: m.cfg.Cluster, self: m.cfg.Self.ID, table: m.table, streams: m.cfg.Streams, keys: m.keys, filter: m.cfg.Filter, traffic: &m.traffic,
 		packets: make(chan *memberlist.Packet), conns: make(chan net.Conn), stop: make(chan struct{}),
-		open: map[crdt.MachineID]int{}, losses: &m.losses,
+		open: map[crdt.MachineID]int{}, losses: &m.losses, paths: m.cfg.Paths,
 	}
 }
 
@@ -101,16 +102,48 @@ func (w *wire) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error)
 	if w.filter != nil && !w.filter(id) {
 		return time.Now(), nil
 	}
-	k, ok := w.table.where(id)
-	if !ok {
+
+	to, byUDP := packetAddress(w.table, w.paths, id)
+	switch {
+	case !to.IsValid():
 		return time.Time{}, fmt.Errorf("send a packet to %s: %w", id, ErrUnknownMachine)
+	case !byUDP:
+		return time.Now(), w.paths.detours.send(id, b)
 	}
-	if plain, ok := w.keys.openPacket(b, w.label, nil); ok {
-		w.losses.sent(k.Addr, plain, time.Now())
+
+	plain, ok := w.keys.openPacket(b, w.label, nil)
+	isProbe := ok && w.losses.sent(to, plain, time.Now())
+	if w.paths != nil {
+		if trial := w.paths.detours.sentByUDP(id, to, b, isProbe, time.Now()); trial != nil {
+			_ = w.writeUDP(trial, to) // the packet below fails alike
+		}
 	}
-	n, err := w.socket.WriteToUDPAddrPort(b, k.Addr)
-	w.traffic.out.Add(uint64(n))
+	err = w.writeUDP(b, to)
+	if w.paths != nil && w.paths.t.connected(id) {
+		err = nil // a firewall may refuse the packet, and memberlist would then not wait for the answer to its copy
+	}
 	return time.Now(), err
+}
+
+func (w *wire) writeUDP(b []byte, to netip.AddrPort) error {
+	n, err := w.socket.WriteToUDPAddrPort(b, to)
+	w.traffic.out.Add(uint64(n))
+	return err
+}
+
+// packetAddress returns where packets for a machine go: the address that others see if dials find it there, else the advertised
+// one. The address is invalid for an unknown machine. byUDP is false then, and if the packets use only the connection.
+func packetAddress(t *table, paths *Paths, id crdt.MachineID) (to netip.AddrPort, byUDP bool) {
+	k, known := t.where(id)
+	switch {
+	case !known || paths == nil:
+		return k.Addr, known
+	case paths.detours.isIndirect(id):
+		return k.Addr, false
+	case k.Seen.IsValid() && k.Seen == paths.routes.to(id).host():
+		return netip.AddrPortFrom(k.Seen, k.Addr.Port()), true
+	}
+	return k.Addr, true
 }
 
 // DialAddressTimeout opens a stream to a machine.
@@ -155,18 +188,52 @@ func (w *wire) receive() {
 			continue
 		}
 
+		now := time.Now()
 		plain, ok := w.keys.openPacket(buf[:n], w.label, scratch)
+		if !ok && w.paths != nil {
+			w.paths.detours.takeTrial(buf[:n], now)
+		}
 		if !ok || checkPacket(plain) != nil {
 			continue
 		}
-		w.losses.received(from, plain, time.Now())
+		if isAnswer := w.losses.received(from, plain, now); isAnswer && w.paths != nil {
+			w.paths.detours.answered(crdt.MachineID{}, from)
+		}
+		w.pass(slices.Clone(buf[:n]), from, now)
+	}
+}
 
-		p := &memberlist.Packet{Buf: slices.Clone(buf[:n]), From: net.UDPAddrFromAddrPort(from), Timestamp: time.Now()}
+// receiveFrames takes the packets that come over connections, until Shutdown.
+func (w *wire) receiveFrames() {
+	if w.paths == nil {
+		return
+	}
+
+	scratch := make([]byte, maxPacket)
+	for {
+		var a arrival
 		select {
-		case w.packets <- p:
+		case a = <-w.paths.detours.arrivals:
 		case <-w.stop:
 			return
 		}
+
+		plain, ok := w.keys.openPacket(a.packet, w.label, scratch)
+		if !ok || checkPacket(plain) != nil {
+			continue
+		}
+		if from, byUDP := packetAddress(w.table, w.paths, a.from); byUDP && w.losses.received(from, plain, a.at) {
+			w.paths.detours.answered(a.from, netip.AddrPort{})
+		}
+		w.pass(a.packet, standIn(a.from), a.at)
+	}
+}
+
+// pass gives a checked packet to memberlist.
+func (w *wire) pass(packet []byte, from netip.AddrPort, at time.Time) {
+	select {
+	case w.packets <- &memberlist.Packet{Buf: packet, From: net.UDPAddrFromAddrPort(from), Timestamp: at}:
+	case <-w.stop:
 	}
 }
 

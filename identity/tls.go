@@ -20,6 +20,10 @@ const (
 	ALPNAPI    = "h2"
 	ALPNGossip = "starling-gossip/1"
 	ALPNUser   = "starling-user/1"
+	// ALPNPassage prepares a socket for a further handshake, where one machine can't dial another.
+	ALPNPassage = "starling-passage/1"
+	// ALPNTunnel carries WireGuard's packets.
+	ALPNTunnel = "starling-tunnel/1"
 )
 
 // isOpen reports whether the handshake of a protocol accepts any key.

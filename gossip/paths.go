@@ -1,0 +1,282 @@
+package gossip
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/wake"
+)
+
+// Paths is the part of a [Transport] that knows how each machine is reached: directly, by a call back, or through a carrier.
+type Paths struct {
+	t        *Transport
+	routes   routes
+	calls    calls
+	carriers carriers
+	passages passages
+	detours  detours
+	seen     sightings
+	tunnels  *listener
+	retry    chan struct{} // capacity 1: try the direct ways now
+}
+
+func newPaths(t *Transport) *Paths {
+	return &Paths{
+		t:        t,
+		calls:    calls{t: t, waiting: map[callKey]chan net.Conn{}},
+		carriers: carriers{t: t, searches: map[uint64]*search{}, blamed: map[crdt.MachineID]time.Time{}},
+		passages: newPassages(t),
+		detours:  detours{t: t, arrivals: make(chan arrival, maxArrivals), of: map[crdt.MachineID]*udpPath{}},
+		seen:     sightings{t: t, claims: map[*conn]claim{}},
+		tunnels:  newListener(t),
+		retry:    make(chan struct{}, 1),
+	}
+}
+
+// PathsOf returns the paths of a transport.
+func PathsOf(t *Transport) *Paths { return t.paths }
+
+// Link says how this machine reaches another. It is learned from dials, so it is zero for a machine that was never needed.
+type Link struct {
+	Machine crdt.MachineID
+	// Addr is where the last direct dial found the machine. It is invalid if there was none, or the machine is Undialable.
+	Addr netip.Addr
+	// Undialable means that direct dials fail, and that another way has worked.
+	Undialable bool
+	// Carrier is the machine that carries the connection for frames, because neither side can dial the other. It is zero if none does.
+	Carrier crdt.MachineID
+	// Connected means that there is a connection for frames.
+	Connected bool
+	// NoUDP means that the machine can be dialed, but membership's packets don't arrive there. They use the connection instead.
+	NoUDP bool
+}
+
+// Link returns how a machine is reached. It is cheap.
+func (p *Paths) Link(id crdt.MachineID) Link {
+	r := p.routes.to(id)
+	link := Link{Machine: id, Undialable: r.undialable}
+	if !r.undialable {
+		link.Addr = r.host()
+	}
+	if c := p.t.connOf(id); c != nil {
+		link.Connected, link.Carrier = true, c.carrier
+		link.NoUDP = !r.indirect && c.carrier.IsZero() && p.detours.blocked(id)
+	}
+	return link
+}
+
+// Carried returns the number of connections that this machine carries for others.
+func (p *Paths) Carried() int { return p.passages.carried.places.Len() }
+
+// DialTunnel opens a connection to another member for WireGuard's packets.
+func (p *Paths) DialTunnel(ctx context.Context, id crdt.MachineID) (net.Conn, error) {
+	return p.t.dialMember(ctx, id, identity.ALPNTunnel)
+}
+
+// TunnelListener returns the listener for the connections that other members open with [Paths.DialTunnel].
+func (p *Paths) TunnelListener() net.Listener { return p.tunnels }
+
+func (p *Paths) changed(id crdt.MachineID) {
+	if p.t.cfg.OnLink != nil {
+		p.t.cfg.OnLink(id)
+	}
+}
+
+// dialed records that a direct dial has found a machine.
+func (p *Paths) dialed(id crdt.MachineID, address string) {
+	before := p.routes.update(id, func(r *route) { *r = route{address: address} })
+	if before.address != address || before.undialable {
+		p.changed(id)
+	}
+	if c := p.t.connOf(id); c != nil && !c.carrier.IsZero() {
+		p.detoured(id) // until the carried connection is replaced
+	}
+}
+
+// detoured records that a machine was reached by another way than the direct one.
+func (p *Paths) detoured(id crdt.MachineID) {
+	before := p.routes.update(id, func(r *route) { r.indirect, r.detoured = true, time.Now() })
+	if !before.indirect {
+		wake.Signal(p.retry)
+	}
+}
+
+// uncarried returns the connections for frames that no third machine carries.
+func (p *Paths) uncarried() (list []*conn) {
+	p.t.mu.Lock()
+	defer p.t.mu.Unlock()
+
+	for _, other := range p.t.peers {
+		if other.conn != nil && other.conn.carrier.IsZero() {
+			list = append(list, other.conn)
+		}
+	}
+	return list
+}
+
+// handle receives the frames about paths.
+func (p *Paths) handle(c *conn, f frame) {
+	switch {
+	case f.kind == framePacket:
+		p.detours.deliver(c.peer, f.body)
+	case !c.carrier.IsZero():
+	case f.kind == frameCall:
+		p.calls.serve(c, f.body)
+	case f.kind == frameAsk:
+		p.carriers.serve(c, f.body)
+	case f.kind == frameOffer:
+		p.carriers.offered(c.peer, f.body)
+	case f.kind == frameArrived:
+		p.detours.confirm(c.peer, f.body)
+	case f.kind == frameSeen:
+		p.seen.hear(c, f.body)
+	}
+}
+
+// maxErrands bounds the calls and questions of one neighbour that are in progress. More are ignored.
+const maxErrands = 128
+
+// errand starts work that a neighbour has asked for. The work calls done once, when it no longer needs to be counted.
+func (p *Paths) errand(asker *conn, work func(ctx context.Context, done func())) {
+	p.t.mu.Lock()
+	defer p.t.mu.Unlock()
+	if p.t.spawn == nil || asker.errands.Load() >= maxErrands {
+		return
+	}
+
+	asker.errands.Add(1)
+	ctx := p.t.ctx
+	p.t.spawn(func() { work(ctx, func() { asker.errands.Add(-1) }) })
+}
+
+// opened is called for each connection for frames, before it runs.
+func (p *Paths) opened(c *conn) {
+	if c.surplus {
+		return
+	}
+	if c.carrier.IsZero() {
+		p.seen.tell(c)
+	} else {
+		p.detoured(c.peer) // both sides look for a direct way, since only one may have it
+	}
+	p.changed(c.peer)
+}
+
+// closed is called for each connection for frames, when it has ended.
+func (p *Paths) closed(c *conn, reason error) {
+	p.seen.forget(c)
+	silent := errors.Is(reason, errSilence)
+
+	// The other protocols would need longer to notice that their way is gone.
+	switch {
+	case c.carrier.IsZero() && silent:
+		p.closeWhere(func(via, peer crdt.MachineID) bool { return via == c.peer && peer != c.peer })
+	case silent:
+		p.carriers.blame(c.carrier)
+		p.closeWhere(func(via, peer crdt.MachineID) bool { return via == c.carrier && peer == c.peer })
+	case !c.carrier.IsZero():
+		p.closeIdleCalls(c.peer) // a direct connection may have replaced it, and further calls should take that way too
+	}
+	p.changed(c.peer)
+}
+
+// closeWhere closes the members' connections that match; see [rawConn] for via.
+func (p *Paths) closeWhere(matches func(via, peer crdt.MachineID) bool) {
+	indirect := map[*rawConn]ed25519.PublicKey{}
+	p.t.mu.Lock()
+	for raw, key := range p.t.open {
+		if !raw.via.IsZero() {
+			indirect[raw] = key
+		}
+	}
+	p.t.mu.Unlock()
+
+	for raw, key := range indirect {
+		if matches(raw.via, identity.IDOf(key)) {
+			raw.Close()
+		}
+	}
+}
+
+func (p *Paths) closeIdleCalls(id crdt.MachineID) {
+	p.t.mu.Lock()
+	client := p.t.clients[id]
+	p.t.mu.Unlock()
+
+	if client != nil {
+		client.CloseIdleConnections()
+	}
+}
+
+// retryDirect dials the machines that are reached by other ways, until ctx ends. It sleeps while there are none.
+func (p *Paths) retryDirect(ctx context.Context) {
+	timing := p.t.cfg.Timing
+	var due <-chan time.Time
+	for {
+		select {
+		case <-p.retry:
+		case <-due:
+		case <-ctx.Done():
+			return
+		}
+
+		ids := p.routes.indirect()
+		due = nil
+		if len(ids) == 0 {
+			continue
+		}
+
+		var round errgroup.Group
+		round.SetLimit(maxReaching)
+		for _, id := range ids {
+			round.Go(func() error { p.tryDirect(ctx, id); return nil })
+		}
+		_ = round.Wait()
+		due = time.After(jitter(2 * timing.RedialMax))
+		wake.After(ctx, timing.RedialMax/10) // bounds the cost of many signals
+	}
+}
+
+// tryDirect dials one machine directly. If that works, it replaces a carried connection for frames.
+func (p *Paths) tryDirect(ctx context.Context, id crdt.MachineID) {
+	frames := p.t.connOf(id)
+	if frames == nil && time.Since(p.routes.to(id).detoured) > p.t.cfg.Timing.Idle { // it is gone, or not needed
+		p.routes.update(id, func(r *route) { *r = route{address: r.address} })
+		p.changed(id)
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, p.t.cfg.Timing.Dial)
+	defer cancel()
+	d := &dial{t: p.t, id: id, proto: identity.ALPNGossip}
+	if frames != nil && !frames.carrier.IsZero() {
+		d.proto = identity.ALPNFrames
+	}
+	if d.allowed() != nil {
+		return
+	}
+
+	c, err := d.direct(ctx)
+	switch {
+	case err != nil:
+		before := p.routes.update(id, func(r *route) { r.undialable = r.indirect })
+		if before.indirect && !before.undialable {
+			p.changed(id)
+		}
+	case d.proto == identity.ALPNFrames:
+		if err := p.t.adopt(ctx, id, c.(*tls.Conn)); err != nil {
+			p.t.cfg.Log.Debug("replace a carried connection", "id", id.String(), "err", err)
+		}
+	default:
+		c.Close()
+	}
+}

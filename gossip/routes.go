@@ -1,0 +1,67 @@
+package gossip
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+
+	"starling.dev/starling/crdt"
+)
+
+// route is what this machine has learned from its dials of another.
+type route struct {
+	// address is where a direct dial last found the machine, as host:port. It is empty if none has.
+	address string
+	// indirect means that another way was faster since then. That may have been chance, such as a lost packet.
+	indirect bool
+	// undialable means that a direct dial has failed since then, too. Invariant: it implies indirect.
+	undialable bool
+	// detoured is when another way last worked.
+	detoured time.Time
+}
+
+// host returns the IP address in address. It is invalid if there is none.
+func (r route) host() netip.Addr {
+	at, _ := netip.ParseAddrPort(r.address)
+	return at.Addr().Unmap()
+}
+
+// routes holds a route for each machine that was reached. The zero value is ready for use.
+type routes struct {
+	mu sync.Mutex
+	of map[crdt.MachineID]route
+}
+
+func (r *routes) to(id crdt.MachineID) route {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.of[id]
+}
+
+// update changes a route, and returns its state before.
+func (r *routes) update(id crdt.MachineID, change func(*route)) (before route) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	before = r.of[id]
+	after := before
+	change(&after)
+	if r.of == nil {
+		r.of = map[crdt.MachineID]route{}
+	}
+	r.of[id] = after
+	return before
+}
+
+// indirect returns the machines that were last reached by another way than the direct one.
+func (r *routes) indirect() (ids []crdt.MachineID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for id, route := range r.of {
+		if route.indirect {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

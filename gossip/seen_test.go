@@ -1,0 +1,86 @@
+package gossip
+
+import (
+	"net/netip"
+	"slices"
+	"testing"
+
+	"starling.dev/starling/crdt"
+)
+
+func TestMachineLearnsWhereOthersSeeIt(t *testing.T) {
+	ip := netip.MustParseAddr
+	public, moved, lie := ip("203.0.113.5"), ip("203.0.113.6"), ip("198.51.100.1")
+	var reported []Sighting
+	s := sightings{t: &Transport{cfg: TransportConfig{OnSeen: func(s Sighting) { reported = append(reported, s) }}}, claims: map[*conn]claim{}}
+	say := func(cl claim) *conn {
+		c := &conn{}
+		s.claims[c] = cl
+		s.chooseLocked()
+		return c
+	}
+
+	say(claim{}) // a neighbour in the same place
+	first := say(claim{Sighting{Addr: public}, true})
+	say(claim{Sighting: Sighting{Addr: lie, Dialable: true}})
+	say(claim{Sighting: Sighting{Addr: lie, Dialable: true}})
+	second := say(claim{Sighting{Addr: public, Dialable: true}, true})
+	say(claim{Sighting{Addr: moved}, true})
+	s.forget(first)
+	s.forget(second)
+
+	if want := []Sighting{{Addr: public}, {Addr: public, Dialable: true}, {Addr: moved}}; !slices.Equal(reported, want) {
+		t.Errorf("reported %v, want %v", reported, want)
+	}
+}
+
+func TestSeenAddressIsSpreadAndDialed(t *testing.T) {
+	nodes := startNodes(t, 2, nil)
+	seen := netip.MustParseAddr("127.0.0.7")
+	SeenAt(nodes[1].Membership, Sighting{Addr: seen, Dialable: true})
+
+	nodes[0].wait(t, "the row has the address", func() bool { return len(nodes[0].rows) == 1 && nodes[0].rows[0].Seen == seen })
+	want := []string{nodes[1].stream.addr(), netip.AddrPortFrom(seen, nodes[1].stream.Port()).String()}
+	if got := nodes[0].StreamAddrs(keyID(2)); !slices.Equal(got, want) {
+		t.Errorf("dials %v, want %v", got, want)
+	}
+	if got, err := nodes[1].JoinAddrs(); err != nil || !slices.Contains(got, seen) {
+		t.Errorf("newcomers are sent to %v, %v", got, err)
+	}
+}
+
+func TestRowKeepsTheOnlyWayToRestartedMachine(t *testing.T) {
+	at := netip.MustParseAddrPort
+	public := at("203.0.113.5:7946")
+	for name, c := range map[string]struct {
+		before Known
+		now    netip.AddrPort
+		want   netip.Addr
+	}{
+		"it was seen before":             {Known{Addr: at("10.0.0.5:7946"), Seen: public.Addr()}, at("10.0.0.5:7946"), public.Addr()},
+		"it was joined at a public one":  {Known{Addr: public}, at("10.0.0.5:7946"), public.Addr()},
+		"it has a public address itself": {Known{Addr: at("10.0.0.5:7946"), Seen: public.Addr()}, at("203.0.113.9:7946"), netip.Addr{}},
+		"it moved within its LAN":        {Known{Addr: at("10.0.0.4:7946")}, at("10.0.0.5:7946"), netip.Addr{}},
+	} {
+		if got := rowOf(Member{Addr: c.now}, c.before).Seen; got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestFrontsAreKeptOnlyWithMachinesBehindNAT(t *testing.T) {
+	member := func(id byte, address, seen string, dialable bool) Member {
+		m := Member{ID: crdt.MachineID{id}, Addr: netip.MustParseAddrPort(address + ":7946"), Alive: true, Dialable: dialable}
+		m.Seen, _ = netip.ParseAddr(seen)
+		return m
+	}
+	home, lan := member(1, "192.168.1.2", "198.51.100.1", false), member(2, "192.168.1.3", "", false)
+	cloud, rented, more := member(3, "10.0.0.5", "203.0.113.5", true), member(4, "203.0.113.6", "", false), member(5, "203.0.113.7", "", false)
+
+	if got := Fronts([]Member{home, lan, cloud, rented, more}); !slices.Equal(got, []crdt.MachineID{cloud.ID, rented.ID}) {
+		t.Errorf("with a home: %v", got)
+	}
+	if got := Fronts([]Member{lan, cloud, rented}); got != nil {
+		t.Errorf("without a home: %v", got)
+	}
+}
