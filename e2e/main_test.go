@@ -175,9 +175,11 @@ func (c *cluster) another(t testing.TB, program string, nodes int) (other *clust
 }
 
 // reopen reads the file of a lab that another has returned, after something else has written it.
-func (c *cluster) reopen(t *testing.T) {
+func (c *cluster) reopen(t testing.TB) {
 	l, err := lab.Open(lab.Config{Name: otherName, Program: c.peer})
-	check(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	*c.lab = *l
 }
 

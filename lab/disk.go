@@ -30,7 +30,7 @@ func (l *Lab) image(n int) string { return filepath.Join(l.nodeDir(n), "disk") }
 // Break makes the disk of machine n fail while the machine lives: all reads and writes return errors, and data
 // that was not synced is lost. [Lab.Kill] and [Lab.Start] bring the disk back.
 func (l *Lab) Break(n int) error {
-	if err := l.need(n); err != nil {
+	if err := l.Check(n); err != nil {
 		return err
 	}
 	if l.state.Disk == 0 {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/client"
@@ -37,6 +38,11 @@ type Config struct {
 	// Disk is the size in bytes of a file system that each machine gets for its data directory, at least
 	// [MinDisk]. Zero means that they use the computer's, where a kill loses nothing and no disk can break.
 	Disk int64
+	// Places puts the machines into places on an internet, as in "rented,home:2,cloud" or [DefaultPlaces]. It overrides
+	// Nodes, and turns WireGuard on. Empty means one LAN.
+	Places string
+	// Delay is the round trip between two places.
+	Delay time.Duration
 	// Progress is called with a description of each action. Optional.
 	Progress func(format string, args ...any)
 }
@@ -55,8 +61,10 @@ type state struct {
 	CPU, Memory []string
 	Network     string `json:",omitempty"`
 	WireGuard   bool
-	Disk        int64  `json:",omitempty"`
-	Socket      string // containerd's socket
+	Disk        int64         `json:",omitempty"`
+	Places      string        `json:",omitempty"`
+	Delay       time.Duration `json:",omitempty"`
+	Socket      string        // containerd's socket
 }
 
 // Open returns the lab with the configured name. If the lab doesn't exist yet, Up creates it.
@@ -69,8 +77,8 @@ func Open(cfg Config) (*Lab, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		l.state = state{
-			Nodes: cfg.Nodes, Members: cfg.Members, CPU: cfg.CPU, Memory: cfg.Memory, Network: cfg.Network, WireGuard: cfg.WireGuard,
-			Disk: cfg.Disk,
+			Nodes: cfg.Nodes, Members: cfg.Members, CPU: cfg.CPU, Memory: cfg.Memory, Network: cfg.Network,
+			WireGuard: cfg.WireGuard || cfg.Places != "", Disk: cfg.Disk, Places: cfg.Places, Delay: cfg.Delay,
 		}
 	case err != nil:
 		return nil, fmt.Errorf("read lab %s: %w", cfg.Name, err)
@@ -79,8 +87,12 @@ func Open(cfg Config) (*Lab, error) {
 			return nil, fmt.Errorf("read lab %s: %w", cfg.Name, err)
 		}
 	}
-	l.lan, err = lan.New(lan.Config{Name: cfg.Name, Nodes: l.state.Nodes})
-	return l, err
+	l.lan, err = lan.New(lan.Config{Name: cfg.Name, Nodes: l.state.Nodes, Places: l.state.Places, Delay: l.state.Delay})
+	if err != nil {
+		return l, err
+	}
+	l.state.Nodes = len(l.lan.Nodes())
+	return l, nil
 }
 
 // Exists reports whether the lab exists.
@@ -102,10 +114,10 @@ func (l *Lab) dataDir(n int) string { return filepath.Join(l.nodeDir(n), "data")
 // Socket returns the socket for commands of machine n.
 func (l *Lab) Socket(n int) string { return client.LabSocket(l.cfg.Name, n) }
 
-// Address returns the IPv4 address of machine n on the LAN.
+// Address returns the IPv4 address on the link of machine n. Machines in different homes may have the same.
 func (l *Lab) Address(n int) netip.Addr { return l.lan.Node(n).IPv4.Addr() }
 
-// AddressIPv6 returns the IPv6 address of machine n on the LAN.
+// AddressIPv6 returns the IPv6 address of machine n on the LAN. A machine in a place has none.
 func (l *Lab) AddressIPv6(n int) netip.Addr { return l.lan.Node(n).IPv6.Addr() }
 
 // Namespace returns the containerd namespace of machine n, which is also the prefix of the names that it uses.
@@ -134,8 +146,8 @@ func (l *Lab) save() error {
 	return os.WriteFile(l.file(), raw, 0o600)
 }
 
-// need fails if the lab has no machine n.
-func (l *Lab) need(n int) error {
+// Check fails if the lab has no machine n.
+func (l *Lab) Check(n int) error {
 	if !l.Exists() {
 		return fmt.Errorf("lab %s does not exist; create it with `peer lab up --nodes 3`", l.cfg.Name)
 	}

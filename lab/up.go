@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
@@ -31,8 +33,7 @@ func (l *Lab) Up(ctx context.Context) error {
 	if l.state.Disk != 0 && l.state.Disk < MinDisk {
 		return fmt.Errorf("a disk of %d bytes is too small; set --disk to %s or more", l.state.Disk, api.FormatBytes(MinDisk))
 	}
-	l.cfg.Progress("LAN of %d machines", l.state.Nodes)
-	if err := l.lan.Up(ctx); err != nil {
+	if err := l.connect(ctx); err != nil {
 		return err
 	}
 	socket, err := containerd{}.ensure(ctx, filepath.Join(l.dir(), "containerd"))
@@ -53,7 +54,7 @@ func (l *Lab) Up(ctx context.Context) error {
 
 // bring starts machine n. A new machine joins through the first one.
 func (l *Lab) bring(ctx context.Context, n int) error {
-	if _, running := l.running(n); running {
+	if _, running := l.peer(n).running(); running {
 		return l.Await(ctx, n)
 	}
 	if err := l.mountDisk(ctx, n); err != nil {
@@ -72,6 +73,16 @@ func (l *Lab) bring(ctx context.Context, n int) error {
 			return fmt.Errorf("invite %s: %w", Name(n), err)
 		}
 		args = []string{"join", "--token=" + invite.GetToken()}
+	}
+	if n == 1 {
+		// Behind a cloud's NAT, no other machine can tell the first one its address before it invites them.
+		public, err := l.Public(1)
+		if err != nil {
+			return err
+		}
+		if public != l.Address(1) {
+			args = append(args, "--advertise="+public.String())
+		}
 	}
 	l.cfg.Progress("%s: peer %s", Name(n), args[0])
 	if err := l.spawn(n, args); err != nil {
@@ -95,7 +106,7 @@ func (l *Lab) Await(ctx context.Context, n int) error {
 		if works(phase) {
 			return os.WriteFile(filepath.Join(l.nodeDir(n), "member"), nil, 0o600)
 		}
-		if _, running := l.running(n); !running {
+		if _, running := l.peer(n).running(); !running {
 			return fmt.Errorf("%s ended:\n%s", Name(n), l.lastLines(n))
 		}
 		select {
@@ -137,6 +148,7 @@ func (l *Lab) Down(ctx context.Context) error {
 		}
 		errs = append(errs, l.powerOffDisk(n))
 	}
+	errs = append(errs, l.delayer().signal(unix.SIGKILL, 10*time.Second))
 	errs = append(errs, containerd{}.stop(ctx, filepath.Join(l.dir(), "containerd")), l.removePodNamespaces(), l.lan.Remove())
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("remove lab %s: %w", l.cfg.Name, err)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +32,8 @@ type labFlags struct {
 	network     string
 	wireguard   bool
 	disk        int64
+	places      string
+	delay       time.Duration
 }
 
 func (f *labFlags) open(c *cobra.Command) (*lab.Lab, error) {
@@ -40,7 +43,7 @@ func (f *labFlags) open(c *cobra.Command) (*lab.Lab, error) {
 	}
 	return lab.Open(lab.Config{
 		Name: f.name, Nodes: f.nodes, CPU: f.cpu, Memory: f.memory, Network: f.network, WireGuard: f.wireguard, Program: self,
-		Disk: f.disk, Members: f.members,
+		Disk: f.disk, Members: f.members, Places: f.places, Delay: f.delay,
 		Progress: func(format string, args ...any) { fmt.Fprintf(c.ErrOrStderr(), format+"\n", args...) },
 	})
 }
@@ -51,12 +54,13 @@ func labCommand() *cobra.Command {
 	c := group(&cobra.Command{Use: "lab", Short: "Run a test cluster on this computer"})
 	c.PersistentFlags().StringVar(&f.name, "name", client.DefaultLab, "name of the lab")
 	c.AddCommand(f.up(), f.down(), f.status(), f.exec(), f.kill(), f.breakDisk(), f.start(), f.partition(), f.heal(), f.loss(), f.log())
+	c.AddCommand(f.forget(), f.renumber(), f.runDelay())
 	return c
 }
 
 func (f *labFlags) up() *cobra.Command {
 	c := &cobra.Command{
-		Use: "up", Short: "Start a lab; an existing one starts with its previous state", Args: cobra.NoArgs,
+		Use: "up", Short: "Start a lab; an existing one starts with its previous state", Args: f.placesArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			l, err := f.open(c)
 			if err != nil {
@@ -83,6 +87,7 @@ func (f *labFlags) up() *cobra.Command {
 		f.disk, err = api.ParseBytes(s)
 		return err
 	})
+	f.addPlaces(c)
 	return c
 }
 
@@ -121,6 +126,9 @@ func (f *labFlags) onMachine(use, short string, args cobra.PositionalArgs, do fu
 	return f.simple(use, short, args, func(ctx context.Context, l *lab.Lab, args []string) error {
 		n, err := machineNumber(args[0])
 		if err != nil {
+			return err
+		}
+		if err := l.Check(n); err != nil {
 			return err
 		}
 		return do(ctx, l, n, args[1:])
@@ -226,9 +234,13 @@ func (f *labFlags) log() *cobra.Command {
 func (f *labFlags) status() (c *cobra.Command) {
 	return f.simple("status", "Show which machines of the lab are running", cobra.NoArgs, func(ctx context.Context, l *lab.Lab, _ []string) error {
 		w := tabwriter.NewWriter(c.OutOrStdout(), 0, 8, 2, ' ', 0)
-		fmt.Fprintln(w, "MACHINE\tPID\tADDRESS\tPODS\tSEES")
+		heading := "MACHINE\tPID\tADDRESS\tPODS\tSEES"
+		if l.Place(1) != "" {
+			heading += "\tPLACE\tPUBLIC"
+		}
+		fmt.Fprintln(w, heading)
 		for n := 1; n <= l.Nodes(); n++ {
-			fmt.Fprintln(w, labLine(ctx, l, n))
+			fmt.Fprintln(w, labLine(ctx, l, n)+placeColumns(l, n))
 		}
 		return w.Flush()
 	})

@@ -8,4 +8,9 @@
 //
 // Partitions and packet loss are rules in the machines' own namespaces. They match the sender's MAC
 // address at the ingress of eth0, so they also affect packets that a machine forwards for its pods.
+// Across routers, they match a number that the bridge writes into each packet.
+//
+// With [Config.Places], the first bridge is an internet, and each place has a bridge that an uplink
+// connects to it. Rented machines are plugged into that bridge. A home or cloud has a router there,
+// in a namespace of its own, and another bridge behind it. Places have IPv4 only.
 package lan

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -30,11 +31,22 @@ type Config struct {
 	Nodes int
 	// Namespaces is the directory of named network namespaces; linux.DefaultNamespaces if empty.
 	Namespaces string
+	// Places puts the machines into places on an internet, instead of on one LAN. It lists the places, each with an
+	// optional number of machines, as in "rented,home:2,cloud". The first must not be a home. It overrides Nodes.
+	Places string
+	// Delay is the round trip between two places. See [LAN.NeedsDelay].
+	Delay time.Duration
 }
 
 func (c Config) validate() error {
 	if c.Nodes < 0 || c.Nodes > MaxNodes {
 		return fmt.Errorf("%d machines: a lab has 1 to %d", c.Nodes, MaxNodes)
+	}
+	if c.Delay < 0 || c.Delay > maxDelay {
+		return fmt.Errorf("a delay of %s is out of range; set --delay to between 0 and %s", c.Delay, maxDelay)
+	}
+	if c.Delay > 0 && c.Places == "" {
+		return errors.New("a delay lies between places; add --places")
 	}
 	return netstack.CheckName("lab", c.Name)
 }
@@ -49,6 +61,13 @@ func New(cfg Config) (*LAN, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("configure the LAN: %w", err)
 	}
+	places, err := parseLayout(cfg.Places)
+	if err != nil {
+		return nil, err
+	}
+	if places != nil {
+		cfg.Nodes = places.machines()
+	}
 	if cfg.Namespaces == "" {
 		cfg.Namespaces = linux.DefaultNamespaces
 	}
@@ -58,10 +77,11 @@ func New(cfg Config) (*LAN, error) {
 // Node is one machine of a LAN.
 type Node struct {
 	N         int
-	Namespace string // path of its network namespace
-	IPv6      netip.Prefix
+	Namespace string       // path of its network namespace
+	IPv6      netip.Prefix // zero in a place
 	IPv4      netip.Prefix
 	MAC       net.HardwareAddr
+	Gateway   netip.Addr // next hop of its default route; zero on a plain LAN
 }
 
 // Node returns the description of the n-th machine. Its link is eth0.
@@ -70,13 +90,18 @@ func (l *LAN) Node(n int) Node {
 	six := [16]byte{0: 0xfd, 14: byte(n >> 8), 15: byte(n)}
 	copy(six[1:6], sum[:5])
 	four := [4]byte{10, 64, byte(n >> 8), byte(n)}
-	return Node{
+	node := Node{
 		N:         n,
 		Namespace: l.path(strconv.Itoa(n)),
 		IPv6:      netip.PrefixFrom(netip.AddrFrom16(six), 64),
 		IPv4:      netip.PrefixFrom(netip.AddrFrom4(four), 16),
 		MAC:       net.HardwareAddr{0x02, 0x53, sum[0], sum[1], byte(n >> 8), byte(n)},
 	}
+	if p, ok := l.places().of(n); ok {
+		node.IPv6 = netip.Prefix{}
+		node.IPv4, node.Gateway = p.addresses(n)
+	}
+	return node
 }
 
 // Nodes returns the descriptions of all machines.
@@ -122,8 +147,11 @@ func (l *LAN) Up(ctx context.Context) error {
 		return err
 	}
 	defer bridge.close()
-	if err := bridge.makeBridge(); err != nil {
+	if err := bridge.makeBridge(bridgeName); err != nil {
 		return fmt.Errorf("make the bridge of lab %s: %w", l.cfg.Name, err)
+	}
+	if err := l.makePlaces(ctx, bridge); err != nil {
+		return err
 	}
 	var fresh []Node // an existing cable may be pulled on purpose, and stays so
 	for _, node := range l.Nodes() {
@@ -166,9 +194,14 @@ func (l *LAN) plug(bridge *space, node Node) (fresh bool, err error) {
 		return false, err
 	}
 	defer machine.close()
-	fresh, err = bridge.addPort(port(node.N), machine, node.MAC)
+	fresh, err = bridge.addPort(cable{bridge: l.bridgeOf(node.N), port: port(node.N), link: eth0, mac: node.MAC}, machine)
 	if err != nil {
 		return fresh, err
+	}
+	if l.cfg.Places != "" {
+		if err := bridge.stamp(node.N); err != nil {
+			return fresh, fmt.Errorf("mark its packets: %w", err)
+		}
 	}
 	return fresh, machine.configure(node)
 }
@@ -215,17 +248,9 @@ func (l *LAN) Remove() error {
 }
 
 func (l *LAN) unplugAll() error {
-	fd, err := linux.OpenNamespace(l.path(switchName))
+	err := l.onBridges((*space).deletePorts)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	bridge, err := newSpace(fd)
-	if err != nil {
-		return err
-	}
-	defer bridge.close()
-	return bridge.deletePorts()
+	return err
 }
