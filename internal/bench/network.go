@@ -58,6 +58,7 @@ var networkTargets = []target{
 	{"Egress/tun_clat", "x-tayga-cpu", false, 6},
 	{"Egress/tun_nat64", "x-plain-cpu", false, 0.3},
 	{"Egress/tun_clat", "x-plain-cpu", false, 0.3},
+	{"Carried/carried", "x-tunnel", false, 0.5},
 	{"Translate/", "Mpps/core", false, 4},
 	{"Translate/", "allocs/op", true, 0},
 }

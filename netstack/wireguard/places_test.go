@@ -149,7 +149,7 @@ func (m *machine) tunnel() Tunnel {
 }
 
 // awaitCarrier waits until both machines reach each other through a carrier.
-func awaitCarrier(t *testing.T, a, b *machine, carrier string) {
+func awaitCarrier(t testing.TB, a, b *machine, carrier string) {
 	t.Helper()
 	untilWithin(t, time.Minute, "the tunnel is carried by "+carrier, func() bool {
 		return a.reaches(b) && b.reaches(a) && a.tunnel().Carrier == carrier && b.tunnel().Carrier == carrier
