@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/internal/login"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack/clat"
+	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/turn"
@@ -29,6 +30,7 @@ type mesh struct {
 	verifier *peer.Verifier
 	core     *peer.Driver
 	follower *follower.Follower
+	tunnels  *wireguard.Device
 	// refused logs that a user was turned away.
 	refused func(from string, err error)
 
@@ -40,7 +42,9 @@ type mesh struct {
 }
 
 func (d *Daemon) buildGossip(name string) error {
-	d.mesh = mesh{cfg: d.cfg, home: d.home, cluster: d.facts.cluster, verifier: d.verifier, core: d.core, follower: d.follower}
+	d.mesh = mesh{
+		cfg: d.cfg, home: d.home, cluster: d.facts.cluster, verifier: d.verifier, core: d.core, follower: d.follower, tunnels: d.tunnels,
+	}
 	d.mesh.refused = func(from string, err error) { server.NoteRefusal(d.api, from, err) }
 	return d.mesh.build(name)
 }
@@ -63,6 +67,7 @@ func (g *mesh) build(name string) (err error) {
 		OnPeer:    g.connection,
 		OnDoubt:   func(id crdt.MachineID) { g.membership.Doubt(id) },
 		OnLoss:    func(id crdt.MachineID) { follower.Suspect(g.follower, id) },
+		OnLink:    tunnelPaths{g}.changed,
 		OnReached: func(local, remote netip.Addr) { g.membership.Reached(local, remote) },
 		OnSeen:    func(s gossip.Sighting) { gossip.SeenAt(g.membership, s) },
 		Join:      sponsor.Serve, User: g.door.Serve, Relay: g.relay, Removed: g.expelled, RemovalProof: g.removalProof, Log: log,

@@ -84,6 +84,7 @@ func (d *Daemon) networkTasks() []Task {
 		named("address", d.inventory.followAddress),
 		d.follower,
 		d.tunnels,
+		named("carried tunnels", tunnelPaths{&d.mesh}.serve),
 		named("network repair", d.network.Run),
 		named(d.nat64.translator.String(), d.nat64.Run),
 		named(d.names.String(), names.Run),

@@ -28,7 +28,9 @@ func (d *Daemon) buildTunnels(context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.tunnels, err = wireguard.New(wireguard.Config{Private: private, Underlay: d.network.Underlay, Log: d.cfg.Logger.With("part", "wireguard")})
+	d.tunnels, err = wireguard.New(wireguard.Config{
+		Private: private, Underlay: d.network.Underlay, Paths: tunnelPaths{&d.mesh}, Log: d.cfg.Logger.With("part", "wireguard"),
+	})
 	return err
 }
 
