@@ -69,7 +69,7 @@ type serverNetwork struct{ d *Daemon }
 
 func (n serverNetwork) State(ctx context.Context) (string, error) {
 	text, err := n.d.network.State(ctx)
-	tunnels, failed := n.tunnelState()
+	tunnels, failed := n.tunnelState(ctx)
 	translated, lost := n.translationState()
 	return text + translated + tunnels + n.d.follower.State(), errors.Join(err, failed, lost)
 }

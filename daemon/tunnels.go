@@ -97,8 +97,8 @@ func (n podNetwork) Routes(ctx context.Context, plan host.RoutePlan) error {
 }
 
 // Tunnels returns the state of the machine's tunnels.
-func (n serverNetwork) Tunnels(context.Context) (*apiv1.TunnelsResponse, error) {
-	list, err := n.d.tunnels.Tunnels()
+func (n serverNetwork) Tunnels(ctx context.Context) (*apiv1.TunnelsResponse, error) {
+	list, err := n.d.tunnels.Probe(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -128,12 +128,12 @@ func msAgo(t, now time.Time) int64 {
 }
 
 // tunnelState describes the device and its tunnels, one line each.
-func (n serverNetwork) tunnelState() (string, error) {
+func (n serverNetwork) tunnelState(ctx context.Context) (string, error) {
 	facts, on := n.d.tunnels.Facts()
 	if !on {
 		return "", nil
 	}
-	list, err := n.d.tunnels.Tunnels()
+	list, err := n.d.tunnels.Probe(ctx)
 	var b strings.Builder
 	fmt.Fprintf(&b, "wireguard (%s) port %d mtu %d key %s\n", facts.Kind, facts.Port, facts.MTU, facts.Public)
 	now := time.Now()

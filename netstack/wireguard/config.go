@@ -127,5 +127,9 @@ func (t Tunnel) Heard(now time.Time) bool { return !t.Last.IsZero() && now.Sub(t
 // Works reports whether the tunnel works in both directions, as far as this end can tell: packets
 // from the peer arrive, and the last handshake is recent.
 func (t Tunnel) Works(now time.Time) bool {
-	return t.Heard(now) && !t.Handshake.IsZero() && now.Sub(t.Handshake) < expiry+keepalive
+	return t.Heard(now) && t.hasSession(now)
+}
+
+func (t Tunnel) hasSession(now time.Time) bool {
+	return !t.Handshake.IsZero() && now.Sub(t.Handshake) < expiry+keepalive
 }

@@ -98,6 +98,26 @@ func TestBrokenTunnelIsSeen(t *testing.T) {
 	}
 }
 
+// The end that sends all keepalives of an idle tunnel receives nothing.
+func TestIdleTunnelIsNotTakenForBroken(t *testing.T) {
+	a, b := pair(t)
+	a.meet(b)
+	b.meet(a)
+	until(t, "a reaches and hears b", func() bool { return a.reaches(b) && a.hears(b) })
+
+	a.device.mu.Lock()
+	last := a.device.heard[b.private.PublicKey()]
+	last.at = last.at.Add(-silence)
+	a.device.heard[b.private.PublicKey()], a.device.sample = last, sample{}
+	a.device.mu.Unlock()
+
+	until(t, "the tunnel is reported to work", func() bool {
+		list, err := a.device.Probe(t.Context())
+		check(t, err)
+		return list[0].Works(time.Now())
+	})
+}
+
 // TestDeviceIsRepaired shows that Repair restores a deleted link with its peers.
 func TestDeviceIsRepaired(t *testing.T) {
 	a, b := pair(t)

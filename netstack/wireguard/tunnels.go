@@ -3,6 +3,7 @@ package wireguard
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv6"
 
+	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack"
 )
 
@@ -44,6 +46,24 @@ func (d *Device) Tunnels() (list []Tunnel, err error) {
 		}
 	}
 	return list, nil
+}
+
+// Probe is like Tunnels, but first asks for an answer through each tunnel that has a session and has been silent. It waits for at most
+// a second. An idle tunnel can be silent at one end, because each keepalive that a device receives postpones its own.
+func (d *Device) Probe(ctx context.Context) ([]Tunnel, error) {
+	for range time.Second / polling {
+		asked := false
+		for _, t := range d.recentTunnels() {
+			if now := d.now(); t.hasSession(now) && !t.Heard(now) {
+				d.echo(t.Peer)
+				asked = true
+			}
+		}
+		if !asked || !wake.After(ctx, polling) {
+			break
+		}
+	}
+	return d.Tunnels()
 }
 
 // recentTunnels is like Tunnels, but lets the watches share a reading, since the device can only report all peers at once.
