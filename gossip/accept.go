@@ -58,6 +58,10 @@ func (t *Transport) greet(ctx context.Context, g *guest) {
 		return
 	}
 	proto := secure.ConnectionState().NegotiatedProtocol
+	if proto == identity.ALPNJoin && secure.ConnectionState().ServerName == SponsorName {
+		t.paths.newcomers.passOn(ctx, secure)
+		return
+	}
 	if proto == identity.ALPNJoin {
 		t.receive(ctx, secure)
 		return

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
@@ -83,7 +82,8 @@ func (c *calls) answered(from crdt.MachineID, nonce uint64, socket net.Conn) {
 	answer <- socket
 }
 
-// dialBack dials a machine that has asked for it. It returns the socket, on which that machine begins a handshake.
+// dialBack dials a machine that has asked for it. It returns the socket, on which that machine begins a handshake. It dials only
+// where it has found the machine before, since a member could otherwise make it dial any address without pause.
 func (c *calls) dialBack(ctx context.Context, to crdt.MachineID, nonce uint64) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.t.cfg.Timing.Dial)
 	defer cancel()
@@ -92,11 +92,16 @@ func (c *calls) dialBack(ctx context.Context, to crdt.MachineID, nonce uint64) (
 	if err := d.allowed(); err != nil {
 		return nil, err
 	}
-	secure, err := d.direct(ctx)
+	address := c.t.paths.routes.to(to).address
+	if address == "" {
+		return nil, ErrUnknownMachine
+	}
+
+	secure, err := d.at(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	return requestPassage(ctx, secure.(*tls.Conn), passageRequest{kind: passageAnswer, nonce: nonce})
+	return requestPassage(ctx, secure, passageRequest{kind: passageAnswer, nonce: nonce})
 }
 
 // serve answers a frameCall.

@@ -17,13 +17,16 @@ import (
 
 // A machine that needs a carrier asks all its neighbours. Each one that is connected with the target pings it, and then offers
 // itself. So the first offer comes over the fastest way that works, and the search for a dead machine costs no handshakes.
-// A carrier sees only TLS records. It can drop them, so one that has failed is chosen last for a while.
+// A carrier sees only TLS records, but it can drop them, and offer without a ping. So a manager is preferred to a mere member, and
+// one that has failed is chosen last for a while.
 
 const (
 	// offerWithin bounds the wait for offers. With its head start, the search ends about when a direct dial times out.
 	offerWithin = connectTimeout - headStart
 	// blameFor is how long a carrier that has failed is chosen last.
 	blameFor = 10 * time.Minute
+	// fairTime is enough to connect through a carrier whose round trips to both ends take 200 ms.
+	fairTime = 2500 * time.Millisecond
 )
 
 var errNoCarrier = errors.New("no other machine can carry the connection")
@@ -39,13 +42,27 @@ type carriers struct {
 
 // search is one question to the neighbours.
 type search struct {
-	asked   map[crdt.MachineID]bool // those that have not answered yet; guarded by carriers.mu
-	answers chan offer              // has room for all of them
+	// asked holds those that have not answered yet, and whether each is a manager. It is guarded by carriers.mu.
+	asked   map[crdt.MachineID]bool
+	answers chan offer // has room for all of them
 }
 
 type offer struct {
-	from crdt.MachineID
-	yes  bool
+	from      crdt.MachineID
+	yes       bool
+	byManager bool
+	failed    time.Time // when it was last blamed; zero if not lately
+}
+
+// beats reports whether an offer is better than an earlier one.
+func (o offer) beats(earlier offer) bool {
+	if !o.yes || !earlier.yes {
+		return o.yes
+	}
+	if !o.failed.Equal(earlier.failed) {
+		return o.failed.Before(earlier.failed)
+	}
+	return o.byManager && !earlier.byManager
 }
 
 // find returns a machine that has just heard from the target.
@@ -57,50 +74,57 @@ func (c *carriers) find(ctx context.Context, target crdt.MachineID) (crdt.Machin
 	defer cancel()
 
 	nonce := rand.Uint64()
-	answers, pending := c.ask(nonce, target)
+	answers, pending, managers := c.ask(nonce, target)
 	defer c.endSearch(nonce)
 
-	var best crdt.MachineID // of the blamed ones
+	var best offer
 	for ; pending > 0 && ctx.Err() == nil; pending-- {
 		var o offer
 		select {
 		case o = <-answers:
 		case <-ctx.Done():
 		}
-		if !o.yes {
-			continue
+		if o.byManager {
+			managers--
 		}
 
-		failed := c.lastFailure(o.from)
-		if failed.IsZero() {
-			return o.from, nil
+		o.failed = c.lastFailure(o.from)
+		if o.beats(best) {
+			best = o
 		}
-		if best.IsZero() || failed.Before(c.lastFailure(best)) {
-			best = o.from
+		if best.yes && best.failed.IsZero() && (best.byManager || managers == 0) {
+			break
 		}
 	}
 
-	if best.IsZero() {
-		return best, errNoCarrier
+	if !best.yes {
+		return crdt.MachineID{}, errNoCarrier
 	}
-	return best, nil
+	return best.from, nil
 }
 
-// ask sends the question to all neighbours but the target, and returns their number.
-func (c *carriers) ask(nonce uint64, target crdt.MachineID) (answers <-chan offer, count int) {
-	neighbours := c.t.paths.uncarried()
+// ask sends the question to all neighbours but the target. It returns their number, and that of the managers among them.
+func (c *carriers) ask(nonce uint64, target crdt.MachineID) (answers <-chan offer, count, managers int) {
+	neighbours := map[*conn]bool{} // whether each is a manager
+	for _, n := range c.t.paths.neighbours() {
+		neighbours[n] = c.t.paths.isManager(n)
+	}
 	s := &search{asked: map[crdt.MachineID]bool{}, answers: make(chan offer, len(neighbours))}
 	question := frame{frameAsk, append(binary.BigEndian.AppendUint64(nil, nonce), target[:]...)}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.searches[nonce] = s
-	for _, n := range neighbours {
-		if n.peer != target && n.queue.push(question, true) == nil {
-			s.asked[n.peer] = true
+	for n, isManager := range neighbours {
+		if n.peer == target || n.queue.push(question, true) != nil {
+			continue
+		}
+		s.asked[n.peer] = isManager
+		if isManager {
+			managers++
 		}
 	}
-	return s.answers, len(s.asked)
+	return s.answers, len(s.asked), managers
 }
 
 func (c *carriers) endSearch(nonce uint64) {
@@ -117,9 +141,13 @@ func (c *carriers) offered(from crdt.MachineID, body []byte) {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.searches[binary.BigEndian.Uint64(body)]; s != nil && s.asked[from] {
+	s := c.searches[binary.BigEndian.Uint64(body)]
+	if s == nil {
+		return
+	}
+	if isManager, asked := s.asked[from]; asked {
 		delete(s.asked, from)
-		s.answers <- offer{from, body[8] == 1}
+		s.answers <- offer{from: from, yes: body[8] == 1, byManager: isManager}
 	}
 }
 
@@ -137,16 +165,19 @@ func (c *carriers) serve(asker *conn, body []byte) {
 	}
 
 	target := c.t.connOf(crdt.MachineID(body[8:]))
-	if target == nil || !target.carrier.IsZero() {
+	if target == nil || !target.hasPaths.Load() {
 		answer(false)
 		return
 	}
-	c.t.paths.errand(asker, func(ctx context.Context, done func()) {
+	started := c.t.paths.errand(asker, func(ctx context.Context, done func()) {
 		defer done()
 		ctx, cancel := context.WithTimeout(ctx, offerWithin)
 		defer cancel()
 		answer(c.t.answers(ctx, target))
 	})
+	if !started {
+		answer(false)
+	}
 }
 
 // open returns a socket that leads through a carrier to the target, which awaits a handshake on it.
@@ -160,7 +191,11 @@ func (c *carriers) open(ctx context.Context, carrier, target crdt.MachineID) (ne
 }
 
 // blame records that a connection through a carrier has failed. The target may be at fault, so that does not exclude the carrier.
+// It ignores the zero ID.
 func (c *carriers) blame(carrier crdt.MachineID) {
+	if carrier.IsZero() {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 

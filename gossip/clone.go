@@ -109,12 +109,12 @@ func (t *Transport) screen(ctx context.Context, secure *tls.Conn, id crdt.Machin
 		return t.connOf(id) != old
 	}
 
-	kept := old.tls.RemoteAddr()
-	t.noteClone(Clone{Machine: id, Kept: addrOf(kept), Refused: addrOf(secure.RemoteAddr())})
+	kept := t.paths.sourceOf(old.tls)
+	t.noteClone(Clone{Machine: id, Kept: kept, Refused: t.paths.sourceOf(secure)})
 
-	at := netip.AddrPortFrom(addrOf(kept), 0).String() // the port of a connection that the machine has dialed is of no use
-	if old.dialedBy == t.self {
-		at = kept.String()
+	at := netip.AddrPortFrom(kept, 0).String() // the port of a connection that the machine has dialed is of no use
+	if old.dialedBy == t.self && old.carrier.IsZero() {
+		at = old.tls.RemoteAddr().String()
 	}
 	t.refuseClone(secure, at)
 

@@ -51,7 +51,12 @@ type conn struct {
 	once     sync.Once       // closes retired
 	lastUse  moment          // of the last data frame in either direction
 	lastPing moment          // of the last ping or pong that arrived
-	errands  atomic.Int32    // calls and questions of the peer that this machine is working on
+	began    time.Time
+	// first is sent before any frame of the queue, which the connection may share with its predecessor.
+	first []byte
+	// hasPaths means that the peer has sent a frameSeen, and so knows all frames about paths. The release before does not.
+	hasPaths atomic.Bool
+	errands  atomic.Int32 // calls and questions of the peer that this machine is working on
 }
 
 // retire closes the connection gracefully. For at most a second, it still writes the frames
@@ -191,6 +196,13 @@ func (l liveReader) Read(b []byte) (int, error) {
 func (c *conn) write(ended <-chan struct{}) error {
 	idle := time.NewTimer(c.timing.KeepAlive)
 	defer idle.Stop()
+	if len(c.first) > 0 {
+		if err := c.flush(c.first); err != nil {
+			c.close()
+			return err
+		}
+	}
+
 	var batch []byte
 	for {
 		select {

@@ -14,7 +14,7 @@ import (
 
 // Membership's packets use the connection for frames where UDP does not arrive. For a machine that can't be dialed, they use
 // nothing else: its address may be a private one of another place. For a machine that has left several probes unanswered, they use
-// both, since it may be an older release. Trial packets, which the machine confirms by a frame, show when UDP works again.
+// both, since the fault may lie with the answers. Trial packets, which the machine confirms by a frame, show when UDP works again.
 
 const (
 	// UDP is doubted after doubtProbes probes in a row, and doubtAfter, without an answer.
@@ -99,11 +99,12 @@ func (d *detours) sentByUDP(id crdt.MachineID, to netip.AddrPort, packet []byte,
 	}
 
 	path.to, path.last = plainAddress(to), now
-	path.doubted = path.doubted || (path.probes >= doubtProbes && now.Sub(path.first) >= doubtAfter)
+	unanswered := path.probes >= doubtProbes && now.Sub(path.first) >= doubtAfter
+	path.doubted = (path.doubted || unanswered) && c != nil && c.hasPaths.Load() // no other machine would confirm a trial
 	if isProbe {
 		path.probes++
 	}
-	if !path.doubted || c == nil {
+	if !path.doubted {
 		path.trials = 0
 		return nil
 	}

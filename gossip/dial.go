@@ -67,7 +67,7 @@ func (d *dial) ways() []attempt {
 	indirect := d.t.paths.routes.to(d.id).indirect || (frames != nil && !frames.carrier.IsZero())
 
 	var others []attempt
-	if frames != nil && frames.carrier.IsZero() && d.proto != identity.ALPNFrames {
+	if frames != nil && frames.hasPaths.Load() && d.proto != identity.ALPNFrames {
 		callBack := func(ctx context.Context) (net.Conn, error) { return d.calledBack(ctx, frames, indirect) }
 		others = append(others, attempt{usualWayFirst, callBack})
 	}
@@ -177,10 +177,15 @@ func (d *dial) over(ctx context.Context, socket net.Conn, via crdt.MachineID) (n
 	return socket, nil
 }
 
-// yieldToDirect waits while a direct handshake runs. The machine is then busy or far, and further handshakes would not help.
+// yieldToDirect waits a while if a direct handshake runs. The machine is then probably busy or far, and further handshakes would
+// not help. But another host may have its address and say nothing, or large packets may get lost.
 func (d *dial) yieldToDirect(ctx context.Context) error {
 	const poll = 20 * time.Millisecond
-	for d.handshakes.Load() > 0 && ctx.Err() == nil {
+	if d.t.paths.routes.to(d.id).indirect {
+		return ctx.Err()
+	}
+
+	for waited := time.Duration(0); waited < usualWayFirst && d.handshakes.Load() > 0 && ctx.Err() == nil; waited += poll {
 		wake.After(ctx, poll)
 	}
 	return ctx.Err()
@@ -216,18 +221,17 @@ func (d *dial) carried(ctx context.Context) (net.Conn, error) {
 		return nil, err
 	}
 
-	var socket net.Conn
-	err = d.yieldToDirect(ctx)
-	if err != nil {
+	if err := d.yieldToDirect(ctx); err != nil {
 		return nil, fmt.Errorf("connect to %s through %s: %w", d.id, carrier, err)
 	}
 
-	socket, err = carriers.open(ctx, carrier, d.id)
+	began := time.Now()
+	socket, err := carriers.open(ctx, carrier, d.id)
 	if err == nil {
 		socket, err = d.over(ctx, socket, carrier)
 	}
 	if err != nil {
-		if !errors.Is(ctx.Err(), context.Canceled) { // else another way has won
+		if ctx.Err() == nil || time.Since(began) > fairTime { // else another way has won, or the caller was in a hurry
 			carriers.blame(carrier)
 		}
 		return nil, fmt.Errorf("connect to %s through %s: %w", d.id, carrier, err)

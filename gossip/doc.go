@@ -17,6 +17,9 @@
 // machine is alive. memberlist ties a machine to one address, so it gets a stand-in that
 // never changes, and the real address travels as metadata.
 //
+// A machine behind a NAT can't be dialed. It is asked to call back, or a third machine carries
+// the connection; see [Paths] and dial.go.
+//
 // Delivery is not guaranteed: a full queue drops frames, and a broken connection loses the
 // frames in flight. Replication repairs losses by anti-entropy, so this package doesn't
 // retry. Frames arrive in order within one connection, and only from machines that the

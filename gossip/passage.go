@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -64,11 +65,7 @@ func requestPassage(ctx context.Context, secure *tls.Conn, r passageRequest) (ne
 	stop := context.AfterFunc(ctx, func() { secure.NetConn().Close() })
 	_, err := secure.Write(r.encode())
 	if err == nil && r.kind != passageAnswer {
-		var reply [1]byte
-		_, err = io.ReadFull(secure, reply[:])
-		if errors.Is(err, io.EOF) || (err == nil && reply[0] != passageGranted) {
-			err = errors.New("the machine refuses, or can't get through")
-		}
+		err = awaitGrant(secure)
 	}
 
 	if !stop() {
@@ -79,6 +76,15 @@ func requestPassage(ctx context.Context, secure *tls.Conn, r passageRequest) (ne
 		return nil, err
 	}
 	return bare(secure), nil
+}
+
+func awaitGrant(secure *tls.Conn) error {
+	var reply [1]byte
+	_, err := io.ReadFull(secure, reply[:])
+	if errors.Is(err, io.EOF) || (err == nil && reply[0] != passageGranted) {
+		return errors.New("the machine refuses, or can't get through")
+	}
+	return err
 }
 
 // bare drops a TLS session without a word to the other side, and returns its socket.
@@ -111,8 +117,9 @@ func (p *passages) serve(ctx context.Context, secure *tls.Conn, from crdt.Machin
 		if socket, ok := grant(secure); ok {
 			p.t.greet(ctx, p.t.newGuest(socket, from))
 		}
-	case r.kind == passageCarry && CarrierOf(secure).IsZero():
-		p.carry(ctx, secure, from, r.target)
+	case r.kind == passageCarry && CarrierOf(secure).IsZero() && r.target != from && r.target != p.t.self:
+		source := standIn(from).Addr() // machines behind one NAT share their real address
+		p.join(ctx, secure, source, &dial{t: p.t, id: r.target, uncarried: true})
 	default:
 		secure.Close()
 	}
@@ -128,20 +135,14 @@ func grant(secure *tls.Conn) (socket net.Conn, ok bool) {
 	return bare(secure), true
 }
 
-// carry joins two members. It opens its own way to the target and authenticates it, so a member can't make it connect to
-// anything but another member's port for streams.
-func (p *passages) carry(ctx context.Context, secure *tls.Conn, from, target crdt.MachineID) {
-	if target == from || target == p.t.self {
-		secure.Close()
-		return
-	}
-
+// join splices the socket of a connection with one that a dial opens. The dial authenticates its machine, so no request can make
+// this one connect to anything but a member's port for streams. The limit of carried connections counts by source.
+func (p *passages) join(ctx context.Context, secure *tls.Conn, source netip.Addr, onward *dial) {
 	opening, cancel := context.WithTimeout(ctx, p.t.cfg.Timing.Dial)
-	toTarget := &dial{t: p.t, id: target, uncarried: true}
-	far, err := toTarget.run(opening)
+	far, err := onward.run(opening)
 	cancel()
 	if err != nil {
-		p.t.cfg.Log.Debug("carry a connection", "from", from.String(), "to", target.String(), "err", err)
+		p.t.cfg.Log.Debug("carry a connection", "from", secure.RemoteAddr().String(), "to", onward.id.String(), "err", err)
 		secure.Close()
 		return
 	}
@@ -151,5 +152,5 @@ func (p *passages) carry(ctx context.Context, secure *tls.Conn, from, target crd
 		far.Close()
 		return
 	}
-	p.carried.splice(ctx, standIn(from).Addr(), near, far) // machines behind one NAT share their real address
+	p.carried.splice(ctx, source, near, far)
 }

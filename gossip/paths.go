@@ -9,8 +9,6 @@ import (
 	"net/netip"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/wake"
@@ -18,27 +16,29 @@ import (
 
 // Paths is the part of a [Transport] that knows how each machine is reached: directly, by a call back, or through a carrier.
 type Paths struct {
-	t        *Transport
-	routes   routes
-	calls    calls
-	carriers carriers
-	passages passages
-	detours  detours
-	seen     sightings
-	tunnels  *listener
-	retry    chan struct{} // capacity 1: try the direct ways now
+	t         *Transport
+	routes    routes
+	calls     calls
+	carriers  carriers
+	passages  passages
+	detours   detours
+	newcomers newcomers
+	seen      sightings
+	tunnels   *listener
+	retry     chan struct{} // capacity 1: try the direct ways now
 }
 
 func newPaths(t *Transport) *Paths {
 	return &Paths{
-		t:        t,
-		calls:    calls{t: t, waiting: map[callKey]chan net.Conn{}},
-		carriers: carriers{t: t, searches: map[uint64]*search{}, blamed: map[crdt.MachineID]time.Time{}},
-		passages: newPassages(t),
-		detours:  detours{t: t, arrivals: make(chan arrival, maxArrivals), of: map[crdt.MachineID]*udpPath{}},
-		seen:     sightings{t: t, claims: map[*conn]claim{}},
-		tunnels:  newListener(t),
-		retry:    make(chan struct{}, 1),
+		t:         t,
+		calls:     calls{t: t, waiting: map[callKey]chan net.Conn{}},
+		carriers:  carriers{t: t, searches: map[uint64]*search{}, blamed: map[crdt.MachineID]time.Time{}},
+		passages:  newPassages(t),
+		detours:   detours{t: t, arrivals: make(chan arrival, maxArrivals), of: map[crdt.MachineID]*udpPath{}},
+		seen:      sightings{t: t, claims: map[*conn]claim{}},
+		newcomers: newcomers{t: t, referred: map[crdt.MachineID]referral{}},
+		tunnels:   newListener(t),
+		retry:     make(chan struct{}, 1),
 	}
 }
 
@@ -93,12 +93,11 @@ func (p *Paths) changed(id crdt.MachineID) {
 
 // dialed records that a direct dial has found a machine.
 func (p *Paths) dialed(id crdt.MachineID, address string) {
-	before := p.routes.update(id, func(r *route) { *r = route{address: address} })
+	c := p.t.connOf(id)
+	carried := c != nil && !c.carrier.IsZero() // the retries must go on until that connection is replaced
+	before := p.routes.update(id, func(r *route) { *r = route{address: address, indirect: carried, detoured: r.detoured} })
 	if before.address != address || before.undialable {
 		p.changed(id)
-	}
-	if c := p.t.connOf(id); c != nil && !c.carrier.IsZero() {
-		p.detoured(id) // until the carried connection is replaced
 	}
 }
 
@@ -110,17 +109,46 @@ func (p *Paths) detoured(id crdt.MachineID) {
 	}
 }
 
-// uncarried returns the connections for frames that no third machine carries.
-func (p *Paths) uncarried() (list []*conn) {
+// neighbours returns the connections for frames on which calls and carriers can be asked for.
+func (p *Paths) neighbours() (list []*conn) {
 	p.t.mu.Lock()
 	defer p.t.mu.Unlock()
 
 	for _, other := range p.t.peers {
-		if other.conn != nil && other.conn.carrier.IsZero() {
+		if other.conn != nil && other.conn.hasPaths.Load() {
 			list = append(list, other.conn)
 		}
 	}
 	return list
+}
+
+// isManager reports whether the peer of a connection has the rank manager.
+func (p *Paths) isManager(c *conn) bool {
+	secure, ok := c.tls.(*tls.Conn)
+	if !ok {
+		return false
+	}
+	key, err := identity.PeerKey(secure.ConnectionState())
+	if err != nil {
+		return false
+	}
+	m, admitted := p.t.cfg.Trust.Admitted(key)
+	return admitted && !m.Member
+}
+
+// sourceOf returns the address of a connection's peer. A carrier hides it, so the result is then only the one from gossip.
+func (p *Paths) sourceOf(c net.Conn) netip.Addr {
+	id, _ := machineOf(c)
+	if CarrierOf(c).IsZero() {
+		return addrOf(c.RemoteAddr())
+	}
+
+	for _, address := range p.t.cfg.Lookup(id) {
+		if at, err := netip.ParseAddrPort(address); err == nil {
+			return at.Addr()
+		}
+	}
+	return netip.IPv6Unspecified()
 }
 
 // handle receives the frames about paths.
@@ -142,20 +170,21 @@ func (p *Paths) handle(c *conn, f frame) {
 	}
 }
 
-// maxErrands bounds the calls and questions of one neighbour that are in progress. More are ignored.
+// maxErrands bounds the calls and questions of one neighbour that are in progress. More are refused.
 const maxErrands = 128
 
 // errand starts work that a neighbour has asked for. The work calls done once, when it no longer needs to be counted.
-func (p *Paths) errand(asker *conn, work func(ctx context.Context, done func())) {
+func (p *Paths) errand(asker *conn, work func(ctx context.Context, done func())) (started bool) {
 	p.t.mu.Lock()
 	defer p.t.mu.Unlock()
 	if p.t.spawn == nil || asker.errands.Load() >= maxErrands {
-		return
+		return false
 	}
 
 	asker.errands.Add(1)
 	ctx := p.t.ctx
 	p.t.spawn(func() { work(ctx, func() { asker.errands.Add(-1) }) })
+	return true
 }
 
 // opened is called for each connection for frames, before it runs.
@@ -164,7 +193,7 @@ func (p *Paths) opened(c *conn) {
 		return
 	}
 	if c.carrier.IsZero() {
-		p.seen.tell(c)
+		c.first = appendFrame(nil, frame{frameSeen, addrOf(c.tls.RemoteAddr()).AsSlice()})
 	} else {
 		p.detoured(c.peer) // both sides look for a direct way, since only one may have it
 	}
@@ -183,8 +212,11 @@ func (p *Paths) closed(c *conn, reason error) {
 	case silent:
 		p.carriers.blame(c.carrier)
 		p.closeWhere(func(via, peer crdt.MachineID) bool { return via == c.carrier && peer == c.peer })
-	case !c.carrier.IsZero():
+	case c.carrier.IsZero() || c.surplus:
+	case p.t.connOf(c.peer) != nil:
 		p.closeIdleCalls(c.peer) // a direct connection may have replaced it, and further calls should take that way too
+	case time.Since(c.began) < 2*p.t.cfg.Timing.DeadAfter:
+		p.carriers.blame(c.carrier)
 	}
 	p.changed(c.peer)
 }
@@ -214,69 +246,5 @@ func (p *Paths) closeIdleCalls(id crdt.MachineID) {
 
 	if client != nil {
 		client.CloseIdleConnections()
-	}
-}
-
-// retryDirect dials the machines that are reached by other ways, until ctx ends. It sleeps while there are none.
-func (p *Paths) retryDirect(ctx context.Context) {
-	timing := p.t.cfg.Timing
-	var due <-chan time.Time
-	for {
-		select {
-		case <-p.retry:
-		case <-due:
-		case <-ctx.Done():
-			return
-		}
-
-		ids := p.routes.indirect()
-		due = nil
-		if len(ids) == 0 {
-			continue
-		}
-
-		var round errgroup.Group
-		round.SetLimit(maxReaching)
-		for _, id := range ids {
-			round.Go(func() error { p.tryDirect(ctx, id); return nil })
-		}
-		_ = round.Wait()
-		due = time.After(jitter(2 * timing.RedialMax))
-		wake.After(ctx, timing.RedialMax/10) // bounds the cost of many signals
-	}
-}
-
-// tryDirect dials one machine directly. If that works, it replaces a carried connection for frames.
-func (p *Paths) tryDirect(ctx context.Context, id crdt.MachineID) {
-	frames := p.t.connOf(id)
-	if frames == nil && time.Since(p.routes.to(id).detoured) > p.t.cfg.Timing.Idle { // it is gone, or not needed
-		p.routes.update(id, func(r *route) { *r = route{address: r.address} })
-		p.changed(id)
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, p.t.cfg.Timing.Dial)
-	defer cancel()
-	d := &dial{t: p.t, id: id, proto: identity.ALPNGossip}
-	if frames != nil && !frames.carrier.IsZero() {
-		d.proto = identity.ALPNFrames
-	}
-	if d.allowed() != nil {
-		return
-	}
-
-	c, err := d.direct(ctx)
-	switch {
-	case err != nil:
-		before := p.routes.update(id, func(r *route) { r.undialable = r.indirect })
-		if before.indirect && !before.undialable {
-			p.changed(id)
-		}
-	case d.proto == identity.ALPNFrames:
-		if err := p.t.adopt(ctx, id, c.(*tls.Conn)); err != nil {
-			p.t.cfg.Log.Debug("replace a carried connection", "id", id.String(), "err", err)
-		}
-	default:
-		c.Close()
 	}
 }

@@ -255,6 +255,9 @@ func TestPeopleArePassedOnToManagerBehindNAT(t *testing.T) {
 	})
 	manager.SetPeers([]crdt.MachineID{keyID(2)})
 	member.waitUp(t, keyID(1), true)
+	if _, err := member.Ping(t.Context(), keyID(1)); err != nil { // it has then read the manager's first frame
+		t.Fatal(err)
+	}
 
 	config, err := identity.UserConfig(testKey(9))
 	if err != nil {

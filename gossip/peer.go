@@ -208,6 +208,7 @@ func (t *Transport) awaitWelcome(c *conn) error {
 	f, err := readFrame(c.in)
 	switch {
 	case err != nil:
+		t.paths.carriers.blame(c.carrier)
 		return readError(err, c.timing.DeadAfter)
 	case f.kind == frameWelcome:
 		return nil
@@ -230,6 +231,7 @@ func (t *Transport) newConn(secure secureConn, id, dialedBy crdt.MachineID) *con
 		tls: secure, peer: id, dialedBy: dialedBy, timing: t.cfg.Timing,
 		handler: t.cfg.Handler, pongs: t.pings.answer, hints: t.cfg.hint, sent: &t.sent, heard: new(atomic.Uint64),
 		retired: make(chan struct{}), done: make(chan struct{}), paths: t.paths.handle, carrier: CarrierOf(secure),
+		began: time.Now(),
 	}
 	if t.cfg.Filter != nil {
 		c.dark = func() bool { return !t.cfg.Filter(id) }

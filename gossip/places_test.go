@@ -83,6 +83,11 @@ func (p *places) connect(from int, to ...int) {
 	for _, i := range to {
 		p.m[from].waitUp(p.t, keyID(i), true)
 		p.m[i].waitUp(p.t, keyID(from), true)
+		for _, pair := range [][2]int{{from, i}, {i, from}} { // each has then read the other's first frame
+			if _, err := p.m[pair[0]].Ping(p.t.Context(), keyID(pair[1])); err != nil {
+				p.t.Fatal(err)
+			}
+		}
 	}
 }
 

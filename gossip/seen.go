@@ -2,17 +2,14 @@ package gossip
 
 import (
 	"cmp"
-	"crypto/tls"
 	"net/netip"
 	"sync"
-
-	"starling.dev/starling/identity"
 )
 
 // Behind a NAT, a machine does not know the address that others see. So each side of a connection tells the other. The result is
 // a hint: gossip spreads it beside the advertised address, and a dial must still pass mutual TLS.
 
-// Sighting is the address at which other machines see this one, where a NAT is between them.
+// Sighting is the address at which other machines see this one, where a NAT is between them. It is zero if there is none.
 type Sighting struct {
 	Addr netip.Addr
 	// Dialable means that a machine has dialed the address and reached this one.
@@ -30,51 +27,48 @@ type sightings struct {
 	t *Transport
 
 	mu     sync.Mutex
-	claims map[*conn]claim // the first of each open connection
+	claims map[*conn]claim // at most one for each open connection
 	chosen Sighting        // stays when the claims end, since connections come and go
-}
-
-// tell sends the peer of a new connection its address.
-func (s *sightings) tell(c *conn) {
-	if remote := addrOf(c.tls.RemoteAddr()); remote.IsValid() {
-		_ = c.queue.push(frame{frameSeen, remote.AsSlice()}, true)
-	}
 }
 
 // hear records a frameSeen.
 func (s *sightings) hear(c *conn, body []byte) {
+	if repeated := c.hasPaths.Swap(true); repeated {
+		return
+	}
 	addr, _ := netip.AddrFromSlice(body)
-	var cl claim
-	if addr = addr.Unmap(); usable(addr) && addr != addrOf(c.tls.LocalAddr()) {
-		cl = claim{Sighting{Addr: addr, Dialable: c.dialedBy == c.peer}, s.isManager(c)}
+	seen := Sighting{Addr: addr.Unmap(), Dialable: c.dialedBy == c.peer}
+	cl, counts := claimOf(seen, addrOf(c.tls.LocalAddr()), addrOf(c.tls.RemoteAddr()), s.t.paths.isManager(c))
+	if !counts {
+		return
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, repeated := s.claims[c]; !repeated {
-		s.claims[c] = cl
-		s.chooseLocked()
-	}
+	s.claims[c] = cl
+	s.chooseLocked()
 }
 
-func (s *sightings) isManager(c *conn) bool {
-	secure, ok := c.tls.(*tls.Conn)
-	if !ok {
-		return false
+// claimOf judges a sighting, given the addresses of the connection on which it came. A neighbour in the same place can't tell
+// whether there is a NAT. A mere member is believed only where a NAT is certain: its address is public, and this machine's is not.
+func claimOf(seen Sighting, local, remote netip.Addr, byManager bool) (cl claim, counts bool) {
+	switch {
+	case seen.Addr == local:
+		return claim{byManager: byManager}, isPublic(remote)
+	case byManager:
+		return claim{seen, true}, seen.Addr.IsGlobalUnicast()
 	}
-	key, err := identity.PeerKey(secure.ConnectionState())
-	if err != nil {
-		return false
-	}
-	m, admitted := s.t.cfg.Trust.Admitted(key)
-	return admitted && !m.Member
+	return claim{seen, false}, isPublic(seen.Addr) && isPublic(remote) && !isPublic(local)
 }
 
 func (s *sightings) forget(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.claims, c)
-	s.chooseLocked()
+
+	if _, has := s.claims[c]; has {
+		delete(s.claims, c)
+		s.chooseLocked()
+	}
 }
 
 // support is the evidence for one address.
@@ -88,9 +82,6 @@ func (a support) compare(b support) int {
 func (s *sightings) chooseLocked() {
 	votes := map[netip.Addr]support{}
 	for _, cl := range s.claims {
-		if !cl.Addr.IsValid() {
-			continue
-		}
 		v := votes[cl.Addr]
 		v.all++
 		if cl.byManager {

@@ -20,17 +20,40 @@ func TestMachineLearnsWhereOthersSeeIt(t *testing.T) {
 		return c
 	}
 
-	say(claim{}) // a neighbour in the same place
 	first := say(claim{Sighting{Addr: public}, true})
 	say(claim{Sighting: Sighting{Addr: lie, Dialable: true}})
 	say(claim{Sighting: Sighting{Addr: lie, Dialable: true}})
 	second := say(claim{Sighting{Addr: public, Dialable: true}, true})
-	say(claim{Sighting{Addr: moved}, true})
+	third := say(claim{Sighting{Addr: moved}, true})
 	s.forget(first)
 	s.forget(second)
+	say(claim{byManager: true}) // the NAT is gone
+	say(claim{byManager: true})
+	s.forget(third)
 
-	if want := []Sighting{{Addr: public}, {Addr: public, Dialable: true}, {Addr: moved}}; !slices.Equal(reported, want) {
+	if want := []Sighting{{Addr: public}, {Addr: public, Dialable: true}, {Addr: moved}, {}}; !slices.Equal(reported, want) {
 		t.Errorf("reported %v, want %v", reported, want)
+	}
+}
+
+func TestMemberIsBelievedOnlyAcrossNAT(t *testing.T) {
+	ip := netip.MustParseAddr
+	private, neighbour, public, far := ip("192.168.1.2"), ip("192.168.1.3"), ip("203.0.113.5"), ip("198.51.100.1")
+	for name, c := range map[string]struct {
+		seen, local, remote netip.Addr
+		byManager, counts   bool
+	}{
+		"a member outside":              {public, private, far, false, true},
+		"a member on the LAN":           {public, private, neighbour, false, false},
+		"a member, to a public machine": {far, public, far, false, false},
+		"a member names a private one":  {neighbour, private, far, false, false},
+		"a manager names loopback":      {ip("127.0.0.1"), private, far, true, false},
+		"a manager behind an inner NAT": {ip("10.0.0.1"), private, ip("10.0.0.2"), true, true},
+		"a neighbour sees no NAT":       {private, private, neighbour, true, false},
+	} {
+		if _, counts := claimOf(Sighting{Addr: c.seen}, c.local, c.remote, c.byManager); counts != c.counts {
+			t.Errorf("%s: counts: %v", name, counts)
+		}
 	}
 }
 
@@ -74,13 +97,17 @@ func TestFrontsAreKeptOnlyWithMachinesBehindNAT(t *testing.T) {
 		m.Seen, _ = netip.ParseAddr(seen)
 		return m
 	}
+	never := func(Member) bool { return false }
 	home, lan := member(1, "192.168.1.2", "198.51.100.1", false), member(2, "192.168.1.3", "", false)
 	cloud, rented, more := member(3, "10.0.0.5", "203.0.113.5", true), member(4, "203.0.113.6", "", false), member(5, "203.0.113.7", "", false)
 
-	if got := Fronts([]Member{home, lan, cloud, rented, more}); !slices.Equal(got, []crdt.MachineID{cloud.ID, rented.ID}) {
+	if got := frontsAmong(lan, []Member{home, cloud, rented, more}, never); !slices.Equal(got, []Member{cloud, rented}) {
 		t.Errorf("with a home: %v", got)
 	}
-	if got := Fronts([]Member{lan, cloud, rented}); got != nil {
+	if got := frontsAmong(home, []Member{lan, rented}, never); !slices.Equal(got, []Member{rented}) {
+		t.Errorf("at home: %v", got)
+	}
+	if got := frontsAmong(lan, []Member{cloud, rented}, never); got != nil {
 		t.Errorf("without a home: %v", got)
 	}
 }

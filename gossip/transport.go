@@ -257,6 +257,9 @@ func (t *Transport) Recheck() {
 			c.Close()
 		}
 	}
+	if t.cfg.Removed != nil {
+		t.paths.closeWhere(func(via, _ crdt.MachineID) bool { return t.cfg.Removed(via) })
+	}
 }
 
 func (t *Transport) allPeers() []*peer {

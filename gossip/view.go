@@ -55,30 +55,6 @@ func View(self crdt.MachineID, members []Member, size int, turn uint64) []crdt.M
 	return view
 }
 
-// maxFronts is the number of machines that [Fronts] returns at most.
-const maxFronts = 2
-
-// Fronts chooses further machines to stay connected to. A carrier must be connected with both ends, and in a large cluster a
-// [View] may have no machine that other places can dial. So if only some of the live members have public addresses, all machines
-// choose the same few of those. The members are sorted by ID.
-func Fronts(members []Member) (ids []crdt.MachineID) {
-	behindNAT := false
-	for _, m := range members {
-		switch {
-		case !m.Alive:
-		case !isPublic(m.Addr.Addr()) && !m.Dialable:
-			behindNAT = behindNAT || m.Seen.IsValid()
-		case len(ids) < maxFronts:
-			ids = append(ids, m.ID)
-		}
-	}
-
-	if !behindNAT {
-		return nil
-	}
-	return ids
-}
-
 func pairScore(a, b crdt.MachineID, turn uint64) [32]byte {
 	if a.Compare(b) > 0 {
 		a, b = b, a

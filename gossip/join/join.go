@@ -40,6 +40,9 @@ type Config struct {
 	Replace bool
 	// Now returns the newcomer's time, which the sponsor compares with its own. Optional.
 	Now func() time.Time
+	// Wait is how long the newcomer waits at Listen for a call of its sponsor, if it can dial no machine. Optional.
+	Wait   time.Duration
+	Listen netip.AddrPort
 }
 
 // Result is the result of a successful [Join].
@@ -83,6 +86,9 @@ func Join(ctx context.Context, cfg Config) (Result, error) {
 			continue
 		}
 		result, err := joinAt(ctx, cfg, conf, targets[i])
+		if identity.CodeOf(err) == api.NotSponsor {
+			result, err = joinThrough(ctx, cfg, conf, targets[i], err)
+		}
 		if err == nil {
 			return result, nil
 		}
@@ -93,6 +99,9 @@ func Join(ctx context.Context, cfg Config) (Result, error) {
 			targets = append(targets, r.Addresses...)
 		}
 		errs = append(errs, err)
+	}
+	if cfg.Wait > 0 {
+		return awaitCall(ctx, cfg, conf, errors.Join(errs...))
 	}
 	return Result{}, errors.Join(errs...)
 }
@@ -124,6 +133,12 @@ func joinAt(ctx context.Context, cfg Config, conf *tls.Config, addr string) (Res
 	if err != nil {
 		return Result{}, err
 	}
+	return joinOver(ctx, cfg, secure, secure, addr)
+}
+
+// joinOver runs the exchange on a connection, and closes it. first is the connection with the machine at addr, which is another
+// one if that has passed the newcomer on.
+func joinOver(ctx context.Context, cfg Config, secure, first *tls.Conn, addr string) (Result, error) {
 	defer secure.Close()
 	stop := context.AfterFunc(ctx, func() { secure.NetConn().Close() })
 	defer stop()
@@ -138,7 +153,7 @@ func joinAt(ctx context.Context, cfg Config, conf *tls.Config, addr string) (Res
 	}
 	return Result{
 		Log: log, Sponsor: identity.IDOf(server), SponsorAddr: addr,
-		LocalAddr: localAddr(secure), Known: knownOf(reply.Peers),
+		LocalAddr: localAddr(secure), Known: withSeen(knownOf(reply.Peers), first),
 		Warning: reply.Warning,
 	}, nil
 }

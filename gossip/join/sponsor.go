@@ -17,7 +17,7 @@ import (
 )
 
 // Sponsor is the serving side of the join exchange. Use its Serve as
-// [gossip.TransportConfig].Join. All fields are required.
+// [gossip.TransportConfig].Join. All fields but Refer are required.
 type Sponsor struct {
 	// Hello returns this machine's greeting for a newcomer; see [identity.Log.Hello].
 	Hello func() (identity.Hello, error)
@@ -30,6 +30,8 @@ type Sponsor struct {
 	Peers func(local netip.Addr) []identity.Peer
 	// Where returns the stream addresses of another sponsor; see [gossip.Membership.StreamAddrs].
 	Where func(crdt.MachineID) []string
+	// Refer is told of a newcomer that holds the token of another sponsor; see [gossip.Paths.Refer].
+	Refer func(newcomer, sponsor crdt.MachineID)
 	Log   *slog.Logger
 }
 
@@ -55,6 +57,9 @@ func (s Sponsor) serve(ctx context.Context, secure *tls.Conn) error {
 	reply, refused := s.Redeem(ctx, redemption)
 	if refused != nil {
 		reply = identity.JoinReply{Refusal: s.refusal(refused)}
+		if reply.Refusal.Code == api.NotSponsor && s.Refer != nil {
+			s.Refer(identity.IDOf(redemption.PeerKey), reply.Refusal.Sponsor)
+		}
 	} else if len(reply.Peers) == 0 {
 		reply.Peers = s.Peers(localAddr(secure))
 	}
