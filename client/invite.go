@@ -14,5 +14,8 @@ func InviteMachine(ctx context.Context, c apiv1connect.StarlingClient, req *apiv
 	if err == nil && req.GetMember() && !got.GetMember() {
 		return nil, api.Errorf(api.Invalid, "the peer is too old for a cluster with members; run `peer upgrade`")
 	}
+	if err == nil && req.GetCall() != "" && got.GetCall() == "" {
+		return nil, api.Errorf(api.Invalid, "the peer is too old to call a new machine; run `peer upgrade`")
+	}
 	return got, err
 }

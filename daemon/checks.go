@@ -38,6 +38,7 @@ func (n serverNetwork) checks() []observe.Check {
 		{Name: "the addresses of pools", Every: 10 * time.Second, Run: n.checkPools},
 		{Name: "the load of deployments", Every: 5 * time.Second, Run: n.d.advisor.Findings},
 		{Name: "packet loss", Every: 10 * time.Second, Run: n.checkLoss},
+		{Name: "the links to other machines", Every: 10 * time.Second, Run: n.d.mesh.checkLinks},
 		{Name: "the paths to other machines", Every: 30 * time.Minute, Run: func(context.Context) ([]*apiv1.Finding, error) {
 			list, err := n.d.network.CheckPaths(n.machinesAlive())
 			return networkFindings(list), err

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/gossip"
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/netstack/linux"
 )
@@ -85,7 +87,7 @@ func (n serverNetwork) checkWaiting(context.Context) ([]*apiv1.Finding, error) {
 func (g *mesh) ping(ctx context.Context, id crdt.MachineID) bool {
 	for _, m := range g.membership.Members() {
 		if m.ID == id {
-			return linux.Ping(ctx, m.Addr.Addr())
+			return linux.Ping(ctx, cmp.Or(gossip.PathsOf(g.transport).Link(id).Addr, m.Addr.Addr()))
 		}
 	}
 	return false

@@ -39,6 +39,7 @@ type mesh struct {
 	door       *login.Door
 	transport  *gossip.Transport
 	membership *gossip.Membership
+	caller     *caller
 }
 
 func (d *Daemon) buildGossip(name string) error {
@@ -57,6 +58,7 @@ func (g *mesh) build(name string) (err error) {
 		Hello: func() (identity.Hello, error) { return g.core.Hello(g.home.public()) }, Redeem: door.redeem, Log: log,
 		Peers: func(local netip.Addr) []identity.Peer { return g.membership.Peers(local) },
 		Where: func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
+		Refer: func(newcomer, sponsor crdt.MachineID) { gossip.PathsOf(g.transport).Refer(newcomer, sponsor) },
 	}
 	g.book = &addressBook{}
 	g.door = login.NewDoor(login.DoorConfig{Self: g.home.id(), Trust: g.verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.refused})
@@ -90,6 +92,7 @@ func (g *mesh) build(name string) (err error) {
 		OnUnreachable: func(id crdt.MachineID) { gossip.SpreadDoubt(g.transport, id) },
 		Filter:        func(crdt.MachineID) bool { return g.transport.Present() },
 	})
+	g.caller = newCaller(g)
 	return err
 }
 
@@ -175,8 +178,11 @@ const viewTurn = 5 * time.Minute
 
 func (g *mesh) choosePeers() {
 	number := uint64(time.Now().Unix()) / uint64(viewTurn.Seconds())
-	members := g.membership.Members()
-	g.transport.SetPeers(append(gossip.View(g.home.id(), members, turn.MaxLinks, number), gossip.Fronts(members)...))
+	wanted := gossip.View(g.home.id(), g.membership.Members(), turn.MaxLinks, number)
+	for _, front := range gossip.Fronts(g.membership) {
+		wanted = append(wanted, front.ID)
+	}
+	g.transport.SetPeers(wanted)
 	g.follower.Nudge()
 }
 

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/daemon/follower"
@@ -26,6 +28,8 @@ type JoinRequest struct {
 	Addr    string // optional, because the token holds its sponsor's addresses
 	Token   string
 	Replace bool // replace the silent machine of the same name
+	// Wait is how long the machine waits for a call of the cluster, if it can dial none of its machines. Optional.
+	Wait time.Duration
 }
 
 // Join makes this machine a member of the token's cluster and stores that on disk. It returns a warning for the
@@ -47,7 +51,10 @@ func Join(ctx context.Context, cfg Config, req JoinRequest) (warning string, err
 		return "", err
 	}
 	defer func() { err = errors.Join(err, h.store.Close()) }()
-	result, err := join.Join(ctx, join.Config{Addr: req.Addr, Token: token, Key: h.key, Name: h.cfg.Name, Replace: req.Replace})
+	result, err := join.Join(ctx, join.Config{
+		Addr: req.Addr, Token: token, Key: h.key, Name: h.cfg.Name, Replace: req.Replace,
+		Wait: req.Wait, Listen: netip.AddrPortFrom(cfg.Bind, cfg.StreamPort),
+	})
 	if err != nil {
 		return "", err
 	}

@@ -41,6 +41,7 @@ type Installer struct {
 
 	hosts []Host
 	flags []string // of `peer up`
+	known []Host   // machines of the cluster, from its context
 }
 
 // Parse sets the hosts. The arguments from index dash on are flags of `peer up`, unless dash is negative.
@@ -99,6 +100,7 @@ func (in Installer) Add(ctx context.Context, all *Contexts, name string, peer *c
 	defer end()
 
 	for _, h := range in.hosts {
+		in.known = all.Named[name].Hosts
 		if err := in.join(ctx, h, peer); err != nil {
 			return err
 		}
@@ -155,13 +157,22 @@ func (in Installer) join(ctx context.Context, h Host, peer *client.Client) error
 		return err
 	}
 	in.Say("%s: joining", h)
-	script := "peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags() // other users can read arguments
-	_, err = h.run(ctx, strings.NewReader(invited.GetToken()), script)
+	err = in.redeem(ctx, h, invited.GetToken())
+	if err != nil && strings.Contains(err.Error(), noPeerText) {
+		err = in.joinAcrossNAT(ctx, h, peer, req, err)
+	}
 	// An interrupted run may have joined. Over SSH only the text tells, since the exit code is 1 for every refusal.
 	if err != nil && !strings.Contains(err.Error(), "belongs to cluster "+ours.GetCluster()+" already") {
 		return err
 	}
 	return in.start(ctx, h)
+}
+
+// redeem runs `peer join` on a host, with further arguments.
+func (in Installer) redeem(ctx context.Context, h Host, token string, args ...string) error {
+	script := "peer join --no-run --token -" + quote("--replace="+in.Replace) + in.homeFlags() + quote(args...)
+	_, err := h.run(ctx, strings.NewReader(token), script) // other users can read arguments
+	return err
 }
 
 // homeFlags returns the flags that decide where and under which name the machine keeps its membership.

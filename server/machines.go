@@ -4,6 +4,10 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
+	"net"
+	"net/netip"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -73,7 +77,14 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 	if err != nil {
 		return nil, wire(err)
 	}
+	call, err := callAddress(s.cfg, req.GetCall())
+	if err != nil {
+		return nil, wire(err)
+	}
 	record := audit.Record{Action: "invite", Detail: req.GetNote()}
+	if call != "" {
+		record.Detail = strings.TrimSpace(record.Detail + " (calls " + call + ")")
+	}
 	if req.GetMember() {
 		if err := s.read(ctx, admit.ReadyForRanks); err != nil {
 			return nil, err
@@ -93,10 +104,43 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 	if err != nil {
 		return nil, wire(err)
 	}
+
+	expires, command := time.Now().Add(life), "peer join"
+	if call != "" {
+		if err := s.cfg.Call(call, expires); err != nil {
+			return nil, wire(err)
+		}
+		command += " --wait 1m"
+	}
 	return &apiv1.InviteResponse{
-		Token: token.String(), JoinLine: "peer join --token " + token.String(),
-		ExpiresMs: time.Now().Add(life).UnixMilli(), Member: req.GetMember(),
+		Token: token.String(), JoinLine: command + " --token " + token.String(),
+		ExpiresMs: expires.UnixMilli(), Member: req.GetMember(), Call: call,
 	}, nil
+}
+
+// hostName matches a name in the DNS.
+var hostName = regexp.MustCompile(`^[a-zA-Z0-9]([-a-zA-Z0-9.]{0,251}[a-zA-Z0-9.])?$`)
+
+// callAddress completes the address at which a newcomer is to be called, as "host:port". It returns "" for none.
+func callAddress(cfg Config, given string) (string, error) {
+	const streamPort = "7947"
+	if given == "" {
+		return "", nil
+	}
+	if cfg.Call == nil {
+		return "", api.Errorf(api.Invalid, "this peer can't call new machines")
+	}
+
+	host, port, err := net.SplitHostPort(given)
+	if err != nil {
+		host, port = given, streamPort
+	}
+	ip, notIP := netip.ParseAddr(host)
+	number, notPort := strconv.ParseUint(port, 10, 16)
+	if (notIP != nil && !hostName.MatchString(host)) || ip.IsUnspecified() || ip.IsMulticast() || notPort != nil || number == 0 {
+		return "", api.Errorf(api.Invalid, "--call %q is not the address of a machine; write HOST or HOST:PORT, as in 203.0.113.5", given)
+	}
+	return net.JoinHostPort(host, port), nil
 }
 
 func (s *Server) self() crdt.MachineID {

@@ -36,6 +36,9 @@ func knock(ctx context.Context, cfg Config, silent []peer.MemberInfo) []finding.
 	found := make([]finding.Finding, min(len(silent), maxKnocks))
 	var all sync.WaitGroup
 	for i, m := range silent[:len(found)] {
+		if cfg.Elsewhere != nil && cfg.Elsewhere(m.ID) {
+			continue
+		}
 		all.Go(func() {
 			isUp := make(chan bool, 1)
 			go func() { isUp <- cfg.Ping != nil && cfg.Ping(ctx, m.ID) }()

@@ -4831,6 +4831,7 @@ type InviteRequest struct {
 	TtlMs         int64                  `protobuf:"varint,1,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`
 	Member        bool                   `protobuf:"varint,3,opt,name=member,proto3" json:"member,omitempty"` // the new machine gets the rank member
+	Call          string                 `protobuf:"bytes,4,opt,name=call,proto3" json:"call,omitempty"`      // HOST or HOST:PORT at which this peer calls the new machine, if that can dial no machine of the cluster
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4886,12 +4887,20 @@ func (x *InviteRequest) GetMember() bool {
 	return false
 }
 
+func (x *InviteRequest) GetCall() string {
+	if x != nil {
+		return x.Call
+	}
+	return ""
+}
+
 type InviteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	JoinLine      string                 `protobuf:"bytes,2,opt,name=join_line,json=joinLine,proto3" json:"join_line,omitempty"`
 	ExpiresMs     int64                  `protobuf:"varint,3,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
 	Member        bool                   `protobuf:"varint,4,opt,name=member,proto3" json:"member,omitempty"` // as requested; an older peer ignores the request, and invites a manager
+	Call          string                 `protobuf:"bytes,5,opt,name=call,proto3" json:"call,omitempty"`      // the address that this peer calls; an older peer ignores the request
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4952,6 +4961,13 @@ func (x *InviteResponse) GetMember() bool {
 		return x.Member
 	}
 	return false
+}
+
+func (x *InviteResponse) GetCall() string {
+	if x != nil {
+		return x.Call
+	}
+	return ""
 }
 
 type RemoveMachineRequest struct {
@@ -9886,17 +9902,19 @@ const file_starling_proto_rawDesc = "" +
 	"\x10MachinesResponse\x124\n" +
 	"\bmachines\x18\x01 \x03(\v2\x18.starling.v1.MachineInfoR\bmachines\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12%\n" +
-	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"R\n" +
+	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"f\n" +
 	"\rInviteRequest\x12\x15\n" +
 	"\x06ttl_ms\x18\x01 \x01(\x03R\x05ttlMs\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x16\n" +
-	"\x06member\x18\x03 \x01(\bR\x06member\"z\n" +
+	"\x06member\x18\x03 \x01(\bR\x06member\x12\x12\n" +
+	"\x04call\x18\x04 \x01(\tR\x04call\"\x8e\x01\n" +
 	"\x0eInviteResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1b\n" +
 	"\tjoin_line\x18\x02 \x01(\tR\bjoinLine\x12\x1d\n" +
 	"\n" +
 	"expires_ms\x18\x03 \x01(\x03R\texpiresMs\x12\x16\n" +
-	"\x06member\x18\x04 \x01(\bR\x06member\"n\n" +
+	"\x06member\x18\x04 \x01(\bR\x06member\x12\x12\n" +
+	"\x04call\x18\x05 \x01(\tR\x04call\"n\n" +
 	"\x14RemoveMachineRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +

@@ -11,19 +11,19 @@ import (
 
 func inviteCommand(c *cli) *cobra.Command {
 	ttl := time.Hour
-	var note string
+	var note, call string
 	var member bool
 	cmd := &cobra.Command{
 		Use: "invite", Short: "Print the command that adds a machine to the cluster",
 		Long: "Print the command to run on a new machine. It admits one machine, which joins through this peer, so this machine must\n" +
-			"be reachable.",
-		Example: "  peer invite --ttl 30m\n  peer invite --member",
+			"be running. If the new machine can reach no machine of the cluster, use --call.",
+		Example: "  peer invite --ttl 30m\n  peer invite --member\n  peer invite --call 203.0.113.5",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := (duration{&ttl}).atMost("--ttl", 0); err != nil {
 				return err
 			}
-			req := &apiv1.InviteRequest{TtlMs: ttl.Milliseconds(), Note: note, Member: member}
+			req := &apiv1.InviteRequest{TtlMs: ttl.Milliseconds(), Note: note, Member: member, Call: call}
 			got, err := client.InviteMachine(cmd.Context(), c.conn.peer(), req)
 			if err != nil {
 				return err
@@ -36,5 +36,6 @@ func inviteCommand(c *cli) *cobra.Command {
 	cmd.Flags().Var(duration{&ttl}, "ttl", "how long the command is valid")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	cmd.Flags().BoolVar(&member, "member", false, "invite a member, which runs pods but can't change the cluster")
+	cmd.Flags().StringVar(&call, "call", "", "address at which this machine calls the new one, for a cluster behind a NAT")
 	return cmd
 }

@@ -108,6 +108,7 @@ func joinCommand(build Build) *cobra.Command {
 	f.add(c)
 	c.Flags().StringVar(&req.Token, "token", "", "the token that peer invite printed, or - for the standard input")
 	c.Flags().StringVar(&replace, "replace", "", "name of a failed machine that this one replaces")
+	c.Flags().Var(duration{&req.Wait}, "wait", "how long to wait for the cluster's call if it can't be reached; see peer invite --call")
 	c.Flags().BoolVar(&stay, "no-run", false, "only join, without running the peer")
 	return c
 }

@@ -11,6 +11,13 @@ import (
 // PacketLoss is the code of the finding that follows from the probes between machines.
 const PacketLoss = "PacketLoss"
 
+// The codes of the findings about the ways in which a machine reaches others.
+const (
+	LinkCarried    = "LinkCarried"
+	LinkOneWay     = "LinkOneWay"
+	LinkWithoutUDP = "LinkWithoutUDP"
+)
+
 const upgradePaused = "UpgradePaused"
 
 func explainer() lifecycle.Explainer {
@@ -23,6 +30,9 @@ func explainer() lifecycle.Explainer {
 			{Code: api.RuntimeUnavailable, Means: "containerd does not answer. Containers go on running, but none can start or stop."},
 			{Code: upgradePaused, Means: "An upgrade of the machine was begun and paused."},
 			{Code: PacketLoss, Means: "A tenth or more of the probes between the machine and others are lost. Late answers don't count."},
+			{Code: LinkCarried, Means: "The machine and another can't dial each other, so a third one carries their connections."},
+			{Code: LinkOneWay, Means: "The machine can't dial another, which calls back instead."},
+			{Code: LinkWithoutUDP, Means: "The machine's probes don't arrive at another by UDP, so they use the connection."},
 		}, resolverDocs...),
 		Findings: findings,
 		Phase: func(of lifecycle.Subject) string {

@@ -23,16 +23,10 @@ func Loss(percent map[string]int) []*apiv1.Finding {
 		return nil
 	}
 
-	const most = 3
-	names := strings.Join(lossy[:min(len(lossy), most)], " and ")
-	if len(lossy) > most {
-		names += " and others"
-	}
-
 	f := &apiv1.Finding{
 		What: "network", Code: machinekind.PacketLoss, Severity: finding.Notice.String(),
 		Figures: map[string]string{"machines": strings.Join(lossy, ","), "percent": strconv.Itoa(percent[lossy[0]])},
-		Rule:    fmt.Sprintf("%d %% or more of the packets to and from %s are lost, so connections are slow or fail", minLoss, names),
+		Rule:    fmt.Sprintf("%d %% or more of the packets to and from %s are lost, so connections are slow or fail", minLoss, someOf(lossy)),
 		Remedy:  fmt.Sprintf("see whether the other end loses packets on all its paths, with `peer why machine/%s`", lossy[0]),
 	}
 	if 2*len(lossy) > len(percent) {

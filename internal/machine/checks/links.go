@@ -1,0 +1,75 @@
+package checks
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/finding"
+	machinekind "starling.dev/starling/kinds/machine"
+)
+
+// Links lists the connected machines that this one does not reach in the usual way.
+type Links struct {
+	Self                   string
+	GossipPort, StreamPort uint16 // of this machine, and so probably of the others
+
+	Carried    []Carried
+	Undialable []string // they call back
+	NoUDP      []string // they can be dialed
+}
+
+// Carried names a machine, and the one that carries the connection to it.
+type Carried struct{ To, By string }
+
+// Check returns a notice for each carrier, and one for each other kind of link. All these links work.
+func (l Links) Check() (found []*apiv1.Finding) {
+	byCarrier := map[string][]string{}
+	for _, c := range l.Carried {
+		byCarrier[c.By] = append(byCarrier[c.By], c.To)
+	}
+
+	for _, carrier := range slices.Sorted(maps.Keys(byCarrier)) {
+		f := linkNotice(machinekind.LinkCarried, byCarrier[carrier])
+		f.Figures["carrier"] = carrier
+		f.Rule = fmt.Sprintf("%s reaches %s only through %s, which carries the connections and can't read them",
+			l.Self, someOf(byCarrier[carrier]), carrier)
+		f.Remedy = fmt.Sprintf("this is usual between two homes; for a direct link, let TCP port %d into one of its ends", l.StreamPort)
+		found = append(found, f)
+	}
+
+	if len(l.Undialable) > 0 {
+		f := linkNotice(machinekind.LinkOneWay, l.Undialable)
+		f.Rule = fmt.Sprintf("%s can't dial %s, so it asks to be called back", l.Self, someOf(l.Undialable))
+		f.Remedy = fmt.Sprintf("this is usual for machines behind a NAT; otherwise allow TCP port %d on the way", l.StreamPort)
+		found = append(found, f)
+	}
+
+	if len(l.NoUDP) > 0 {
+		f := linkNotice(machinekind.LinkWithoutUDP, l.NoUDP)
+		f.Rule = fmt.Sprintf("UDP packets from %s don't arrive at %s, so its probes use the connection", l.Self, someOf(l.NoUDP))
+		f.Remedy = fmt.Sprintf("allow UDP port %d on the way", l.GossipPort)
+		found = append(found, f)
+	}
+	return found
+}
+
+func linkNotice(code string, machines []string) *apiv1.Finding {
+	return &apiv1.Finding{
+		What: "network", Code: code, Severity: finding.Notice.String(),
+		Figures: map[string]string{"machines": strings.Join(slices.Sorted(slices.Values(machines)), ",")},
+	}
+}
+
+// someOf names the first few of some machines.
+func someOf(machines []string) string {
+	const most = 3
+	sorted := slices.Sorted(slices.Values(machines))
+	names := strings.Join(sorted[:min(len(sorted), most)], " and ")
+	if len(sorted) > most {
+		names += " and others"
+	}
+	return names
+}

@@ -1,0 +1,30 @@
+package checks
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestUnusualLinksAreNamed(t *testing.T) {
+	if found := (Links{Self: "m1"}).Check(); len(found) > 0 {
+		t.Errorf("on a LAN: %v", found)
+	}
+
+	links := Links{
+		Self: "m1", Carried: []Carried{{"m5", "r2"}, {"m4", "r1"}, {"m3", "r1"}}, Undialable: []string{"d", "c", "b", "a"}, NoUDP: []string{"m2"},
+	}
+	var got []string
+	for _, f := range links.Check() {
+		got = append(got, f.GetSeverity()+" "+f.GetCode()+": "+f.GetRule())
+	}
+
+	want := []string{
+		"notice LinkCarried: m1 reaches m3 and m4 only through r1, which carries the connections and can't read them",
+		"notice LinkCarried: m1 reaches m5 only through r2, which carries the connections and can't read them",
+		"notice LinkOneWay: m1 can't dial a and b and c and others, so it asks to be called back",
+		"notice LinkWithoutUDP: UDP packets from m1 don't arrive at m2, so its probes use the connection",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
