@@ -77,7 +77,8 @@ func TestTwoHomesAndRentedMachines(t *testing.T) {
 	})
 
 	for i, now := range c.greeters(t) {
-		if was := pods[i]; now.status("machine") != was.status("machine") || now.number("containers.app.pid") != was.number("containers.app.pid") {
+		was := pods[i]
+		if now.status("machine") != was.status("machine") || now.number("containers.app.pid") != was.number("containers.app.pid") {
 			t.Errorf("%s was started again: %v", was.name(), now)
 		}
 	}
@@ -170,6 +171,40 @@ func (c *cluster) rests(t *testing.T) {
 
 // toPeers matches the packets to the ports of peers.
 const toPeers = "meta l4proto { tcp, udp } th dport { 7946, 7947 }"
+
+// dropping makes a machine drop the packets that it sends and that match a rule, until the test ends.
+func (c *cluster) dropping(t *testing.T, n int, match string) {
+	t.Helper()
+	c.nft(t, n, "table inet dropping { chain out { type filter hook output priority 0; "+match+" drop; }; }")
+	t.Cleanup(func() { c.nft(t, n, "delete table inet dropping") })
+}
+
+func TestFirewallsLeaveOnlyWaysThroughOneMachine(t *testing.T) {
+	c := need(t)
+	c.remove(t, "far")
+	c.apply(t, 1, "alice", podSpec{name: "far", args: serve, grace: "30s", require: "node.hostname: m3"}.String())
+	before := c.awaitReady(t, 1, "far")
+	t.Cleanup(func() { // runs last
+		for n := 1; n <= machines; n++ {
+			until(t, "the direct ways are back", func() bool {
+				return !regexp.MustCompile("called back|only through|don't arrive").MatchString(c.ask(t, n, "", "doctor").out)
+			})
+		}
+		c.whole(t)
+	})
+
+	c.dropping(t, 1, toPeers)
+	c.awaitSaid(t, 1, "hello", "logs", "far")
+	c.awaitSaid(t, 1, "so it asks to be called back", "doctor")
+
+	c.dropping(t, 2, fmt.Sprintf("ip daddr %s %s", c.lab.Address(3), toPeers))
+	c.dropping(t, 3, fmt.Sprintf("ip daddr %s %s", c.lab.Address(2), toPeers))
+	c.awaitSaid(t, 3, "m2 reaches m3 only through m1", "why", "machine/m2")
+	c.awaitSaid(t, 2, "hello", "logs", "far")
+	if now := c.awaitReady(t, 2, "far"); now.number("containers.app.pid") != before.number("containers.app.pid") {
+		t.Errorf("the pod was started again: %v", now)
+	}
+}
 
 func TestClusterCallsNewcomerThatCanDialNobody(t *testing.T) {
 	c := need(t)
