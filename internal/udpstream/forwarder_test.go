@@ -22,8 +22,10 @@ type end struct {
 	t     *testing.T
 	port  *net.UDPConn
 	dials atomic.Int32
-	dial  func() (Conn, error)
+	dial  atomic.Pointer[func() (Conn, error)]
 }
+
+func (e *end) setDial(dial func() (Conn, error)) { e.dial.Store(&dial) }
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -46,7 +48,7 @@ func newEnd(t *testing.T, preferred bool) *end {
 		Port: uint16(e.port.LocalAddr().(*net.UDPAddr).Port), Preferred: preferred, Log: slog.New(slog.DiscardHandler),
 		Dial: func(context.Context) (Conn, error) {
 			e.dials.Add(1)
-			return e.dial()
+			return (*e.dial.Load())()
 		},
 	})
 	check(t, err)
@@ -83,7 +85,8 @@ func (e *end) answer() (Conn, error) {
 
 func pair(t *testing.T) (a, b *end) {
 	a, b = newEnd(t, true), newEnd(t, false)
-	a.dial, b.dial = b.answer, a.answer
+	a.setDial(b.answer)
+	b.setDial(a.answer)
 	return a, b
 }
 
@@ -158,13 +161,13 @@ func TestEndsThatDialAtOnceKeepOneConnection(t *testing.T) {
 	var dialling sync.WaitGroup
 	dialling.Add(2)
 	for _, ends := range [][2]*end{{a, b}, {b, a}} {
-		ends[0].dial = func() (Conn, error) {
+		ends[0].setDial(func() (Conn, error) {
 			if ends[0].dials.Load() == 1 {
 				dialling.Done()
 				dialling.Wait()
 			}
 			return ends[1].answer()
-		}
+		})
 	}
 
 	a.send("first")
@@ -192,12 +195,12 @@ func TestSilentConnectionIsReplaced(t *testing.T) {
 
 func TestFailedDialIsRepeatedForTheNextDatagram(t *testing.T) {
 	a, b := pair(t)
-	a.dial = func() (Conn, error) {
+	a.setDial(func() (Conn, error) {
 		if a.dials.Load() == 1 {
 			return Conn{}, errors.New("no carrier")
 		}
 		return b.answer()
-	}
+	})
 	a.reach(b, "at last")
 }
 
