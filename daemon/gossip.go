@@ -58,7 +58,7 @@ func (g *mesh) build(name string) (err error) {
 		Hello: func() (identity.Hello, error) { return g.core.Hello(g.home.public()) }, Redeem: door.redeem, Log: log,
 		Peers: func(local netip.Addr) []identity.Peer { return g.membership.Peers(local) },
 		Where: func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
-		Refer: func(newcomer, sponsor crdt.MachineID) { gossip.PathsOf(g.transport).Refer(newcomer, sponsor) },
+		Refer: g.refer,
 	}
 	g.book = &addressBook{}
 	g.door = login.NewDoor(login.DoorConfig{Self: g.home.id(), Trust: g.verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.refused})
@@ -179,7 +179,7 @@ const viewTurn = 5 * time.Minute
 func (g *mesh) choosePeers() {
 	number := uint64(time.Now().Unix()) / uint64(viewTurn.Seconds())
 	wanted := gossip.View(g.home.id(), g.membership.Members(), turn.MaxLinks, number)
-	for _, front := range gossip.Fronts(g.membership) {
+	for _, front := range g.fronts() {
 		wanted = append(wanted, front.ID)
 	}
 	g.transport.SetPeers(wanted)

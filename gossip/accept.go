@@ -122,7 +122,10 @@ func (t *Transport) admit(secure *tls.Conn) (crdt.MachineID, bool) {
 		return crdt.MachineID{}, false
 	}
 	_, ok := t.cfg.Trust.Admitted(key)
-	return identity.IDOf(key), ok
+	if ok && secure.ConnectionState().NegotiatedProtocol == identity.ALPNPassage {
+		t.paths.passages.keys.Store(identity.IDOf(key), key)
+	}
+	return identity.IDOf(key), ok && t.paths.passages.admits(viaOf(secure))
 }
 
 // track records a member's connection until it closes. It returns false if the member has

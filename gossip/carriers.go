@@ -36,9 +36,12 @@ type carriers struct {
 	t *Transport
 
 	mu       sync.Mutex
-	searches map[uint64]*search           // by nonce
-	blamed   map[crdt.MachineID]time.Time // when each last failed
+	searches map[uint64]*search     // by nonce
+	blamed   map[carriage]time.Time // when each last failed
 }
+
+// carriage is a carrier with a target. Blame is for the pair, or a target could discredit a carrier for all others.
+type carriage struct{ carrier, target crdt.MachineID }
 
 // search is one question to the neighbours.
 type search struct {
@@ -88,7 +91,7 @@ func (c *carriers) find(ctx context.Context, target crdt.MachineID) (crdt.Machin
 			managers--
 		}
 
-		o.failed = c.lastFailure(o.from)
+		o.failed = c.lastFailure(o.from, target)
 		if o.beats(best) {
 			best = o
 		}
@@ -192,26 +195,32 @@ func (c *carriers) open(ctx context.Context, carrier, target crdt.MachineID) (ne
 
 // blame records that a connection through a carrier has failed. The target may be at fault, so that does not exclude the carrier.
 // It ignores the zero ID.
-func (c *carriers) blame(carrier crdt.MachineID) {
+func (c *carriers) blame(carrier, target crdt.MachineID) {
 	if carrier.IsZero() {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	maps.DeleteFunc(c.blamed, func(_ crdt.MachineID, at time.Time) bool { return time.Since(at) > blameFor })
-	c.blamed[carrier] = time.Now()
+	maps.DeleteFunc(c.blamed, func(_ carriage, at time.Time) bool { return time.Since(at) > blameFor })
+	c.blamed[carriage{carrier, target}] = time.Now()
 }
 
 // lastFailure returns when a carrier was blamed, or zero if that is long ago.
-func (c *carriers) lastFailure(carrier crdt.MachineID) time.Time {
+func (c *carriers) lastFailure(carrier, target crdt.MachineID) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if at := c.blamed[carrier]; time.Since(at) <= blameFor {
+	if at := c.blamed[carriage{carrier, target}]; time.Since(at) <= blameFor {
 		return at
 	}
 	return time.Time{}
+}
+
+// Blame reports a connection that has stopped passing data. Its carrier, if it has one, is then chosen last for that machine.
+func (p *Paths) Blame(c net.Conn) {
+	peer, _ := machineOf(c)
+	p.carriers.blame(CarrierOf(c), peer)
 }
 
 // CarrierOf returns the machine that carries a connection between two members. It is zero if there is none.

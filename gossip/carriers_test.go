@@ -4,9 +4,6 @@ import (
 	"net"
 	"testing"
 	"time"
-
-	"starling.dev/starling/crdt"
-	"starling.dev/starling/identity"
 )
 
 func TestManagerIsPreferredAsCarrierUnlessItFailed(t *testing.T) {
@@ -36,8 +33,8 @@ func TestCarrierThatDropsNewConnectionsIsReplaced(t *testing.T) {
 
 	c.tls.(interface{ NetConn() net.Conn }).NetConn().Close()
 	p.waitLink(1, 2, "another carrier", func(l Link) bool { return !l.Carrier.IsZero() && l.Carrier != c.carrier })
-	if paths.carriers.lastFailure(c.carrier).IsZero() {
-		t.Error("the carrier is not blamed")
+	if paths.carriers.lastFailure(c.carrier, keyID(2)).IsZero() || !paths.carriers.lastFailure(c.carrier, keyID(5)).IsZero() {
+		t.Error("the carrier is not blamed for just this machine")
 	}
 }
 
@@ -59,13 +56,11 @@ func TestCloneDoesNotReplaceCarriedConnection(t *testing.T) {
 	carried := p.m[1].connOf(keyID(2))
 	p.m[9] = startStream(t, 2, &book{}, everyone, nil)
 
-	clone := &dial{t: p.m[1].Transport, id: keyID(2), proto: identity.ALPNFrames}
-	direct, err := clone.at(t.Context(), p.m[9].addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := PathsOf(p.m[1].Transport).replace(t.Context(), carried, direct); err == nil || p.m[1].connOf(keyID(2)) != carried {
-		t.Errorf("the connection was replaced: %v", err)
+	p.misdirect(1, 2, 9)
+	paths := PathsOf(p.m[1].Transport)
+	paths.tryDirect(t.Context(), keyID(2))
+	if link := paths.Link(keyID(2)); p.m[1].connOf(keyID(2)) != carried || link.Addr.IsValid() {
+		t.Errorf("the clone was taken for the machine: %+v", link)
 	}
 }
 
@@ -73,7 +68,7 @@ func TestRemovedCarrierCarriesNoLonger(t *testing.T) {
 	p, _ := twoHomes(t, 1)
 	near, _ := p.tunnel(1, 2, "hello")
 
-	p.m[1].cfg.Removed = func(id crdt.MachineID) bool { return id == keyID(3) }
+	p.trust.remove(3)
 	p.m[1].Recheck()
 	if _, err := near.Write([]byte{1}); err == nil {
 		t.Error("the connection is still open")

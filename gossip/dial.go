@@ -123,6 +123,13 @@ func (d *dial) directAt(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// A clone must not take the place of a machine that is carried. After a mere restart, the carried connection soon ends by itself.
+	frames := d.t.connOf(d.id)
+	if frames != nil && !frames.carrier.IsZero() && frames.instance != identity.PeerInstance(secure.ConnectionState()) {
+		secure.Close()
+		return nil, errors.New("a clone of the machine answers there")
+	}
 	d.t.paths.dialed(d.id, address)
 
 	if d.proto == "" {
@@ -232,7 +239,7 @@ func (d *dial) carried(ctx context.Context) (net.Conn, error) {
 	}
 	if err != nil {
 		if ctx.Err() == nil || time.Since(began) > fairTime { // else another way has won, or the caller was in a hurry
-			carriers.blame(carrier)
+			carriers.blame(carrier, d.id)
 		}
 		return nil, fmt.Errorf("connect to %s through %s: %w", d.id, carrier, err)
 	}

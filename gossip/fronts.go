@@ -3,6 +3,8 @@ package gossip
 import (
 	"net/netip"
 	"slices"
+
+	"starling.dev/starling/crdt"
 )
 
 // maxFronts is the number of machines that [Fronts] returns at most.
@@ -10,14 +12,23 @@ const maxFronts = 2
 
 // Fronts returns a few other machines that all places can dial, if some machine is behind a NAT. All machines choose the same ones,
 // and should stay connected to them: a carrier must be connected with both ends, and a [View] of a large cluster may have none.
-func Fronts(m *Membership) []Member {
+// Managers come first, since a mere member may refuse to carry.
+func Fronts(m *Membership, isManager func(crdt.MachineID) bool) []Member {
 	m.mu.Lock()
 	self := Member{Addr: m.where, Seen: m.outside.Addr, Dialable: m.outside.Dialable}
 	m.mu.Unlock()
 
 	// An address may be public and still behind a firewall, or a lie.
 	undialable := func(other Member) bool { return m.cfg.Paths != nil && m.cfg.Paths.routes.to(other.ID).undialable }
-	return frontsAmong(self, m.Members(), undialable)
+	var managers, members []Member
+	for _, other := range m.Members() {
+		if isManager(other.ID) {
+			managers = append(managers, other)
+		} else {
+			members = append(members, other)
+		}
+	}
+	return frontsAmong(self, append(managers, members...), undialable)
 }
 
 func frontsAmong(self Member, others []Member, undialable func(Member) bool) (fronts []Member) {

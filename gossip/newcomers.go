@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -35,18 +36,22 @@ type newcomers struct {
 
 type referral struct {
 	sponsor crdt.MachineID
+	token   ed25519.PublicKey
 	at      time.Time
 }
 
-// Refer lets a newcomer's next connection pass to its sponsor. Call it only once the newcomer has proved that it holds a token.
-func (p *Paths) Refer(newcomer, sponsor crdt.MachineID) {
+// Refer lets a newcomer's next connection pass to its sponsor. Call it only once the newcomer has proved that it holds an unspent
+// token. It replaces an earlier referral for that token.
+func (p *Paths) Refer(r identity.Redemption, sponsor crdt.MachineID) {
 	n := &p.newcomers
 	n.mu.Lock()
 	defer n.mu.Unlock()
 
-	maps.DeleteFunc(n.referred, func(_ crdt.MachineID, r referral) bool { return time.Since(r.at) > joinTime })
+	maps.DeleteFunc(n.referred, func(_ crdt.MachineID, old referral) bool {
+		return time.Since(old.at) > joinTime || old.token.Equal(r.Request.TokenKey)
+	})
 	if len(n.referred) < maxReferrals {
-		n.referred[newcomer] = referral{sponsor, time.Now()}
+		n.referred[identity.IDOf(r.PeerKey)] = referral{sponsor, r.Request.TokenKey, time.Now()}
 	}
 }
 

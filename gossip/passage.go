@@ -2,12 +2,14 @@ package gossip
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
+	"sync"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -94,6 +96,18 @@ func bare(secure *tls.Conn) net.Conn { return secure.NetConn().(*rawConn).releas
 type passages struct {
 	t       *Transport
 	carried splicer
+	// keys holds the ed25519.PublicKey of each machine with which a passage was made, by crdt.MachineID.
+	keys sync.Map
+}
+
+// admits reports whether the machine at the other end of a socket still belongs to the cluster; see [rawConn] for via.
+func (p *passages) admits(via crdt.MachineID) bool {
+	key, known := p.keys.Load(via)
+	if !known {
+		return via.IsZero()
+	}
+	_, admitted := p.t.cfg.Trust.Admitted(key.(ed25519.PublicKey))
+	return admitted
 }
 
 func newPassages(t *Transport) passages {

@@ -32,7 +32,7 @@ func newPaths(t *Transport) *Paths {
 	return &Paths{
 		t:         t,
 		calls:     calls{t: t, waiting: map[callKey]chan net.Conn{}},
-		carriers:  carriers{t: t, searches: map[uint64]*search{}, blamed: map[crdt.MachineID]time.Time{}},
+		carriers:  carriers{t: t, searches: map[uint64]*search{}, blamed: map[carriage]time.Time{}},
 		passages:  newPassages(t),
 		detours:   detours{t: t, arrivals: make(chan arrival, maxArrivals), of: map[crdt.MachineID]*udpPath{}},
 		seen:      sightings{t: t, claims: map[*conn]claim{}},
@@ -210,13 +210,13 @@ func (p *Paths) closed(c *conn, reason error) {
 	case c.carrier.IsZero() && silent:
 		p.closeWhere(func(via, peer crdt.MachineID) bool { return via == c.peer && peer != c.peer })
 	case silent:
-		p.carriers.blame(c.carrier)
+		p.carriers.blame(c.carrier, c.peer)
 		p.closeWhere(func(via, peer crdt.MachineID) bool { return via == c.carrier && peer == c.peer })
 	case c.carrier.IsZero() || c.surplus:
 	case p.t.connOf(c.peer) != nil:
 		p.closeIdleCalls(c.peer) // a direct connection may have replaced it, and further calls should take that way too
 	case time.Since(c.began) < 2*p.t.cfg.Timing.DeadAfter:
-		p.carriers.blame(c.carrier)
+		p.carriers.blame(c.carrier, c.peer)
 	}
 	p.changed(c.peer)
 }

@@ -201,7 +201,7 @@ func TestCarrierThatFailedIsChosenLast(t *testing.T) {
 	carriers := &PathsOf(p.m[1].Transport).carriers
 
 	for _, c := range [][2]int{{3, 4}, {4, 3}, {3, 4}} { // in the end both have failed, and the earlier one counts as better
-		carriers.blame(keyID(c[0]))
+		carriers.blame(keyID(c[0]), keyID(2))
 		if got, err := carriers.find(t.Context(), keyID(2)); err != nil || got != keyID(c[1]) {
 			t.Errorf("after machine %d failed: %s, %v", c[0], got, err)
 		}

@@ -208,7 +208,7 @@ func (t *Transport) awaitWelcome(c *conn) error {
 	f, err := readFrame(c.in)
 	switch {
 	case err != nil:
-		t.paths.carriers.blame(c.carrier)
+		t.paths.carriers.blame(c.carrier, c.peer)
 		return readError(err, c.timing.DeadAfter)
 	case f.kind == frameWelcome:
 		return nil

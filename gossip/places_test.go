@@ -12,8 +12,9 @@ import (
 // places is a set of transports on loopback, of which only some can dial each other. Each open way is a proxy, so that a test can
 // see what passes, and silence it.
 type places struct {
-	t *testing.T
-	m map[int]*stream
+	t     *testing.T
+	m     map[int]*stream
+	trust *admitted
 	// links wakes the test when any machine's link has changed.
 	links *watcher
 
@@ -35,8 +36,9 @@ const nowhere = "127.0.0.1:1"
 
 func startPlaces(t *testing.T, count int) *places {
 	p := &places{t: t, m: map[int]*stream{}, links: newWatcher(), ways: map[[2]crdt.MachineID]*way{}}
+	p.trust = admit(1, 2, 3, 4)
 	for i := 1; i <= count; i++ {
-		p.m[i] = startStream(t, i, &book{}, everyone, func(c *TransportConfig) {
+		p.m[i] = startStream(t, i, &book{}, p.trust, func(c *TransportConfig) {
 			c.Lookup = func(id crdt.MachineID) []string { return []string{p.address(keyID(i), id)} }
 			c.OnLink = func(crdt.MachineID) { go p.links.update(func() {}) }
 		})

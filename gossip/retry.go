@@ -3,7 +3,6 @@ package gossip
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -79,10 +78,6 @@ func (p *Paths) tryDirect(ctx context.Context, id crdt.MachineID) {
 
 // replace puts a direct connection in the place of a carried one, and owns it.
 func (p *Paths) replace(ctx context.Context, carried *conn, direct *tls.Conn) error {
-	if identity.PeerInstance(direct.ConnectionState()) != carried.instance { // after a restart, the carried one ends by itself
-		direct.Close()
-		return errors.New("a clone of the machine answers")
-	}
 	if err := p.t.adopt(ctx, carried.peer, direct); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func (s *sightings) hear(c *conn, body []byte) {
 		return
 	}
 	addr, _ := netip.AddrFromSlice(body)
-	seen := Sighting{Addr: addr.Unmap(), Dialable: c.dialedBy == c.peer}
+	seen := Sighting{Addr: addr.Unmap(), Dialable: c.dialedBy == c.peer && viaOf(c.tls).IsZero()}
 	cl, counts := claimOf(seen, addrOf(c.tls.LocalAddr()), addrOf(c.tls.RemoteAddr()), s.t.paths.isManager(c))
 	if !counts {
 		return

@@ -257,9 +257,7 @@ func (t *Transport) Recheck() {
 			c.Close()
 		}
 	}
-	if t.cfg.Removed != nil {
-		t.paths.closeWhere(func(via, _ crdt.MachineID) bool { return t.cfg.Removed(via) })
-	}
+	t.paths.closeWhere(func(via, _ crdt.MachineID) bool { return !t.paths.passages.admits(via) })
 }
 
 func (t *Transport) allPeers() []*peer {

@@ -123,6 +123,20 @@ func (l *Log) redeemable(sponsor crdt.MachineID, r Redemption) (int, error) {
 	return i, nil
 }
 
+// Unspent reports whether a token, given by its public key, is valid, has not expired, and was used by no machine but the one with
+// the key by. That may be nil.
+func Unspent(l *Log, tokenKey, by ed25519.PublicKey, now time.Time) bool {
+	s := l.Snapshot()
+	i, ok := s.judge.grantOf(tokenKey)
+	if !ok {
+		return false
+	}
+
+	grant := s.judge.nodes[i].rec.Body.(Grant)
+	_, err := l.redeemable(grant.Sponsor, Redemption{Request: JoinRequest{TokenKey: tokenKey, PublicKey: by}})
+	return err == nil && now.UnixMilli() <= int64(grant.ExpiresUnixMillis)
+}
+
 func (s *Snapshot) notSponsor(sponsor crdt.MachineID) error {
 	m, ok := s.ByID(sponsor)
 	if !ok || m.Removed {

@@ -105,16 +105,16 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 		return nil, wire(err)
 	}
 
-	expires, command := time.Now().Add(life), "peer join"
+	command := "peer join"
 	if call != "" {
-		if err := s.cfg.Call(call, expires); err != nil {
+		if err := s.cfg.Call(call, token.Key().Public().(ed25519.PublicKey)); err != nil {
 			return nil, wire(err)
 		}
 		command += " --wait 1m"
 	}
 	return &apiv1.InviteResponse{
 		Token: token.String(), JoinLine: command + " --token " + token.String(),
-		ExpiresMs: expires.UnixMilli(), Member: req.GetMember(), Call: call,
+		ExpiresMs: time.Now().Add(life).UnixMilli(), Member: req.GetMember(), Call: call,
 	}, nil
 }
 

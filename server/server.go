@@ -84,8 +84,8 @@ type Config struct {
 	Key ed25519.PrivateKey
 	// Addresses returns where newcomers can reach this machine, as "host:port", best first.
 	Addresses func(context.Context) ([]string, error)
-	// Call makes this machine call a newcomer at "host:port" until it has joined, or until a time. Optional.
-	Call func(address string, until time.Time) error
+	// Call makes this machine call a newcomer at "host:port" until the token with a key is used or has expired. Optional.
+	Call func(address string, token ed25519.PublicKey) error
 	// Elsewhere reports whether a machine is behind the NAT of another place, so that its address may be any host's here. Optional.
 	Elsewhere func(crdt.MachineID) bool
 	// Entrances is like Addresses, for users and for all machines. Trust returns the current state of the authorisation log.

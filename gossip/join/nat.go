@@ -7,9 +7,13 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"sync"
+	"time"
 
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/lobby"
 )
 
 // joinThrough asks the machine that has made a referral to pass the newcomer on, since the sponsor may be behind a NAT. If that
@@ -55,39 +59,77 @@ func awaitCall(ctx context.Context, cfg Config, conf *tls.Config, undialed error
 	}
 	defer listener.Close()
 
-	waiting, cancel := context.WithTimeout(ctx, cfg.Wait)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(waiting, func() { listener.Close() })()
+	defer time.AfterFunc(cfg.Wait, func() { listener.Close() }).Stop()
+	defer context.AfterFunc(ctx, func() { listener.Close() })()
+	outcomes := make(chan outcome)
+	go answerCalls(ctx, cfg, conf, listener, outcomes)
 
+	var refusal error // the last of a machine of some cluster
+	for o := range outcomes {
+		if o.err == nil || !elsewhere(o.err) {
+			return o.result, o.err
+		}
+		if identity.CodeOf(o.err) != "" {
+			refusal = o.err
+		}
+	}
+
+	switch {
+	case ctx.Err() != nil:
+		return Result{}, ctx.Err()
+	case refusal != nil:
+		return Result{}, errors.Join(undialed, refusal)
+	}
+	const format = "%w\nthe cluster did not call within %s either; check the address given to `peer invite --call`, " +
+		"and that no firewall blocks TCP to port %d of this machine"
+	return Result{}, fmt.Errorf(format, undialed, cfg.Wait, cfg.Listen.Port())
+}
+
+// outcome is the result of one call.
+type outcome struct {
+	result Result
+	err    error
+}
+
+// maxCalls bounds the calls that are answered at a time. Beyond it, the source that has the most loses one.
+const maxCalls = 16
+
+// answerCalls answers calls until the listener is closed. It closes outcomes when they have all ended.
+func answerCalls(ctx context.Context, cfg Config, conf *tls.Config, listener net.Listener, outcomes chan<- outcome) {
+	defer close(outcomes)
+	var calls sync.WaitGroup
+	defer calls.Wait()
+
+	places := lobby.New(maxCalls)
 	for {
 		socket, err := listener.Accept()
-		if ctx.Err() != nil {
-			return Result{}, ctx.Err()
-		}
 		if err != nil {
-			const format = "%w\nthe cluster did not call within %s either; check the address given to `peer invite --call`, " +
-				"and that no firewall blocks TCP to port %d of this machine"
-			return Result{}, fmt.Errorf(format, undialed, cfg.Wait, cfg.Listen.Port())
+			return
 		}
 
-		result, err := answerCall(ctx, cfg, conf, socket)
-		if err == nil || !elsewhere(err) {
-			return result, err
-		}
+		place := places.Enter(socket.RemoteAddr().(*net.TCPAddr).AddrPort().Addr(), func() { socket.Close() })
+		calls.Go(func() {
+			defer place.Leave()
+			result, err := answerCall(ctx, cfg, conf, socket)
+			select {
+			case outcomes <- outcome{result, err}:
+			case <-ctx.Done():
+			}
+		})
 	}
 }
 
 func answerCall(ctx context.Context, cfg Config, conf *tls.Config, socket net.Conn) (Result, error) {
-	greeting, cancel := context.WithTimeout(ctx, connectTimeout) // a scanner must not keep the sponsor waiting
+	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
+
 	secure := tls.Client(socket, conf)
-	if err := secure.HandshakeContext(greeting); err != nil {
+	if err := secure.HandshakeContext(ctx); err != nil {
 		socket.Close()
 		return Result{}, err
 	}
-
-	ctx, cancel = context.WithTimeout(ctx, joinTime)
-	defer cancel()
 	return joinOver(ctx, cfg, secure, secure, socket.RemoteAddr().String())
 }
 
@@ -100,11 +142,13 @@ func withSeen(rows []gossip.Known, with *tls.Conn) []gossip.Known {
 		return rows
 	}
 
-	found := at.Addr().Unmap().WithZone("")
-	for i, row := range rows {
-		if row.ID == identity.IDOf(key) && row.Addr.Addr() != found {
-			rows[i].Seen = found
-		}
+	id, found := identity.IDOf(key), at.Addr().Unmap().WithZone("")
+	i := slices.IndexFunc(rows, func(row gossip.Known) bool { return row.ID == id })
+	if i < 0 { // the reply lists only some machines of a large cluster
+		return append(rows, gossip.Known{ID: id, Addr: netip.AddrPortFrom(found, gossip.DefaultGossipPort), StreamPort: at.Port()})
+	}
+	if rows[i].Addr.Addr() != found {
+		rows[i].Seen = found
 	}
 	return rows
 }

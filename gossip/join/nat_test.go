@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -32,7 +33,9 @@ func homeAndFront(t *testing.T) (home, front *sponsor, token identity.Token) {
 	}
 
 	front = &sponsor{n: 2, log: joined.Log}
-	refer := func(newcomer, sponsor crdt.MachineID) { gossip.PathsOf(front.Transport).Refer(newcomer, sponsor) }
+	refer := func(_ context.Context, r identity.Redemption, sponsor crdt.MachineID) {
+		gossip.PathsOf(front.Transport).Refer(r, sponsor)
+	}
 	front.start(t, fronts, Sponsor{
 		Hello: front.hello, Redeem: front.redeem, Peers: front.peers, Where: fronts.lookup, Refer: refer, Log: slog.New(slog.DiscardHandler),
 	}.Serve)
@@ -129,5 +132,48 @@ func TestNewcomerSaysThatNobodyCalled(t *testing.T) {
 	_, err := join(t, 2, "rented", token, func(c *Config) { c.Wait, c.Listen = time.Millisecond, freePort(t) })
 	if !errors.Is(err, ErrNoPeer) || !strings.Contains(err.Error(), "did not call") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestSilentStrangerDoesNotKeepTheSponsorOut(t *testing.T) {
+	s := startSponsor(t, 1, newCluster(t, "test", 1), &book{})
+	token, at := s.invite(t, time.Now()), freePort(t)
+	token.Addresses = []string{nowhere}
+
+	greeted := make(chan struct{})
+	stranger := &sponsor{n: 7, log: newCluster(t, "other", 7)}
+	stranger.start(t, &book{}, func(ctx context.Context, _ *tls.Conn) {
+		close(greeted)
+		<-ctx.Done()
+	})
+	go stranger.keepCalling(t.Context(), at)
+	go func() {
+		<-greeted
+		s.keepCalling(t.Context(), at)
+	}()
+
+	if _, err := join(t, 2, "rented", token, func(c *Config) { c.Wait, c.Listen = joinTime-time.Second, at }); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOnlyUnspentTokenIsWorthPassingOn(t *testing.T) {
+	s := startSponsor(t, 1, newCluster(t, "test", 1), &book{})
+	now := time.Now()
+	token := s.invite(t, now)
+	unspent := func(by ed25519.PublicKey, at time.Time) bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return identity.Unspent(s.log, token.Key().Public().(ed25519.PublicKey), by, at)
+	}
+
+	if !unspent(nil, now) || unspent(nil, now.Add(2*time.Hour)) {
+		t.Error("a new token is not valid for just an hour")
+	}
+	if _, err := join(t, 2, "second", token, nil); err != nil {
+		t.Fatal(err)
+	}
+	if unspent(nil, now) || unspent(publicKey(3), now) || !unspent(publicKey(2), now) {
+		t.Error("a used token is not valid for just its machine")
 	}
 }

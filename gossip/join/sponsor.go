@@ -30,8 +30,8 @@ type Sponsor struct {
 	Peers func(local netip.Addr) []identity.Peer
 	// Where returns the stream addresses of another sponsor; see [gossip.Membership.StreamAddrs].
 	Where func(crdt.MachineID) []string
-	// Refer is told of a newcomer that holds the token of another sponsor; see [gossip.Paths.Refer].
-	Refer func(newcomer, sponsor crdt.MachineID)
+	// Refer is told of a newcomer that holds the token of another sponsor, which may be spent; see [gossip.Paths.Refer].
+	Refer func(ctx context.Context, r identity.Redemption, sponsor crdt.MachineID)
 	Log   *slog.Logger
 }
 
@@ -58,7 +58,7 @@ func (s Sponsor) serve(ctx context.Context, secure *tls.Conn) error {
 	if refused != nil {
 		reply = identity.JoinReply{Refusal: s.refusal(refused)}
 		if reply.Refusal.Code == api.NotSponsor && s.Refer != nil {
-			s.Refer(identity.IDOf(redemption.PeerKey), reply.Refusal.Sponsor)
+			s.Refer(ctx, redemption, reply.Refusal.Sponsor)
 		}
 	} else if len(reply.Peers) == 0 {
 		reply.Peers = s.Peers(localAddr(secure))

@@ -106,7 +106,7 @@ func outerRules() []Rule {
 		{Of: "gossip", Own: []string{"crdt", "identity", "internal/lobby", "internal/wake"}, Libraries: append([]string{
 			"github.com/hashicorp/memberlist", "github.com/hashicorp/serf/coordinate", "github.com/hashicorp/go-msgpack/v2/codec",
 		}, system...)},
-		{Of: "gossip/join", Own: []string{"api", "crdt", "gossip", "identity"}},
+		{Of: "gossip/join", Own: []string{"api", "crdt", "gossip", "identity", "internal/lobby"}},
 		{Of: "oci", Libraries: runtimes, Own: []string{
 			"api", "crdt", "host", "identity", "internal/keeper", "internal/keyed", "internal/printable",
 			"internal/wake", "lifecycle", "netstack/relay",
