@@ -3,7 +3,7 @@
 // Two tasks share the work, each on its own port:
 //
 //   - [Membership] (memberlist, UDP port 7946) tracks which machines are alive and how to
-//     reach them. It carries no data. Its probes also measure round trips (roundtrip.go).
+//     reach them. It carries no data. Its probes also measure round trips (roundtrip.go, distance.go).
 //   - [Transport] (TCP port 7947) keeps mutual-TLS connections to other members. It carries
 //     frames, which are opaque to this package, serves the API to members, carries
 //     membership's state exchanges, and passes newcomers to package join.

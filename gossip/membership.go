@@ -63,6 +63,11 @@ type MembershipConfig struct {
 	// OnUnreachable receives a member that can't be reached although gossip may report it as alive. Optional; called
 	// concurrently, must not block.
 	OnUnreachable func(crdt.MachineID)
+	// Manager reports whether a machine has the rank manager. Only their coordinates move this machine's. Optional: without
+	// it, all do. It must not block.
+	Manager func(crdt.MachineID) bool
+	// OnDistance is called when a probe changes the result of [IsFar]. Optional; must not block.
+	OnDistance func()
 	// Timing is optional; the zero value means [LAN].
 	Timing Timing
 	Log    *slog.Logger // required
@@ -158,6 +163,7 @@ func NewMembership(cfg MembershipConfig) (*Membership, error) {
 	if err != nil {
 		return nil, fmt.Errorf("configure membership: %w", err)
 	}
+	trips.follow(cfg)
 	return &Membership{
 		cfg:     cfg,
 		trips:   trips,

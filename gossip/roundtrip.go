@@ -49,9 +49,14 @@ type roundTrips struct {
 	probe time.Duration // between two probes
 	now   func() time.Time
 	own   *coordinate.Client
+	// isManager reports whether a machine's coordinate may move this one's.
+	isManager func(name string) bool
+	// changed is called without mu when a machine becomes far, or stops being far.
+	changed func()
 
-	mu     sync.Mutex
-	others map[string]*neighbour // by memberlist's name, until the machine falls silent
+	mu      sync.Mutex
+	updates int                   // of own
+	others  map[string]*neighbour // by memberlist's name, until the machine falls silent
 }
 
 // neighbour holds the results of probing one machine.
@@ -59,6 +64,9 @@ type neighbour struct {
 	samples    []time.Duration        // oldest first; never empty
 	heard      time.Time              // time of the last sample
 	coordinate *coordinate.Coordinate // nil if the machine sent no valid one, as older releases do
+	manager    bool                   // at the last sample
+	address    string                 // that was probed last
+	distance   distance               // from all samples at that address
 }
 
 func newRoundTrips(self crdt.MachineID, probe time.Duration, now func() time.Time) (*roundTrips, error) {
@@ -66,7 +74,23 @@ func newRoundTrips(self crdt.MachineID, probe time.Duration, now func() time.Tim
 	cfg.Dimensionality = uint(len(packedCoordinate{}.Vec))
 
 	own, err := coordinate.NewClient(cfg)
-	return &roundTrips{self: self.String(), probe: probe, now: now, own: own, others: map[string]*neighbour{}}, err
+	return &roundTrips{
+		self: self.String(), probe: probe, now: now, own: own, others: map[string]*neighbour{},
+		isManager: func(string) bool { return true }, changed: func() {},
+	}, err
+}
+
+// follow sets the optional functions of a configuration.
+func (r *roundTrips) follow(cfg MembershipConfig) {
+	if cfg.OnDistance != nil {
+		r.changed = cfg.OnDistance
+	}
+	if cfg.Manager != nil {
+		r.isManager = func(name string) bool {
+			id, err := parseMachineID(name)
+			return err == nil && cfg.Manager(id)
+		}
+	}
 }
 
 // AckPayload implements memberlist.PingDelegate.
@@ -107,18 +131,36 @@ func (r *roundTrips) NotifyPingComplete(other *memberlist.Node, rtt time.Duratio
 	if rtt < 0 { // the answer arrived before the sender had read its clock
 		return
 	}
-	theirs := parseCoordinate(payload)
-	if theirs != nil {
-		_, _ = r.own.Update(other.Name, theirs, rtt) // it refuses only a time far beyond a probe's timeout
-	}
+	n := &neighbour{heard: r.now(), coordinate: parseCoordinate(payload), manager: r.isManager(other.Name), address: other.Addr.String()}
 
+	wasFar := r.isFar(other.Name)
+	r.record(other.Name, n, rtt)
+	if r.isFar(other.Name) != wasFar {
+		r.changed()
+	}
+}
+
+// record replaces a neighbour with n, which gets the earlier samples and a new one.
+func (r *roundTrips) record(name string, n *neighbour, rtt time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var samples []time.Duration
-	if old := r.recent(other.Name); old != nil {
-		samples = old.samples[max(len(old.samples)-keptSamples+1, 0):]
+
+	var estimate time.Duration
+	if n.manager && n.coordinate != nil && !r.isOutlier(name, n.coordinate, rtt) {
+		estimate = r.estimate(n.coordinate)
+		_, _ = r.own.Update(name, n.coordinate, rtt) // it refuses only a time far beyond a probe's timeout
+		r.updates++
 	}
-	r.others[other.Name] = &neighbour{samples: append(samples, rtt), heard: r.now(), coordinate: theirs}
+
+	if old := r.recent(name); old != nil {
+		n.samples = old.samples[max(len(old.samples)-keptSamples+1, 0):]
+	}
+	if old := r.others[name]; old != nil && old.address == n.address {
+		n.distance = old.distance
+	}
+	n.samples = append(n.samples, rtt)
+	n.distance.add(rtt, estimate)
+	r.others[name] = n
 }
 
 func (r *roundTrips) forget(name string) {
