@@ -76,10 +76,15 @@ func (z zone) serviceAddresses(s service.Service, q dns.Question) (records []dns
 		return z.addresses(q, s.Address, serviceAlias(s))
 	}
 
+	var far []dns.RR // last, since most clients try the addresses in order
 	for _, e := range z.targets(s) {
-		records = append(records, z.addresses(q, e.Address, e.Alias)...)
+		if e.Far {
+			far = append(far, z.addresses(q, e.Address, e.Alias)...)
+		} else {
+			records = append(records, z.addresses(q, e.Address, e.Alias)...)
+		}
 	}
-	return shuffled(records)
+	return append(shuffled(records), shuffled(far)...)
 }
 
 // whereIs returns SRV records for the service's address and port, or for those of each pod.

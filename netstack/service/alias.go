@@ -2,6 +2,7 @@ package service
 
 import (
 	"net/netip"
+	"slices"
 
 	"starling.dev/starling/netstack"
 )
@@ -78,12 +79,11 @@ func (s Service) aliasForwards() (list []Forward) {
 		return nil
 	}
 
+	aliased := slices.DeleteFunc(slices.Clone(s.Endpoints), func(e Endpoint) bool { return !e.Second.IsValid() })
 	for i, port := range s.Ports {
 		f := Forward{Where: Where{second, port.Protocol, port.Port}, Affinity: s.Affinity}
-		for _, e := range s.Endpoints {
-			if e.Second.IsValid() {
-				f.Endpoints = append(f.Endpoints, netip.AddrPortFrom(e.Second, e.Ports[i]))
-			}
+		for _, e := range preferred(aliased) {
+			f.Endpoints = append(f.Endpoints, netip.AddrPortFrom(e.Second, e.Ports[i]))
 		}
 		if len(f.Endpoints) > 0 {
 			list = append(list, f)

@@ -115,8 +115,8 @@ func (d *Directory) settle(dirty map[api.Key]bool, gone []api.Key, before map[ap
 		if !fresh {
 			old = now
 		}
-		now.Endpoints = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving })
-		now.Running = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving || p.Running })
+		now.Endpoints, now.Fallback = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving })
+		now.Running, _ = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving || p.Running })
 		d.services[k] = now
 		d.own(old, now)
 		if fresh || !slices.EqualFunc(old.Endpoints, now.Endpoints, Endpoint.equal) {
@@ -158,28 +158,39 @@ func (o Owner) id() string {
 	return o.Machine
 }
 
-// endpoints returns those pods of a service that have the best [Rank]. wanted selects among the pods that are up to date.
-func (d *Directory) endpoints(s Spec, wanted func(Pod) bool) []Endpoint {
+// endpoints returns those pods of a service that have the best [Rank], and the others that are in doubt. wanted selects among
+// the pods that are up to date.
+func (d *Directory) endpoints(s Spec, wanted func(Pod) bool) (best, fallback []Endpoint) {
 	if s.Proxy.IsValid() {
-		return []Endpoint{s.Endpoint(Pod{Address: s.Proxy})}
+		return []Endpoint{s.Endpoint(Pod{Address: s.Proxy})}, nil
 	}
 
-	var ranked [Unfit][]Endpoint
+	var ranked [Unfit][]Pod
 	for _, k := range slices.SortedFunc(maps.Keys(d.podsIn[s.Namespace]), api.Key.Compare) {
 		p := d.pods[k]
 		if rank := d.rank(p, wanted(p)); rank != Unfit && s.Selects(p) {
-			e := s.Endpoint(p)
-			e.Second = d.second(p)
-			ranked[rank] = append(ranked[rank], e)
+			ranked[rank] = append(ranked[rank], p)
 		}
 	}
 
-	for _, list := range ranked {
-		if len(list) > 0 {
-			return list
+	for _, pods := range ranked[:Doubtful] {
+		if len(pods) > 0 {
+			return d.asEndpoints(s, pods), d.asEndpoints(s, ranked[Doubtful])
 		}
 	}
-	return nil
+	return d.asEndpoints(s, ranked[Doubtful]), nil
+}
+
+// asEndpoints converts the pods of one rank.
+func (d *Directory) asEndpoints(s Spec, pods []Pod) (list []Endpoint) {
+	byDistance := d.heedsDistance(s, pods)
+	for _, p := range pods {
+		e := s.Endpoint(p)
+		e.Second = d.second(p)
+		e.Far = byDistance && d.machines[p.Machine].Far
+		list = append(list, e)
+	}
+	return list
 }
 
 func (d *Directory) addPod(p Pod, dirty map[api.Key]bool) {
@@ -223,7 +234,7 @@ func (d *Directory) setMachine(m Machine, dirty map[api.Key]bool) {
 	d.passOwner(old.Address, m.Address, owner, owner)
 	d.passOwner(old.Alias, m.Alias, owner, owner)
 	d.machines[m.Name] = m
-	if old.Doubtful == m.Doubtful && old.Address == m.Address {
+	if old.Doubtful == m.Doubtful && old.Far == m.Far && old.Address == m.Address {
 		return
 	}
 	for _, p := range d.pods {

@@ -34,6 +34,7 @@ func (s Service) Forwards() []Forward {
 		return nil
 	}
 	var list []Forward
+	near := Service{Endpoints: s.Preferred()}
 	for _, a := range append([]netip.Addr{s.Address}, s.External...) {
 		if !a.IsValid() {
 			continue
@@ -43,7 +44,7 @@ func (s Service) Forwards() []Forward {
 		}
 		for i, port := range s.Ports {
 			f := Forward{Where: Where{a, port.Protocol, port.Port}, Affinity: s.Affinity}
-			f.Endpoints = s.Targets(i)
+			f.Endpoints = near.Targets(i)
 			list = append(list, f)
 		}
 	}

@@ -40,6 +40,8 @@ type Pod struct {
 	Slot int
 	// Revision is the revision of Parent that its spec comes from.
 	Revision int64
+	// Template identifies the spec that Parent gave it. After a rollback, pods of different revisions have the same.
+	Template string
 	// Sleeps reports whether its spec lets it sleep. A connection to it may then wait while its containers start.
 	Sleeps bool
 }
@@ -120,6 +122,8 @@ type Endpoint struct {
 	Alias, Second netip.Addr
 	// Sleeps is that of the [Pod].
 	Sleeps bool
+	// Far says that the service prefers other endpoints, because they are nearer to this machine.
+	Far bool
 }
 
 // Endpoint returns a pod as an endpoint of the service, without its second address.
@@ -132,7 +136,8 @@ func (s Spec) Endpoint(p Pod) Endpoint {
 }
 
 func (e Endpoint) equal(o Endpoint) bool {
-	return e.Pod == o.Pod && e.Address == o.Address && e.Second == o.Second && e.Sleeps == o.Sleeps && slices.Equal(e.Ports, o.Ports)
+	return e.Pod == o.Pod && e.Address == o.Address && e.Second == o.Second && e.Sleeps == o.Sleeps && e.Far == o.Far &&
+		slices.Equal(e.Ports, o.Ports)
 }
 
 // Service is a service with its current pods. It is immutable.
@@ -141,6 +146,8 @@ type Service struct {
 	Endpoints []Endpoint // sorted by pod name
 	// Running are the pods that run, ready or not, sorted by name.
 	Running []Endpoint
+	// Fallback are the ready pods of machines in doubt that Endpoints leaves out, sorted by name. Sites retry with them.
+	Fallback []Endpoint
 }
 
 // Machine is the part of a machine that services and names need.
@@ -153,6 +160,8 @@ type Machine struct {
 	// Doubtful reports whether the machine's pods may have ended: the machine is
 	// silent, has missed several probes, or has just returned and may not have reported their state yet.
 	Doubtful bool
+	// Far reports whether the machine is known to be in another place than this one.
+	Far bool
 }
 
 // Owner is the owner of an address. Exactly one field is set.
@@ -170,9 +179,12 @@ func (s Service) ForSite(port string) Service {
 		return s
 	}
 
-	s.Ports, s.Endpoints = []Port{{Protocol: netstack.ProtocolTCP, Port: uint16(number)}}, slices.Clone(s.Endpoints)
-	for i := range s.Endpoints {
-		s.Endpoints[i].Ports = []uint16{uint16(number)}
+	s.Ports = []Port{{Protocol: netstack.ProtocolTCP, Port: uint16(number)}}
+	s.Endpoints, s.Fallback = slices.Clone(s.Endpoints), slices.Clone(s.Fallback)
+	for _, list := range [][]Endpoint{s.Endpoints, s.Fallback} {
+		for i := range list {
+			list[i].Ports = []uint16{uint16(number)}
+		}
 	}
 	return s
 }

@@ -124,6 +124,18 @@ func (bs *breakers) skipped(route routeKey, pods []netip.AddrPort, traits Traits
 	return list
 }
 
+// paused returns the pods of a route whose breaker has tripped, and whose trial is not due. Unlike skipped, it has no limit.
+func (bs *breakers) paused(route routeKey, now time.Time) map[netip.AddrPort]bool {
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+
+	pods := map[netip.AddrPort]bool{}
+	for at, b := range bs.of[route] {
+		pods[at] = now.Before(b.until)
+	}
+	return pods
+}
+
 // prune forgets the pods that have left their routes. One that comes back, as after a restart, has no failures.
 func (bs *breakers) prune(sites []Site, endpoints Endpoints) {
 	current := map[routeKey][]netip.AddrPort{}

@@ -27,19 +27,61 @@ func serviceKey(site api.Key, b Backend) api.Key {
 	return api.Key{Kind: "Service", Namespace: site.Namespace, Name: b.Service}
 }
 
-// pick chooses a service by weight, and one of its pods. It ignores pods that were tried or are refused, and services without other pods.
+// pick chooses a pod that was not tried. One whose machine is in doubt comes last.
 func (p *pods) pick(v visit, tried []netip.AddrPort) (choice, bool) {
+	if to, ok := p.pickFrom(v, tried, p.regular); ok {
+		return to, true
+	}
+
+	to, ok := p.pickFrom(v, tried, fallback)
+	to.traits.Sleeps = false // no answer more likely means a lost machine than a pod that wakes
+	return to, ok
+}
+
+// candidates returns the pods of a service that can get an attempt.
+type candidates func(v visit, service api.Key, traits Traits, tried []netip.AddrPort) []netip.AddrPort
+
+// regular returns the pods of the best class. It ignores pods that were tried or are refused.
+func (p *pods) regular(v visit, service api.Key, traits Traits, tried []netip.AddrPort) []netip.AddrPort {
+	all := p.endpoints(service, v.route.Port)
+	left := without(v.caller.reachable(all, traits), tried)
+	left = preferOthers(left, p.breakers.skipped(v.key(), all, traits, p.now))
+	if len(traits.Far) == 0 {
+		return left
+	}
+
+	// The cause of a failure may affect a whole place, and a request has few attempts. So its first retry leaves the place.
+	isFar := func(at netip.AddrPort) bool { return traits.Far[at] }
+	failing := p.breakers.paused(v.key(), p.now())
+	wantFar := len(tried) > 0 && !slices.ContainsFunc(tried, isFar)
+	best := slices.DeleteFunc(slices.Clone(left), func(at netip.AddrPort) bool { return isFar(at) != wantFar || failing[at] })
+	if len(best) == 0 {
+		return left
+	}
+	return best
+}
+
+// fallback returns the pods in doubt.
+func fallback(v visit, _ api.Key, traits Traits, tried []netip.AddrPort) []netip.AddrPort {
+	return without(v.caller.reachable(traits.Fallback, traits), tried)
+}
+
+// preferOthers returns the pods that are not in a list, or all if there is none.
+func preferOthers(pods, list []netip.AddrPort) []netip.AddrPort {
+	if others := without(pods, list); len(others) > 0 {
+		return others
+	}
+	return pods
+}
+
+// pickFrom chooses a service by weight, and one of its candidates. It ignores services without any.
+func (p *pods) pickFrom(v visit, tried []netip.AddrPort, of candidates) (choice, bool) {
 	shares := make([]share, 0, 4)
 	sum, affinity := 0, false
 	for _, b := range v.route.Backends {
 		key := serviceKey(v.site, b)
-		s := share{weight: b.Weight, pods: p.endpoints(key, v.route.Port), traits: p.traits(key, v.route.Port)}
-		skipped := p.breakers.skipped(v.key(), s.pods, s.traits, p.now)
-
-		s.pods = without(v.caller.reachable(s.pods, s.traits), tried)
-		if healthy := without(s.pods, skipped); len(healthy) > 0 {
-			s.pods = healthy
-		}
+		s := share{weight: b.Weight, traits: p.traits(key, v.route.Port)}
+		s.pods = of(v, key, s.traits, tried)
 		if len(s.pods) > 0 && s.weight > 0 {
 			shares, sum, affinity = append(shares, s), sum+s.weight, affinity || s.traits.Affinity
 		}

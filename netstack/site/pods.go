@@ -137,8 +137,9 @@ func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Re
 	return nil, last
 }
 
+// hasOther reports whether a pod is left to try whose machine is not in doubt.
 func (p *pods) hasOther(v visit, tried []netip.AddrPort) bool {
-	_, ok := p.pick(v, tried)
+	_, ok := p.pickFrom(v, tried, p.regular)
 	return ok
 }
 

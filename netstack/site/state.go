@@ -34,6 +34,10 @@ type Traits struct {
 	First   map[netip.Addr]netip.Addr `json:",omitempty"`
 	// Cohorts names groups of pods, of each of which at most half are skipped for their failures. The other pods are one group.
 	Cohorts map[netip.AddrPort]string `json:",omitempty"`
+	// Far holds the pods that get requests only when the others fail.
+	Far map[netip.AddrPort]bool `json:",omitempty"`
+	// Fallback lists further pods, whose machines may be lost. They get a request when no other pod is left to try.
+	Fallback []netip.AddrPort `json:",omitempty"`
 }
 
 // servicePort is a port of a service, by name or number.
