@@ -41,6 +41,8 @@ type Member struct {
 	Client *http.Client
 	// Untrusted means that the machine is no manager. It is asked only for content by digest, which is checked.
 	Untrusted bool
+	// Far means that the machine is in another place. It is asked for content that no near one delivers.
+	Far bool
 }
 
 // call makes a request below the repository of an image. It fails unless the member reports success.
@@ -174,6 +176,7 @@ func (w *swarm) fetch(ctx context.Context, store content.Store, part ocispec.Des
 
 // waves returns the members in the groups in which they are asked for a part. If each machine asked all others, the
 // work would grow with the square of the cluster. The first group prefers members with the newest version.
+// If some of those are far, it also has near ones, whose other versions may share the part.
 func (w *swarm) waves() [][]Member {
 	if len(w.members) <= firstAsked {
 		return [][]Member{w.members}
@@ -184,8 +187,19 @@ func (w *swarm) waves() [][]Member {
 	all := slices.Clone(w.members)
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	slices.SortStableFunc(all, func(a, b Member) int { return w.named[b].compare(w.named[a]) })
-	return [][]Member{all[:firstAsked], all}
+
+	first := slices.Clone(all[:firstAsked])
+	if slices.ContainsFunc(first, isFar) {
+		near := slices.DeleteFunc(slices.Clone(all[firstAsked:]), isFar)
+		first = append(first, near[:min(len(near), firstAsked)]...)
+	}
+	if len(first) == len(all) {
+		return [][]Member{all}
+	}
+	return [][]Member{first, all}
 }
+
+func isFar(m Member) bool { return m.Far }
 
 // holders returns those of the members that have a part.
 func (w *swarm) holders(ctx context.Context, members []Member, patient bool, part ocispec.Descriptor) []Member {
@@ -217,8 +231,13 @@ func (w *swarm) fetchFrom(ctx context.Context, store content.Store, holders []Me
 	return false, failures
 }
 
-// choose returns the holder that has had the least work, and among those the one that answered first.
+// choose returns the holder that has had the least work, and among those the one that answered first. A far one
+// counts only if none is near.
 func (w *swarm) choose(holders []Member, size int64) Member {
+	if near := slices.DeleteFunc(slices.Clone(holders), isFar); len(near) > 0 {
+		holders = near
+	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m := slices.MinFunc(holders, func(a, b Member) int { return cmp.Compare(w.given[a], w.given[b]) })
