@@ -42,6 +42,7 @@ func (d *Daemon) followerConfig() follower.Config {
 		PodNAT64:    func(podID string) []netip.Addr { return d.nat64.translator.Addresses(podID) },
 		Heard:       func(id crdt.MachineID) uint64 { return d.mesh.transport.Heard(id) },
 		Linked:      func(id crdt.MachineID) bool { return d.mesh.transport.Wanted(id) },
+		Far:         serverNetwork{d}.IsFar,
 		OnLost:      d.mesh.lost,
 		Listening:   d.inventory.setListening,
 		SitesSocket: site.Socket(d.cfg.Socket),
@@ -65,6 +66,7 @@ func (n serverNetwork) Behind(key api.Key, port uint16) (pod api.Key, at uint16,
 	if len(s.Endpoints) == 0 {
 		return pod, 0, api.Errorf(api.NotFound, "no pod of %s is ready; run `peer why` for its pods", key)
 	}
-	e := s.Endpoints[rand.IntN(len(s.Endpoints))]
+	pods := s.Preferred()
+	e := pods[rand.IntN(len(pods))]
 	return api.Key{Kind: "Pod", Namespace: key.Namespace, Name: e.Pod}, e.Ports[i], nil
 }

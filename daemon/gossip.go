@@ -89,6 +89,8 @@ func (g *mesh) build(name string) (err error) {
 		Removals: func() uint64 { return g.verifier.Snapshot().Removals() },
 		Streams:  g.transport, OnMember: g.member, OnPeers: table.savePeers, Timing: timing, Log: log,
 		Paths:         gossip.PathsOf(g.transport),
+		Manager:       func(id crdt.MachineID) bool { return g.verifier.Snapshot().IsManager(id) },
+		OnDistance:    func() { g.follower.Nudge() },
 		OnUnreachable: func(id crdt.MachineID) { gossip.SpreadDoubt(g.transport, id) },
 		Filter:        func(crdt.MachineID) bool { return g.transport.Present() },
 	})
@@ -200,7 +202,9 @@ func (g *mesh) imageMembers(ctx context.Context) []imagestore.Member {
 	err := g.core.Query(ctx, func(c *peer.Core) {
 		for _, m := range c.Members() {
 			if m.ID != c.Self().ID && (m.Alive || m.Connected) {
-				list = append(list, imagestore.Member{Host: m.Name, Client: g.transport.HTTPClient(m.ID), Untrusted: !c.Trust().IsManager(m.ID)})
+				list = append(list, imagestore.Member{
+					Host: m.Name, Client: g.transport.HTTPClient(m.ID), Untrusted: !c.Trust().IsManager(m.ID), Far: gossip.IsFar(g.membership, m.ID),
+				})
 			}
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/gossip"
 	"starling.dev/starling/server"
 )
 
@@ -14,3 +15,6 @@ func (n serverNetwork) RoundTrip(from, to crdt.MachineID) (rtt time.Duration, es
 	trip, known := n.d.mesh.membership.RoundTrip(from, to)
 	return trip.Time, trip.Estimated, known
 }
+
+// IsFar reports whether a member is in another place than this machine.
+func (n serverNetwork) IsFar(id crdt.MachineID) bool { return gossip.IsFar(n.d.mesh.membership, id) }

@@ -84,12 +84,18 @@ func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.Doc
 		return nil, err
 	}
 
+	zones, err := zoneFindings(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
 	own := s.board.Own(self)
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		out.Findings = slices.DeleteFunc(own, func(f *apiv1.Finding) bool { // the troubles of programs are not the machine's
 			table := c.Catalog().Table(f.GetObject().GetKind())
 			return table.HasContainers || (!table.IsMachine && f.GetSeverity() == finding.Notice.String())
 		})
+		out.Findings = append(out.Findings, zones...)
 		if members, ok := s.cfg.Members.(interface{ Present() bool }); ok && !members.Present() {
 			return nil // this machine has cut itself off, so it can't judge the quorum
 		}

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/secret"
 	servicekind "starling.dev/starling/kinds/service"
 	sitekind "starling.dev/starling/kinds/site"
@@ -56,7 +57,14 @@ func (f *Follower) updatePod(k api.Key, o *lifecycle.Object) {
 		}
 		return
 	}
-	if p := f.entry(o); !known || !reflect.DeepEqual(old, p) {
+
+	p := f.entry(o)
+	if p.ID == old.ID && p.Revision == old.Revision {
+		p.Template = old.Template // saves the hash when all pods are read again
+	} else if p.Parent != "" {
+		p.Template = podset.Hash(o.Fields)
+	}
+	if !known || !reflect.DeepEqual(old, p) {
 		f.change.Pods = append(f.change.Pods, p)
 	}
 }
@@ -102,6 +110,7 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 		now := machine.Entry(o, silent)
 		now.Alias = aliases[now.Address]
 		now.Doubtful = f.begun.doubts(m.ID, silent || f.balancer.watch.Lost(m.ID))
+		now.Far = f.cfg.Far != nil && f.cfg.Far(m.ID)
 		if !known || old != now {
 			f.change.Machines = append(f.change.Machines, now)
 		}

@@ -334,6 +334,8 @@ type Config struct {
 	Heard func(crdt.MachineID) uint64
 	// Linked reports whether this machine stays connected to a member. In a large cluster, it watches only those. Optional.
 	Linked func(crdt.MachineID) bool
+	// Far reports whether a member is in another place. Call Nudge when that changes. Optional.
+	Far func(crdt.MachineID) bool
 	// OnLost receives a watched member that has stopped answering, so that other machines can [Suspect] it. Optional; must not block.
 	OnLost func(crdt.MachineID)
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.

@@ -70,7 +70,8 @@ func meshOf(f *Follower) (m mesh) {
 
 		m.directory = f.directory
 		for _, p := range portsBehind(s) {
-			for _, at := range sitePods(f.directory, p.Key, p.port).At {
+			pods := sitePods(f.directory, p.Key, p.port)
+			for _, at := range slices.Concat(pods.At, pods.Traits.Fallback) {
 				behind[at] = true
 			}
 		}
@@ -113,7 +114,7 @@ func (m mesh) permits(from service.Pod, to meshTarget) bool {
 // describe sets the traits that internal sites need for a service's pods.
 func (m mesh) describe(pods *site.Pods) {
 	pods.Traits.Guarded = m.guards(pods.Service.Namespace)
-	for _, at := range pods.At {
+	for _, at := range slices.Concat(pods.At, pods.Traits.Fallback) {
 		if first, ok := m.first[at.Addr()]; ok {
 			if pods.Traits.First == nil {
 				pods.Traits.First = map[netip.Addr]netip.Addr{}

@@ -53,6 +53,16 @@ func sitePods(directory *service.Directory, k api.Key, port string) site.Pods {
 		Affinity: s.Affinity, Sleeps: slices.ContainsFunc(s.Endpoints, func(e service.Endpoint) bool { return e.Sleeps }),
 	}
 	pods.Traits.Cohorts = cohorts(directory, s, pods.At)
+	pods.Traits.Fallback = service.Service{Endpoints: s.Fallback}.SiteTargets(i)
+	for n, e := range s.Endpoints {
+		if !e.Far {
+			continue
+		}
+		if pods.Traits.Far == nil {
+			pods.Traits.Far = map[netip.AddrPort]bool{}
+		}
+		pods.Traits.Far[pods.At[n]] = true
+	}
 	return pods
 }
 

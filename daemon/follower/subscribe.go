@@ -93,12 +93,15 @@ func sorted[T any](entries map[api.Key]T) (list []T) {
 	return list
 }
 
-// State describes the machines in doubt, and this machine's services, sites and policies, one line each.
+// State describes the machines that are in doubt or far, and this machine's services, sites and policies, one line each.
 func (f *Follower) State() string {
 	var b strings.Builder
 	for _, m := range f.directory.Machines() {
 		if m.Doubtful {
 			fmt.Fprintf(&b, "machine/%s is in doubt: its pods get connections only if no other pod can take them\n", m.Name)
+		}
+		if m.Far {
+			fmt.Fprintf(&b, "machine/%s is far: near pods come before its pods\n", m.Name)
 		}
 	}
 	for _, s := range f.directory.Services() {
