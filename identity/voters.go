@@ -47,6 +47,7 @@ type Vote struct {
 const (
 	voteContext = "starling vote\x00"
 	seatContext = "starling seat\x00"
+	quitContext = "starling resignation\x00"
 	maxBallot   = 64
 )
 
@@ -143,6 +144,21 @@ func seatText(cluster ClusterID, after crdt.ID, token uint64) []byte {
 func (s *Snapshot) CheckSeat(after crdt.ID, seat Seat, signature []byte) bool {
 	m, ok := s.ByID(seat.Machine)
 	return ok && s.verify(m.PublicKey, seatText(s.cluster, after, seat.Token), signature)
+}
+
+// SignResignation returns a voter's signed request to have no seat in the set after the given one.
+func SignResignation(key ed25519.PrivateKey, cluster ClusterID, after crdt.ID) []byte {
+	return ed25519.Sign(key, resignationText(cluster, after))
+}
+
+func resignationText(cluster ClusterID, after crdt.ID) []byte {
+	return slices.Concat([]byte(quitContext), cluster[:], after[:])
+}
+
+// CheckResignation reports whether a machine of the cluster signed the resignation.
+func CheckResignation(s *Snapshot, after crdt.ID, voter crdt.MachineID, signature []byte) bool {
+	m, ok := s.ByID(voter)
+	return ok && s.verify(m.PublicKey, resignationText(s.cluster, after), signature)
 }
 
 // signed checks the votes of a record. The signers must have been admitted in its past.

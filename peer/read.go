@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
+	"starling.dev/starling/peer/voters"
 )
 
 // Self returns the machine that the core runs on.
@@ -71,6 +72,9 @@ func (c *Core) Quorum() (able, need int) { return c.voting.Quorum() }
 
 // Voters returns this peer's current voter set.
 func (c *Core) Voters() identity.VoterSet { return c.voting.Set() }
+
+// CriticalZone returns a zone without which the voters have no majority, and the number of its voters; see [voters.CriticalZone].
+func CriticalZone(c *Core) (zone string, seats int) { return voters.CriticalZone(c.voting) }
 
 // LostVoters returns the names of the silent machines that prevent a reset of the quorum until they are
 // back or removed.

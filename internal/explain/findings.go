@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -67,7 +68,7 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 	}
 
 	if key == machineKey(e.scene.Self) {
-		list = append(list, e.NoQuorum()...)
+		list = append(list, OfVoters(e)...)
 	}
 	return slices.Concat(list, conflictFindings(s), e.strayTwin(s))
 }
@@ -91,6 +92,29 @@ func (e *Explainer) NoQuorum() []finding.Finding {
 		Figures: map[string]string{"reachable": fmt.Sprint(able), "required": fmt.Sprint(need)}, Remedy: finding.ForCode(api.NoMajority),
 		Sentence: fmt.Sprintf("only %d of the required %d voters can be reached: leased pods can't start, "+
 			"and pods of silent machines are not replaced", able, need),
+	}}
+}
+
+// OfVoters returns a finding if this machine reaches too few voters, or else if their majority depends on one zone.
+func OfVoters(e *Explainer) []finding.Finding {
+	if lost := e.NoQuorum(); len(lost) > 0 {
+		return lost
+	}
+	zone, seats := peer.CriticalZone(e.core)
+	all := len(e.core.Voters().Seats)
+	if seats == 0 || all == 1 {
+		return nil
+	}
+
+	where := "in the zone " + zone
+	if zone == "" {
+		where = "without the label zone"
+	}
+	return []finding.Finding{{
+		Object: machineKey(e.scene.Self), Code: finding.VotersInOneZone, Severity: finding.Notice, Machine: e.scene.Self,
+		Figures:  map[string]string{"zone": zone, "voters": fmt.Sprint(seats)},
+		Sentence: fmt.Sprintf("the machines %s are %d of the %d voters, so the others have no majority without them", where, seats, all),
+		Remedy:   finding.Advise("The voters spread by themselves once three zones have managers, and all voters can be reached."),
 	}}
 }
 

@@ -16,6 +16,7 @@ const (
 	SourceUnused      = "SourceUnused"
 	TunnelCarried     = "TunnelCarried"
 	TunnelFailed      = "TunnelFailed"
+	VotersInOneZone   = "VotersInOneZone"
 	TwinInDefault     = "TwinInDefault"
 )
 
@@ -51,6 +52,7 @@ func General() []Doc {
 		{SourceUnused, "A person wrote a config or secret of the namespace in the last hour, and nothing uses it. Only `why` shows that."},
 		{TunnelCarried, "WireGuard's packets travel through a connection, usually by way of a third machine. Only `why` shows that."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},
+		{VotersInOneZone, "One zone has at least half of the voters, so the others have no majority without it."},
 		{TwinInDefault, "A namesake was created in the namespace default in the last hour, as by a file that lacks its namespace."},
 	}
 }

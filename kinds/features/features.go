@@ -26,8 +26,10 @@ const (
 	Traffic = 6
 	// Operations adds alerts, and the settings for metrics and logs.
 	Operations = 7
+	// Zones adds no field. Voters and the copies of volumes spread over zones.
+	Zones = 8
 	// Current is the level of this program.
-	Current = Operations
+	Current = Zones
 )
 
 // Field has the feature level in the status of a machine.

@@ -117,3 +117,8 @@ func Withheld(c lifecycle.Cluster, machine string) (namespaces []string) {
 	}
 	return namespaces
 }
+
+// ZoneOf returns the zone of a machine, or "". Only people write it.
+func ZoneOf(machine *lifecycle.Object) string {
+	return machine.Fields.String("spec.labels." + sched.LabelZone)
+}

@@ -24,6 +24,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			almostFullDoc,
+			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone, since no machine of another zone can take a copy."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},
@@ -48,7 +49,7 @@ func serves(of lifecycle.Subject) bool {
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, v := of.Object, Of(of.Object)
-	list := replaced(o)
+	list := append(replaced(o), oneZone(s.Cluster, v)...)
 	if v.Target() != v.Home() {
 		for _, key := range Unsent(o, s.In(table.Name, o.Key.Namespace)) {
 			if key != o.Key {

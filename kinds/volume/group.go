@@ -318,14 +318,14 @@ func Companions(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) []State {
 // sparePatience is how long a machine with a copy may be silent before another one gets a copy.
 const sparePatience = 5 * time.Minute
 
-// spares returns the machines that can go on keeping copies.
+// spares returns the machines that can go on keeping copies, best first.
 func (g *group) spares() (list []string) {
 	for _, machine := range slices.Concat(g.volumes[0].copies("status.copies"), g.self.copies("status.copies")) {
 		if machine != g.self.Home() && g.usable(machine, sparePatience) && g.suits(machine) && !slices.Contains(list, machine) {
 			list = append(list, machine)
 		}
 	}
-	return list
+	return zoning{g}.farFirst(list)
 }
 
 func (g *group) schedule() (lifecycle.Outputs, error) {
@@ -344,7 +344,7 @@ func (g *group) schedule() (lifecycle.Outputs, error) {
 func (g *group) spread() (lifecycle.Outputs, error) {
 	want, list := int(g.self.Fields.Int("spec.copies")), g.spares()
 	for len(list) < want {
-		machine, why := g.essential().fit(Wish{Avoid: append(slices.Clone(list), g.self.Home())})
+		machine, why := zoning{g}.fitCopy(append(slices.Clone(list), g.self.Home()))
 		if machine == "" {
 			return decided(lifecycle.Outputs{"status.copies": api.List(list...)}, fmt.Sprintf("it has %d of %d copies, and %s", len(list), want, why))
 		}

@@ -65,6 +65,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.membership = &membership{turn: t, silence: silence}
 	router := &router{table: e.table, membership: e.membership, moved: map[crdt.Ref][4]string{}}
 	e.propagator = &propagator{
+		zones:   &zoneFeed{table: e.table, voting: v},
 		replica: log, agenda: e.agenda, catalog: e.catalog, table: e.table, membership: e.membership, router: router,
 		reused: map[crdt.Ref]bool{},
 	}
@@ -147,12 +148,14 @@ func (e *Engine) Settle() {
 		e.leases.Settle()
 		e.settle()
 	}
+	e.propagator.zones.update()
 }
 
 // Load folds the log on disk, and learns of the objects in it. It also restores the list of steps that this machine has done.
 func (e *Engine) Load(rec replica.Recovery) error {
 	changed, err := e.replica.Load(rec, e, e.loader.noteRead)
 	e.loader.begin(changed, e.replica.Resumed())
+	e.propagator.zones.update()
 	return errors.Join(err, e.recover(rec.Local))
 }
 

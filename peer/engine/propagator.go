@@ -17,6 +17,7 @@ type propagator struct {
 	table      *table
 	membership *membership
 	router     *router
+	zones      *zoneFeed
 
 	// reused holds names that had an earlier incarnation, which may have ended.
 	reused map[crdt.Ref]bool
@@ -43,6 +44,7 @@ func (e *propagator) Changed(ref crdt.Ref) {
 	}
 	switch {
 	case t.kind.Table.IsMachine:
+		e.zones.current = false
 		e.agenda.wakeIndex(e.table.placed, ref.Name)
 		for _, placed := range e.table.placed.sorted(ref.Name) {
 			e.wakeParent(placed) // the state of a pod depends on its machine
@@ -117,6 +119,7 @@ func (e *propagator) MemberChanged(name string) {
 // ClusterChanged handles a change of the members or their names.
 func (e *propagator) ClusterChanged() {
 	e.membership.eligible, e.router.routes = nil, routes{}
+	e.zones.current = false
 	for _, t := range e.table.objects {
 		if t.warm, t.executor = nil, ""; t.unseen { // they may contain old names of machines
 			continue

@@ -35,7 +35,7 @@ type candidate struct {
 }
 
 // proposal is the value of the voters' register: the next set, and the signature of the machine
-// that gets a new seat in it.
+// that gets a new seat in it, or resigns.
 type proposal struct {
 	set       identity.VoterSet
 	candidate []byte
@@ -68,7 +68,8 @@ func (v *Voting) permits(p proposal) bool {
 	for _, s := range v.set.Seats {
 		if _, kept := p.set.Seat(s.Machine); !kept {
 			changes++
-			if !v.trust.Known.WasRemoved(s.Machine) && !v.trust.Untrusted(s.Machine) {
+			expelled := v.trust.Known.WasRemoved(s.Machine) || v.trust.Untrusted(s.Machine)
+			if !expelled && !identity.CheckResignation(v.trust.Known, v.id, s.Machine, p.candidate) {
 				return false
 			}
 		}
@@ -171,7 +172,9 @@ func (v *Voting) receiveCandidate(from crdt.MachineID, m wire.Candidate) {
 		v.offerLog(from)
 		return
 	case m.Ask:
-		v.apply(from)
+		if v.Lists(v.self) || seatingOf(v).wants(v.self) { // or a voter that sees fewer machines could undo a resignation
+			v.apply(from)
+		}
 		return
 	case !v.trust.Known.CheckSeat(v.id, identity.Seat{Machine: from, Token: m.Token}, m.Signature):
 		return
@@ -188,7 +191,7 @@ func (v *Voting) receiveCandidate(from crdt.MachineID, m wire.Candidate) {
 // due returns the next change. A removed or demoted machine loses its seat, and a voter that lost its disk gets
 // a new one. A reset, or a worn set, leads to a new set with the same voters. For a reset that has
 // taken effect, this proves that it has. While there is room,
-// the earliest admitted manager gets a seat. An empty set means that a candidate's answer is pending.
+// the earliest admitted manager gets a seat, as far as the zones allow. An empty set means that an answer is pending.
 func (v *Voting) due() (next proposal, due bool) {
 	for _, s := range v.set.Seats {
 		if !v.trust.Known.IsManager(s.Machine) && len(v.set.Seats) > 1 {
@@ -203,10 +206,11 @@ func (v *Voting) due() (next proposal, due bool) {
 	if _, reset := v.trust.Known.VoterSet(v.id); !v.resetAt.IsZero() || reset && v.set.Epoch > 1 || v.worn() {
 		return proposal{set: v.set.Next()}, true
 	}
-	if len(v.set.Seats) >= identity.MaxVoters {
-		return proposal{}, false
+	seating := seatingOf(v)
+	if candidates := seating.candidates(); len(candidates) > 0 {
+		return v.newcomer(candidates), true
 	}
-	return v.newcomer()
+	return seating.resignation()
 }
 
 // lost reports whether a voter has lost the token of its seat.
@@ -227,21 +231,15 @@ func (v *Voting) seat(m crdt.MachineID) proposal {
 // asked is the maximum number of candidates that are asked at once.
 const asked = 3
 
-func (v *Voting) newcomer() (next proposal, due bool) {
-	left := asked
-	for _, m := range v.trust.Known.Managers() {
-		if v.Lists(m.ID) || !v.core.Alive(m.ID) {
-			continue
+// newcomer returns a proposal for the first candidate that has requested a seat, and asks those before it.
+func (v *Voting) newcomer(candidates []crdt.MachineID) proposal {
+	for _, m := range candidates[:min(len(candidates), asked)] {
+		if _, told := v.seats[m]; told {
+			return v.seat(m)
 		}
-		if _, told := v.seats[m.ID]; told {
-			return v.seat(m.ID), true
-		}
-		v.core.Send(m.ID, wire.Candidate{Ask: true, Set: v.id})
-		if left--; left == 0 {
-			break
-		}
+		v.core.Send(m, wire.Candidate{Ask: true, Set: v.id})
 	}
-	return proposal{}, left < asked
+	return proposal{}
 }
 
 // propose lets the voters choose the next set. If they may have chosen one already, it completes that one.

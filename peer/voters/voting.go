@@ -62,6 +62,7 @@ type Voting struct {
 	// The fields below concern changes of the voter set.
 
 	seats     map[crdt.MachineID]candidate // seats that machines requested
+	zones     map[crdt.MachineID]string    // see [SetZones]
 	stale     bool                         // a change may be due
 	nextLook  time.Time
 	nextOffer time.Time

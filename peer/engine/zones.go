@@ -1,0 +1,42 @@
+package engine
+
+import (
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/selector"
+	"starling.dev/starling/peer/voters"
+)
+
+// zoneFeed passes the zones of the managers on to the voters.
+type zoneFeed struct {
+	table  *table
+	voting *voters.Voting
+	// current is false after a change of a machine's object or rank.
+	current bool
+}
+
+func (z *zoneFeed) update() {
+	if !z.current {
+		z.current = true
+		voters.SetZones(z.voting, z.read())
+	}
+}
+
+// read returns the zones of the managers that have one. It returns none while a manager runs an earlier release, which would
+// refuse a resignation, and fill every free seat.
+func (z *zoneFeed) read() map[crdt.MachineID]string {
+	zones := map[crdt.MachineID]string{}
+	for _, m := range z.table.turn.Trust.Managers {
+		t := z.table.objects[crdt.Ref{Kind: "Machine", Name: m.Name}]
+		if t == nil || t.snap() == nil || t.snap().Deleted {
+			continue
+		}
+		if features.Lacks(t.snap().Select("status.version", features.Field), features.Zones) {
+			return nil
+		}
+		if zone := selector.ZoneOf(t.snap()); zone != "" {
+			zones[m.ID] = zone
+		}
+	}
+	return zones
+}
