@@ -2,6 +2,7 @@ package peer
 
 import (
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
 )
 
@@ -30,6 +31,7 @@ func (c *Core) receiveConnection(e Connection) {
 		return
 	}
 	c.replica.Joined(e.Machine)
+	engine.Connected(c.engine, e.Machine)
 }
 
 // Outside returns events for the state that is not on disk: which machines are alive and connected,

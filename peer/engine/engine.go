@@ -151,6 +151,9 @@ func (e *Engine) Settle() {
 	e.propagator.zones.update()
 }
 
+// Connected handles a connection to a machine that has opened.
+func Connected(e *Engine, m crdt.MachineID) { e.leases.Connected(m) }
+
 // Load folds the log on disk, and learns of the objects in it. It also restores the list of steps that this machine has done.
 func (e *Engine) Load(rec replica.Recovery) error {
 	changed, err := e.replica.Load(rec, e, e.loader.noteRead)

@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/quorum"
 )
 
-// LeaseLength is the duration of a lease. It is renewed after a third of that.
+// LeaseLength is the duration of a lease. It is renewed after a third of that, or sooner if the voters are far away.
 const LeaseLength = 15 * time.Second
 
 // maxLease bounds the duration that other machines may give their leases.
@@ -234,12 +234,43 @@ func (l *Leases) answered(s *lease, r *quorum.Round, began time.Duration) {
 		s.why, s.next = err.Error(), l.voting.clock.Now.Add(LeaseLength)
 	case l.mine(g):
 		s.held, s.fence, s.until, s.other = true, g.Fence, began+g.Length-g.Length/10, nil
-		s.next = l.voting.clock.Now.Add(LeaseLength / 3)
+		s.next = l.voting.clock.Now.Add(renewalPause(l.voting.clock.Boot - began))
 		l.holders.Granted(s.ref, s.fence > s.known)
 	default:
 		l.wait(s, r.Value(), g)
 	}
 	l.tell(s)
+}
+
+// slowRound is the duration of a round beyond which the voters are likely in other places.
+const slowRound = 200 * time.Millisecond
+
+// renewalPause returns the time until the next renewal, after a round that took some time. Between places, the rest of the lease
+// must last while a dead connection is noticed (5 s), another carrier is found (3 s), and a round through it ends (1 s).
+func renewalPause(round time.Duration) time.Duration {
+	if round > slowRound {
+		return LeaseLength / 5
+	}
+	return LeaseLength / 3
+}
+
+// Connected begins overdue renewals anew when a connection to a voter has opened. Their requests were likely lost with
+// the one before, and the lease may end before they are repeated.
+func (l *Leases) Connected(m crdt.MachineID) {
+	v := l.voting
+	if !v.Lists(m) {
+		return
+	}
+	for _, id := range turn.SortedKeys(l.all) {
+		s := l.all[id]
+		if !s.held || s.until-v.clock.Boot > LeaseLength/3 {
+			continue
+		}
+		if a := v.attempts[LeaseKey(id)]; a != nil {
+			v.end(a)
+		}
+		s.next = v.clock.Now
+	}
 }
 
 // wait schedules the next attempt while another machine has the lease.
