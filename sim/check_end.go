@@ -25,6 +25,7 @@ func (c *checker) settle() time.Duration {
 	begin := c.w.now
 	invariant, why := 10, ""
 	for c.w.violation == nil && c.w.now-begin < longest {
+		c.w.places.mend() // also when the last carrier is removed late
 		c.w.runFor(step)
 		now, reason := c.open()
 		if reason == "" {
@@ -57,7 +58,13 @@ func (c *checker) open() (invariant int, why string) {
 	if why := c.addresses(); why != "" {
 		return 8, why
 	}
-	return 10, cmp.Or(lost, c.stranded())
+	if why := cmp.Or(lost, c.stranded()); why != "" {
+		return 10, why
+	}
+	if why := discord(c.w); why != "" {
+		return 17, why
+	}
+	return 18, crowdedZone(c.w)
 }
 
 // unrest returns why the cluster is not at rest, or "".

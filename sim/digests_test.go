@@ -185,6 +185,6 @@ func TestPlanNoticesAPodWithAnotherImage(t *testing.T) {
 
 // In this seed, a pod starts on both sides of a partition, and its tag moves in between.
 func TestTheSurvivorOfTwoKeepsItsImage(t *testing.T) {
-	_, err := Run(withMembers(18949))
+	_, err := run(withMembers(18949), hooks{weather: onePlace})
 	report(t, err)
 }

@@ -13,11 +13,14 @@
 // In some seeds the storm ends only for a majority. A minority stays broken, and the rest must come
 // to rest without it (majority.go).
 //
+// In some seeds the machines are in two homes and a rented place (places.go). Links then work one way
+// or not at all, and connections need carriers (connections.go). That lasts beyond the storm.
+//
 // Begin with testdata/three.txt, a short transcript that a test plays. Then read world.go,
 // machine.go (a machine and its peer), driver.go (which drives the core), network.go, gossip.go,
-// host.go and package disk (its environment), weather.go (the faults and their ranges), people.go,
+// connections.go, host.go and package disk (its environment), weather.go (the faults and their ranges), people.go,
 // faults.go, removed.go, hostile.go, numbers.go, rot.go, deaddisk.go, pause.go, levels.go,
-// ranks.go, thief.go and rollout.go (the events), and the check files.
+// places.go, ranks.go, thief.go and rollout.go (the events), and the check files.
 //
 // The invariants of the design are checked here:
 //
@@ -40,6 +43,8 @@
 //	14  pods have the latest data       simHost.write, at each start and after each round
 //	15  members change only their own   robbed, after each turn, action and vote, if [Config.Members]
 //	16  what a plan says stays, stays   World.checkPlan, for each edit of TestWhatAPlanSaysStaysStays
+//	17  carried machines agree          discord, at the end: each object has one executor
+//	18  the majority outlives a zone    crowdedZone, at the end, if three zones have managers
 //
 // To test the checkers, planted_test.go plants bugs (go test -tags planted ./sim). Some faults are
 // invisible to a core and are tested with the real program: a disk that is copied to another

@@ -44,6 +44,7 @@ func (w *World) beginStorm() {
 	w.every(c.join, r, w.join)
 	w.every(c.remove, r, w.remove)
 	w.ranks.begin()
+	w.places.begin()
 	if w.cfg.Volumes || w.random.volumes.Chance(0.1) {
 		w.beginVolumes()
 	}

@@ -17,9 +17,9 @@ type view struct {
 }
 
 // truth returns what gossip would say if it were never wrong: a machine is alive if it answers,
-// directly or through one other machine.
+// directly or through one other machine. Between places, that machine must carry a connection.
 func (n *network) truth(a, b *machine) bool {
-	if direct := n.twoWay(a, b); direct || b.core == nil {
+	if direct := n.twoWay(a, b); direct || b.core == nil || n.connections != nil {
 		return direct
 	}
 	for _, via := range n.w.machines {
@@ -32,6 +32,9 @@ func (n *network) truth(a, b *machine) bool {
 
 // changed lets all machines learn, with delays, how the others can be reached now.
 func (n *network) changed() {
+	if n.connections != nil {
+		n.connections.review()
+	}
 	for _, a := range n.w.machines {
 		if a.core == nil {
 			continue

@@ -13,6 +13,8 @@ type network struct {
 	links [][]link
 	// views[a][b] is what machine a knows of machine b.
 	views [][]view
+	// connections is nil unless the world has places. Without them, any two machines have a connection while no partition blocks it.
+	connections *connections
 }
 
 // link is one direction between two machines.
@@ -24,7 +26,13 @@ type link struct {
 	arrived bool
 }
 
-func newNetwork(w *World) *network { return &network{w: w} }
+func newNetwork(w *World) *network {
+	n := &network{w: w}
+	if w.weather.places.enabled {
+		n.connections = newConnections(w)
+	}
+	return n
+}
 
 // grow adds one machine.
 func (n *network) grow() {
@@ -55,8 +63,7 @@ func (n *network) send(from *machine, e wire.Envelope) {
 	n.w.check.sent(from, e.Message)
 	n.w.figures.Messages++
 	r := n.w.random.net
-	l := &n.links[from.index][to.index]
-	if l.blocks > 0 || n.faulty() && r.Chance(n.w.weather.loss) {
+	if !n.passes(from, to) || (n.faulty() && r.Chance(n.w.weather.loss)) {
 		n.w.figures.Lost++
 		return
 	}
@@ -69,6 +76,14 @@ func (n *network) send(from *machine, e wire.Envelope) {
 		n.w.after(r.About(time.Second), func() { n.carry(from, to, msg) })
 		n.w.sometimes("a message is replayed")
 	}
+}
+
+// passes reports whether a message from one machine gets to another now.
+func (n *network) passes(from, to *machine) bool {
+	if n.connections != nil && from != to {
+		return n.connections.works(n.connections.between(from, to))
+	}
+	return n.links[from.index][to.index].blocks == 0
 }
 
 func (n *network) faulty() bool { return n.w.faulty }
@@ -91,12 +106,25 @@ func (n *network) carry(from, to *machine, msg wire.Message) {
 	if l.clog > n.w.now+delay {
 		delay = l.clog - n.w.now + n.w.random.net.About(n.w.weather.delay)
 	}
-	n.w.after(delay, func() { n.arrive(from, to, msg) })
+	if n.connections == nil {
+		n.w.after(delay, func() { n.arrive(from, to, msg) })
+		return
+	}
+
+	c := n.connections.between(from, to)
+	number := c.number
+	n.w.after(delay+n.connections.latency(c), func() {
+		if c.number == number {
+			n.arrive(from, to, msg)
+		} else {
+			n.w.figures.Lost++
+		}
+	})
 }
 
 func (n *network) arrive(from, to *machine, msg wire.Message) {
 	l := &n.links[from.index][to.index]
-	if l.blocks > 0 || to.core == nil {
+	if !n.passes(from, to) || to.core == nil {
 		n.w.figures.Lost++
 		return
 	}
@@ -144,9 +172,20 @@ func (n *network) heal() {
 	n.changed()
 }
 
-// twoWay reports whether two machines can talk to each other directly.
+// twoWay reports whether two machines have a connection.
 func (n *network) twoWay(a, b *machine) bool {
-	return a.core != nil && b.core != nil && !a.refuses(b) && !b.refuses(a) && n.open(a, b)
+	if n.connections != nil {
+		return talk(a, b) && n.connections.between(a, b).up
+	}
+	return talk(a, b) && n.open(a, b)
+}
+
+// callable reports whether one machine can open a further connection to another, as for the data of a volume.
+func (n *network) callable(from, to *machine) bool {
+	if n.connections != nil && from != to {
+		return n.connections.possible(from, to)
+	}
+	return to.core != nil && n.open(from, to)
 }
 
 // open reports whether nothing blocks the link between two machines.

@@ -264,7 +264,7 @@ func TestAMemberDoesNotConfirmAManagersState(t *testing.T) {
 
 // In this seed, a manager sends a volume to a thief, which has lied about the image of the volume's pod.
 func TestNoMachinePullsTheImagesThatAMemberNames(t *testing.T) {
-	_, err := Run(withMembers(444))
+	_, err := run(withMembers(444), hooks{weather: onePlace})
 	report(t, err)
 }
 
@@ -297,18 +297,18 @@ func TestTheHeirOfACancelledFailoverCannotClaimLater(t *testing.T) {
 
 // In this seed, a machine's disk loses its demotion, and the machine continues the log that it wrote as a manager.
 func TestAFormerLogCanContinue(t *testing.T) {
-	_, err := Run(withMembers(3444))
+	_, err := run(withMembers(3444), hooks{weather: onePlace})
 	report(t, err)
 }
 
 // In this seed, machines with the older program are first chosen to stay broken, and then are not.
 func TestAllWorkingMachinesAreUpgradedAfterTheStorm(t *testing.T) {
-	_, err := Run(withMembers(4551))
+	_, err := run(withMembers(4551), hooks{weather: onePlace})
 	report(t, err)
 }
 
 // In this seed, a volume is placed on a member for a moment, and its home must confirm its claim before all is at rest.
 func TestAHomeConfirmsItsClaimAtOnce(t *testing.T) {
-	_, err := Run(withMembers(10732))
+	_, err := run(withMembers(10732), hooks{weather: onePlace})
 	report(t, err)
 }

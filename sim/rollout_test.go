@@ -69,7 +69,7 @@ func TestAnEditOvertakesTheRestartThatItUndoes(t *testing.T) {
 
 // In this seed, a pod has only just restarted when everything else has come to rest.
 func TestALateWriteAfterARestartIsNoChurn(t *testing.T) {
-	_, err := run(short(3097), hooks{weather: func(w *weather) { w.roll = true }})
+	_, err := run(short(3097), hooks{weather: rollingInOnePlace})
 	report(t, err)
 }
 
@@ -78,7 +78,7 @@ func TestAFirstPodKeepsItsDigestWithoutItsResult(t *testing.T) {
 		3398, // the pod moves away and back, and the other machine overwrites its result
 		4306, // a damaged log loses the result
 	} {
-		_, err := run(short(seed), hooks{weather: func(w *weather) { w.roll = true }})
+		_, err := run(short(seed), hooks{weather: rollingInOnePlace})
 		report(t, err)
 	}
 }
@@ -94,4 +94,9 @@ func TestRolloutRegressions(t *testing.T) {
 		}})
 		report(t, err)
 	}
+}
+
+func rollingInOnePlace(w *weather) {
+	onePlace(w)
+	w.roll = true
 }

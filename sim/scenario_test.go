@@ -35,8 +35,10 @@ func newScenario(t *testing.T, machines int, specs string) scenario {
 	return s
 }
 
-func scenarioOf(t *testing.T, cfg Config) scenario {
-	w, err := newWorld(cfg, hooks{})
+func scenarioOf(t *testing.T, cfg Config) scenario { return scenarioWith(t, cfg, hooks{}) }
+
+func scenarioWith(t *testing.T, cfg Config, h hooks) scenario {
+	w, err := newWorld(cfg, h)
 	if err != nil {
 		t.Fatal(err)
 	}

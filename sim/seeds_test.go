@@ -42,19 +42,25 @@ func TestVolumeSeeds(t *testing.T) {
 }
 
 // mild turns off the faults that would make a recorded seed take another course than the one that found its bug.
-func mild(w *weather) { w.stalling, w.deadDisk, w.indirect, w.bootIDs = 0, 0, false, false }
+func mild(w *weather) {
+	onePlace(w)
+	w.stalling, w.deadDisk, w.indirect, w.bootIDs = 0, 0, false, false
+}
+
+// onePlace is like mild, for the seeds that were recorded later.
+func onePlace(w *weather) { w.places = placeWeather{} }
 
 func runRecorded(cfg Config) (Report, error) { return run(cfg, hooks{weather: mild}) }
 
 // In this seed, a person repeats a lost removal at the moment when everything else has come to rest.
 func TestARepeatedRemovalIsNoChurn(t *testing.T) {
-	_, err := Run(short(6816))
+	_, err := run(short(6816), hooks{weather: onePlace})
 	report(t, err)
 }
 
 // In this seed, the founder loses its disk, and joins again through a machine that knows only the first voter set.
 func TestAFounderThatJoinsAgainHasNoSeat(t *testing.T) {
-	_, err := Run(short(14441))
+	_, err := run(short(14441), hooks{weather: onePlace})
 	report(t, err)
 }
 

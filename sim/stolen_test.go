@@ -77,7 +77,7 @@ func TestAVolumeOfAMemberBringsTheImagesOfTheSpec(t *testing.T) {
 
 // In this seed, a pod with restart: never ends on a member, which is removed later.
 func TestAnEndedPodOfARemovedMemberNeedsNoPlace(t *testing.T) {
-	_, err := Run(withMembers(15297))
+	_, err := run(withMembers(15297), hooks{weather: onePlace})
 	report(t, err)
 }
 

@@ -20,7 +20,7 @@ func (m *machine) newVolumes() volumetest.Disk {
 	return volumetest.Disk{
 		Reach: func(name string) *volumetest.Disk {
 			for _, o := range w.machines {
-				if o.name == name && o.core != nil && w.net.links[m.index][o.index].blocks+w.net.links[o.index][m.index].blocks == 0 {
+				if o.name == name && w.net.callable(m, o) {
 					return &o.host.volumes
 				}
 			}

@@ -24,6 +24,7 @@ type weather struct {
 	hintDelay  time.Duration // maximum delay of gossip
 	suspicion  time.Duration // mean interval between false suspicions
 	reconnects time.Duration // mean interval between connections that break
+	places     placeWeather
 
 	// machines
 	kill     time.Duration // mean interval between kills of the program

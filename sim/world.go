@@ -36,6 +36,7 @@ type World struct {
 	machines []*machine
 	byID     map[crdt.MachineID]*machine
 	net      *network
+	places   *places
 	people   *people
 	check    *checker
 	ranks    *ranks
@@ -131,12 +132,14 @@ func newWorld(cfg Config, h hooks) (*World, error) {
 		w.weather.linger = w.random.removed.Chance(0.6)
 		w.weather.exaggerate = sometimes(w.random.numbers, 0.2, time.Second, 10*time.Second)
 		w.weather.drawHardship(w.random.hardship)
+		w.weather.drawPlaces(random.New(cfg.Seed, "weather of places"))
 	}
 	w.ranks = newRanks(w)
 	if h.weather != nil {
 		h.weather(&w.weather)
 	}
 	w.trace = newTrace(cfg.Trace)
+	w.places = newPlaces(w)
 	w.net = newNetwork(w)
 	w.people = newPeople(w)
 	w.check = newChecker(w)

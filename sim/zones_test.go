@@ -25,9 +25,7 @@ const (
 func (s scenario) setZones(letters string) {
 	for i, zone := range strings.Split(letters, "") {
 		if zone != "-" {
-			s.write(s.ranks.manager(s.running()[0]), peer.Edit{
-				Kind: peer.EditPatch, Key: machineKey(s.machines[i].name), Fields: api.Fields{"spec.labels.zone": api.Str(zone)},
-			})
+			s.write(s.ranks.manager(s.running()[0]), zoneEdit(s.machines[i], zone))
 		}
 	}
 	s.runFor(time.Minute)
