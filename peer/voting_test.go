@@ -314,7 +314,7 @@ func TestLateVoterVoidsAReset(t *testing.T) {
 }
 
 // TestVotersAcceptOneFairChange shows that voters accept a proposed set only if it differs by at
-// most one machine, which was removed or requested its seat.
+// most one machine, which was removed, resigned or requested its seat.
 func TestVotersAcceptOneFairChange(t *testing.T) {
 	c := newCluster(t, 4)
 	c.run(30 * time.Second)
@@ -322,6 +322,9 @@ func TestVotersAcceptOneFairChange(t *testing.T) {
 	seat := identity.Seat{Machine: m(2), Token: 5}
 	sign := func(by int) []byte {
 		return identity.SignSeat(c.cores[by-1].key, c.cores[0].core.turn.Trust.Cluster(), set.ID(), seat.Token)
+	}
+	resign := func(by int, after crdt.ID) []byte {
+		return identity.SignResignation(c.cores[by-1].key, c.cores[0].core.turn.Trust.Cluster(), after)
 	}
 	ballot := quorum.Ballot{Epoch: set.Epoch, Counter: 1000, Machine: m(2), Nonce: 1}
 	for name, tt := range map[string]struct {
@@ -333,6 +336,9 @@ func TestVotersAcceptOneFairChange(t *testing.T) {
 		"a new seat, asked for":      {set.With(seat), sign(2), true},
 		"a new seat, not asked for":  {set.With(seat), sign(3), false},
 		"without a member":           {set.Without(m(2)), nil, false},
+		"without one that resigns":   {set.Without(m(2)), resign(2, set.ID()), true},
+		"resigned by another":        {set.Without(m(3)), resign(2, set.ID()), false},
+		"resigned from an older set": {set.Without(m(2)), resign(2, set.Previous), false},
 		"one that skips an epoch":    {set.Next().Next(), nil, false},
 		"with a machine of no voter": {set.With(identity.Seat{Machine: crdt.MachineID{1}, Token: 1}), nil, false},
 	} {
