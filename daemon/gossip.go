@@ -214,36 +214,6 @@ func (g *mesh) imageMembers(ctx context.Context) []imagestore.Member {
 	return list
 }
 
-// probe checks whether a member's peer answers. It uses their connection, so that the member also learns that this peer is
-// alive, and no keep-alive is needed. The connection may be congested or new, so probe then also sends a packet.
-// For a member that is no neighbour, the packet comes first.
-func (g *mesh) probe(ctx context.Context, id crdt.MachineID) error {
-	const headStart = 250 * time.Millisecond
-
-	if !g.transport.Wanted(id) {
-		if g.membership.Probe(ctx, id) == nil {
-			return nil
-		}
-		ctx, cancel := context.WithTimeout(ctx, headStart)
-		defer cancel()
-		_, err := g.transport.Ping(ctx, id)
-		return err
-	}
-
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	sent := make(chan error, 1) // capacity 1: nothing may receive the result
-	defer time.AfterFunc(headStart, func() {
-		sent <- g.membership.Probe(ctx, id)
-		cancel()
-	}).Stop()
-
-	if _, err := g.transport.Ping(ctx, id); err == nil {
-		return nil
-	}
-	return <-sent
-}
-
 // lost tells the neighbours about a member that has stopped answering. In a small cluster, they all watch it themselves.
 func (g *mesh) lost(id crdt.MachineID) {
 	if len(g.membership.Members()) > turn.MaxLinks {

@@ -12,7 +12,7 @@ import (
 
 // linesWithin bounds how long a pod's machine may take to return log lines. A status without them is better
 // than a late one.
-const linesWithin = 2 * time.Second
+const linesWithin = connectTime + time.Second
 
 // maxLines bounds the number of lines per container.
 const maxLines = 100

@@ -104,6 +104,8 @@ func gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest, only stri
 	limit := measureWithin
 	if req.GetWait() {
 		limit += windowOf(req)
+	} else { // requests that wait are repeated, and so keep their connections open
+		limit += connectTime
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

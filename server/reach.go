@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -64,6 +65,10 @@ func (s *Server) memberClient(id crdt.MachineID, machine string) apiv1connect.St
 	}
 	return NewMemberClient(s.cfg.Members.HTTPClient(id), machine)
 }
+
+// connectTime is how long a new connection to another machine may take, as through a carrier. An idle one is closed after a minute, so
+// every short timeout of a call includes this.
+const connectTime = 3 * time.Second
 
 // reach is the name of a called machine. As an interceptor, it adds the name to connection errors.
 type reach string

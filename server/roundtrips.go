@@ -21,7 +21,7 @@ type Latencies interface {
 }
 
 // roundTripsTimeout limits the wait for other machines' measurements.
-const roundTripsTimeout = 2 * time.Second
+const roundTripsTimeout = connectTime + time.Second
 
 // RoundTrips returns the round trips between machines. The reachable machines report their measurements, and this one
 // estimates the rest. A member gets only this machine's measurements.

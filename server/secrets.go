@@ -54,8 +54,8 @@ func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 	}
 }
 
-// confirmTime is how long a machine may take to fetch or erase values.
-const confirmTime = 3 * time.Second
+// confirmTime is how long a machine may take to fetch or erase values. It opens its own connection while it is being called.
+const confirmTime = connectTime + 2*time.Second
 
 // CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones. Apart from those, it lists
 // the members that may not have the secret, but have not confirmed that they lack it.

@@ -23,7 +23,7 @@ func (s *Server) Tunnels(ctx context.Context, _ *apiv1.TunnelsRequest) (*apiv1.T
 
 // Timeouts for asking one machine and all machines about their tunnels, and how many are asked at once.
 const (
-	sideTimeout  = 2 * time.Second
+	sideTimeout  = connectTime + time.Second
 	sidesTimeout = 5 * time.Second
 	sidesAtOnce  = 32
 )

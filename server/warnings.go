@@ -15,7 +15,7 @@ import (
 )
 
 // sizesWithin bounds the wait for the sizes of volumes, since a warning must not hold up the write.
-const sizesWithin = 2 * time.Second
+const sizesWithin = connectTime + time.Second
 
 // warnings describes the surprises in edits that have not been written yet. It hands inCore a function to run in the core. The core
 // can't wait for other machines, so if a kind asks how much data there is, that function returns false, and inCore is called a
