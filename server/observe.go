@@ -99,7 +99,7 @@ func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.Doc
 		if members, ok := s.cfg.Members.(interface{ Present() bool }); ok && !members.Present() {
 			return nil // this machine has cut itself off, so it can't judge the quorum
 		}
-		for _, f := range explain.OfVoters(explain.New(c, explain.Input{Now: time.Now()})) {
+		for _, f := range explain.New(c, explain.Input{Now: time.Now()}).NoQuorum() {
 			lost := observe.ForDoctor(f)
 			lost.What = "quorum"
 			out.Findings = append(out.Findings, lost)

@@ -142,7 +142,8 @@ func TestADirectConnectionReplacesACarriedOne(t *testing.T) {
 
 // The ends of the chain are silent to each other, but no majority agrees with either.
 func TestAChainRunsNothingTwice(t *testing.T) {
-	s := farScenario(t, "{kind: Deployment, name: web, spec: {replicas: 4, grace: 10s, "+plain+"}}\n---\n"+leasedPod, rented, rented, rented, rented)
+	const fourPods = "{kind: Deployment, name: web, spec: {replicas: 4, grace: 10s, " + plain + "}}\n---\n"
+	s := farScenario(t, fourPods+leasedPod, rented, rented, rented, rented)
 	s.places.close(beyondNeighbours(s.machines)...)
 	for range 300 {
 		s.runFor(time.Second)

@@ -68,7 +68,7 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 	}
 
 	if key == machineKey(e.scene.Self) {
-		list = append(list, OfVoters(e)...)
+		list = append(list, ofVoters(e)...)
 	}
 	return slices.Concat(list, conflictFindings(s), e.strayTwin(s))
 }
@@ -95,8 +95,8 @@ func (e *Explainer) NoQuorum() []finding.Finding {
 	}}
 }
 
-// OfVoters returns a finding if this machine reaches too few voters, or else if their majority depends on one zone.
-func OfVoters(e *Explainer) []finding.Finding {
+// ofVoters returns a finding if this machine reaches too few voters, or else if their majority depends on one zone.
+func ofVoters(e *Explainer) []finding.Finding {
 	if lost := e.NoQuorum(); len(lost) > 0 {
 		return lost
 	}

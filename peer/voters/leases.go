@@ -254,7 +254,7 @@ func renewalPause(round time.Duration) time.Duration {
 	return LeaseLength / 3
 }
 
-// Connected begins overdue renewals anew when a connection to a voter has opened. Their requests were likely lost with
+// Connected restarts overdue renewals when a connection to a voter has opened. Their requests were likely lost with
 // the one before, and the lease may end before they are repeated.
 func (l *Leases) Connected(m crdt.MachineID) {
 	v := l.voting
