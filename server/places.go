@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/peer"
 )
 
@@ -41,7 +42,7 @@ func zoneFindings(ctx context.Context, s *Server) ([]*apiv1.Finding, error) {
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		for _, m := range c.Members() {
 			if o, exists := c.Cluster(nil).Object(api.Key{Kind: "Machine", Name: m.Name}); exists {
-				machines = append(machines, located{name: m.Name, zone: o.Fields.String("spec.labels.zone"), manager: c.Trust().IsManager(m.ID)})
+				machines = append(machines, located{name: m.Name, zone: selector.ZoneOf(o), manager: c.Trust().IsManager(m.ID)})
 				someFar = someFar || network.IsFar(m.ID)
 			}
 		}
