@@ -39,7 +39,7 @@ type mesh struct {
 	door       *login.Door
 	transport  *gossip.Transport
 	membership *gossip.Membership
-	caller     *caller
+	newcomers  *newcomers
 }
 
 func (d *Daemon) buildGossip(name string) error {
@@ -54,11 +54,12 @@ func (g *mesh) build(name string) (err error) {
 	log := g.cfg.Logger.With("part", "gossip")
 	door := admission{core: g.core, key: g.home.key, log: g.cfg.Logger}
 	table := peerTable{file: filepath.Join(g.cfg.Data, "peers.json"), joined: g.home.facts.Known, log: g.cfg.Logger}
+	g.newcomers = newNewcomers(g)
 	sponsor := join.Sponsor{
 		Hello: func() (identity.Hello, error) { return g.core.Hello(g.home.public()) }, Redeem: door.redeem, Log: log,
 		Peers: func(local netip.Addr) []identity.Peer { return g.membership.Peers(local) },
 		Where: func(id crdt.MachineID) []string { return g.membership.StreamAddrs(id) },
-		Refer: g.refer,
+		Refer: g.newcomers.refer,
 	}
 	g.book = &addressBook{}
 	g.door = login.NewDoor(login.DoorConfig{Self: g.home.id(), Trust: g.verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.refused})
@@ -94,7 +95,6 @@ func (g *mesh) build(name string) (err error) {
 		OnUnreachable: func(id crdt.MachineID) { gossip.SpreadDoubt(g.transport, id) },
 		Filter:        func(crdt.MachineID) bool { return g.transport.Present() },
 	})
-	g.caller = newCaller(g)
 	return err
 }
 

@@ -2,17 +2,13 @@ package daemon
 
 import (
 	"context"
-	"crypto/ed25519"
 	"net/netip"
 	"slices"
-	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
-	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/machine/checks"
-	"starling.dev/starling/peer"
 )
 
 // inviteAddresses returns the addresses for a token. If other places can't dial this machine, they include machines that pass
@@ -33,20 +29,6 @@ func (g *mesh) inviteAddresses(ctx context.Context) ([]string, error) {
 // fronts returns the machines that all places can dial; see [gossip.Fronts].
 func (g *mesh) fronts() []gossip.Member {
 	return gossip.Fronts(g.membership, g.verifier.Snapshot().IsManager)
-}
-
-// refer lets a newcomer through to its sponsor, unless its token is spent. Old tokens lie around in scripts and histories.
-func (g *mesh) refer(ctx context.Context, r identity.Redemption, sponsor crdt.MachineID) {
-	if g.unspent(ctx, r.Request.TokenKey, r.PeerKey) {
-		gossip.PathsOf(g.transport).Refer(r, sponsor)
-	}
-}
-
-// unspent asks the authorisation log about a token; see [identity.Unspent].
-func (g *mesh) unspent(ctx context.Context, token, by ed25519.PublicKey) bool {
-	var unspent bool
-	err := g.core.Query(ctx, func(c *peer.Core) { unspent = identity.Unspent(c.AuthLog(), token, by, time.Now()) })
-	return err == nil && unspent
 }
 
 // elsewhere implements [server.Config.Elsewhere].
