@@ -35,14 +35,11 @@ func (p tunnelPaths) Link(machine string) wireguard.Link {
 	return out
 }
 
-// Connect implements wireguard.Paths. It leaves a silent machine to the membership, or all machines of a large cluster would dial it.
+// Connect implements wireguard.Paths.
 func (p tunnelPaths) Connect(ctx context.Context, machine string) error {
-	id, err := p.idOf(machine)
+	id, err := p.idToDial(machine)
 	if err != nil {
 		return err
-	}
-	if !slices.ContainsFunc(p.mesh.membership.Members(), func(m gossip.Member) bool { return m.ID == id && m.Alive }) {
-		return fmt.Errorf("machine %s is silent", machine)
 	}
 	_, err = p.mesh.transport.Ping(ctx, id)
 	return err
@@ -50,7 +47,7 @@ func (p tunnelPaths) Connect(ctx context.Context, machine string) error {
 
 // Dial implements wireguard.Paths.
 func (p tunnelPaths) Dial(ctx context.Context, machine string) (conn net.Conn, carrier string, err error) {
-	id, err := p.idOf(machine)
+	id, err := p.idToDial(machine)
 	if err != nil {
 		return nil, "", err
 	}
@@ -60,6 +57,9 @@ func (p tunnelPaths) Dial(ctx context.Context, machine string) (conn net.Conn, c
 	}
 	return conn, p.nameOf(gossip.CarrierOf(conn)), nil
 }
+
+// Blame implements wireguard.Paths.
+func (p tunnelPaths) Blame(conn net.Conn) { gossip.PathsOf(p.mesh.transport).Blame(conn) }
 
 // changed tells the device about a machine that has connected, or whose link has changed.
 func (p tunnelPaths) changed(id crdt.MachineID) {
@@ -96,6 +96,19 @@ func (p tunnelPaths) idOf(machine string) (crdt.MachineID, error) {
 		return m.ID, fmt.Errorf("machine %s is not a member", machine)
 	}
 	return m.ID, nil
+}
+
+// idToDial is like idOf, but refuses a machine that is silent and not connected. That one is left to the membership, or all machines
+// of a large cluster would keep dialling it.
+func (p tunnelPaths) idToDial(machine string) (crdt.MachineID, error) {
+	id, err := p.idOf(machine)
+	if err != nil || gossip.PathsOf(p.mesh.transport).Link(id).Connected {
+		return id, err
+	}
+	if !slices.ContainsFunc(p.mesh.membership.Members(), func(m gossip.Member) bool { return m.ID == id && m.Alive }) {
+		return id, fmt.Errorf("machine %s is silent", machine)
+	}
+	return id, nil
 }
 
 // nameOf returns the name of a machine, or "" if it is unknown or another machine holds that name.

@@ -32,6 +32,8 @@ type Config struct {
 	Port uint16
 	// Dial opens a connection, which the other end passes to [Forwarder.Offer].
 	Dial func(context.Context) (Conn, error)
+	// Blame is told of a connection whose acknowledgements have stopped, before the next dial.
+	Blame func(net.Conn)
 	// Preferred is true at exactly one of the two ends. If both dial at once, its connection stays.
 	Preferred bool
 	Log       *slog.Logger
@@ -104,7 +106,7 @@ func (f *Forwarder) Run(ctx context.Context) {
 
 		f.adopt(next)
 		tasks.Go(func() {
-			err := next.run(ctx, f.socket, f.queue)
+			err := next.run(ctx, f.socket, f.queue, f.cfg.Blame)
 			f.cfg.Log.Debug("a connection for datagrams has ended", "carrier", next.conn.Carrier, "reason", err)
 		})
 	}

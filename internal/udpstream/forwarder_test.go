@@ -19,10 +19,11 @@ const patience = 20 * time.Second
 // end is a UDP port with its forwarder.
 type end struct {
 	*Forwarder
-	t     *testing.T
-	port  *net.UDPConn
-	dials atomic.Int32
-	dial  atomic.Pointer[func() (Conn, error)]
+	t      *testing.T
+	port   *net.UDPConn
+	dials  atomic.Int32
+	dial   atomic.Pointer[func() (Conn, error)]
+	blamed atomic.Value // the latest net.Conn
 }
 
 func (e *end) setDial(dial func() (Conn, error)) { e.dial.Store(&dial) }
@@ -50,6 +51,7 @@ func newEnd(t *testing.T, preferred bool) *end {
 			e.dials.Add(1)
 			return (*e.dial.Load())()
 		},
+		Blame: func(conn net.Conn) { e.blamed.Store(conn) },
 	})
 	check(t, err)
 	e.expect("") // begins the flow
@@ -191,6 +193,9 @@ func TestSilentConnectionIsReplaced(t *testing.T) {
 	if got := a.Carrier(); got != "m3" {
 		t.Errorf("the carrier is %q, want m3", got)
 	}
+	if got := a.blamed.Load(); got != near {
+		t.Errorf("blamed %v, want the silent connection", got)
+	}
 }
 
 func TestFailedDialIsRepeatedForTheNextDatagram(t *testing.T) {
@@ -220,6 +225,16 @@ func TestOtherEndHoldsOneConnection(t *testing.T) {
 	_, err = second.Write([]byte("\x00\x02hi"))
 	check(t, err)
 	a.expect("hi")
+	if a.blamed.Load() != nil {
+		t.Error("a connection that was replaced is blamed")
+	}
+}
+
+func TestForwardersSendFromTheirOwnAddresses(t *testing.T) {
+	a, b := pair(t)
+	if one, other := a.Addr().Addr(), b.Addr().Addr(); one == other || !one.IsLoopback() {
+		t.Errorf("the addresses are %s and %s, want two of the loopback link", one, other)
+	}
 }
 
 // FuzzRead shows that no bytes from the other end make a session panic or outlast its connection.

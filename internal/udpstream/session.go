@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,9 +66,15 @@ func (s *session) hasEnded() bool {
 }
 
 // run forwards until the session or ctx ends. It closes the connection, and returns the reason.
-func (s *session) run(ctx context.Context, to *socket, from *queue) error {
+func (s *session) run(ctx context.Context, to *socket, from *queue, blame func(net.Conn)) error {
 	var tasks sync.WaitGroup
-	tasks.Go(func() { s.end(s.read(to)) })
+	tasks.Go(func() {
+		err := s.read(to)
+		if errors.Is(err, os.ErrDeadlineExceeded) && !s.hasEnded() {
+			blame(s.conn.Conn)
+		}
+		s.end(err)
+	})
 	tasks.Go(func() { s.end(s.write(from)) })
 
 	if !wake.On(ctx, s.ended) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync/atomic"
@@ -25,8 +26,14 @@ type socket struct {
 	muted atomic.Bool // nothing is written
 }
 
+// ownAddress returns a random address in 127.128.0.0/9. Under load, WireGuard limits the handshakes of each source address, so one
+// machine could starve all others if their sockets shared one.
+func ownAddress() net.IP {
+	return net.IPv4(127, byte(128+rand.N(127)), byte(rand.N(256)), byte(rand.N(256)))
+}
+
 func openSocket(port uint16) (*socket, error) {
-	conn, err := net.DialUDP("udp4", nil, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(port)})
+	conn, err := net.DialUDP("udp4", &net.UDPAddr{IP: ownAddress()}, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(port)})
 	if err != nil {
 		return nil, fmt.Errorf("open a socket to UDP port %d of the loopback link: %w", port, err)
 	}

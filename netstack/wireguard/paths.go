@@ -15,6 +15,8 @@ type Paths interface {
 	Connect(ctx context.Context, machine string) error
 	// Dial opens a connection that the machine passes to its [Device.Accept]. carrier names the machine that carries it, if any.
 	Dial(ctx context.Context, machine string) (conn net.Conn, carrier string, err error)
+	// Blame reports a connection from Dial or Accept that has stopped passing packets, so that the next one avoids its carrier.
+	Blame(conn net.Conn)
 }
 
 // Link is the way by which connections reach a machine. It is zero while the machine is not connected.

@@ -16,8 +16,9 @@ import (
 
 // testPaths gives a machine the links that a test sets, and connections in memory.
 type testPaths struct {
-	self  *machine
-	dials atomic.Int32
+	self   *machine
+	dials  atomic.Int32
+	blames atomic.Int32
 
 	mu       sync.Mutex // guards the fields below
 	other    *machine
@@ -63,6 +64,8 @@ func (p *testPaths) Dial(context.Context, string) (net.Conn, string, error) {
 	other.current.Load().Accept(p.self.name, far, carrier)
 	return near, carrier, nil
 }
+
+func (p *testPaths) Blame(net.Conn) { p.blames.Add(1) }
 
 // set changes the machine's link to the other one, and tells its device.
 func (p *testPaths) set(link Link) {
@@ -196,6 +199,9 @@ func TestTunnelBetweenTwoNATsIsCarried(t *testing.T) {
 	a.paths.(*testPaths).replaceCarrier("m4")
 	b.paths.(*testPaths).replaceCarrier("m4")
 	awaitCarrier(t, a, b, "m4")
+	if a.paths.(*testPaths).blames.Load()+b.paths.(*testPaths).blames.Load() == 0 {
+		t.Error("neither end has blamed the silent carrier")
+	}
 
 	b.restart(a)
 	awaitCarrier(t, a, b, "m4")
@@ -251,6 +257,25 @@ func TestTunnelKeepsItsForwarderIfTheDirectPathFails(t *testing.T) {
 		return err == nil && !strings.Contains(string(out), "packets 0 ")
 	})
 	awaitCarrier(t, a, b, "m3")
+}
+
+// An end whose forwarder is left over after a direct handshake must not return to it, or the other end would follow.
+func TestDirectHandshakeCountsWithoutEchoes(t *testing.T) {
+	a, b, routers := places(t)
+	openPort(t, routers[1])
+	a.setLink(dialledAt("203.0.113.2"))
+	awaitDirect(t, a, b)
+	for _, m := range []*machine{a, b} {
+		run(t, m.path, `nft 'add table inet mute; add chain inet mute in { type filter hook input priority 0; }
+			add rule inet mute in icmpv6 type echo-request drop'`)
+	}
+
+	near, far := net.Pipe()
+	check(t, near.SetReadDeadline(time.Now().Add(patience)))
+	b.device.Accept(a.name, far, "m3")
+	if n, err := near.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("read %d bytes (%v), want the connection closed unused", n, err)
+	}
 }
 
 // b advertises its private address behind a cloud's 1:1 NAT, and a is at home.

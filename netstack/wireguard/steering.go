@@ -69,7 +69,7 @@ func (s *steering) watchLocked(machine string) *watch {
 	ctx, cancel := context.WithCancel(s.ctx)
 	w := &watch{
 		steering: s, device: s.device, paths: s.device.cfg.Paths, machine: machine, ctx: ctx, cancel: cancel,
-		changed: make(chan struct{}, 1),
+		changed: make(chan struct{}, 1), astray: make(chan struct{}, 1),
 	}
 	s.watches[machine] = w
 	s.tasks.Go(w.run)
@@ -92,8 +92,8 @@ func (s *steering) review(list []Tunnel) {
 		switch {
 		case w == nil && (t.stalled || t.Forwarded):
 			s.watchLocked(t.Machine)
-		case w != nil && w.isAstrayLocked(t):
-			wake.Signal(w.changed)
+		case w != nil && isAstray(t, w.forwarder):
+			wake.Signal(w.astray)
 		}
 	}
 }
@@ -156,6 +156,7 @@ func (s *steering) openForwarder(w *watch, peer Peer) (*udpstream.Forwarder, err
 			conn, carrier, err := w.paths.Dial(ctx, w.machine)
 			return udpstream.Conn{Conn: conn, Carrier: carrier}, err
 		},
+		Blame: w.paths.Blame,
 	}
 	var f *udpstream.Forwarder
 	err := s.device.within(func() (err error) {

@@ -18,6 +18,8 @@ const (
 	handshakeRetry = 5 * time.Second
 	// drain is how long packets may still arrive through a carrier after a tunnel has left it.
 	drain = time.Second
+	// recentHandshake is the age up to which a handshake proves an endpoint. It covers the wait for a sample, and a check in progress.
+	recentHandshake = 3 * sampling
 	// connectWait bounds the wait for a connection to the machine.
 	connectWait = 15 * time.Second
 )
@@ -31,6 +33,7 @@ type watch struct {
 	ctx      context.Context // ends with the watch
 	cancel   context.CancelFunc
 	changed  chan struct{} // asks for a check
+	astray   chan struct{} // a sample has shown the endpoint away from the forwarder
 
 	forwarder *udpstream.Forwarder // nil until one is needed; guarded by steering.mu
 }
@@ -74,19 +77,32 @@ func (w *watch) run() {
 	}
 }
 
-// awaitChange waits at most for the pause, and reports whether a check was asked for.
+// awaitChange waits at most for the pause, and reports whether a check was asked for or the tunnel has gone astray.
 func (w *watch) awaitChange(pause time.Duration) bool {
 	ctx, cancel := context.WithTimeout(w.ctx, pause)
 	defer cancel()
-	return wake.On(ctx, w.changed)
+
+	for {
+		select {
+		case <-w.changed:
+			return true
+		case <-w.astray:
+			// The sample may show no more than this watch's own attempt to leave the forwarder.
+			if t, ok := w.tunnel(); ok && isAstray(t, w.steering.forwarderOf(w.machine)) {
+				return true
+			}
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
-// isAstrayLocked reports whether the device sends past the forwarder, or to one that doesn't exist.
-func (w *watch) isAstrayLocked(t Tunnel) bool {
-	if w.forwarder == nil {
+// isAstray reports whether the device sends past the forwarder, or to one although f is nil.
+func isAstray(t Tunnel, f *udpstream.Forwarder) bool {
+	if f == nil {
 		return t.Forwarded
 	}
-	return t.Seen != w.forwarder.Addr()
+	return t.Seen != f.Addr()
 }
 
 // check keeps a direct endpoint that works, and otherwise looks for a better one.
@@ -95,10 +111,18 @@ func (w *watch) check() verdict {
 	if !ok {
 		return settled
 	}
+
+	began := w.device.now()
 	if !t.Forwarded && w.answersDirectly(answerWait+w.delay(t)) {
 		return settled
 	}
-	if t, _ = w.tunnel(); t.Forwarded || w.steering.forwarderOf(w.machine) != nil {
+
+	t, _ = w.tunnel()
+	hasForwarder := w.steering.forwarderOf(w.machine) != nil
+	if hasForwarder && !t.Forwarded && began.Sub(t.Handshake) < recentHandshake {
+		return settled // the other end has left its forwarder, and a firewall may drop echo requests
+	}
+	if hasForwarder || t.Forwarded {
 		return w.checkForwarded()
 	}
 	if !w.connect() {
