@@ -57,5 +57,36 @@ func (g *mesh) checkLinks(context.Context) ([]*apiv1.Finding, error) {
 			links.NoUDP = append(links.NoUDP, nameOf(id))
 		}
 	}
-	return links.Check(), nil
+
+	var err error
+	links.NoTunnel, err = lackingTunnels(g)
+	return links.Check(), err
+}
+
+// lackingTunnels returns the live machines that are behind the NAT of another place, and to which there is no tunnel. A carrier alone
+// is no sign of another place: a firewall on a LAN also makes one necessary, and may let the pods' packets pass.
+func lackingTunnels(g *mesh) (names []string, err error) {
+	for _, m := range g.membership.Members() {
+		if !m.Alive || !gossip.Elsewhere(g.membership, m) {
+			continue
+		}
+		if gossip.PathsOf(g.transport).Link(m.ID).Addr == m.Addr.Addr() {
+			continue // it answers at its private address, so no NAT is in between
+		}
+		if name := (tunnelPaths{g}).nameOf(m.ID); name != "" {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil, nil
+	}
+
+	list, err := g.tunnels.Tunnels()
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range list {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == t.Machine })
+	}
+	return names, nil
 }

@@ -13,9 +13,10 @@ const PacketLoss = "PacketLoss"
 
 // The codes of the findings about the ways in which a machine reaches others.
 const (
-	LinkCarried    = "LinkCarried"
-	LinkOneWay     = "LinkOneWay"
-	LinkWithoutUDP = "LinkWithoutUDP"
+	LinkCarried       = "LinkCarried"
+	LinkOneWay        = "LinkOneWay"
+	LinkWithoutUDP    = "LinkWithoutUDP"
+	LinkWithoutTunnel = "LinkWithoutTunnel"
 )
 
 const upgradePaused = "UpgradePaused"
@@ -33,6 +34,7 @@ func explainer() lifecycle.Explainer {
 			{Code: LinkCarried, Means: "The machine and another can't dial each other, so a third one carries their connections."},
 			{Code: LinkOneWay, Means: "The machine can't dial another, which calls back instead."},
 			{Code: LinkWithoutUDP, Means: "The machine's probes don't arrive at another by UDP, so they use the connection."},
+			{Code: LinkWithoutTunnel, Means: "Another machine is behind a NAT and has no tunnel to this one, so their pods can't reach each other."},
 		}, resolverDocs...),
 		Findings: findings,
 		Phase: func(of lifecycle.Subject) string {

@@ -11,7 +11,7 @@ import (
 	machinekind "starling.dev/starling/kinds/machine"
 )
 
-// Links lists the connected machines that this one does not reach in the usual way.
+// Links lists the machines that this one does not reach in the usual way.
 type Links struct {
 	Self                   string
 	GossipPort, StreamPort uint16 // of this machine, and so probably of the others
@@ -19,13 +19,23 @@ type Links struct {
 	Carried    []Carried
 	Undialable []string // they call back
 	NoUDP      []string // they can be dialed
+	NoTunnel   []string // they are behind the NAT of another place, and WireGuard is off at one end
 }
 
 // Carried names a machine, and the one that carries the connection to it.
 type Carried struct{ To, By string }
 
-// Check returns a notice for each carrier, and one for each other kind of link. All these links work.
+// Check returns a notice for each carrier, and one for each other kind of link. All these links work for the peers.
+// A warning comes first if some don't work for pods.
 func (l Links) Check() (found []*apiv1.Finding) {
+	if len(l.NoTunnel) > 0 {
+		f := linkNotice(machinekind.LinkWithoutTunnel, l.NoTunnel)
+		f.Severity = finding.Warning.String()
+		f.Rule = fmt.Sprintf("pods on %s can't reach those on %s: a NAT is in between, and there is no tunnel", l.Self, someOf(l.NoTunnel))
+		f.Remedy = "turn WireGuard on at both ends with `peer machine wireguard NAME on`"
+		found = append(found, f)
+	}
+
 	byCarrier := map[string][]string{}
 	for _, c := range l.Carried {
 		byCarrier[c.By] = append(byCarrier[c.By], c.To)

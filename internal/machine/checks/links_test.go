@@ -12,6 +12,7 @@ func TestUnusualLinksAreNamed(t *testing.T) {
 
 	links := Links{
 		Self: "m1", Carried: []Carried{{"m5", "r2"}, {"m4", "r1"}, {"m3", "r1"}}, Undialable: []string{"d", "c", "b", "a"}, NoUDP: []string{"m2"},
+		NoTunnel: []string{"m3"},
 	}
 	var got []string
 	for _, f := range links.Check() {
@@ -19,6 +20,7 @@ func TestUnusualLinksAreNamed(t *testing.T) {
 	}
 
 	want := []string{
+		"warning LinkWithoutTunnel: pods on m1 can't reach those on m3: a NAT is in between, and there is no tunnel",
 		"notice LinkCarried: m1 reaches m3 and m4 only through r1, which carries the connections and can't read them",
 		"notice LinkCarried: m1 reaches m5 only through r2, which carries the connections and can't read them",
 		"notice LinkOneWay: m1 can't dial a and b and c and others, so it asks to be called back",
