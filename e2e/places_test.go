@@ -56,6 +56,7 @@ func TestTwoHomesAndRentedMachines(t *testing.T) {
 	t.Run("why names the ways", func(t *testing.T) {
 		c.awaitSaid(t, oneHome, "m3 reaches m4 only through m", "why", "machine/m3")
 		c.awaitSaid(t, rented, "m1 can't dial m3 and m4, so it asks to be called back", "doctor")
+		until(t, "doctor finds no problem", func() bool { return c.ask(t, rented, "", "doctor").code == 0 })
 	})
 	t.Run("a volume moves from home to home", c.volumeChangesHomes)
 	t.Run("nothing is written at rest", c.rests)

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/finding"
 )
 
 func doctorCommand(c *cli) *cobra.Command {
@@ -40,7 +42,7 @@ func doctorCommand(c *cli) *cobra.Command {
 			if !fix && len(client.Fixes(got)) > 0 {
 				c.term.say("`peer doctor --fix` on %s opens the firewall", got.GetView().GetMachine())
 			}
-			if len(got.GetFindings()) > 0 {
+			if slices.ContainsFunc(got.GetFindings(), isProblem) {
 				return &exitStatus{code: exitError}
 			}
 			return nil
@@ -51,6 +53,8 @@ func doctorCommand(c *cli) *cobra.Command {
 	cmd.Flags().BoolVar(&yes, "yes", false, "with --fix: don't ask")
 	return cmd
 }
+
+func isProblem(f *apiv1.Finding) bool { return f.GetFigures()[finding.FigureAdvice] != "true" }
 
 // examine returns the findings of the peer, or those about this machine if no peer runs here.
 func examine(ctx context.Context, c *cli) (*apiv1.DoctorResponse, error) {

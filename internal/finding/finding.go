@@ -137,6 +137,9 @@ const FigureVague = "vague"
 // cause may lie with any object that works for the finding's object.
 const FigureBehind = "behind"
 
+// FigureAdvice is "true" for a finding of `doctor` that names no problem, and so does not count for its exit code.
+const FigureAdvice = "advice"
+
 // The values of [FigureExplains].
 const (
 	ExplainsLookups     = "name"

@@ -43,7 +43,7 @@ func (l Links) Check() (found []*apiv1.Finding) {
 
 	for _, carrier := range slices.Sorted(maps.Keys(byCarrier)) {
 		f := linkNotice(machinekind.LinkCarried, byCarrier[carrier])
-		f.Figures["carrier"] = carrier
+		f.Figures["carrier"], f.Figures[finding.FigureAdvice] = carrier, "true"
 		f.Rule = fmt.Sprintf("%s reaches %s only through %s, which carries the connections and can't read them",
 			l.Self, someOf(byCarrier[carrier]), carrier)
 		f.Remedy = fmt.Sprintf("this is usual between two homes; for a direct link, let TCP port %d into one of its ends", l.StreamPort)
@@ -52,6 +52,7 @@ func (l Links) Check() (found []*apiv1.Finding) {
 
 	if len(l.Undialable) > 0 {
 		f := linkNotice(machinekind.LinkOneWay, l.Undialable)
+		f.Figures[finding.FigureAdvice] = "true"
 		f.Rule = fmt.Sprintf("%s can't dial %s, so it asks to be called back", l.Self, someOf(l.Undialable))
 		f.Remedy = fmt.Sprintf("this is usual for machines behind a NAT; otherwise allow TCP port %d on the way", l.StreamPort)
 		found = append(found, f)
