@@ -1,21 +1,29 @@
 package gossip
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/coordinate"
 
 	"starling.dev/starling/crdt"
 )
 
 // IsFar reports whether a member is in another place than this machine. It is false while the distance is unknown.
-func IsFar(m *Membership, id crdt.MachineID) bool { return m.trips.isFar(id.String()) }
+func IsFar(m *Membership, id crdt.MachineID) bool { return m.trips.classOf(id.String()) == far }
+
+// IsNear reports whether a member is this machine, or in the same place. It is false while the distance is unknown.
+func IsNear(m *Membership, id crdt.MachineID) bool { return m.trips.classOf(id.String()) == near }
 
 const (
-	// One round trip below nearBelow makes a machine near. It is far if its shortest one takes at least farFrom. In
-	// between, it keeps its class.
+	// A machine is far if its shortest round trip takes at least farFrom. It then stays far down to nearBelow.
 	nearBelow, farFrom = 15 * time.Millisecond, 20 * time.Millisecond
+	// windowSamples is the number of recent measurements that count.
+	windowSamples = 60
+	// nearSamples is the number of short measurements that make a far machine near. A member can forge an early answer.
+	nearSamples = 3
 	// farSamples is the number of measurements that make a machine far without the help of an estimate.
 	farSamples = 5
 	// An estimate counts after settledAfter updates of this machine's coordinate, if the relative errors of both
@@ -33,38 +41,66 @@ const (
 )
 
 // distance derives a machine's class from its round trips. A busy processor makes them longer, but never shorter, so only
-// the shortest ones count, and a near machine stays near.
+// the shortest ones count.
 type distance struct {
-	class    class
-	count    int             // of all samples
-	shortest []time.Duration // the three shortest samples, sorted
+	class  class
+	window []time.Duration // the last windowSamples samples, oldest first
 }
 
 // add takes a measurement into account. estimate is zero if there is no reliable one.
 func (d *distance) add(rtt, estimate time.Duration) {
-	d.count++
-	d.shortest = append(d.shortest, rtt)
-	slices.Sort(d.shortest)
-	d.shortest = d.shortest[:min(len(d.shortest), 3)]
+	d.window = append(d.window[max(len(d.window)-windowSamples+1, 0):], rtt)
+	sorted := slices.Sorted(slices.Values(d.window))
 
 	// The length of a path shows as a floor that many samples come close to. Delays by load are scattered.
-	floor := d.shortest[0]
+	floor := sorted[0]
 	confirms := func(other time.Duration) bool { return (other - floor).Abs() <= floor/8 }
-	confirmed := (d.count >= farSamples && confirms(d.shortest[2])) || confirms(estimate)
 
 	switch {
-	case floor < nearBelow:
+	case d.class == far:
+		if len(sorted) >= nearSamples && sorted[nearSamples-1] < nearBelow {
+			d.class = near
+		}
+	case floor < farFrom:
 		d.class = near
-	case floor >= farFrom && confirmed:
+	case d.class == near:
+		// During a long load, a few samples are close to each other by chance. So most of them must be.
+		if confirms(sorted[len(sorted)/2]) {
+			d.class = far
+		}
+	case (len(sorted) >= farSamples && confirms(sorted[2])) || confirms(estimate):
 		d.class = far
 	}
 }
 
-func (r *roundTrips) isFar(name string) bool {
+// restart drops the samples. A far machine stays far, or it could skip nearSamples by claiming a new address.
+func (d *distance) restart() {
+	d.window = nil
+	if d.class == near {
+		d.class = unknown
+	}
+}
+
+// addressOf returns the address that a machine announces, or zero. The node's own Addr is a stand-in that never changes.
+func addressOf(node *memberlist.Node) netip.Addr {
+	m, err := parseMember(node.Name, node.Meta)
+	if err != nil {
+		return netip.Addr{}
+	}
+	return m.Addr.Addr()
+}
+
+func (r *roundTrips) classOf(name string) class {
+	if name == r.self {
+		return near
+	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n := r.others[name]
-	return n != nil && n.distance.class == far
+	if n := r.others[name]; n != nil {
+		return n.distance.class
+	}
+	return unknown
 }
 
 // estimate returns the round trip to a coordinate, or zero unless it and this machine's have settled. The caller holds mu.

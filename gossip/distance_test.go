@@ -3,7 +3,8 @@ package gossip
 import (
 	"encoding/binary"
 	"math/rand/v2"
-	"net"
+	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,39 +12,68 @@ import (
 )
 
 func TestClassesOfDistance(t *testing.T) {
+	steady := slices.Repeat([]time.Duration{80}, windowSamples)
+	var busy []time.Duration
+	for i := range 10 * windowSamples {
+		busy = append(busy, time.Duration(25+i*7%40))
+	}
+
 	for name, c := range map[string]struct {
-		ms  []time.Duration
-		far bool
+		ms   []time.Duration
+		want class
 	}{
-		"a long path":                {[]time.Duration{81, 80, 140, 83, 95}, true},
-		"too few samples":            {[]time.Duration{80, 80, 80, 80}, false},
-		"a LAN that becomes busy":    {[]time.Duration{1, 90, 90, 90, 90, 90, 90, 90, 90, 90}, false},
-		"a LAN that is busy at once": {[]time.Duration{45, 120, 24, 300, 70, 33, 210}, false},
-		"between the thresholds":     {[]time.Duration{18, 18, 18, 18, 18}, false},
-		"far, and then in between":   {[]time.Duration{21, 21, 21, 21, 21, 18, 16}, true},
-		"a shorter path appears":     {[]time.Duration{80, 80, 80, 80, 80, 2, 80}, false},
+		"a long path":                {[]time.Duration{81, 80, 140, 83, 95}, far},
+		"too few samples":            {[]time.Duration{80, 80, 80, 80}, unknown},
+		"a LAN that becomes busy":    {[]time.Duration{1, 90, 90, 90, 90, 90, 90, 90, 90, 90}, near},
+		"a LAN that stays busy":      {append([]time.Duration{1}, busy...), near},
+		"a LAN that is busy at once": {[]time.Duration{45, 120, 24, 300, 70, 33, 210}, unknown},
+		"between the thresholds":     {[]time.Duration{18, 18, 18, 18, 18}, near},
+		"far, and then in between":   {[]time.Duration{21, 21, 21, 21, 21, 18, 16, 17}, far},
+		"two early answers":          {[]time.Duration{80, 80, 80, 80, 80, 2, 80, 2}, far},
+		"rare early answers":         {slices.Repeat(append(slices.Clone(steady), 2), 5), far},
+		"a shorter path appears":     {[]time.Duration{80, 80, 80, 80, 80, 2, 80, 2, 2, 80}, near},
+		"a longer path appears":      {append([]time.Duration{1}, steady...), far},
 	} {
 		var now time.Time
 		a, b := tripsOf(t, 1, &now), tripsOf(t, 2, &now)
-		told := false
-		a.changed = func() { told = a.isFar(b.self) }
+		told := unknown
+		a.changed = func() { told = a.classOf(b.self) }
 		for _, ms := range c.ms {
 			a.hear(b, ms*time.Millisecond)
 		}
-		if got := a.isFar(b.self); got != c.far || told != c.far {
-			t.Errorf("%s: far is %v, and %v was reported last", name, got, told)
+		if got := a.classOf(b.self); got != c.want || told != c.want {
+			t.Errorf("%s: the class is %v, and %v was reported last; want %v", name, got, told, c.want)
 		}
 	}
 }
 
-func TestAMachineAtAnotherAddressIsMeasuredAgain(t *testing.T) {
+func TestThisMachineIsNear(t *testing.T) {
 	r := tripsOf(t, 1, new(time.Time))
-	r.NotifyPingComplete(&memberlist.Node{Name: "laptop", Addr: net.IPv4(192, 0, 2, 1)}, time.Millisecond, nil)
-	for range farSamples {
-		r.NotifyPingComplete(&memberlist.Node{Name: "laptop", Addr: net.IPv4(192, 0, 2, 2)}, 80*time.Millisecond, nil)
+	if got := r.classOf(r.self); got != near {
+		t.Errorf("its class is %v", got)
 	}
-	if !r.isFar("laptop") {
-		t.Error("it is still near")
+}
+
+func TestAMachineAtAnotherAddressIsMeasuredAgain(t *testing.T) {
+	r, laptop := tripsOf(t, 1, new(time.Time)), Self{ID: keyID(2), Name: "laptop", StreamPort: 7947}
+	for _, step := range []struct {
+		address string
+		samples int
+		ms      time.Duration
+		want    class
+	}{
+		{"192.0.2.1:7946", 1, 1, near},
+		{"192.0.2.2:7946", farSamples, 80, far},
+		{"192.0.2.3:7946", 1, 1, far},
+		{"192.0.2.3:7946", nearSamples - 1, 1, near},
+	} {
+		node := &memberlist.Node{Name: laptop.ID.String(), Meta: laptop.meta(netip.MustParseAddrPort(step.address), Sighting{})}
+		for range step.samples {
+			r.NotifyPingComplete(node, step.ms*time.Millisecond, nil)
+		}
+		if got := r.classOf(node.Name); got != step.want {
+			t.Errorf("after %+v, the class is %v", step, got)
+		}
 	}
 }
 
@@ -78,7 +108,7 @@ func TestAnEstimateSavesSamplesButAMeasurementWins(t *testing.T) {
 	}{{c, 80, true}, {c, 2, false}, {b, 80, false}} {
 		a.forget(step.to.self)
 		a.hear(step.to, step.ms*time.Millisecond)
-		if got := a.isFar(step.to.self); got != step.far {
+		if got := a.classOf(step.to.self) == far; got != step.far {
 			t.Errorf("after one sample of %d ms, far is %v for machine %s", step.ms, got, step.to.self)
 		}
 	}

@@ -66,7 +66,7 @@ type MembershipConfig struct {
 	// Manager reports whether a machine has the rank manager. Only their coordinates move this machine's. Optional: without
 	// it, all do. It must not block.
 	Manager func(crdt.MachineID) bool
-	// OnDistance is called when a probe changes the result of [IsFar]. Optional; must not block.
+	// OnDistance is called when a probe changes the result of [IsFar] or [IsNear]. Optional; must not block.
 	OnDistance func()
 	// Timing is optional; the zero value means [LAN].
 	Timing Timing

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -51,7 +52,7 @@ type roundTrips struct {
 	own   *coordinate.Client
 	// isManager reports whether a machine's coordinate may move this one's.
 	isManager func(name string) bool
-	// changed is called without mu when a machine becomes far, or stops being far.
+	// changed is called without mu when a machine changes its class.
 	changed func()
 
 	mu      sync.Mutex
@@ -65,8 +66,8 @@ type neighbour struct {
 	heard      time.Time              // time of the last sample
 	coordinate *coordinate.Coordinate // nil if the machine sent no valid one, as older releases do
 	manager    bool                   // at the last sample
-	address    string                 // that was probed last
-	distance   distance               // from all samples at that address
+	address    netip.Addr             // that the machine announced at the last sample
+	distance   distance               // from the samples at that address
 }
 
 func newRoundTrips(self crdt.MachineID, probe time.Duration, now func() time.Time) (*roundTrips, error) {
@@ -131,11 +132,11 @@ func (r *roundTrips) NotifyPingComplete(other *memberlist.Node, rtt time.Duratio
 	if rtt < 0 { // the answer arrived before the sender had read its clock
 		return
 	}
-	n := &neighbour{heard: r.now(), coordinate: parseCoordinate(payload), manager: r.isManager(other.Name), address: other.Addr.String()}
+	n := &neighbour{heard: r.now(), coordinate: parseCoordinate(payload), manager: r.isManager(other.Name), address: addressOf(other)}
 
-	wasFar := r.isFar(other.Name)
+	before := r.classOf(other.Name)
 	r.record(other.Name, n, rtt)
-	if r.isFar(other.Name) != wasFar {
+	if r.classOf(other.Name) != before {
 		r.changed()
 	}
 }
@@ -155,8 +156,11 @@ func (r *roundTrips) record(name string, n *neighbour, rtt time.Duration) {
 	if old := r.recent(name); old != nil {
 		n.samples = old.samples[max(len(old.samples)-keptSamples+1, 0):]
 	}
-	if old := r.others[name]; old != nil && old.address == n.address {
+	if old := r.others[name]; old != nil {
 		n.distance = old.distance
+		if old.address != n.address {
+			n.distance.restart()
+		}
 	}
 	n.samples = append(n.samples, rtt)
 	n.distance.add(rtt, estimate)
