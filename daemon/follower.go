@@ -43,6 +43,7 @@ func (d *Daemon) followerConfig() follower.Config {
 		Heard:       func(id crdt.MachineID) uint64 { return d.mesh.transport.Heard(id) },
 		Linked:      func(id crdt.MachineID) bool { return d.mesh.transport.Wanted(id) },
 		Far:         serverNetwork{d}.IsFar,
+		Near:        serverNetwork{d}.isNear,
 		OnLost:      d.mesh.lost,
 		Listening:   d.inventory.setListening,
 		SitesSocket: site.Socket(d.cfg.Socket),

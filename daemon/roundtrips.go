@@ -18,3 +18,5 @@ func (n serverNetwork) RoundTrip(from, to crdt.MachineID) (rtt time.Duration, es
 
 // IsFar reports whether a member is in another place than this machine.
 func (n serverNetwork) IsFar(id crdt.MachineID) bool { return gossip.IsFar(n.d.mesh.membership, id) }
+
+func (n serverNetwork) isNear(id crdt.MachineID) bool { return gossip.IsNear(n.d.mesh.membership, id) }

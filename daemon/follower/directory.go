@@ -111,6 +111,7 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 		now.Alias = aliases[now.Address]
 		now.Doubtful = f.begun.doubts(m.ID, silent || f.balancer.watch.Lost(m.ID))
 		now.Far = f.cfg.Far != nil && f.cfg.Far(m.ID)
+		now.Near = f.cfg.Near != nil && f.cfg.Near(m.ID)
 		if !known || old != now {
 			f.change.Machines = append(f.change.Machines, now)
 		}

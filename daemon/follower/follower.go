@@ -336,6 +336,8 @@ type Config struct {
 	Linked func(crdt.MachineID) bool
 	// Far reports whether a member is in another place. Call Nudge when that changes. Optional.
 	Far func(crdt.MachineID) bool
+	// Near reports whether a member is this machine, or is known to be in its place. Call Nudge when that changes. Optional.
+	Near func(crdt.MachineID) bool
 	// OnLost receives a watched member that has stopped answering, so that other machines can [Suspect] it. Optional; must not block.
 	OnLost func(crdt.MachineID)
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.

@@ -234,7 +234,7 @@ func (d *Directory) setMachine(m Machine, dirty map[api.Key]bool) {
 	d.passOwner(old.Address, m.Address, owner, owner)
 	d.passOwner(old.Alias, m.Alias, owner, owner)
 	d.machines[m.Name] = m
-	if old.Doubtful == m.Doubtful && old.Far == m.Far && old.Address == m.Address {
+	if old.Doubtful == m.Doubtful && old.Far == m.Far && old.Near == m.Near && old.Address == m.Address {
 		return
 	}
 	for _, p := range d.pods {

@@ -16,7 +16,8 @@ func preferred(all []Endpoint) []Endpoint {
 
 // heedsDistance reports whether a service prefers the near ones among some pods of one rank. It does not with affinity,
 // where all machines must choose the same pod for a client. Nor does it during a rollout, where each revision must get
-// its share of the requests, wherever its pods are.
+// its share of the requests, wherever its pods are. Some pod must be known to be near, or a machine that is not
+// measured yet would get all requests.
 func (d *Directory) heedsDistance(s Spec, pods []Pod) bool {
 	someNear := false
 	templates := map[string]string{} // by parent
@@ -25,7 +26,7 @@ func (d *Directory) heedsDistance(s Spec, pods []Pod) bool {
 			return false
 		}
 		templates[p.Parent] = p.Template
-		someNear = someNear || !d.machines[p.Machine].Far
+		someNear = someNear || d.machines[p.Machine].Near
 	}
 	return someNear && !s.Affinity
 }

@@ -19,8 +19,9 @@ func TestNearPodsComeBeforeFarOnes(t *testing.T) {
 		preferred, fallback string
 	}{
 		"two places":             {func(*Change) {}, "a", ""},
-		"one place":              {func(c *Change) { c.Machines[1].Far = false }, "a b c", ""},
-		"all are far":            {func(c *Change) { c.Machines[0].Far = true }, "a b c", ""},
+		"near and unmeasured":    {func(c *Change) { c.Machines[1].Far = false }, "a b c", ""},
+		"all are far":            {func(c *Change) { c.Machines[0] = Machine{Name: "m1", Far: true} }, "a b c", ""},
+		"far and unmeasured":     {func(c *Change) { c.Machines[0].Near = false }, "a b c", ""},
 		"the near one is unfit":  {func(c *Change) { c.Pods[0].Serving = false }, "b c", ""},
 		"the near one is old":    {func(c *Change) { c.Pods[0].Serving, c.Pods[0].Outdated, c.Pods[0].Home = false, true, "m1" }, "b c", ""},
 		"the near one, in doubt": {func(c *Change) { c.Machines[0].Doubtful = true }, "b c", "a"},
@@ -31,7 +32,7 @@ func TestNearPodsComeBeforeFarOnes(t *testing.T) {
 		"another deployment":     {func(c *Change) { c.Pods[2].Parent, c.Pods[2].Template = "deployment/other", "new" }, "a", ""},
 	} {
 		change := Change{
-			Services: []Spec{sampleSpec("shop/web")}, Machines: []Machine{{Name: "m1"}, {Name: "m2", Far: true}},
+			Services: []Spec{sampleSpec("shop/web")}, Machines: []Machine{{Name: "m1", Near: true}, {Name: "m2", Far: true}},
 			Pods: []Pod{samplePod("shop/a", "m1", 1, true), samplePod("shop/b", "m2", 2, true), samplePod("shop/c", "m2", 3, true)},
 		}
 		c.change(&change)
@@ -51,10 +52,10 @@ func TestNearPodsComeBeforeFarOnes(t *testing.T) {
 func TestAChangeOfDistanceReachesTheKernel(t *testing.T) {
 	d := NewDirectory()
 	d.Update(Change{
-		Services: []Spec{sampleSpec("shop/web")}, Machines: []Machine{{Name: "m1"}, {Name: "m2"}},
+		Services: []Spec{sampleSpec("shop/web")}, Machines: []Machine{{Name: "m1"}, {Name: "m2", Far: true}},
 		Pods: []Pod{samplePod("shop/a", "m1", 1, true), samplePod("shop/b", "m2", 2, true)},
 	})
-	effect := d.Update(Change{Machines: []Machine{{Name: "m2", Far: true}}})
+	effect := d.Update(Change{Machines: []Machine{{Name: "m1", Near: true}}})
 	if len(effect.Services) != 1 {
 		t.Fatalf("%d services changed", len(effect.Services))
 	}

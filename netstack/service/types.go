@@ -162,6 +162,8 @@ type Machine struct {
 	Doubtful bool
 	// Far reports whether the machine is known to be in another place than this one.
 	Far bool
+	// Near reports whether it is this machine, or is known to be in the same place. Until it is measured, it is neither.
+	Near bool
 }
 
 // Owner is the owner of an address. Exactly one field is set.

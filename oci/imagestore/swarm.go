@@ -43,6 +43,8 @@ type Member struct {
 	Untrusted bool
 	// Far means that the machine is in another place. It is asked for content that no near one delivers.
 	Far bool
+	// Near means that the machine is known to be in this place. Until it is measured, it is neither.
+	Near bool
 }
 
 // call makes a request below the repository of an image. It fails unless the member reports success.
@@ -68,16 +70,17 @@ type swarm struct {
 	turns   chan struct{} // holds a token for each running transfer
 	arrived func()        // is called when bytes arrive
 
-	mu    sync.Mutex
-	given map[Member]int64   // bytes that each member was asked for
-	late  map[Member]bool    // members that are no longer worth a wait
-	named map[Member]version // the version of the image that each member has
+	mu     sync.Mutex
+	given  map[Member]int64   // bytes that each member was asked for
+	late   map[Member]bool    // members that are no longer worth a wait
+	named  map[Member]version // the version of the image that each member has
+	failed map[Member]bool    // members that have failed to deliver a part
 }
 
 func (s *Store) swarm(ctx context.Context, ref imageRef) *swarm {
 	return &swarm{
 		ref: ref, members: s.cfg.Members(ctx), turns: make(chan struct{}, layersAtOnce), arrived: s.progress.report,
-		given: map[Member]int64{}, late: map[Member]bool{}, named: map[Member]version{},
+		given: map[Member]int64{}, late: map[Member]bool{}, named: map[Member]version{}, failed: map[Member]bool{},
 	}
 }
 
@@ -225,21 +228,33 @@ func (w *swarm) fetchFrom(ctx context.Context, store content.Store, holders []Me
 		if errdefs.IsFailedPrecondition(err) && store.Abort(ctx, remotes.MakeRefKey(ctx, part)) == nil && resumed {
 			continue
 		}
+		w.demote(m)
 		failures = append(failures, fmt.Sprintf("%s: %v", m.Host, err))
 		holders = slices.DeleteFunc(holders, func(other Member) bool { return other == m })
 	}
 	return false, failures
 }
 
-// choose returns the holder that has had the least work, and among those the one that answered first. A far one
-// counts only if none is near.
-func (w *swarm) choose(holders []Member, size int64) Member {
-	if near := slices.DeleteFunc(slices.Clone(holders), isFar); len(near) > 0 {
-		holders = near
-	}
-
+// demote makes a member the last choice for the other parts, each of which could cost another timeout.
+func (w *swarm) demote(m Member) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.failed[m] = true
+}
+
+// choose returns the holder that has had the least work, and among those the one that answered first. One that has
+// failed counts only if all have. Of the others, a far one counts only if none is known to be near.
+func (w *swarm) choose(holders []Member, size int64) Member {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if sound := slices.DeleteFunc(slices.Clone(holders), func(m Member) bool { return w.failed[m] }); len(sound) > 0 {
+		holders = sound
+	}
+	if slices.ContainsFunc(holders, func(m Member) bool { return m.Near && !m.Far }) {
+		holders = slices.DeleteFunc(slices.Clone(holders), isFar)
+	}
+
 	m := slices.MinFunc(holders, func(a, b Member) int { return cmp.Compare(w.given[a], w.given[b]) })
 	w.given[m] += size
 	return m
