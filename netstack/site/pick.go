@@ -27,13 +27,18 @@ func serviceKey(site api.Key, b Backend) api.Key {
 	return api.Key{Kind: "Service", Namespace: site.Namespace, Name: b.Service}
 }
 
-// pick chooses a pod that was not tried. One whose machine is in doubt comes last.
+// pick chooses a pod that was not tried. One whose machine is in doubt comes last, and a request gets only one such attempt,
+// since each may take until a timeout.
 func (p *pods) pick(v visit, tried []netip.AddrPort) (choice, bool) {
 	if to, ok := p.pickFrom(v, tried, p.regular); ok {
 		return to, true
 	}
 
-	to, ok := p.pickFrom(v, tried, fallback)
+	if p.triedFallback(v, tried) {
+		return choice{}, false
+	}
+
+	to, ok := p.pickFrom(v, tried, p.fallback)
 	to.traits.Sleeps = false // no answer more likely means a lost machine than a pod that wakes
 	return to, ok
 }
@@ -61,9 +66,27 @@ func (p *pods) regular(v visit, service api.Key, traits Traits, tried []netip.Ad
 	return best
 }
 
-// fallback returns the pods in doubt.
-func fallback(v visit, _ api.Key, traits Traits, tried []netip.AddrPort) []netip.AddrPort {
-	return without(v.caller.reachable(traits.Fallback, traits), tried)
+// fallback returns the pods in doubt, except those that keep failing.
+func (p *pods) fallback(v visit, _ api.Key, traits Traits, _ []netip.AddrPort) []netip.AddrPort {
+	failing := p.breakers.paused(v.key(), p.now())
+	all := slices.Clone(v.caller.reachable(traits.Fallback, traits))
+	return slices.DeleteFunc(all, func(at netip.AddrPort) bool { return failing[at] })
+}
+
+// triedFallback reports whether a pod in doubt was tried, of any service of the route.
+func (p *pods) triedFallback(v visit, tried []netip.AddrPort) bool {
+	for _, b := range v.route.Backends {
+		inDoubt := p.traits(serviceKey(v.site, b), v.route.Port).Fallback
+		if len(without(inDoubt, tried)) < len(inDoubt) {
+			return true
+		}
+	}
+	return false
+}
+
+// withFallback returns all pods of a service that can get a request, including those in doubt.
+func (p *pods) withFallback(service api.Key, port string) []netip.AddrPort {
+	return slices.Concat(p.endpoints(service, port), p.traits(service, port).Fallback)
 }
 
 // preferOthers returns the pods that are not in a list, or all if there is none.

@@ -68,3 +68,29 @@ func TestPodsInDoubtGetOnlyWhatOthersHaveFailed(t *testing.T) {
 		t.Errorf("%d failed after the other pod had stopped", failed)
 	}
 }
+
+func TestARequestTriesOnePodInDoubtUnlessItKeepsFailing(t *testing.T) {
+	traits := Traits{Fallback: make([]netip.AddrPort, 2)}
+	b := newBench(t, 3, traits)
+	copy(traits.Fallback, b.at[1:])
+	b.at = b.at[:1]
+	v := visit{site: b.sites[0].Key, route: &b.sites[0].Routes[0]}
+	if to, ok := b.pick(v, []netip.AddrPort{b.at[0], traits.Fallback[0]}); ok {
+		t.Errorf("after one pod in doubt, it tries %s", to.pod)
+	}
+
+	for range tripAfter {
+		for _, at := range traits.Fallback {
+			b.breakers.record(v.key(), at, CauseUnreachable, b.clock)
+		}
+	}
+	b.breakers.prune(b.sites, b.withFallback)
+	if to, ok := b.pick(v, b.at); ok {
+		t.Errorf("it tries %s, which keeps failing", to.pod)
+	}
+
+	b.clock = b.clock.Add(firstPause)
+	if _, ok := b.pick(v, b.at); !ok {
+		t.Error("no pod in doubt gets a trial")
+	}
+}

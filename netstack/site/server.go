@@ -87,7 +87,7 @@ func New(cfg Config) (*Server, error) {
 // Set sets the sites to serve. Open requests continue.
 func (s *Server) Set(sites []Site) {
 	s.handler.table.Store(newTable(sites))
-	s.handler.breakers.prune(sites, s.cfg.Endpoints)
+	s.handler.breakers.prune(sites, s.handler.withFallback)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sites, s.given = sites, s.given.update(sites)
