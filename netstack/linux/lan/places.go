@@ -80,12 +80,23 @@ func (l *LAN) makePlace(ctx context.Context, bridges *space, p place) error {
 		return nil
 	}
 
-	s, err := l.open(p.name)
+	r, err := l.newRouter(p)
 	if err != nil {
 		return err
 	}
-	defer s.close()
-	return router{s, p}.make(ctx, bridges)
+	defer r.close()
+	return r.make(ctx, bridges)
+}
+
+// newRouter makes the namespace of a router if it is missing, and opens it. The space from open has no socket for
+// netfilter, so its calls for tracked connections would reach the host.
+func (l *LAN) newRouter(p place) (router, error) {
+	s, err := l.open(p.name)
+	if err != nil {
+		return router{}, err
+	}
+	s.close()
+	return l.openRouter(p)
 }
 
 // makeGateway makes the end of all default routes. Like the real internet, it drops packets for the places' private
