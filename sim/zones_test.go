@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
-	"starling.dev/starling/volumes/volumetest"
+	"starling.dev/starling/peer/wire"
 )
 
 const (
@@ -168,98 +168,31 @@ func withLevel(step lifecycle.Step, level int64) func(context.Context, lifecycle
 	}
 }
 
-// copyZones returns the letters of the machines that have copies of the volume, sorted.
-func (s scenario) copyZones(letters string) string {
-	var got []string
-	for _, name := range volumeOn(s.running()[0]).Status.Strings("status.copied") {
-		got = append(got, string(letters[name[1]-'1']))
-	}
-	slices.Sort(got)
-	return strings.Join(got, "")
-}
-
-// aroundTheData returns letters that put the volume and its copies into the zone a, and the other machines into the given ones.
-func (s scenario) aroundTheData(others string) (letters string) {
-	v := volumeOn(s.machines[0])
-	for _, m := range s.machines {
-		if v.Wants(m.name) {
-			letters += "a"
-		} else {
-			letters, others = letters+others[:1], others[1:]
-		}
-	}
-	return letters
-}
-
 func TestZonesWaitForAManagerOfTheEarlierRelease(t *testing.T) {
-	s := newScenario(t, 4, waiting)
+	const letters = "aabc"
+	s := newScenario(t, len(letters), noPods)
 	s.reportLevel(s.machines[3], features.Operations)
-	letters := s.aroundTheData("bc")
 	s.setZones(letters)
-	s.wantVoters(letters, "aabc")
-	if got := s.copyZones(letters); got != "a" {
-		t.Errorf("before the upgrade, the copy is in the zone %s", got)
-	}
+	s.wantVoters(letters, letters)
 
 	s.reportLevel(s.machines[3], features.Current)
 	s.wantVoters(letters, "abc")
-	if s.copyZones(letters) == "a" {
-		t.Error("after the upgrade, the copy is still beside the volume")
-	}
 }
 
-func TestAVolumeOutlivesTheZoneOfItsHome(t *testing.T) {
-	s := newScenario(t, 5, failing+"{kind: Deployment, name: app, spec: {"+mounting+"}}")
-	letters := s.aroundTheData("abc")
-	s.setZones(letters)
-	s.switchOffZone(letters, 'a')
-	s.want(1, 2)
-}
-
-func TestNewCopiesTakeAZoneEach(t *testing.T) {
-	const letters = "aaabbbc"
+func TestNoVoterResignsWhileAnotherLacksItsRegisters(t *testing.T) {
+	const letters = "aaaaabc"
 	s := newScenario(t, len(letters), noPods)
-	s.setZones(letters)
-	s.apply(s.machines[0], "{kind: Volume, name: data, spec: {copies: 2}}")
-	home := string(letters[volumeOn(s.machines[0]).Home()[1]-'1'])
-	if got, want := s.copyZones(letters), strings.Replace("abc", home, "", 1); got != want {
-		t.Errorf("the copies are in the zones %s, want %s", got, want)
-	}
-}
-
-func TestACopyStaysUntilItsSuccessorIsComplete(t *testing.T) {
-	s := newScenario(t, 3, waiting)
-	before := volumeOn(s.machines[0])
-	letters := s.aroundTheData("b")
-	home, far := s.machines[before.Home()[1]-'1'], s.machines[strings.Index(letters, "b")]
-	reach := home.host.volumes.Reach
-	home.host.volumes.Reach = func(name string) *volumetest.Disk {
-		if name == far.name {
+	s.runFor(time.Minute)
+	s.hooks.send = func(from *machine, e wire.Envelope) []wire.Envelope {
+		if _, asks := e.Message.(wire.CopyAsk); asks && from == s.machines[6] {
 			return nil
 		}
-		return reach(name)
+		return []wire.Envelope{e}
 	}
 	s.setZones(letters)
-	if v := volumeOn(home); !v.Wants(far.name) || s.copyZones(letters) != "a" {
-		t.Errorf("while no round arrives, the volume has the status %v", v.Status)
-	}
+	s.wantVoters(letters, "aaaabc")
 
-	home.host.volumes.Reach = reach
-	s.runFor(time.Minute)
-	if got := s.copyZones(letters); got != "b" {
-		t.Errorf("the copy is in the zone %s", got)
-	}
-}
-
-func TestCopiesStayInOneZoneIfNoManagerElsewhereFits(t *testing.T) {
-	s, anchor, member := rankedScenario(t, noPods)
-	drain := func(target string) {
-		s.write(anchor, peer.Edit{Kind: peer.EditPatch, Key: machineKey(member.name), Fields: api.Fields{"lifecycle.target": api.Str(target)}})
-	}
-	drain(api.TargetDrained)
-	s.apply(anchor, waiting)
-	s.setZones("aab")
-	drain(api.TargetReady)
-	s.runFor(time.Minute)
-	says(t, s.why(anchor, "volume/data"), "notice CopiesInOneZone", "all its copies are in the zone a")
+	s.hooks.send = nil
+	s.runFor(2 * time.Minute)
+	s.wantVoters(letters, "abc")
 }

@@ -24,7 +24,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			almostFullDoc,
-			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone, since no machine of another zone can take a copy."},
+			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},

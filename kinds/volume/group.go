@@ -325,7 +325,7 @@ func (g *group) spares() (list []string) {
 			list = append(list, machine)
 		}
 	}
-	return zoning{g}.farFirst(list)
+	return list
 }
 
 func (g *group) schedule() (lifecycle.Outputs, error) {
@@ -350,13 +350,14 @@ func (g *group) spread() (lifecycle.Outputs, error) {
 		}
 		list = append(list, machine)
 	}
+	list = zoning{g}.keep(list, want)
 	why := make([]string, want)
-	for i, machine := range list[:want] {
+	for i, machine := range list {
 		if g.leads() || !slices.Contains(g.volumes[0].copies("status.copies"), machine) {
-			list[i], why[i] = g.roomier(fullForCopy, machine, append([]string{g.self.Home()}, list[:want]...)...)
+			list[i], why[i] = g.roomier(fullForCopy, machine, append([]string{g.self.Home()}, list...)...)
 		}
 	}
-	return decided(lifecycle.Outputs{"status.copies": api.List(list[:want]...)}, cmp.Or(why...))
+	return decided(lifecycle.Outputs{"status.copies": api.List(list...)}, cmp.Or(why...))
 }
 
 func decided(out lifecycle.Outputs, why string) (lifecycle.Outputs, error) {

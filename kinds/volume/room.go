@@ -37,6 +37,12 @@ func (g *group) full(path string) (list []string) {
 // roomier returns the given machine, unless that is full and another one may have room. If none may, it says so.
 func (g *group) roomier(path, machine string, avoid ...string) (choice, why string) {
 	if full := g.full(path); slices.Contains(full, machine) && !g.isHome(machine) {
+		if path == fullForCopy {
+			holders := slices.DeleteFunc(slices.Clone(avoid), func(name string) bool { return name == machine })
+			if other := (zoning{g}).fitApart(holders); other != "" {
+				return other, ""
+			}
+		}
 		if other, _ := g.fit(Wish{Avoid: append(full, avoid...)}); other != "" {
 			return other, ""
 		}

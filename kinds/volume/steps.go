@@ -231,6 +231,11 @@ func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 	if len(failed) > 0 {
 		return nil, &lifecycle.Error{Code: api.StepFailed, Message: strings.Join(failed, "; "), Outputs: out}
 	}
+
+	// Fewer copies give the full machines another chance. If each success did, a group could alternate between two of them forever.
+	if len(copied) > 0 && len(copied) < len(in.Previous.Strings("status.copied")) {
+		delete(out, fullForCopy)
+	}
 	return out, nil
 }
 

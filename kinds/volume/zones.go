@@ -6,7 +6,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 )
@@ -24,78 +23,63 @@ func zoneOf(c lifecycle.Cluster, name string) string {
 }
 
 // zoning chooses machines for a group's copies by their zones. A machine without a zone may be anywhere, so it is never preferred.
+// Nor is a member, which is not trusted with more copies than it would get anyway.
+//
+// No copy moves for a zone. The first round to another place can take hours, and the old copy would meanwhile get too old for a failover.
 type zoning struct{ *group }
 
-// fitApart returns a machine for a copy in a zone that none of the holders is in, or "". It takes members only if they are allowed.
-func (z zoning) fitApart(holders []string, members bool) string {
-	var taken []string
-	for _, name := range holders {
-		taken = append(taken, zoneOf(z.c, name))
+// apart reports whether a machine is a manager in a zone that none of the holders is in.
+func (z zoning) apart(machine string, holders []string) bool {
+	zone := zoneOf(z.c, machine)
+	if zone == "" || z.c.Member(machine).Untrusted {
+		return false
 	}
+	return !slices.ContainsFunc(holders, func(name string) bool { return zoneOf(z.c, name) == zone })
+}
 
-	avoid, open := z.full(fullForCopy), false
-	for _, m := range z.c.Objects("Machine") {
-		zone := selector.ZoneOf(m)
-		if zone == "" || slices.Contains(taken, zone) || (z.c.Member(m.Key.Name).Untrusted && !members) {
-			avoid = append(avoid, m.Key.Name)
-		} else {
-			open = true
-		}
-	}
-	if !open {
+// fitApart returns a machine for a copy that is apart from the holders, or "". The holders include the home.
+func (z zoning) fitApart(holders []string) string {
+	if zoneOf(z.c, z.self.Home()) == "" {
 		return ""
 	}
 
-	z.c.Follow(api.Key{Kind: "Pod"}) // room may become free
+	avoid := z.full(fullForCopy)
+	for _, m := range z.c.Objects("Machine") {
+		if !z.apart(m.Key.Name, holders) {
+			avoid = append(avoid, m.Key.Name)
+		}
+	}
 	choice, _ := z.essential().fit(Wish{Avoid: avoid})
 	return choice
 }
 
 // fitCopy returns a machine for a further copy, in a further zone if possible, or else the reason why there is none.
 func (z zoning) fitCopy(holders []string) (choice, why string) {
-	if zoneOf(z.c, z.self.Home()) != "" {
-		choice = z.fitApart(holders, true)
-	}
-	if choice != "" {
+	if choice = z.fitApart(holders); choice != "" {
 		return choice, ""
 	}
 	return z.essential().fit(Wish{Avoid: holders})
 }
 
-// farFirst puts a machine outside the home's zone at the head of the spares, and adds one if necessary. The copies are taken from the
-// head, so the last of them makes way. It keeps its data until the next round has succeeded.
-//
-// At rest the list is unchanged, so peers of earlier releases agree that the step is done.
-func (z zoning) farFirst(spares []string) []string {
-	home := zoneOf(z.c, z.self.Home())
-	isFar := func(name string) bool {
-		zone := zoneOf(z.c, name)
-		return zone != "" && zone != home && !slices.Contains(z.full(fullForCopy), name)
-	}
-	if home == "" || len(spares) == 0 || isFar(spares[0]) {
-		return spares
+// keep returns the spares that remain if fewer are wanted: the first ones. If those are all in the zone of the home, the last of them
+// makes way for a copy that is apart, and current for the whole group. The other volumes of a group follow its leader.
+func (z zoning) keep(spares []string, want int) []string {
+	kept, home := slices.Clone(spares[:want]), z.self.Home()
+	zone := zoneOf(z.c, home)
+	if !z.leads() || zone == "" || slices.ContainsFunc(kept, func(name string) bool { return zoneOf(z.c, name) != zone }) {
+		return kept
 	}
 
-	z.c.Follow(api.Key{Kind: "Machine"})
-	if z.hasOldPeer() {
-		return spares
+	for _, name := range spares[want:] {
+		lacks := func(s State) bool {
+			return s.Fields.Int("spec.copies") > 0 && !slices.Contains(s.copies("status.copied"), name)
+		}
+		if want > 0 && z.apart(name, []string{home}) && z.c.Member(name).Alive && !slices.ContainsFunc(z.volumes, lacks) {
+			kept[want-1] = name
+			break
+		}
 	}
-	if i := slices.IndexFunc(spares, isFar); i >= 0 {
-		return slices.Concat(spares[i:i+1], spares[:i], spares[i+1:])
-	}
-
-	// A member's own reports decide whether it fits. They must not take a copy away from a manager.
-	members := z.c.Member(spares[len(spares)-1]).Untrusted
-	if far := z.fitApart([]string{z.self.Home()}, members); far != "" {
-		return append([]string{far}, spares...)
-	}
-	return spares
-}
-
-// hasOldPeer reports whether the home or a possible executor runs a release that ignores zones. Each would wait for the other.
-func (z zoning) hasOldPeer() bool {
-	home, _ := z.c.Object(api.Key{Kind: "Machine", Name: z.self.Home()})
-	return features.Lacks(home.Select("status.version", features.Field), features.Zones) || features.ManagerBehind(z.c, features.Zones) != ""
+	return kept
 }
 
 // oneZone reports a volume whose copies are all in the zone of its home.
@@ -107,6 +91,8 @@ func oneZone(c lifecycle.Cluster, v State) []finding.Finding {
 	return []finding.Finding{{
 		Code: copiesInOneZone, Severity: finding.Notice, Figures: map[string]string{"zone": zone},
 		Sentence: fmt.Sprintf("%s and all its copies are in the zone %s", v.Key, zone),
-		Remedy:   finding.Advise("To outlive that zone, it needs a backup, or a manager in another zone that fits its pods."),
+		Remedy: finding.Advise("To outlive that zone, it needs a backup, or a copy on a manager in another zone that fits its pods. " +
+			"To move a copy there, raise copies by one, and lower it when status.copied lists that manager. " +
+			"Machines in status.fullForCopy are skipped until copies is lowered."),
 	}}
 }
