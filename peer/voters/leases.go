@@ -255,7 +255,8 @@ func renewalPause(round time.Duration) time.Duration {
 }
 
 // Connected restarts overdue renewals when a connection to a voter has opened. Their requests were likely lost with
-// the one before, and the lease may end before they are repeated.
+// the one before, and the lease may end before they are repeated. A round in the first third of its time goes on, and only asks
+// that voter again, since voters often reconnect one after the other.
 func (l *Leases) Connected(m crdt.MachineID) {
 	v := l.voting
 	if !v.Lists(m) {
@@ -266,7 +267,12 @@ func (l *Leases) Connected(m crdt.MachineID) {
 		if !s.held || s.until-v.clock.Boot > LeaseLength/3 {
 			continue
 		}
-		if a := v.attempts[LeaseKey(id)]; a != nil {
+		a := v.attempts[LeaseKey(id)]
+		if a != nil && a.until.Sub(v.clock.Now) > attemptTime-attemptTime/3 {
+			v.core.Send(m, wire.Propose{Key: a.key, Request: a.round.Request()})
+			continue
+		}
+		if a != nil {
 			v.end(a)
 		}
 		s.next = v.clock.Now

@@ -91,7 +91,8 @@ func (s seating) resignation() (next proposal, due bool) {
 	if slices.ContainsFunc(voters, func(m crdt.MachineID) bool { return !v.core.Alive(m) }) {
 		return proposal{}, false // its return is an event
 	}
-	if able, _ := v.Quorum(); able < len(voters) {
+	young := v.clock.Now.Before(v.since.Add(2 * offerEvery)) // a voter that can't vote in a new set says so only after offerEvery
+	if able, _ := v.Quorum(); young || able < len(voters) {
 		return proposal{}, true
 	}
 	return proposal{set: v.set.Without(v.self), candidate: identity.SignResignation(v.key, v.trust.Cluster(), v.id)}, true
