@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/specs"
 	"starling.dev/starling/volumes/record"
@@ -38,7 +40,12 @@ func withCopies(t *testing.T, onLoss string, copies int) database {
 	return database{w, w.machines[v.Home()[1]-'1'], w.machines[v.Status.Strings("status.copied")[0][1]-'1']}
 }
 
-func volumeOn(m *machine) volume.State { return volume.Of(m.core.Objects("Volume")[0]) }
+// volumeOn returns the volume called data, or else the first.
+func volumeOn(m *machine) volume.State {
+	all := m.core.Objects("Volume")
+	data := slices.IndexFunc(all, func(o *lifecycle.Object) bool { return o.Key.Name == "data" })
+	return volume.Of(all[max(data, 0)])
+}
 
 func (d database) patch(m *machine, key api.Key, f api.Fields) {
 	d.people.write(m, "patch", peer.Edit{Kind: peer.EditPatch, Key: key, Fields: f})

@@ -174,3 +174,36 @@ func TestAMemberGetsNoPreferenceForItsZone(t *testing.T) {
 		t.Error("the member has the data of every volume")
 	}
 }
+
+func TestALostNearCopyIsReplacedAsWithoutZones(t *testing.T) {
+	replacement := func(labelled bool) string {
+		s := newScenario(t, 7, failing+mountingApp)
+		if labelled {
+			s.setZones(s.aroundTheData("aaaab"))
+		}
+		lost := volumeOn(s.machines[0]).Status.Strings("status.copies")[0]
+		s.machines[lost[1]-'1'].cutPower()
+		s.runFor(6 * time.Minute)
+
+		copies := volumeOn(s.running()[0]).Status.Strings("status.copied")
+		if len(copies) != 1 || copies[0] == lost {
+			t.Fatalf("after the loss of %s, the copies are on %v", lost, copies)
+		}
+		return copies[0]
+	}
+
+	if with, without := replacement(true), replacement(false); with != without {
+		t.Errorf("the copy goes to %s with zones, and to %s without", with, without)
+	}
+}
+
+func TestAPersonMovesACopyBesideAVolumeWithoutCopies(t *testing.T) {
+	withCache := strings.Replace(mountingApp, "mounts: {", "mounts: {cache: {volume: cache, path: /cache}, ", 1)
+	s := newScenario(t, 3, "{kind: Volume, name: cache}\n---\n"+failing+withCache)
+	letters := s.aroundTheData("b")
+	s.setZones(letters)
+
+	s.setCopies(2)
+	s.setCopies(1)
+	s.wantCopies(letters, "b")
+}

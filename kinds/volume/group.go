@@ -343,8 +343,8 @@ func (g *group) schedule() (lifecycle.Outputs, error) {
 // spread chooses the machines for the copies.
 func (g *group) spread() (lifecycle.Outputs, error) {
 	want, list := int(g.self.Fields.Int("spec.copies")), g.spares()
-	for len(list) < want {
-		machine, why := zoning{g}.fitCopy(append(slices.Clone(list), g.self.Home()))
+	for lost := (zoning{g}).lostNear(list); len(list) < want; lost-- {
+		machine, why := zoning{g}.fitCopy(append(slices.Clone(list), g.self.Home()), lost > 0)
 		if machine == "" {
 			return decided(lifecycle.Outputs{"status.copies": api.List(list...)}, fmt.Sprintf("it has %d of %d copies, and %s", len(list), want, why))
 		}

@@ -37,7 +37,7 @@ func (g *group) full(path string) (list []string) {
 // roomier returns the given machine, unless that is full and another one may have room. If none may, it says so.
 func (g *group) roomier(path, machine string, avoid ...string) (choice, why string) {
 	if full := g.full(path); slices.Contains(full, machine) && !g.isHome(machine) {
-		if path == fullForCopy {
+		if path == fullForCopy && !(zoning{g}).isNear(machine) {
 			holders := slices.DeleteFunc(slices.Clone(avoid), func(name string) bool { return name == machine })
 			if other := (zoning{g}).fitApart(holders); other != "" {
 				return other, ""

@@ -53,26 +53,49 @@ func (z zoning) fitApart(holders []string) string {
 	return choice
 }
 
-// fitCopy returns a machine for a further copy, in a further zone if possible, or else the reason why there is none.
-func (z zoning) fitCopy(holders []string) (choice, why string) {
-	if choice = z.fitApart(holders); choice != "" {
+// isNear reports whether a machine is in the zone of the home.
+func (z zoning) isNear(machine string) bool { return zoneOf(z.c, machine) == zoneOf(z.c, z.self.Home()) }
+
+// lostNear counts the copies in the zone of the home that are not among the spares any more.
+func (z zoning) lostNear(spares []string) (count int) {
+	for _, name := range z.self.copies("status.copies") {
+		if name != z.self.Home() && z.isNear(name) && !slices.Contains(spares, name) {
+			count++
+		}
+	}
+	return count
+}
+
+// fitCopy returns a machine for a further copy, or else the reason why there is none. It prefers a further zone, unless the copy
+// replaces a near one: that is urgent, and nobody has chosen the time for a long first round.
+func (z zoning) fitCopy(holders []string, replacesNear bool) (choice, why string) {
+	if !replacesNear {
+		choice = z.fitApart(holders)
+	}
+	if choice != "" {
 		return choice, ""
 	}
 	return z.essential().fit(Wish{Avoid: holders})
 }
 
 // keep returns the spares that remain if fewer are wanted: the first ones. If those are all in the zone of the home, the last of them
-// makes way for a copy that is apart, and current for the whole group. The other volumes of a group follow its leader.
+// makes way for a copy that is apart, and current for the whole group. The other volumes of a group choose among the copies of
+// its leader by the same rule, so they agree with it whether or not it has decided yet.
 func (z zoning) keep(spares []string, want int) []string {
 	kept, home := slices.Clone(spares[:want]), z.self.Home()
 	zone := zoneOf(z.c, home)
-	if !z.leads() || zone == "" || slices.ContainsFunc(kept, func(name string) bool { return zoneOf(z.c, name) != zone }) {
+	leader := z.volumes[0]
+	leaderWants := int(leader.Fields.Int("spec.copies"))
+	if leaderWants > want || zone == "" || slices.ContainsFunc(kept, func(name string) bool { return zoneOf(z.c, name) != zone }) {
 		return kept
 	}
 
 	for _, name := range spares[want:] {
 		lacks := func(s State) bool {
 			return s.Fields.Int("spec.copies") > 0 && !slices.Contains(s.copies("status.copied"), name)
+		}
+		if leaderWants > 0 && !slices.Contains(leader.copies("status.copies"), name) {
+			continue
 		}
 		if want > 0 && z.apart(name, []string{home}) && z.c.Member(name).Alive && !slices.ContainsFunc(z.volumes, lacks) {
 			kept[want-1] = name
