@@ -129,6 +129,6 @@ func suggestZones(places [][]located) []*apiv1.Finding {
 		What: "zones", Severity: finding.Notice.String(), Figures: map[string]string{finding.FigureAdvice: "true"},
 		Rule: fmt.Sprintf("the machines are in %d places that are far apart (%s), and not all have the label zone",
 			len(places), strings.Join(groups, "; ")),
-		Remedy: "label them, so that voters and the copies of volumes spread over the places: " + strings.Join(commands, ", "),
+		Remedy: "label them, so that voters and new copies of volumes spread over the places: " + strings.Join(commands, ", "),
 	}}
 }

@@ -26,7 +26,7 @@ const (
 	Traffic = 6
 	// Operations adds alerts, and the settings for metrics and logs.
 	Operations = 7
-	// Zones adds no field. Voters and the copies of volumes spread over zones.
+	// Zones adds no field. Voters spread over zones.
 	Zones = 8
 	// Current is the level of this program.
 	Current = Zones

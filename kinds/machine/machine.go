@@ -20,7 +20,7 @@ var table = api.Table{
 	Doc: "A machine is a computer in the cluster. Its key identifies it, so its address may change.",
 	Fields: append([]api.Field{
 		{Path: "spec.labels.*", Type: api.TypeString,
-			Doc: "The value of one label. Pods require it with spec.require. Voters and copies of volumes spread over the label zone."},
+			Doc: "The value of one label. Pods require it with spec.require. Voters and new copies of volumes spread by the label zone."},
 		{Path: "spec.reserve.cpu", Type: api.TypeCPU, Default: `"0"`,
 			Doc: "Cores that pods can't reserve."},
 		{Path: "spec.reserve.memory", Type: api.TypeBytes, Default: `"0"`,
