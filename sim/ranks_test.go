@@ -32,13 +32,21 @@ func withMembers(seed uint64) Config {
 func TestMemberSeeds(t *testing.T) {
 	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", 200)
 	var mu sync.Mutex // guards total
-	each(first, n, func(seed uint64) {
+	try := func(seed uint64) {
 		r, err := Run(withMembers(seed))
 		mu.Lock()
 		defer mu.Unlock()
 		total.Add(r.Figures)
 		report(t, err)
-	})
+	}
+	each(first, n, try)
+
+	// Fewer than one seed in 200 has a failover, so further seeds with volumes run until there was one.
+	for seed := first + n; n >= 200 && seed < first+n+2000 && total.Sometimes["a volume fails over"] == 0; seed++ {
+		if withMembers(seed).Volumes {
+			try(seed)
+		}
+	}
 
 	reached := []string{
 		"a manager is demoted", "a former log is attacked", "a thief's lie about its own object counts", "a volume moves",
