@@ -54,7 +54,9 @@ func (z zoning) fitApart(holders []string) string {
 }
 
 // isNear reports whether a machine is in the zone of the home.
-func (z zoning) isNear(machine string) bool { return zoneOf(z.c, machine) == zoneOf(z.c, z.self.Home()) }
+func (z zoning) isNear(machine string) bool {
+	return zoneOf(z.c, machine) == zoneOf(z.c, z.self.Home())
+}
 
 // lostNear counts the copies in the zone of the home that are not among the spares any more.
 func (z zoning) lostNear(spares []string) (count int) {
