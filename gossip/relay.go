@@ -95,39 +95,19 @@ func replay(c net.Conn, first []byte) net.Conn {
 func (r *relay) find(ctx context.Context, machines []crdt.MachineID, hello []byte) net.Conn {
 	ctx, cancel := context.WithTimeout(ctx, relayWithin)
 	defer cancel()
-	results := make(chan net.Conn)
-	attempt := func(id crdt.MachineID) {
-		c := r.offer(ctx, id, hello)
-		select {
-		case results <- c:
-		case <-ctx.Done():
-			if c != nil {
-				c.Close()
+
+	var attempts []attempt
+	for _, id := range machines {
+		attempts = append(attempts, attempt{headStart, func(ctx context.Context) (net.Conn, error) {
+			if c := r.offer(ctx, id, hello); c != nil {
+				return c, nil
 			}
-		}
+			return nil, errors.New("no answer")
+		}})
 	}
 
-	next := time.NewTimer(0)
-	defer next.Stop()
-	for begun, failed := 0, 0; failed < len(machines); {
-		select {
-		case <-next.C:
-			if begun < len(machines) {
-				go attempt(machines[begun])
-				begun++
-				next.Reset(headStart)
-			}
-		case c := <-results:
-			if c != nil {
-				return c
-			}
-			failed++
-			next.Reset(0)
-		case <-ctx.Done():
-			return nil
-		}
-	}
-	return nil
+	c, _ := race(ctx, attempts) // without an answer, this machine serves the connection
+	return c
 }
 
 // offer returns a connection on which a machine has begun to answer a ClientHello, or nil. Gossip can forge addresses, so it dials
