@@ -54,7 +54,7 @@ type Link struct {
 	Undialable bool
 	// Carrier is the machine that carries the connection for frames, because neither side can dial the other. It is zero if none does.
 	Carrier crdt.MachineID
-	// Connected means that there is a connection for frames.
+	// Connected means that a connection for frames is open.
 	Connected bool
 	// NoUDP means that the machine can be dialed, but membership's packets don't arrive there. They use the connection instead.
 	NoUDP bool
@@ -73,9 +73,6 @@ func (p *Paths) Link(id crdt.MachineID) Link {
 	}
 	return link
 }
-
-// Carried returns the number of connections that this machine carries for others.
-func (p *Paths) Carried() int { return p.passages.carried.places.Len() }
 
 // DialTunnel opens a connection to another member for WireGuard's packets.
 func (p *Paths) DialTunnel(ctx context.Context, id crdt.MachineID) (net.Conn, error) {

@@ -25,6 +25,9 @@ func (p *places) tunnel(from, to int, text string) (near, far net.Conn) {
 	if far, err = PathsOf(p.m[to].Transport).TunnelListener().Accept(); err != nil {
 		p.t.Fatal(err)
 	}
+	if got, _ := machineOf(near); got != keyID(to) {
+		p.t.Fatalf("the connection is to %s, not to %s", got, keyID(to))
+	}
 	if got, _ := machineOf(far); got != keyID(from) {
 		p.t.Fatalf("the connection is from %s, not from %s", got, keyID(from))
 	}
@@ -75,8 +78,9 @@ func TestMachineThatCannotBeDialedCallsBack(t *testing.T) {
 	p.waitLink(2, 1, "the link works both ways", func(l Link) bool { return !l.Undialable && l.Addr.IsValid() })
 }
 
-func TestThirdMachineCarriesWithoutReading(t *testing.T) {
-	p, ways := twoHomes(t, 1)
+// Each end finds the other's key in its TLS session, so the session does not end at the carrier.
+func TestThirdMachineCarriesTLSEndToEnd(t *testing.T) {
+	p, _ := twoHomes(t, 1)
 	const secret = "for the other home only"
 
 	near, far := p.tunnel(2, 1, secret)
@@ -88,12 +92,6 @@ func TestThirdMachineCarriesWithoutReading(t *testing.T) {
 	}
 	p.m[2].wait(t, "the frame", func() bool { return slices.Contains(p.m[2].got[keyID(1)], secret) })
 
-	// The carrier copies bytes unchanged between its two sockets, so the proxies see what it sees.
-	for _, w := range ways[keyID(3)] {
-		if w.hasPassed(secret) {
-			t.Error("the carrier has seen the text")
-		}
-	}
 	for _, pair := range [][2]int{{1, 2}, {2, 1}} {
 		p.waitLink(pair[0], pair[1], "the link is carried", func(l Link) bool { return l.Carrier == keyID(3) && l.Undialable })
 	}
@@ -185,7 +183,7 @@ func TestCarrierIsBounded(t *testing.T) {
 	for range 10 {
 		p.tunnel(1, 2, "many")
 	}
-	if got := carrier.Carried(); got != 4 {
+	if got := carrier.passages.carried.places.Len(); got != 4 {
 		t.Errorf("it carries %d connections", got)
 	}
 	if _, err := modest.Write([]byte{1}); err != nil {

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"bytes"
 	"net"
 	"sync"
 	"testing"
@@ -10,7 +9,7 @@ import (
 )
 
 // places is a set of transports on loopback, of which only some can dial each other. Each open way is a proxy, so that a test can
-// see what passes, and silence it.
+// silence it.
 type places struct {
 	t     *testing.T
 	m     map[int]*stream
@@ -28,7 +27,6 @@ type way struct {
 
 	mu     sync.Mutex
 	silent bool // drops everything, like a machine without power
-	passed bytes.Buffer
 }
 
 // nowhere is an address that refuses connections.
@@ -121,7 +119,6 @@ func (w *way) copy(to, from net.Conn) {
 		n, err := from.Read(buffer)
 		w.mu.Lock()
 		silent := w.silent
-		w.passed.Write(buffer[:n])
 		w.mu.Unlock()
 
 		if !silent {
@@ -140,10 +137,4 @@ func (w *way) silence() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.silent = true
-}
-
-func (w *way) hasPassed(text string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return bytes.Contains(w.passed.Bytes(), []byte(text))
 }
