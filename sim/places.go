@@ -218,7 +218,7 @@ func zoneEdit(m *machine, zone string) peer.Edit {
 	return peer.Edit{Kind: peer.EditPatch, Key: machineKey(m.name), Fields: api.Fields{"spec.labels." + sched.LabelZone: api.Str(zone)}}
 }
 
-// mend does what a person must do after the storm: upgrade all peers, and open ports until any two working machines can be connected.
+// mend acts as the operator after the storm: it upgrades all peers, and opens ports until any two working machines can be connected.
 // Links that work one way, and those that need a carrier, stay as they are if that is so already.
 func (p *places) mend() {
 	if !p.enabled {

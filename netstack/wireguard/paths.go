@@ -9,7 +9,7 @@ import (
 // Paths tells a device how this machine's connections reach the other machines, and opens connections for its packets.
 // Its methods are called concurrently.
 type Paths interface {
-	// Link returns what is known about the way to a machine. It must not block.
+	// Link returns how a machine is reached. It must not block.
 	Link(machine string) Link
 	// Connect returns nil once the machine is connected, so that its Link is known.
 	Connect(ctx context.Context, machine string) error

@@ -93,7 +93,7 @@ var (
 func dialledAt(address string) Link { return Link{Connected: true, Addr: netip.MustParseAddr(address)} }
 
 // places returns two machines with the same private address, each behind a masquerading router. The routers have the
-// addresses 203.0.113.1 and .2, and drop what is sent to them.
+// addresses 203.0.113.1 and .2, and drop all packets to them.
 func places(t *testing.T) (a, b *machine, routers [2]string) {
 	t.Parallel()
 	var machines [2]*machine
