@@ -23,6 +23,8 @@ import (
 const (
 	// askWithin bounds the wait for an answer that one can do without.
 	askWithin = 2 * time.Second
+	// askFarWithin replaces it if a member may be in another place. A new connection through a carrier takes up to 3 seconds.
+	askFarWithin = askWithin + 3*time.Second
 	// stalled bounds the wait for any other answer, and for the next bytes of a layer.
 	stalled = 30 * time.Second
 	// leastProgress is how many bytes a member must send within that time. Otherwise the next one continues.
@@ -100,7 +102,11 @@ func ask[T any](ctx context.Context, w *swarm, whom []Member, patient bool, ques
 			answers <- answer{m, value, err}
 		}()
 	}
-	for deadline := time.After(askWithin); len(pending) > 0 && (patient && len(list) == 0 || slices.ContainsFunc(pending, w.prompt)); {
+	limit := askWithin
+	if slices.ContainsFunc(whom, func(m Member) bool { return !m.Near }) {
+		limit = askFarWithin
+	}
+	for deadline := time.After(limit); len(pending) > 0 && (patient && len(list) == 0 || slices.ContainsFunc(pending, w.prompt)); {
 		select {
 		case a := <-answers:
 			if pending = slices.DeleteFunc(pending, func(m Member) bool { return m == a.from }); a.err == nil {
