@@ -207,3 +207,49 @@ func TestAPersonMovesACopyBesideAVolumeWithoutCopies(t *testing.T) {
 	s.setCopies(1)
 	s.wantCopies(letters, "b")
 }
+
+func TestAPersonMovesACopyToAThirdZone(t *testing.T) {
+	s := newScenario(t, 4, failing+mountingApp)
+	letters := s.aroundTheData("bc")
+	s.setZones(letters)
+	s.setCopies(2)
+	s.setCopies(3)
+	s.setCopies(2)
+	s.wantCopies(letters, "bc")
+}
+
+func TestFewerCopiesDropAnIncompleteOneThatComesFirst(t *testing.T) {
+	s := newScenario(t, 3, failing+mountingApp)
+	s.setCopies(2)
+	copies := volumeOn(s.machines[0]).Status.Strings("status.copies")
+	letters := []byte("aaa")
+	letters[copies[0][1]-'1'] = 'b'
+	s.blockRounds(string(letters), 'b')
+	s.runFor(time.Minute)
+
+	s.setCopies(1)
+	if got := volumeOn(s.machines[0]).Status.Strings("status.copies"); !slices.Equal(got, copies[1:]) {
+		t.Errorf("of the copies on %v, that on %v remains, although no round reaches the first", copies, got)
+	}
+}
+
+func TestANearCopyThatBecomesTheHomeIsReplacedAsWithoutZones(t *testing.T) {
+	replacement := func(labelled bool) string {
+		s := newScenario(t, 7, failing+mountingApp)
+		if labelled {
+			s.setZones(s.aroundTheData("aaaab"))
+		}
+		s.machines[volumeOn(s.machines[0]).Home()[1]-'1'].cutPower()
+		s.runFor(3 * time.Minute)
+
+		copies := volumeOn(s.running()[0]).Status.Strings("status.copied")
+		if len(copies) != 1 {
+			t.Fatalf("after the failover, the copies are on %v", copies)
+		}
+		return copies[0]
+	}
+
+	if with, without := replacement(true), replacement(false); with != without {
+		t.Errorf("the copy goes to %s with zones, and to %s without", with, without)
+	}
+}

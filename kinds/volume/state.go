@@ -77,6 +77,18 @@ func (s State) Home() string {
 	return s.Claim.Machine
 }
 
+// formerHome returns the home before the present one, or "".
+func (s State) formerHome() (home string) {
+	var newest host.Claim
+	for _, machine := range s.Status.Keys("status.claims") {
+		c := readClaim(s.Status, api.Child("status.claims", machine))
+		if machine != s.Home() && c.Compare(newest) > 0 {
+			newest, home = c, machine
+		}
+	}
+	return home
+}
+
 // Target returns the machine that should have the data.
 func (s State) Target() string { return cmp.Or(s.Status.String("status.target"), s.Home()) }
 

@@ -58,10 +58,16 @@ func (z zoning) isNear(machine string) bool {
 	return zoneOf(z.c, machine) == zoneOf(z.c, z.self.Home())
 }
 
-// lostNear counts the copies in the zone of the home that are not among the spares any more.
+// lostNear counts the copies that were in the zone of the home, and are not among the spares any more.
 func (z zoning) lostNear(spares []string) (count int) {
 	for _, name := range z.self.copies("status.copies") {
-		if name != z.self.Home() && z.isNear(name) && !slices.Contains(spares, name) {
+		if slices.Contains(spares, name) {
+			continue
+		}
+		if name == z.self.Home() { // the copy has become the home, so it was near if the former home is
+			name = z.self.formerHome()
+		}
+		if z.isNear(name) {
 			count++
 		}
 	}
@@ -80,31 +86,50 @@ func (z zoning) fitCopy(holders []string, replacesNear bool) (choice, why string
 	return z.essential().fit(Wish{Avoid: holders})
 }
 
-// keep returns the spares that remain if fewer are wanted: the first ones. If those are all in the zone of the home, the last of them
-// makes way for a copy that is apart, and current for the whole group. The other volumes of a group choose among the copies of
-// its leader by the same rule, so they agree with it whether or not it has decided yet.
+// keep returns the spares that remain if fewer are wanted. The other volumes of a group choose among the copies of its leader by the
+// same rule, so they agree with it whether or not it has decided yet.
 func (z zoning) keep(spares []string, want int) []string {
-	kept, home := slices.Clone(spares[:want]), z.self.Home()
-	zone := zoneOf(z.c, home)
-	leader := z.volumes[0]
-	leaderWants := int(leader.Fields.Int("spec.copies"))
-	if leaderWants > want || zone == "" || slices.ContainsFunc(kept, func(name string) bool { return zoneOf(z.c, name) != zone }) {
-		return kept
+	kept := slices.Clone(spares)
+	if int(z.volumes[0].Fields.Int("spec.copies")) > want {
+		return kept[:want]
 	}
 
-	for _, name := range spares[want:] {
-		lacks := func(s State) bool {
-			return s.Fields.Int("spec.copies") > 0 && !slices.Contains(s.copies("status.copied"), name)
-		}
-		if leaderWants > 0 && !slices.Contains(leader.copies("status.copies"), name) {
-			continue
-		}
-		if want > 0 && z.apart(name, []string{home}) && z.c.Member(name).Alive && !slices.ContainsFunc(z.volumes, lacks) {
-			kept[want-1] = name
-			break
-		}
+	for len(kept) > want {
+		i := z.leastUseful(kept)
+		kept = slices.Delete(kept, i, i+1)
 	}
 	return kept
+}
+
+// leastUseful returns the index of the last copy that is not current, or else of the last that adds no zone, or else of the last.
+func (z zoning) leastUseful(spares []string) int {
+	for i, name := range slices.Backward(spares) {
+		if !z.isCurrent(name) {
+			return i
+		}
+	}
+
+	home := z.self.Home()
+	for i, name := range slices.Backward(spares) {
+		others := slices.Concat(spares[:i], spares[i+1:], []string{home})
+		if zoneOf(z.c, home) == "" || !z.apart(name, others) {
+			return i
+		}
+	}
+	return len(spares) - 1
+}
+
+// isCurrent reports whether a machine is alive, and has got the last round of each volume of the group that has copies.
+func (z zoning) isCurrent(machine string) bool {
+	leader := z.volumes[0]
+	if leader.Fields.Int("spec.copies") > 0 && !slices.Contains(leader.copies("status.copies"), machine) {
+		return false
+	}
+
+	lacks := func(s State) bool {
+		return s.Fields.Int("spec.copies") > 0 && !slices.Contains(s.copies("status.copied"), machine)
+	}
+	return z.c.Member(machine).Alive && !slices.ContainsFunc(z.volumes, lacks)
 }
 
 // oneZone reports a volume whose copies are all in the zone of its home.
