@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -45,7 +44,9 @@ func (c *checker) settle() time.Duration {
 // open returns a promise that is not kept yet, or "".
 func (c *checker) open() (invariant int, why string) {
 	// A person's wait for the quorum begins when it is lost, not when everything else has come to rest without it.
-	lost := c.w.quorumLost()
+	if why := c.w.quorumLost(); why != "" {
+		return 10, why
+	}
 	if why := c.unrest(); why != "" {
 		return 10, why
 	}
@@ -58,7 +59,7 @@ func (c *checker) open() (invariant int, why string) {
 	if why := c.addresses(); why != "" {
 		return 8, why
 	}
-	if why := cmp.Or(lost, c.stranded()); why != "" {
+	if why := c.stranded(); why != "" {
 		return 10, why
 	}
 	if why := discord(c.w); why != "" {
