@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -85,8 +84,7 @@ func (d *dial) ways() []attempt {
 	return append([]attempt{direct}, others...)
 }
 
-// direct dials all addresses of the machine. The last one that worked is always among them, because Lookup may return a
-// forged hint, and it comes first unless the machine has moved.
+// direct dials all addresses of the machine.
 func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 	if d.directWithin > 0 {
 		var cancel context.CancelFunc
@@ -94,13 +92,7 @@ func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 		defer cancel()
 	}
 
-	addresses := slices.Clone(d.t.cfg.Lookup(d.id))
-	last := d.t.paths.routes.to(d.id).address
-	if at := slices.Index(addresses, last); at >= 0 {
-		addresses = slices.Insert(slices.Delete(addresses, at, at+1), 0, last)
-	} else if last != "" {
-		addresses = append(addresses, last)
-	}
+	addresses, advertised := d.t.paths.routes.to(d.id).order(d.t.cfg.Lookup(d.id))
 	if len(addresses) == 0 {
 		return nil, fmt.Errorf("connect to %s: %w", d.id, ErrUnknownMachine)
 	}
@@ -108,7 +100,7 @@ func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 	var attempts []attempt
 	for _, address := range addresses {
 		attempts = append(attempts, attempt{headStart, func(ctx context.Context) (net.Conn, error) {
-			c, err := d.directAt(ctx, address)
+			c, err := d.directAt(ctx, address, advertised)
 			if err != nil {
 				return nil, fmt.Errorf("connect to %s at %s: %w", d.id, address, err)
 			}
@@ -118,7 +110,7 @@ func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 	return race(ctx, attempts)
 }
 
-func (d *dial) directAt(ctx context.Context, address string) (net.Conn, error) {
+func (d *dial) directAt(ctx context.Context, address, advertised string) (net.Conn, error) {
 	secure, err := d.at(ctx, address)
 	if err != nil {
 		return nil, err
@@ -130,7 +122,7 @@ func (d *dial) directAt(ctx context.Context, address string) (net.Conn, error) {
 		secure.Close()
 		return nil, errors.New("a clone of the machine answers there")
 	}
-	d.t.paths.dialed(d.id, address)
+	d.t.paths.dialed(d.id, address, advertised)
 
 	if d.proto == "" {
 		return requestPassage(ctx, secure, passageRequest{kind: passageEnter})

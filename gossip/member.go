@@ -40,7 +40,13 @@ type Known struct {
 	Addr       netip.AddrPort
 	StreamPort uint16
 	Seen       netip.Addr `json:",omitzero"` // see [Member]
+	// Found is where mutual TLS last found the machine's streams, unless that is the advertised address. Gossip can't change it.
+	// It may be the only way to the machine: a port that a router maps, or an address of the other IP family.
+	Found netip.AddrPort `json:",omitzero"`
 }
+
+// streams returns the advertised address of the machine's streams.
+func (k Known) streams() netip.AddrPort { return netip.AddrPortFrom(k.Addr.Addr(), k.StreamPort) }
 
 // Self describes the machine that a [Membership] speaks for.
 type Self struct {

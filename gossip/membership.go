@@ -164,10 +164,14 @@ func NewMembership(cfg MembershipConfig) (*Membership, error) {
 		return nil, fmt.Errorf("configure membership: %w", err)
 	}
 	trips.follow(cfg)
+	table := newTable(cfg.Self.ID, cfg.Known, time.Now)
+	if cfg.Paths != nil {
+		cfg.Paths.table.Store(table)
+	}
 	return &Membership{
 		cfg:     cfg,
 		trips:   trips,
-		table:   newTable(cfg.Self.ID, cfg.Known, time.Now),
+		table:   table,
 		keys:    keys,
 		addr:    newAdvertised(cfg.Advertise, cfg.Bind.Addr(), cfg.host),
 		readdr:  make(chan struct{}, 1),
@@ -190,17 +194,22 @@ func (m *Membership) Ready() <-chan struct{} { return m.ready }
 func (m *Membership) Members() []Member { return m.table.list() }
 
 // StreamAddrs returns the last known addresses of a machine's streams, or nil: the advertised
-// one, and the one that others see. Use it as [TransportConfig].Lookup.
+// one first, and then the others in its row. Use it as [TransportConfig].Lookup.
 func (m *Membership) StreamAddrs(id crdt.MachineID) []string {
 	k, ok := m.table.where(id)
 	if !ok || k.StreamPort == 0 {
 		return nil
 	}
 
-	addrs := []string{netip.AddrPortFrom(k.Addr.Addr(), k.StreamPort).String()}
-	if k.Seen.IsValid() && k.Seen != k.Addr.Addr() {
-		addrs = append(addrs, netip.AddrPortFrom(k.Seen, k.StreamPort).String())
+	var addrs []string
+	add := func(at netip.AddrPort) {
+		if at.IsValid() && !slices.Contains(addrs, at.String()) {
+			addrs = append(addrs, at.String())
+		}
 	}
+	add(k.streams())
+	add(k.Found)
+	add(netip.AddrPortFrom(k.Seen, k.StreamPort))
 	return addrs
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/wake"
 )
 
 // Only its sponsor can admit a newcomer, and the sponsor may be behind a NAT. So a machine that has referred a newcomer passes its
@@ -116,17 +115,24 @@ func (p *Paths) CallNewcomer(ctx context.Context, address string) (Known, error)
 
 	id, _ := machineOf(secure)
 	at := plainAddress(socket.RemoteAddr().(*net.TCPAddr).AddrPort())
-	return Known{ID: id, Addr: netip.AddrPortFrom(at.Addr(), DefaultGossipPort), StreamPort: at.Port()}, nil
+	return Known{ID: id, Addr: netip.AddrPortFrom(at.Addr(), DefaultGossipPort), StreamPort: at.Port(), Found: at}, nil
 }
 
-// Introduce adds a row to the peer table, unless the machine has one. Membership then keeps dialing it until it answers.
+// Introduce adds a row to the peer table. If the machine has one, only Found is taken. Membership then keeps dialing the machine
+// until it answers.
 func Introduce(m *Membership, row Known) {
 	t := m.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	if _, known := t.known[row.ID]; !known && row.ID != t.self {
-		t.known[row.ID], t.knownChanged = row, true
-		wake.Signal(t.wake)
+	if row.ID == t.self {
+		return
 	}
+	if row.Found.IsValid() {
+		t.found[row.ID] = row.Found
+	}
+	if before, known := t.known[row.ID]; known {
+		row = before
+	}
+	t.putLocked(row)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -26,6 +27,8 @@ type Paths struct {
 	seen      sightings
 	tunnels   *listener
 	retry     chan struct{} // capacity 1: try the direct ways now
+	// table learns where dials have found machines. It is nil without a [Membership].
+	table atomic.Pointer[table]
 }
 
 func newPaths(t *Transport) *Paths {
@@ -88,11 +91,18 @@ func (p *Paths) changed(id crdt.MachineID) {
 	}
 }
 
-// dialed records that a direct dial has found a machine.
-func (p *Paths) dialed(id crdt.MachineID, address string) {
+// dialed records that a direct dial has found a machine; see [route] for the addresses.
+func (p *Paths) dialed(id crdt.MachineID, address, advertised string) {
+	at, err := netip.ParseAddrPort(address)
+	if table := p.table.Load(); table != nil && err == nil {
+		table.foundAt(id, at)
+	}
+
 	c := p.t.connOf(id)
 	carried := c != nil && !c.carrier.IsZero() // the retries must go on until that connection is replaced
-	before := p.routes.update(id, func(r *route) { *r = route{address: address, indirect: carried, detoured: r.detoured} })
+	before := p.routes.update(id, func(r *route) {
+		*r = route{address: address, advertised: advertised, indirect: carried, detoured: r.detoured}
+	})
 	if before.address != address || before.undialable {
 		p.changed(id)
 	}

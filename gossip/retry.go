@@ -45,7 +45,7 @@ func (p *Paths) retryDirect(ctx context.Context) {
 func (p *Paths) tryDirect(ctx context.Context, id crdt.MachineID) {
 	frames := p.t.connOf(id)
 	if frames == nil && time.Since(p.routes.to(id).detoured) > p.t.cfg.Timing.Idle { // it is gone, or not needed
-		p.routes.update(id, func(r *route) { *r = route{address: r.address} })
+		p.routes.update(id, (*route).forgetDetours)
 		p.changed(id)
 		return
 	}
@@ -82,6 +82,6 @@ func (p *Paths) replace(ctx context.Context, carried *conn, direct *tls.Conn) er
 		return err
 	}
 
-	p.routes.update(carried.peer, func(r *route) { *r = route{address: r.address} })
+	p.routes.update(carried.peer, (*route).forgetDetours)
 	return nil
 }

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 type route struct {
 	// address is where a direct dial last found the machine, as host:port. It is empty if none has.
 	address string
+	// advertised is the first address that Lookup returned for that dial. If it has changed since, the machine has moved.
+	advertised string
 	// indirect means that another way was faster since then. That may have been chance, such as a lost packet.
 	indirect bool
 	// undialable means that a direct dial has failed since then, too. Invariant: it implies indirect.
@@ -25,6 +28,26 @@ func (r route) host() netip.Addr {
 	at, _ := netip.ParseAddrPort(r.address)
 	return at.Addr().Unmap()
 }
+
+// order returns the addresses to dial, given those from Lookup, and the first of these. The last one that worked is always among
+// them, because Lookup may return a forged hint, and it comes first unless the machine has moved.
+func (r route) order(hints []string) (addresses []string, advertised string) {
+	if len(hints) > 0 {
+		advertised = hints[0]
+	}
+	if r.address == "" || r.address == advertised {
+		return hints, advertised
+	}
+
+	others := slices.DeleteFunc(slices.Clone(hints), func(hint string) bool { return hint == r.address })
+	if advertised == r.advertised || len(others) == 0 {
+		return slices.Insert(others, 0, r.address), advertised
+	}
+	return slices.Insert(others, 1, r.address), advertised
+}
+
+// forgetDetours keeps only what direct dials have found.
+func (r *route) forgetDetours() { *r = route{address: r.address, advertised: r.advertised} }
 
 // routes holds a route for each machine that was reached. The zero value is ready for use.
 type routes struct {

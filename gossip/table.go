@@ -25,6 +25,9 @@ type table struct {
 	mu      sync.RWMutex
 	members map[crdt.MachineID]*record
 	known   map[crdt.MachineID]Known
+	// found holds where mutual TLS last found each machine. A row repeats that only if it is not the advertised address, so that
+	// dials within a LAN cause no writes.
+	found map[crdt.MachineID]netip.AddrPort
 	// outsiders may have been admitted a moment ago, before this machine learned of it.
 	outsiders map[crdt.MachineID]Known
 	// changed holds the members to report. knownChanged means that the rows must be saved.
@@ -50,6 +53,7 @@ func newTable(self crdt.MachineID, known []Known, now func() time.Time) *table {
 		now:       now,
 		members:   map[crdt.MachineID]*record{},
 		known:     map[crdt.MachineID]Known{},
+		found:     map[crdt.MachineID]netip.AddrPort{},
 		outsiders: map[crdt.MachineID]Known{},
 		changed:   map[crdt.MachineID]Member{},
 		wake:      make(chan struct{}, 1),
@@ -57,7 +61,7 @@ func newTable(self crdt.MachineID, known []Known, now func() time.Time) *table {
 	}
 	for _, k := range known {
 		if k.ID != self && !k.ID.IsZero() && k.Addr.IsValid() {
-			t.known[k.ID] = k
+			t.known[k.ID], t.found[k.ID] = k, k.Found
 		}
 	}
 	return t
@@ -93,11 +97,32 @@ func (t *table) setLocked(r *record, m Member) {
 	}
 	r.Member = m
 	t.changed[m.ID] = m
-	if row := rowOf(m, t.known[m.ID]); t.known[m.ID] != row {
-		t.known[m.ID] = row
-		t.knownChanged = true
-	}
+	t.putLocked(rowOf(m, t.known[m.ID]))
 	wake.Signal(t.wake)
+}
+
+// putLocked fills in a row's Found and stores the row. If it has changed, it must be saved.
+func (t *table) putLocked(row Known) {
+	row.Found = t.found[row.ID]
+	if row.Found == row.streams() {
+		row.Found = netip.AddrPort{}
+	}
+
+	if t.known[row.ID] != row {
+		t.known[row.ID], t.knownChanged = row, true
+		wake.Signal(t.wake)
+	}
+}
+
+// foundAt records the address at which a machine has proved its key to a dial.
+func (t *table) foundAt(id crdt.MachineID, at netip.AddrPort) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.found[id] = at
+	if row, known := t.known[id]; known {
+		t.putLocked(row)
+	}
 }
 
 // rowOf returns a member's row of the peer table. A machine that has just started does not know yet where others see it, and
@@ -211,6 +236,7 @@ func (t *table) retain(admitted func(crdt.MachineID) bool) {
 			delete(t.members, id)
 		}
 	}
+	maps.DeleteFunc(t.found, func(id crdt.MachineID, _ netip.AddrPort) bool { return !admitted(id) })
 	before := len(t.known)
 	maps.DeleteFunc(t.known, func(id crdt.MachineID, _ Known) bool { return !admitted(id) })
 	if len(t.known) != before {
@@ -280,13 +306,14 @@ func (t *table) missing() (rows []Known, alive int) {
 }
 
 // addresses returns at most limit addresses of other machines, those of live machines
-// first.
+// first. The order is the same at each start, since it decides which address this machine advertises.
 func (t *table) addresses(limit int) (list []netip.Addr) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+	rows := t.rowsLocked()
 	for _, alive := range []bool{true, false} {
-		for id, k := range t.known {
-			if r := t.members[id]; (r != nil && r.Alive) == alive && len(list) < limit {
+		for _, k := range rows {
+			if r := t.members[k.ID]; (r != nil && r.Alive) == alive && len(list) < limit {
 				list = append(list, k.Addr.Addr())
 			}
 		}

@@ -133,7 +133,10 @@ func joinAt(ctx context.Context, cfg Config, conf *tls.Config, addr string) (Res
 	if err != nil {
 		return Result{}, err
 	}
-	return joinOver(ctx, cfg, secure, secure, addr)
+
+	result, err := joinOver(ctx, cfg, secure, secure, addr)
+	markFound(result.Known, secure)
+	return result, err
 }
 
 // joinOver runs the exchange on a connection, and closes it. first is the connection with the machine at addr, which is another

@@ -40,6 +40,7 @@ func TestJoin(t *testing.T) {
 		t.Errorf("the newcomer's log has it as %+v, %v", m, ok)
 	}
 	want := gossip.Known{ID: keyID(1), Addr: netip.AddrPortFrom(loopback.Addr(), 7946), StreamPort: 7947}
+	want.Found = netip.MustParseAddrPort(s.addr()) // the sponsor names another port, as behind a router
 	if r.Sponsor != keyID(1) || len(r.Known) != 1 || r.Known[0] != want || r.LocalAddr != loopback.Addr() {
 		t.Errorf("joined through %s, know %v, from %s", r.Sponsor, r.Known, r.LocalAddr)
 	}

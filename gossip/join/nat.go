@@ -43,6 +43,7 @@ func joinThrough(ctx context.Context, cfg Config, conf *tls.Config, addr string,
 	if err != nil && identity.CodeOf(err) == "" {
 		return Result{}, errors.Join(referral, err)
 	}
+	markFound(result.Known, first)
 	return result, err
 }
 
@@ -151,4 +152,19 @@ func withSeen(rows []gossip.Known, with *tls.Conn) []gossip.Known {
 		rows[i].Seen = found
 	}
 	return rows
+}
+
+// markFound adds to a machine's row the address and port that the newcomer has dialed. A router may map them to the advertised ones.
+func markFound(rows []gossip.Known, dialed *tls.Conn) {
+	key, err := identity.PeerKey(dialed.ConnectionState())
+	if err != nil {
+		return
+	}
+
+	at := dialed.RemoteAddr().(*net.TCPAddr).AddrPort()
+	for i := range rows {
+		if rows[i].ID == identity.IDOf(key) {
+			rows[i].Found = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+		}
+	}
 }

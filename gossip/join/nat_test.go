@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,7 +54,7 @@ func homeAndFront(t *testing.T) (home, front *sponsor, token identity.Token) {
 }
 
 func TestNewcomerIsPassedOnToSponsorBehindNAT(t *testing.T) {
-	_, _, token := homeAndFront(t)
+	_, front, token := homeAndFront(t)
 
 	r, err := join(t, 3, "other-home", token, nil)
 	if err != nil {
@@ -61,6 +62,9 @@ func TestNewcomerIsPassedOnToSponsorBehindNAT(t *testing.T) {
 	}
 	if _, ok := r.Log.Snapshot().Admitted(publicKey(3)); !ok || r.Sponsor != keyID(1) {
 		t.Errorf("admitted: %v, by %s", ok, r.Sponsor)
+	}
+	if !slices.ContainsFunc(r.Known, func(row gossip.Known) bool { return row.ID == keyID(2) && row.Found.String() == front.addr() }) {
+		t.Errorf("it will look for the front at %+v", r.Known)
 	}
 }
 
@@ -120,8 +124,11 @@ func TestSponsorCallsNewcomerThatCanDialNobody(t *testing.T) {
 	if err != nil || r.Sponsor != keyID(1) {
 		t.Fatalf("joined through %s: %v", r.Sponsor, err)
 	}
-	if row := <-called; row.ID != keyID(2) || row.Addr.Addr() != at.Addr() || row.StreamPort != at.Port() {
+	if row := <-called; row.ID != keyID(2) || row.Addr.Addr() != at.Addr() || row.StreamPort != at.Port() || row.Found != at {
 		t.Errorf("the sponsor will look for it at %+v", row)
+	}
+	if r.Known[0].Found.IsValid() {
+		t.Errorf("it will dial %s, the source of the call", r.Known[0].Found)
 	}
 }
 
