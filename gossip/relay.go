@@ -22,8 +22,6 @@ const (
 	maxRelayed = 512
 	// relayIdle ends a connection on which nothing has passed in either direction. Clients ping each minute.
 	relayIdle = 10 * time.Minute
-	// relayWithin bounds the search for a machine that answers.
-	relayWithin = 3 * time.Second
 )
 
 // relay passes people's connections on.
@@ -93,7 +91,8 @@ func replay(c net.Conn, first []byte) net.Conn {
 
 // find sends a ClientHello to the machines in order, and overlaps slow attempts. It returns the first connection with an answer, or nil.
 func (r *relay) find(ctx context.Context, machines []crdt.MachineID, hello []byte) net.Conn {
-	ctx, cancel := context.WithTimeout(ctx, relayWithin)
+	// A stale address may cost connectTimeout before the dial begins. People's programs wait for 10 seconds.
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout+r.t.cfg.Timing.Dial)
 	defer cancel()
 
 	var attempts []attempt
@@ -115,7 +114,9 @@ func (r *relay) find(ctx context.Context, machines []crdt.MachineID, hello []byt
 func (r *relay) offer(ctx context.Context, id crdt.MachineID, hello []byte) net.Conn {
 	last := r.t.paths.routes.to(id)
 	if last.address != "" && !last.indirect {
-		if c := offerAt(ctx, last.address, hello); c != nil {
+		soon, cancel := context.WithTimeout(ctx, connectTimeout)
+		defer cancel()
+		if c := offerAt(soon, last.address, hello); c != nil {
 			return c
 		}
 	}

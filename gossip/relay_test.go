@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/wake"
 )
 
 func echoToUsers(cfg *TransportConfig) {
@@ -106,4 +107,25 @@ func TestPassedOnConnectionsAreBounded(t *testing.T) {
 	case <-open(crowded):
 	case <-open(crowded):
 	}
+}
+
+// The address that worked last is silent now, and it takes a while to find the machine again.
+func TestAPersonIsPassedOnAlthoughTheLastAddressIsStale(t *testing.T) {
+	b, trust := &book{}, admit(1, 2)
+	manager := startStream(t, 1, b, trust, echoToUsers)
+	hung, err := net.Listen("tcp", loopback.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer hung.Close()
+
+	member := startStream(t, 2, b, trust, func(c *TransportConfig) {
+		relayTo(1)(c)
+		c.Lookup = func(crdt.MachineID) []string {
+			wake.After(t.Context(), 1200*time.Millisecond) // the latency of a far way
+			return []string{manager.addr()}
+		}
+	})
+	member.paths.routes.update(keyID(1), func(r *route) { r.address = hung.Addr().String() })
+	visit(t, member, 1)
 }
