@@ -224,9 +224,12 @@ func usable(a netip.Addr) bool {
 // sharedSpace is the range of providers' NATs (RFC 6598).
 var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
 
+// translatorSpace holds the addresses that a machine uses inside for a NAT64 (RFC 7335).
+var translatorSpace = netip.MustParsePrefix("192.0.0.0/24")
+
 // isPublic reports whether an address means the same in every place.
 func isPublic(a netip.Addr) bool {
-	return a.IsGlobalUnicast() && !a.IsPrivate() && !sharedSpace.Contains(a)
+	return a.IsGlobalUnicast() && !a.IsPrivate() && !sharedSpace.Contains(a) && !translatorSpace.Contains(a)
 }
 
 // bindOrDefault fills in the missing parts of a listen address. The wildcard is 0.0.0.0: Go

@@ -16,7 +16,7 @@ type delegate struct{ m *Membership }
 func (d delegate) NodeMeta(int) []byte {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
-	return d.m.cfg.Self.meta(d.m.where, d.m.outside)
+	return d.m.cfg.Self.meta(d.m.where, d.m.outside, d.m.also)
 }
 
 // NotifyMsg ignores messages.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -84,6 +85,9 @@ func (d *dial) ways() []attempt {
 	return append([]attempt{direct}, others...)
 }
 
+// errNoRoute means that this machine can't use a further address of another, usually because it lacks that IP family.
+var errNoRoute = errors.New("there is no route to the address")
+
 // direct dials all addresses of the machine.
 func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 	if d.directWithin > 0 {
@@ -101,6 +105,9 @@ func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 	for _, address := range addresses {
 		attempts = append(attempts, attempt{headStart, func(ctx context.Context) (net.Conn, error) {
 			c, err := d.directAt(ctx, address, advertised)
+			if address != advertised && advertised != "" && errors.Is(err, syscall.ENETUNREACH) {
+				return nil, errNoRoute
+			}
 			if err != nil {
 				return nil, fmt.Errorf("connect to %s at %s: %w", d.id, address, err)
 			}

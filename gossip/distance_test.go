@@ -67,7 +67,7 @@ func TestAMachineAtAnotherAddressIsMeasuredAgain(t *testing.T) {
 		{"192.0.2.3:7946", 1, 1, far},
 		{"192.0.2.3:7946", nearSamples - 1, 1, near},
 	} {
-		node := &memberlist.Node{Name: laptop.ID.String(), Meta: laptop.meta(netip.MustParseAddrPort(step.address), Sighting{})}
+		node := &memberlist.Node{Name: laptop.ID.String(), Meta: laptop.meta(netip.MustParseAddrPort(step.address), Sighting{}, PublicAddrs{})}
 		for range step.samples {
 			r.NotifyPingComplete(node, step.ms*time.Millisecond, nil)
 		}

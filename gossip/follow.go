@@ -122,12 +122,13 @@ func (m *Membership) followAddress(ctx context.Context) error {
 			m.cfg.Log.Debug("keep the advertised address", "err", err)
 		}
 
+		also := m.addr.also(m.table)
 		m.mu.Lock()
-		old := m.where
-		m.where = netip.AddrPortFrom(m.addr.current(), m.port)
+		old, oldAlso := m.where, m.also
+		m.where, m.also = netip.AddrPortFrom(m.addr.current(), m.port), also
 		now, seen := m.where, m.outside
 		m.mu.Unlock()
-		if now == old && seen == announced {
+		if now == old && seen == announced && also == oldAlso {
 			continue
 		}
 

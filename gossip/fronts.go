@@ -15,7 +15,7 @@ const maxFronts = 2
 // Managers come first, since a mere member may refuse to carry.
 func Fronts(m *Membership, isManager func(crdt.MachineID) bool) []Member {
 	m.mu.Lock()
-	self := Member{Addr: m.where, Seen: m.outside.Addr, Dialable: m.outside.Dialable}
+	self := Member{Addr: m.where, Seen: m.outside.Addr, Dialable: m.outside.Dialable, Also: m.also}
 	m.mu.Unlock()
 
 	// An address may be public and still behind a firewall, or a lie.
@@ -53,7 +53,7 @@ func (m Member) Public() netip.Addr {
 	case isPublic(m.Addr.Addr()):
 		return m.Addr.Addr()
 	}
-	return netip.Addr{}
+	return m.Also.V4 // an IPv6 address says little, since machines at home have one too
 }
 
 func (m Member) behindNAT() bool { return m.Seen.IsValid() && !m.Public().IsValid() }

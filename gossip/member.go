@@ -26,6 +26,8 @@ type Member struct {
 	Seen netip.Addr
 	// Dialable means that a machine has dialed Seen and reached this one, as with a cloud's NAT.
 	Dialable bool
+	// Also holds public addresses that the machine has beside Addr. They may be behind a firewall.
+	Also PublicAddrs
 	// Alive means that the machine answers, or has not been silent for long enough.
 	Alive bool
 	// Since is the time of the last change of Alive.
@@ -39,7 +41,8 @@ type Known struct {
 	Name       string
 	Addr       netip.AddrPort
 	StreamPort uint16
-	Seen       netip.Addr `json:",omitzero"` // see [Member]
+	Seen       netip.Addr  `json:",omitzero"` // see [Member]
+	Also       PublicAddrs `json:",omitzero"` // see [Member]
 	// Found is where mutual TLS last found the machine's streams, unless that is the advertised address. Gossip can't change it.
 	// It may be the only way to the machine: a port that a router maps, or an address of the other IP family.
 	Found netip.AddrPort `json:",omitzero"`
@@ -61,17 +64,20 @@ const (
 )
 
 // meta returns the metadata that memberlist spreads with the machine's ID. It has a line
-// each for the address, the stream port and the name, and may have one for the address that
-// others see, followed by one with the word "dialable". Readers ignore further lines.
-func (s Self) meta(addr netip.AddrPort, seen Sighting) []byte {
-	meta := fmt.Appendf(nil, "%s\n%d\n%s", addr, s.StreamPort, s.Name)
+// each for the address, the stream port and the name. Three more may be empty or missing:
+// the address that others see, the word "dialable", and further public addresses. Readers
+// ignore further lines.
+func (s Self) meta(addr netip.AddrPort, seen Sighting, also PublicAddrs) []byte {
+	var outside, mark string
 	if seen.Addr.IsValid() {
-		meta = fmt.Appendf(meta, "\n%s", seen.Addr)
+		outside = seen.Addr.String()
 	}
 	if seen.Dialable {
-		meta = append(meta, "\n"+dialableMark...)
+		mark = dialableMark
 	}
-	return meta
+
+	optional := strings.TrimRight("\n"+outside+"\n"+mark+"\n"+also.line(), "\n")
+	return fmt.Appendf(nil, "%s\n%d\n%s%s", addr, s.StreamPort, s.Name, optional)
 }
 
 // parseMember reads a member from its gossip name and metadata. The caller sets Alive and
@@ -114,6 +120,9 @@ func parseMeta(meta string) (Member, error) {
 		if seen, _ := netip.ParseAddr(lines[3]); usable(seen.Unmap()) && seen.Zone() == "" {
 			m.Seen, m.Dialable = seen.Unmap(), len(lines) > 4 && lines[4] == dialableMark
 		}
+	}
+	if len(lines) > 5 {
+		m.Also = parsePublicAddrs(lines[5])
 	}
 	return m, nil
 }

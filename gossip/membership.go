@@ -140,7 +140,8 @@ type Membership struct {
 	port    uint16                 // the bound port; set before ready is closed
 	list    *memberlist.Memberlist // set before ready is closed
 	where   netip.AddrPort
-	outside Sighting // where others see this machine through a NAT
+	outside Sighting    // where others see this machine through a NAT
+	also    PublicAddrs // announced beside where
 }
 
 // NewMembership returns a membership, or an error if cfg is invalid. Run starts it.
@@ -209,7 +210,9 @@ func (m *Membership) StreamAddrs(id crdt.MachineID) []string {
 	}
 	add(k.streams())
 	add(k.Found)
-	add(netip.AddrPortFrom(k.Seen, k.StreamPort))
+	for _, host := range []netip.Addr{k.Seen, k.Also.V4, k.Also.V6} {
+		add(netip.AddrPortFrom(host, k.StreamPort))
+	}
 	return addrs
 }
 
@@ -293,10 +296,12 @@ func (m *Membership) listen() (*wire, error) {
 		return nil, fmt.Errorf("listen for gossip on %s: %w; is another peer running on this machine?", m.cfg.Bind, err)
 	}
 	_ = socket.SetReadBuffer(1 << 20) // for bursts; the kernel may grant less
+	also := m.addr.also(m.table)
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.port = uint16(socket.LocalAddr().(*net.UDPAddr).Port)
-	m.where = netip.AddrPortFrom(m.addr.current(), m.port)
+	m.where, m.also = netip.AddrPortFrom(m.addr.current(), m.port), also
 	return newWire(socket, m), nil
 }
 

@@ -56,7 +56,7 @@ func race(ctx context.Context, attempts []attempt) (net.Conn, error) {
 			if r.err == nil {
 				return r.conn, nil
 			}
-			if !errors.Is(r.err, errNoCarrier) { // it would only pad the error for each machine that is down
+			if !errors.Is(r.err, errNoCarrier) && !errors.Is(r.err, errNoRoute) { // they say nothing about the machine
 				errs[r.index] = r.err
 			}
 			failed++

@@ -128,7 +128,7 @@ func (t *table) foundAt(id crdt.MachineID, at netip.AddrPort) {
 // rowOf returns a member's row of the peer table. A machine that has just started does not know yet where others see it, and
 // that address may be the only way to it. So the row keeps the one from before, or the public address that it was joined at.
 func rowOf(m Member, before Known) Known {
-	row := Known{ID: m.ID, Name: m.Name, Addr: m.Addr, StreamPort: m.StreamPort, Seen: m.Seen}
+	row := Known{ID: m.ID, Name: m.Name, Addr: m.Addr, StreamPort: m.StreamPort, Seen: m.Seen, Also: m.Also}
 	switch {
 	case row.Seen.IsValid() || isPublic(m.Addr.Addr()):
 	case isPublic(before.Addr.Addr()):

@@ -131,9 +131,9 @@ func (w *wire) writeUDP(b []byte, to netip.AddrPort) error {
 	return err
 }
 
-// packetAddress returns where packets for a machine go: where dials find it, if that is across a NAT or of the other IP family, else
-// to the advertised address. The address is invalid for an unknown machine. byUDP is false then, and if the packets use only
-// the connection.
+// packetAddress returns where packets for a machine go: where dials find it, if gossip names that address too or it is of the other
+// IP family, else to the advertised one. The address is invalid for an unknown machine. byUDP is false then, and if the packets use
+// only the connection.
 func packetAddress(t *table, paths *Paths, id crdt.MachineID) (to netip.AddrPort, byUDP bool) {
 	k, known := t.where(id)
 	switch {
@@ -144,7 +144,7 @@ func packetAddress(t *table, paths *Paths, id crdt.MachineID) (to netip.AddrPort
 	}
 
 	host := paths.routes.to(id).host()
-	if host.IsValid() && (host == k.Seen || host.Is4() != k.Addr.Addr().Is4()) {
+	if host.IsValid() && (host == k.Seen || host == k.Also.V4 || host == k.Also.V6 || host.Is4() != k.Addr.Addr().Is4()) {
 		return netip.AddrPortFrom(host, k.Addr.Port()), true
 	}
 	return k.Addr, true
