@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -11,8 +10,8 @@ import (
 	"starling.dev/starling/internal/machine/checks"
 )
 
-// inviteAddresses returns the addresses for a token. If other places can't dial this machine, they include machines that pass
-// newcomers on. These come early, since a token holds few addresses.
+// inviteAddresses returns the addresses for a token. Other places may be unable to dial this machine, so they include machines that
+// pass newcomers on. These come early, since a token holds few addresses.
 func (g *mesh) inviteAddresses(ctx context.Context) ([]string, error) {
 	list, err := g.joinAddresses(ctx)
 	if err != nil {
@@ -20,8 +19,8 @@ func (g *mesh) inviteAddresses(ctx context.Context) ([]string, error) {
 	}
 
 	var fronts []string
-	for _, m := range g.fronts() {
-		fronts = append(fronts, netip.AddrPortFrom(m.Public(), m.StreamPort).String())
+	for _, at := range gossip.FrontAddrs(g.membership, g.verifier.Snapshot().IsManager) {
+		fronts = append(fronts, at.String())
 	}
 	return slices.Insert(list, min(len(list), 2), fronts...), nil
 }

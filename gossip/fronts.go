@@ -10,39 +10,104 @@ import (
 // maxFronts is the number of machines that [Fronts] returns at most.
 const maxFronts = 2
 
-// Fronts returns a few other machines that all places can dial, if some machine is behind a NAT. All machines choose the same ones,
-// and should stay connected to them: a carrier must be connected with both ends, and a [View] of a large cluster may have none.
-// Managers come first, since a mere member may refuse to carry.
+// Fronts returns a few other machines that all places can dial, if some machine is behind a NAT or a firewall. All places choose the
+// same ones, and should stay connected to them: a carrier must be connected with both ends, and a [View] of a large cluster may have none.
 func Fronts(m *Membership, isManager func(crdt.MachineID) bool) []Member {
-	m.mu.Lock()
-	self := Member{Addr: m.where, Seen: m.outside.Addr, Dialable: m.outside.Dialable, Also: m.also}
-	m.mu.Unlock()
+	return frontsAmong(m.self(), managersFirst(m.Members(), isManager), func(other Member) bool { return m.routeTo(other.ID).undialable })
+}
 
-	// An address may be public and still behind a firewall, or a lie.
-	undialable := func(other Member) bool { return m.cfg.Paths != nil && m.cfg.Paths.routes.to(other.ID).undialable }
+// FrontAddrs returns where a newcomer from another place can probably dial a few other machines, one address for each IP family.
+// Unlike [Fronts], it needs no sign of a NAT: this machine can't tell that a firewall is in front of it.
+func FrontAddrs(m *Membership, isManager func(crdt.MachineID) bool) (addrs []netip.AddrPort) {
+	undialable := func(other Member) bool { return m.routeTo(other.ID).undialable }
+	for _, front := range bestFronts(m.self(), managersFirst(m.Members(), isManager), undialable) {
+		found, _ := netip.ParseAddrPort(m.routeTo(front.ID).address)
+		public := front.publicAddrs()
+		public.add(found.Addr())
+		hosts := public.list()
+		if !isPublic(front.Public()) { // it was dialed through a NAT within a private network
+			hosts = slices.Insert(hosts, 0, front.Public())
+		}
+
+		for _, host := range hosts {
+			if host == found.Addr() {
+				addrs = append(addrs, found) // a router may map the port
+			} else {
+				addrs = append(addrs, netip.AddrPortFrom(host, front.StreamPort))
+			}
+		}
+	}
+	return addrs
+}
+
+// self returns this machine's addresses, as others know them.
+func (m *Membership) self() Member {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return Member{Addr: m.where, Seen: m.outside.Addr, Dialable: m.outside.Dialable, Also: m.also}
+}
+
+func (m *Membership) routeTo(id crdt.MachineID) route {
+	if m.cfg.Paths == nil {
+		return route{}
+	}
+	return m.cfg.Paths.routes.to(id)
+}
+
+// managersFirst puts the managers before the mere members, which may refuse to carry.
+func managersFirst(all []Member, isManager func(crdt.MachineID) bool) []Member {
 	var managers, members []Member
-	for _, other := range m.Members() {
+	for _, other := range all {
 		if isManager(other.ID) {
 			managers = append(managers, other)
 		} else {
 			members = append(members, other)
 		}
 	}
-	return frontsAmong(self, append(managers, members...), undialable)
+	return append(managers, members...)
 }
 
-func frontsAmong(self Member, others []Member, undialable func(Member) bool) (fronts []Member) {
-	others = slices.DeleteFunc(others, func(m Member) bool { return !m.Alive })
-	if !self.behindNAT() && !slices.ContainsFunc(others, Member.behindNAT) {
+func frontsAmong(self Member, others []Member, undialable func(Member) bool) []Member {
+	hidden := func(m Member) bool { return m.Alive && (m.behindNAT() || undialable(m)) }
+	if !self.behindNAT() && !slices.ContainsFunc(others, hidden) {
 		return nil
 	}
+	return bestFronts(self, others, undialable)
+}
 
+// bestFronts returns the first live machines with a public address. Such an address may still be behind a firewall, or a lie.
+// Dials show that, except for this machine's neighbours, so these come last.
+func bestFronts(self Member, others []Member, undialable func(Member) bool) []Member {
+	var outside, neighbours []Member
 	for _, m := range others {
-		if len(fronts) < maxFronts && m.Public().IsValid() && !undialable(m) {
-			fronts = append(fronts, m)
+		switch {
+		case !m.Alive || !m.Public().IsValid() || undialable(m):
+		case self.sharesPrefix(m.Public()):
+			neighbours = append(neighbours, m)
+		default:
+			outside = append(outside, m)
 		}
 	}
-	return fronts
+
+	fronts := append(outside, neighbours...)
+	return fronts[:min(len(fronts), maxFronts)]
+}
+
+// The usual lengths of the prefixes of one place.
+const placeBits4, placeBits6 = 24, 56
+
+// sharesPrefix reports whether a public address seems to be in the member's own network.
+func (m Member) sharesPrefix(a netip.Addr) bool {
+	own := m.publicAddrs()
+	return netip.PrefixFrom(own.V4, placeBits4).Contains(a) || netip.PrefixFrom(own.V6, placeBits6).Contains(a)
+}
+
+// publicAddrs returns the member's best public address of each IP family.
+func (m Member) publicAddrs() (p PublicAddrs) {
+	for _, a := range []netip.Addr{m.Public(), m.Addr.Addr(), m.Also.V4, m.Also.V6} {
+		p.add(a)
+	}
+	return p
 }
 
 // Public returns the address at which other places can probably dial the member. It is invalid if there is none.

@@ -101,3 +101,24 @@ func TestAddressOfAMissingFamilyDoesNotHideARefusal(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// The home has public IPv6 addresses and no NAT, but a firewall.
+func TestTokensNameFrontsOutsideTheOwnPrefixFirst(t *testing.T) {
+	at := netip.MustParseAddrPort
+	m := &Membership{table: newTable(keyID(1), nil, time.Now), where: at("[2001:db8:1::1]:7946"), cfg: MembershipConfig{Paths: &Paths{}}}
+	for i, address := range []string{"[2001:db8:1::2]:7946", "[2001:db8:1:1::3]:7946", "[2001:db8:2::4]:7946", "203.0.113.5:7946"} {
+		m.table.report(Member{ID: crdt.MachineID{byte(i + 2)}, Addr: at(address), StreamPort: 7947}, true)
+	}
+	otherHome, rented := crdt.MachineID{4}, crdt.MachineID{5}
+	m.cfg.Paths.routes.update(otherHome, func(r *route) { r.indirect, r.undialable = true, true })
+	m.cfg.Paths.routes.update(rented, func(r *route) { r.address = "[2001:db8:5::5]:27947" })
+	isManager := func(id crdt.MachineID) bool { return id != rented }
+
+	want := []netip.AddrPort{at("203.0.113.5:7947"), at("[2001:db8:5::5]:27947"), at("[2001:db8:1::2]:7947")}
+	if got := FrontAddrs(m, isManager); !slices.Equal(got, want) {
+		t.Errorf("tokens name %v, want %v", got, want)
+	}
+	if got := Fronts(m, isManager); len(got) == 0 || got[0].ID != rented {
+		t.Errorf("it stays connected to %v", got)
+	}
+}
