@@ -46,6 +46,7 @@ func (g *mesh) checkLinks(context.Context) ([]*apiv1.Finding, error) {
 	}
 
 	links := checks.Links{Self: nameOf(g.home.id()), GossipPort: g.cfg.GossipPort, StreamPort: g.cfg.StreamPort}
+	links.StallRemedy = gossip.StallRemedy
 	for _, id := range g.transport.Connected() {
 		switch link := paths.Link(id); {
 		case !link.Carrier.IsZero():
@@ -55,6 +56,10 @@ func (g *mesh) checkLinks(context.Context) ([]*apiv1.Finding, error) {
 		case link.NoUDP:
 			links.NoUDP = append(links.NoUDP, nameOf(id))
 		}
+	}
+
+	for _, id := range paths.Stalled() {
+		links.Stalled = append(links.Stalled, nameOf(id))
 	}
 
 	var err error

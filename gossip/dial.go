@@ -147,7 +147,9 @@ func (d *dial) at(ctx context.Context, address string) (*tls.Conn, error) {
 
 	d.handshakes.Add(1)
 	defer d.handshakes.Add(-1)
-	return d.handshake(ctx, socket, crdt.MachineID{})
+	began := time.Now()
+	secure, err := d.handshake(ctx, socket, crdt.MachineID{})
+	return secure, d.t.paths.noteStall(d.id, began, err)
 }
 
 // handshake authenticates both ends of a socket. It closes the socket if that fails.

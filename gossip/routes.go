@@ -21,6 +21,8 @@ type route struct {
 	undialable bool
 	// detoured is when another way last worked.
 	detoured time.Time
+	// stalled is when a direct handshake last timed out. It is zero if one has worked since.
+	stalled time.Time
 }
 
 // host returns the IP address in address. It is invalid if there is none.
@@ -77,12 +79,17 @@ func (r *routes) update(id crdt.MachineID, change func(*route)) (before route) {
 }
 
 // indirect returns the machines that were last reached by another way than the direct one.
-func (r *routes) indirect() (ids []crdt.MachineID) {
+func (r *routes) indirect() []crdt.MachineID {
+	return r.where(func(r route) bool { return r.indirect })
+}
+
+// where returns the machines whose routes match.
+func (r *routes) where(matches func(route) bool) (ids []crdt.MachineID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	for id, route := range r.of {
-		if route.indirect {
+		if matches(route) {
 			ids = append(ids, id)
 		}
 	}

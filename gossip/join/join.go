@@ -173,6 +173,9 @@ func dialJoin(ctx context.Context, conf *tls.Config, addr string) (*tls.Conn, er
 	secure := tls.Client(raw, conf)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		raw.Close()
+		if errors.Is(err, context.DeadlineExceeded) {
+			return nil, fmt.Errorf("%w: TCP connects to %s, but the handshake times out; check the port; %s", ErrNoPeer, addr, gossip.StallRemedy)
+		}
 		return nil, fmt.Errorf("%w: the program at %s is not a Starling peer; check the port (%v)", ErrNoPeer, addr, err)
 	}
 	return secure, nil

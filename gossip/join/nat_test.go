@@ -184,3 +184,18 @@ func TestOnlyUnspentTokenIsWorthPassingOn(t *testing.T) {
 		t.Error("a used token is not valid for just its machine")
 	}
 }
+
+func TestNewcomerNamesAStalledHandshake(t *testing.T) {
+	hung, err := net.Listen("tcp", loopback.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer hung.Close()
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err = Join(ctx, Config{Addr: hung.Addr().String(), Key: testKey(2), Name: "home"})
+	if !errors.Is(err, ErrNoPeer) || !strings.Contains(err.Error(), "MSS") {
+		t.Errorf("got %v", err)
+	}
+}

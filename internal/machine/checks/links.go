@@ -20,13 +20,16 @@ type Links struct {
 	Undialable []string // they call back
 	NoUDP      []string // they can be dialed
 	NoTunnel   []string // they are behind the NAT of another place, and WireGuard is off at one end
+
+	Stalled     []string // they are not connected: TCP connects, but handshakes time out
+	StallRemedy string
 }
 
 // Carried names a machine, and the one that carries the connection to it.
 type Carried struct{ To, By string }
 
-// Check returns a notice for each carrier, and one for each other kind of link. All these links work for the peers.
-// A warning comes first if some don't work for pods.
+// Check returns a notice for each carrier, and one for each other kind of link. All these links work for the peers,
+// except the stalled ones. A warning comes first if some don't work for pods.
 func (l Links) Check() (found []*apiv1.Finding) {
 	if len(l.NoTunnel) > 0 {
 		f := linkNotice(machinekind.LinkWithoutTunnel, l.NoTunnel)
@@ -63,6 +66,14 @@ func (l Links) Check() (found []*apiv1.Finding) {
 		f.Rule = fmt.Sprintf("UDP packets from %s don't arrive at %s, so its probes use the connection", l.Self, someOf(l.NoUDP))
 		f.Remedy = fmt.Sprintf("allow UDP port %d on the way", l.GossipPort)
 		found = append(found, f)
+	}
+
+	if len(l.Stalled) > 0 {
+		found = append(found, &apiv1.Finding{
+			What: "handshake", Code: finding.MachineCheck, Severity: finding.Notice.String(), Remedy: l.StallRemedy,
+			Figures: map[string]string{finding.FigureCheck: "handshake", finding.FigureAdvice: "true"}, // the silence is reported too
+			Rule:    fmt.Sprintf("TCP connects from %s to %s, but the handshake times out", l.Self, someOf(l.Stalled)),
+		})
 	}
 	return found
 }

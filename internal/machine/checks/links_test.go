@@ -30,3 +30,10 @@ func TestUnusualLinksAreNamed(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestStalledHandshakeHasItsRemedy(t *testing.T) {
+	found := Links{Self: "m1", Stalled: []string{"front"}, StallRemedy: "clamp"}.Check()
+	if len(found) != 1 || found[0].Rule != "TCP connects from m1 to front, but the handshake times out" || found[0].Remedy != "clamp" {
+		t.Errorf("got %v", found)
+	}
+}
