@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"net/netip"
-	"path/filepath"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -53,7 +52,7 @@ func (d *Daemon) buildGossip(name string) error {
 func (g *mesh) build(name string) (err error) {
 	log := g.cfg.Logger.With("part", "gossip")
 	door := admission{core: g.core, key: g.home.key, log: g.cfg.Logger}
-	table := peerTable{file: filepath.Join(g.cfg.Data, "peers.json"), joined: g.home.facts.Known, log: g.cfg.Logger}
+	table := peerTableOf(g.home)
 	g.newcomers = newNewcomers(g)
 	sponsor := join.Sponsor{
 		Hello: func() (identity.Hello, error) { return g.core.Hello(g.home.public()) }, Redeem: door.redeem, Log: log,

@@ -18,10 +18,14 @@ import (
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/store"
 	"starling.dev/starling/upgrade"
 	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes"
 )
+
+// ErrNoToken means that a machine without a cluster was told to join without a token.
+var ErrNoToken = errors.New("--token is missing; run `peer invite` on a machine of the cluster to get one")
 
 // JoinRequest holds the arguments for joining a cluster.
 type JoinRequest struct {
@@ -62,6 +66,42 @@ func Join(ctx context.Context, cfg Config, req JoinRequest) (warning string, err
 		return "", fmt.Errorf("this machine was admitted, but can't store that: %w; fix the problem and run the same command again", err)
 	}
 	return result.Warning, nil
+}
+
+// Rejoin is for a machine that has joined already, and whose peer is stopped. It stores the address at which another machine of the
+// cluster answers now, and returns that machine's name.
+func Rejoin(ctx context.Context, cfg Config, addr string) (name string, err error) {
+	cfg = cfg.withDefaults()
+	if err := cfg.validate(); err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(cfg.storeConfig().Dir); errors.Is(err, os.ErrNotExist) {
+		return "", ErrNoToken
+	}
+
+	h, member, err := openHome(cfg)
+	if errors.Is(err, store.ErrInUse) {
+		return "", api.Errorf(api.DataDirInUse, "a peer is using %s; stop it with `systemctl stop starling`, which leaves its pods "+
+			"running, and start it again after `peer join --no-run %s`", cfg.Data, addr)
+	}
+	if err != nil {
+		return "", storeError(cfg, err)
+	}
+	defer func() { err = errors.Join(err, h.store.Close()) }()
+	if !member {
+		return "", ErrNoToken
+	}
+
+	trust := h.log.Snapshot()
+	row, err := join.Find(ctx, h.key, trust, addr)
+	if err != nil {
+		return "", err
+	}
+	if row.ID == h.id() {
+		return "", api.Errorf(api.Invalid, "a clone of this machine answers at %s; name another machine", addr)
+	}
+	other, _ := trust.ByID(row.ID)
+	return other.Name, peerTableOf(h).addFound(row)
 }
 
 // openEmptyHome opens a data directory that belongs to no cluster.

@@ -161,10 +161,9 @@ func markFound(rows []gossip.Known, dialed *tls.Conn) {
 		return
 	}
 
-	at := dialed.RemoteAddr().(*net.TCPAddr).AddrPort()
 	for i := range rows {
 		if rows[i].ID == identity.IDOf(key) {
-			rows[i].Found = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+			rows[i].Found = remoteAddr(dialed)
 		}
 	}
 }

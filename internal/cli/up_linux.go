@@ -72,8 +72,8 @@ func joinCommand(build Build) *cobra.Command {
 			if len(args) == 1 {
 				req.Addr = args[0]
 			}
-			if req.Token == "" {
-				return errors.New("--token is missing; run `peer invite` on a machine of the cluster to get one")
+			if req.Token == "" && (req.Addr == "" || replace != "" || c.Flags().Changed("token")) {
+				return daemon.ErrNoToken
 			}
 			if replace != "" {
 				f.cfg.Name, req.Replace = replace, true
@@ -91,16 +91,8 @@ func joinCommand(build Build) *cobra.Command {
 					return err
 				}
 			}
-			warning, err := daemon.Join(c.Context(), cfg, req)
-			if err != nil {
+			if err := joinOrRejoin(c, cfg, req); err != nil || stay {
 				return err
-			}
-			fmt.Fprintln(c.ErrOrStderr(), "This machine has joined the cluster.")
-			if warning != "" {
-				fmt.Fprintln(c.ErrOrStderr(), warning)
-			}
-			if stay {
-				return nil
 			}
 			return runPeer(c.Context(), cfg, f.authFile)
 		},
@@ -111,6 +103,27 @@ func joinCommand(build Build) *cobra.Command {
 	c.Flags().Var(duration{&req.Wait}, "wait", "how long to wait for the cluster's call if it can't be reached; see peer invite --call")
 	c.Flags().BoolVar(&stay, "no-run", false, "only join, without running the peer")
 	return c
+}
+
+// joinOrRejoin redeems the token. Without one, it tells a machine that has joined before where the cluster is now.
+func joinOrRejoin(c *cobra.Command, cfg daemon.Config, req daemon.JoinRequest) error {
+	if !c.Flags().Changed("token") {
+		name, err := daemon.Rejoin(c.Context(), cfg, req.Addr)
+		if err == nil {
+			fmt.Fprintf(c.ErrOrStderr(), "Found %s at %s. This machine's peer will dial it there.\n", name, req.Addr)
+		}
+		return err
+	}
+
+	warning, err := daemon.Join(c.Context(), cfg, req)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(c.ErrOrStderr(), "This machine has joined the cluster.")
+	if warning != "" {
+		fmt.Fprintln(c.ErrOrStderr(), warning)
+	}
+	return nil
 }
 
 // helperCommand is a command that another program runs: containerd a container's logger, and the peer the guard
