@@ -280,7 +280,8 @@ func (d *Daemon) serverConfig() server.Config {
 	backups := &backupWriter{version: d.cfg.Version, data: d.cfg.Data, home: d.home, core: d.core, vault: d.vault}
 	return server.Config{
 		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.placed.neededImages, d.sleeper},
-		Network: serverNetwork{d}, Members: d.mesh.transport, Ping: d.mesh.ping, Elsewhere: d.mesh.elsewhere, Call: d.mesh.newcomers.call,
+		Network: serverNetwork{d}, Members: d.mesh.transport, Ping: d.mesh.ping, Elsewhere: d.mesh.elsewhere,
+		Call: d.mesh.newcomers.calls.add, CanCall: d.mesh.newcomers.calls.check,
 		Key: d.home.key, Addresses: d.mesh.inviteAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: settingFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,

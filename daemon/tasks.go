@@ -79,7 +79,7 @@ func (d *Daemon) networkTasks() []Task {
 		d.mesh.membership,
 		named("trust", d.mesh.followTrust),
 		named("address book", d.mesh.followAddresses),
-		named("calls of newcomers", d.mesh.newcomers.run),
+		named("calls of newcomers", d.mesh.newcomers.calls.run),
 		named("view", d.mesh.rotateView),
 		named("addresses", d.inventory.watchAddresses),
 		named("address", d.inventory.followAddress),

@@ -121,7 +121,8 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 // hostName matches a name in the DNS.
 var hostName = regexp.MustCompile(`^[a-zA-Z0-9]([-a-zA-Z0-9.]{0,251}[a-zA-Z0-9.])?$`)
 
-// callAddress completes the address at which a newcomer is to be called, as "host:port". It returns "" for none.
+// callAddress completes the address at which a newcomer is to be called, as "host:port". It returns "" for none, and
+// fails if this machine can't call there.
 func callAddress(cfg Config, given string) (string, error) {
 	const streamPort = "7947"
 	if given == "" {
@@ -140,7 +141,14 @@ func callAddress(cfg Config, given string) (string, error) {
 	if (notIP != nil && !hostName.MatchString(host)) || ip.IsUnspecified() || ip.IsMulticast() || notPort != nil || number == 0 {
 		return "", api.Errorf(api.Invalid, "--call %q is not the address of a machine; write HOST or HOST:PORT, as in 203.0.113.5", given)
 	}
-	return net.JoinHostPort(host, port), nil
+
+	address := net.JoinHostPort(host, port)
+	if cfg.CanCall != nil {
+		if err := cfg.CanCall(address); err != nil {
+			return "", err
+		}
+	}
+	return address, nil
 }
 
 func (s *Server) self() crdt.MachineID {

@@ -1,8 +1,13 @@
 package server
 
 import (
+	"context"
 	"crypto/ed25519"
+	"strings"
 	"testing"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 )
 
 func TestNewcomerIsCalledOnlyAtAnAddress(t *testing.T) {
@@ -14,5 +19,16 @@ func TestNewcomerIsCalledOnlyAtAnAddress(t *testing.T) {
 		if got, err := callAddress(cfg, given); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v", given, got, err)
 		}
+	}
+}
+
+func TestRefusedCallLeavesNoToken(t *testing.T) {
+	s := &Server{cfg: Config{ // without a Driver, which would write the token
+		Addresses: func(context.Context) ([]string, error) { return []string{"127.0.0.1:7947"}, nil },
+		Call:      func(string, ed25519.PublicKey) error { return nil },
+		CanCall:   func(string) error { return api.Errorf(api.Invalid, "too many calls") },
+	}}
+	if _, err := s.Invite(t.Context(), &apiv1.InviteRequest{Call: "127.0.0.1"}); err == nil || !strings.Contains(err.Error(), "too many") {
+		t.Errorf("got %v", err)
 	}
 }

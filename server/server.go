@@ -86,6 +86,8 @@ type Config struct {
 	Addresses func(context.Context) ([]string, error)
 	// Call makes this machine call a newcomer at "host:port" until the token with a key is used or has expired. Optional.
 	Call func(address string, token ed25519.PublicKey) error
+	// CanCall returns the reason why an address can't be called now. It is asked before the token is created. Optional.
+	CanCall func(address string) error
 	// Elsewhere reports whether a machine is behind the NAT of another place, so that its address may be any host's here. Optional.
 	Elsewhere func(crdt.MachineID) bool
 	// Entrances is like Addresses, for users and for all machines. Trust returns the current state of the authorisation log.
