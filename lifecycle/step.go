@@ -197,6 +197,8 @@ type Member struct {
 	Since time.Time
 	// Silent is true once a majority of the voters, when asked, finds the machine silent too.
 	Silent bool
+	// Reprieved is true while the voters are not asked about the machine, since their majority has just returned.
+	Reprieved bool
 	// Removed is true if the machine does not belong to the cluster, or no longer does.
 	Removed bool
 	// Voter is true if the machine is one of the voters.

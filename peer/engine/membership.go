@@ -33,6 +33,7 @@ func (e *membership) member(name string) lifecycle.Member {
 	m := lifecycle.Member{Alive: r.Alive, Since: r.Since, Voter: e.silence.IsVoter(id), Untrusted: e.turn.Trust.Untrusted(id)}
 	if !r.Alive {
 		m.Silent, _, _ = e.silence.Silent(id)
+		m.Reprieved = !m.Silent && !e.silence.Reprieve().IsZero()
 	}
 	return m
 }

@@ -30,6 +30,7 @@ type vote struct {
 type Silence struct {
 	voting    *Voting
 	inquiries map[crdt.MachineID]*inquiry
+	reprieve  reprieve
 }
 
 // NewSilence returns a record of the verdicts of the given voters.
@@ -48,7 +49,10 @@ func (s *Silence) about(id crdt.MachineID) *inquiry {
 func (s *Silence) IsVoter(id crdt.MachineID) bool { return s.voting.Lists(id) }
 
 // Forget drops the votes about a machine, since its liveness has changed, as seen from here.
-func (s *Silence) Forget(id crdt.MachineID) { clear(s.about(id).votes) }
+func (s *Silence) Forget(id crdt.MachineID) {
+	clear(s.about(id).votes)
+	s.reprieve.update(s.voting)
+}
 
 // Silent reports whether a majority of the voters found the machine silent within the last voteTTL.
 // It also returns how many did, and the number of all voters.
@@ -81,7 +85,13 @@ func (s *Silence) Ask(id crdt.MachineID) (verdict bool) {
 }
 
 // NextAsk returns when the voters may be asked about a machine again.
-func (s *Silence) NextAsk(id crdt.MachineID) time.Time { return s.about(id).asked.Add(askEvery) }
+func (s *Silence) NextAsk(id crdt.MachineID) time.Time {
+	next := s.about(id).asked.Add(askEvery)
+	if until := s.Reprieve(); until.After(next) {
+		return until
+	}
+	return next
+}
 
 // note records a voter's answer, and reports whether that changes the majority's verdict.
 func (s *Silence) note(id, voter crdt.MachineID, a vote) (verdict bool) {
