@@ -14,7 +14,12 @@ import (
 
 // removedError returns the error of a peer whose machine was removed from the cluster.
 func removedError(m identity.Machine) error {
-	return api.Errorf(api.MachineRemoved, "this machine was removed from the cluster as %q (%s); run `peer leave --purge` and join again", m.Name, m.Reason)
+	var reason string
+	if m.Reason != "" {
+		reason = " (" + m.Reason + ")"
+	}
+	return api.Errorf(api.MachineRemoved, "this machine was removed from the cluster as %q%s; run `peer leave --purge` and join again",
+		m.Name, reason)
 }
 
 // removal returns the removedError or clonedError in err, if it has one.

@@ -110,17 +110,23 @@ func (l *Log) redeemable(sponsor crdt.MachineID, r Redemption) (int, error) {
 	if why := s.judge.refuse(i); why != "" {
 		return 0, api.Errorf(api.TokenInvalid, "the token is not valid: %s; create a new one with `peer invite`", why)
 	}
-	grant := s.judge.nodes[i].rec.Body.(Grant)
-	if grant.Sponsor != sponsor {
-		return 0, s.notSponsor(grant.Sponsor)
-	}
 	for _, use := range s.judge.uses[s.judge.nodes[i].rec.id] {
 		a, _ := admission(s.judge.nodes[use].rec.Body)
 		if !bytes.Equal(a.PublicKey, r.Request.PublicKey) {
 			return 0, api.Errorf(api.TokenUsed, "the token was already used by machine %q; create a new one with `peer invite`", a.Name)
 		}
 	}
-	return i, nil
+
+	grant := s.judge.nodes[i].rec.Body.(Grant)
+	if grant.Sponsor == sponsor {
+		return i, nil
+	}
+
+	// The sponsor may be out of the newcomer's reach. Only a newcomer that was admitted in time still has business there.
+	if err := r.unexpired(grant); err != nil && len(s.judge.uses[s.judge.nodes[i].rec.id]) == 0 {
+		return 0, err
+	}
+	return 0, s.notSponsor(grant.Sponsor)
 }
 
 // Unspent reports whether a token, given by its public key, is valid, has not expired, and was used by no machine but the one with
@@ -164,13 +170,20 @@ func (v *view) grantOf(tokenKey ed25519.PublicKey) (int, bool) {
 	return best, found
 }
 
-// timely checks the token's expiry and the newcomer's clock against the sponsor's clock.
-func (r Redemption) timely(g Grant) error {
-	now := r.Now.UnixMilli()
-	if late := now - int64(g.ExpiresUnixMillis); late > 0 {
+// unexpired checks the token's expiry against this machine's clock.
+func (r Redemption) unexpired(g Grant) error {
+	if late := r.Now.UnixMilli() - int64(g.ExpiresUnixMillis); late > 0 {
 		return api.Errorf(api.TokenExpired, "the token expired %v ago; create a new one with `peer invite`", millis(late))
 	}
-	skew := int64(r.Request.ClockUnixMillis) - now
+	return nil
+}
+
+// timely checks the token's expiry and the newcomer's clock against the sponsor's clock.
+func (r Redemption) timely(g Grant) error {
+	if err := r.unexpired(g); err != nil {
+		return err
+	}
+	skew := int64(r.Request.ClockUnixMillis) - r.Now.UnixMilli()
 	if limit := MaxClockSkew.Milliseconds(); skew > limit || skew < -limit {
 		return api.Errorf(api.ClockSkew, "the clocks of the two machines differ by %v (the limit is %v); set the clocks, if possible with NTP, and join again", millis(skew), MaxClockSkew)
 	}

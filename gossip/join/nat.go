@@ -84,7 +84,7 @@ func awaitCall(ctx context.Context, cfg Config, conf *tls.Config, undialed error
 		return Result{}, errors.Join(undialed, refusal)
 	}
 	const format = "%w\nthe cluster did not call within %s either; check the address given to `peer invite --call`, " +
-		"and that no firewall blocks TCP to port %d of this machine"
+		"that the token is neither used nor expired, and that no firewall blocks TCP to port %d of this machine"
 	return Result{}, fmt.Errorf(format, undialed, cfg.Wait, cfg.Listen.Port())
 }
 
