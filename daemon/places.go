@@ -17,12 +17,15 @@ func (g *mesh) inviteAddresses(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	return slices.Insert(list, min(len(list), 2), frontAddresses(g)...), nil
+}
 
-	var fronts []string
+// frontAddresses returns [gossip.FrontAddrs] as "host:port".
+func frontAddresses(g *mesh) (list []string) {
 	for _, at := range gossip.FrontAddrs(g.membership, g.verifier.Snapshot().IsManager) {
-		fronts = append(fronts, at.String())
+		list = append(list, at.String())
 	}
-	return slices.Insert(list, min(len(list), 2), fronts...), nil
+	return list
 }
 
 // fronts returns the machines that all places can dial; see [gossip.Fronts].

@@ -25,27 +25,45 @@ func (g *mesh) proof(ctx context.Context) (p login.Proof, err error) {
 	return p, err
 }
 
-// entrances returns where users can reach the cluster: one address of each manager, the others of this machine, and then those of the
-// members, which pass connections on.
+// entrances returns where users can reach the cluster.
 func (g *mesh) entrances(ctx context.Context) ([]string, error) {
 	own, err := g.joinAddresses(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	best := min(len(own), 1)
-	list := append([]string{}, own[:best]...)
-	var members []string
-	for _, m := range g.verifier.Snapshot().Members() {
+	trust := g.verifier.Snapshot()
+	var managers, members [][]string
+	for _, m := range trust.Members() {
 		switch {
 		case m.ID == g.home.id():
 		case m.Member:
-			members = append(members, g.membership.StreamAddrs(m.ID)...)
+			members = append(members, g.membership.StreamAddrs(m.ID))
 		default:
-			list = append(list, g.membership.StreamAddrs(m.ID)...)
+			managers = append(managers, g.membership.StreamAddrs(m.ID))
 		}
 	}
-	return slices.Concat(list, own[best:], members), nil
+	return orderEntrances(own, frontAddresses(g), managers, members), nil
+}
+
+// orderEntrances puts the most useful addresses first, since a credential keeps only a few: this machine's best, the fronts, which
+// all places can dial, and one of each manager. The members come last; they pass connections on.
+func orderEntrances(own, fronts []string, managers, members [][]string) (list []string) {
+	add := func(addresses []string) {
+		for _, address := range addresses {
+			if !slices.Contains(list, address) {
+				list = append(list, address)
+			}
+		}
+	}
+
+	add(own[:min(len(own), 1)])
+	add(fronts)
+	for _, addresses := range managers {
+		add(addresses[:min(len(addresses), 1)])
+	}
+	add(slices.Concat(own, slices.Concat(managers...), slices.Concat(members...)))
+	return list
 }
 
 // relay returns the managers to which a member passes people on, the living ones first. The order is stable, so that a person's
