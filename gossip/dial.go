@@ -85,8 +85,13 @@ func (d *dial) ways() []attempt {
 	return append([]attempt{direct}, others...)
 }
 
-// errNoRoute means that this machine can't use a further address of another, usually because it lacks that IP family.
+// errNoRoute replaces the error of a further address that says nothing about the machine: this one lacks that IP family, or has last
+// found it at the advertised address. A firewall at a public address would otherwise hide that the peer refuses connections.
 var errNoRoute = errors.New("there is no route to the address")
+
+func lacksFamily(err error) bool {
+	return errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)
+}
 
 // direct dials all addresses of the machine.
 func (d *dial) direct(ctx context.Context) (net.Conn, error) {
@@ -96,7 +101,8 @@ func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 		defer cancel()
 	}
 
-	addresses, advertised := d.t.paths.routes.to(d.id).order(d.t.cfg.Lookup(d.id))
+	last := d.t.paths.routes.to(d.id)
+	addresses, advertised := last.order(d.t.cfg.Lookup(d.id))
 	if len(addresses) == 0 {
 		return nil, fmt.Errorf("connect to %s: %w", d.id, ErrUnknownMachine)
 	}
@@ -105,7 +111,8 @@ func (d *dial) direct(ctx context.Context) (net.Conn, error) {
 	for _, address := range addresses {
 		attempts = append(attempts, attempt{headStart, func(ctx context.Context) (net.Conn, error) {
 			c, err := d.directAt(ctx, address, advertised)
-			if address != advertised && advertised != "" && errors.Is(err, syscall.ENETUNREACH) {
+			further := address != advertised && advertised != ""
+			if err != nil && further && (last.address == advertised || lacksFamily(err)) {
 				return nil, errNoRoute
 			}
 			if err != nil {

@@ -1,12 +1,17 @@
 package gossip
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
+
+	"starling.dev/starling/crdt"
 )
 
 // forward passes the connections to an address on to a transport, as a router does.
@@ -77,5 +82,43 @@ func TestEachStartChoosesTheSameFamily(t *testing.T) {
 		if got := newTable(keyID(1), rows, time.Now).addresses(16); !slices.Equal(got, first) {
 			t.Fatalf("the targets are %v, and were %v", got, first)
 		}
+	}
+}
+
+func TestOneLostRaceDoesNotMoveDialsToAFurtherAddress(t *testing.T) {
+	var r route
+	r.found("private", "private")
+	r.found("public", "private")
+	r.forgetDetours()
+	if got, _ := r.order([]string{"private", "public"}); got[0] != "private" {
+		t.Errorf("dials %v", got)
+	}
+}
+
+func TestMappedPortOutlastsADialOfTheOtherFamily(t *testing.T) {
+	mapped := netip.MustParseAddrPort("203.0.113.5:27947")
+	row := Known{ID: keyID(2), Addr: netip.MustParseAddrPort("10.0.0.2:7946"), StreamPort: 7947, Found: mapped}
+	table := newTable(keyID(1), []Known{row}, time.Now)
+	table.foundAt(row.ID, netip.MustParseAddrPort("[2001:db8::5]:7947"))
+	if got, _ := table.where(row.ID); got.Found != mapped {
+		t.Errorf("it keeps %v", got.Found)
+	}
+}
+
+func TestFurtherAddressThatDropsPacketsDoesNotHideARefusal(t *testing.T) {
+	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mute.Close()
+	s := startStream(t, 1, &book{}, everyone, func(c *TransportConfig) {
+		c.Lookup = func(crdt.MachineID) []string { return []string{nowhere, mute.Addr().String()} }
+	})
+	s.paths.dialed(keyID(2), nowhere, nowhere)
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if _, err := s.DialGossip(ctx, keyID(2)); !errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v", err)
 	}
 }

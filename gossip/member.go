@@ -43,7 +43,7 @@ type Known struct {
 	StreamPort uint16
 	Seen       netip.Addr  `json:",omitzero"` // see [Member]
 	Also       PublicAddrs `json:",omitzero"` // see [Member]
-	// Found is where mutual TLS last found the machine's streams, unless that is the advertised address. Gossip can't change it.
+	// Found is where mutual TLS last found the machine's streams, unless that is the advertised address. Only a dial changes it.
 	// It may be the only way to the machine: a port that a router maps, or an address of the other IP family.
 	Found netip.AddrPort `json:",omitzero"`
 }

@@ -101,7 +101,8 @@ func (p *Paths) dialed(id crdt.MachineID, address, advertised string) {
 	c := p.t.connOf(id)
 	carried := c != nil && !c.carrier.IsZero() // the retries must go on until that connection is replaced
 	before := p.routes.update(id, func(r *route) {
-		*r = route{address: address, advertised: advertised, indirect: carried, detoured: r.detoured}
+		r.found(address, advertised)
+		r.indirect = carried
 	})
 	if before.address != address || before.undialable {
 		p.changed(id)

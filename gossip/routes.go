@@ -15,6 +15,8 @@ type route struct {
 	address string
 	// advertised is the first address that Lookup returned for that dial. If it has changed since, the machine has moved.
 	advertised string
+	// proved means that a dial has found the machine at that address, too.
+	proved bool
 	// indirect means that another way was faster since then. That may have been chance, such as a lost packet.
 	indirect bool
 	// undialable means that a direct dial has failed since then, too. Invariant: it implies indirect.
@@ -32,7 +34,8 @@ func (r route) host() netip.Addr {
 }
 
 // order returns the addresses to dial, given those from Lookup, and the first of these. The last one that worked is always among
-// them, because Lookup may return a forged hint, and it comes first unless the machine has moved.
+// them, because Lookup may return a forged hint, and it comes first unless the machine has moved. An advertised address that has
+// worked stays first, or one lost packet would move all connections to a public address for good.
 func (r route) order(hints []string) (addresses []string, advertised string) {
 	if len(hints) > 0 {
 		advertised = hints[0]
@@ -42,14 +45,22 @@ func (r route) order(hints []string) (addresses []string, advertised string) {
 	}
 
 	others := slices.DeleteFunc(slices.Clone(hints), func(hint string) bool { return hint == r.address })
-	if advertised == r.advertised || len(others) == 0 {
+	if (advertised == r.advertised && !r.proved) || len(others) == 0 {
 		return slices.Insert(others, 0, r.address), advertised
 	}
 	return slices.Insert(others, 1, r.address), advertised
 }
 
 // forgetDetours keeps only what direct dials have found.
-func (r *route) forgetDetours() { *r = route{address: r.address, advertised: r.advertised} }
+func (r *route) forgetDetours() {
+	*r = route{address: r.address, advertised: r.advertised, proved: r.proved}
+}
+
+// found records a direct dial that has worked.
+func (r *route) found(address, advertised string) {
+	proved := address == advertised || (r.proved && r.advertised == advertised)
+	*r = route{address: address, advertised: advertised, proved: proved, detoured: r.detoured}
+}
 
 // routes holds a route for each machine that was reached. The zero value is ready for use.
 type routes struct {

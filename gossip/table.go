@@ -119,8 +119,13 @@ func (t *table) foundAt(id crdt.MachineID, at netip.AddrPort) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	row, known := t.known[id]
+	if row.Found.IsValid() && row.Found.Port() != row.StreamPort && at.Port() == row.StreamPort {
+		return // only a person can name a mapped port again
+	}
+
 	t.found[id] = at
-	if row, known := t.known[id]; known {
+	if known {
 		t.putLocked(row)
 	}
 }

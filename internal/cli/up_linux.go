@@ -67,7 +67,9 @@ func joinCommand(build Build) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join [ADDR] --token TOKEN",
 		Short: "Join a cluster, and run the peer",
-		Args:  cobra.MaximumNArgs(1),
+		Long: "Join a cluster, and run the peer.\n\n" +
+			"On a machine that has joined before, `peer join ADDR` without a token tells it the new address of another machine.",
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				req.Addr = args[0]
