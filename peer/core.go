@@ -119,6 +119,7 @@ func New(cfg Config, rec Recovery, now time.Time) (*Core, error) {
 	if err := c.voting.Load(rec.Local, rec.Sound == nil || rec.Sound()); err != nil {
 		return nil, fmt.Errorf("rebuild from disk: %w", err)
 	}
+	c.silence.CountVoters()
 	return c, nil
 }
 

@@ -191,26 +191,33 @@ func TestAVolumeMovesFromHomeToHomeAndOutlivesIt(t *testing.T) {
 
 // The home that is back first makes a majority with the carrier, and has not heard the other home for longer than any grace.
 func TestTheReturnOfTheOnlyCarrierMovesNoPod(t *testing.T) {
-	s := farScenario(t, noPods, firstHome, secondHome, rented)
-	s.setZones("hh-")
-	s.apply(s.machines[0], "{kind: Deployment, name: web, spec: {replicas: 6, require: {zone: h}, "+plain+"}}")
-	early, late, front := s.machines[0], s.machines[1], s.machines[2]
-	placed := s.placement("default")
-	front.cutPower()
-	s.runFor(2 * time.Minute)
-
-	reopen := s.places.close([2]*machine{late, front})
-	front.start()
-	s.runFor(20 * time.Second)
-	for name, at := range placed {
-		if at == late.name {
-			says(t, s.why(early, "pod/"+name), "a majority of the voters has just returned", "!NoMajority")
+	for _, restart := range []bool{false, true} {
+		s := farScenario(t, noPods, firstHome, secondHome, rented)
+		s.setZones("hh-")
+		s.apply(s.machines[0], "{kind: Deployment, name: web, spec: {replicas: 6, grace: 10s, require: {zone: h}, "+plain+"}}")
+		early, late, front := s.machines[0], s.machines[1], s.machines[2]
+		placed := s.placement("default")
+		front.cutPower()
+		s.runFor(time.Minute)
+		if restart { // the peer then never sees the majority go
+			early.kill()
+			early.start()
 		}
-	}
+		s.runFor(time.Minute)
 
-	reopen()
-	s.wantRest()
-	s.wantStarts(6, 6)
+		reopen := s.places.close([2]*machine{late, front})
+		front.start()
+		s.runFor(8 * time.Second)
+		for name, at := range placed {
+			if at == late.name {
+				says(t, s.why(early, "pod/"+name), "a majority of the voters has just returned", "!needs a majority")
+			}
+		}
+
+		reopen()
+		s.wantRest()
+		s.wantStarts(6, 6)
+	}
 }
 
 func TestAHomeThatDoesNotReturnWithTheMajorityLosesItsPods(t *testing.T) {
@@ -220,6 +227,5 @@ func TestAHomeThatDoesNotReturnWithTheMajorityLosesItsPods(t *testing.T) {
 	s.runFor(10 * time.Minute)
 
 	s.machines[2].start()
-	s.runFor(time.Minute)
 	s.wantPodsOn(3, s.machines[0], s.machines[2])
 }

@@ -5,44 +5,58 @@ import "time"
 // After an outage that took the majority, machines reconnect one by one. The first ones would at once find the others silent for
 // longer than any grace, and move their pods. So the voters are asked about nobody for a while: the reprieve.
 
-// longestReprieve covers the longest pause between two dials, and the search for a carrier.
-const longestReprieve = 30 * time.Second
+const (
+	// longestReprieve covers the longest pause between two dials, and the search for a carrier.
+	longestReprieve = 30 * time.Second
+	// An outage shorter than briefOutage only pauses a running reprieve. Otherwise a voter that keeps crashing could extend it forever.
+	briefOutage = time.Minute
+)
 
 // reprieve follows whether a majority of the voters is alive, as seen from here.
 type reprieve struct {
 	lost  time.Time // when the majority was lost; zero while there is one
 	epoch uint64    // of the voters at that time
-	// The last reprieve lasts from began to until. That is as long as the outage, up to longestReprieve.
-	began, until time.Time
+	until time.Time // the end of the last reprieve, which lasts as long as its outage, up to longestReprieve
 }
 
-// update must be called when the liveness of a machine has changed.
-func (r *reprieve) update(v *Voting) {
-	alive, now := 0, v.clock.Now
+// update records whether there is a majority now.
+func (r *reprieve) update(majority bool, epoch uint64, now time.Time) {
+	if r.epoch != epoch { // a person has reset the quorum, or the other voters have gone on
+		r.lost, r.epoch = time.Time{}, epoch
+	}
+
+	switch {
+	case !majority && r.lost.IsZero():
+		r.lost = now
+	case majority && !r.lost.IsZero():
+		outage := now.Sub(r.lost)
+		if r.until.After(r.lost) && outage < briefOutage {
+			r.until = r.until.Add(outage)
+		} else {
+			r.until = now.Add(min(outage, longestReprieve))
+		}
+		r.lost = time.Time{}
+	}
+}
+
+// end returns the end of the running reprieve, or zero.
+func (r *reprieve) end(now time.Time) time.Time {
+	if !r.lost.IsZero() || !now.Before(r.until) {
+		return time.Time{}
+	}
+	return r.until
+}
+
+// CountVoters looks whether a majority of the voters is alive. Call it once they are loaded; [Silence.Forget] calls it from then on.
+func (s *Silence) CountVoters() {
+	v, alive := s.voting, 0
 	for _, seat := range v.set.Seats {
 		if v.core.Alive(seat.Machine) {
 			alive++
 		}
 	}
-	if r.epoch != v.set.Epoch { // a person has reset the quorum, or the other voters have gone on
-		r.lost, r.epoch = time.Time{}, v.set.Epoch
-	}
-
-	majority := alive > len(v.set.Seats)/2
-	switch {
-	case !majority && r.lost.IsZero():
-		r.lost = now
-	case majority && !r.lost.IsZero():
-		r.began, r.until = now, now.Add(min(now.Sub(r.lost), longestReprieve))
-		r.lost = time.Time{}
-	}
+	s.reprieve.update(alive > len(v.set.Seats)/2, v.set.Epoch, v.clock.Now)
 }
 
 // Reprieve returns the time before which the voters are not asked, since their majority has just returned. It is zero if there is none.
-func (s *Silence) Reprieve() time.Time {
-	r, now := s.reprieve, s.voting.clock.Now
-	if now.Before(r.began) || !now.Before(r.until) { // the former if the clock was set back
-		return time.Time{}
-	}
-	return r.until
-}
+func (s *Silence) Reprieve() time.Time { return s.reprieve.end(s.voting.clock.Now) }

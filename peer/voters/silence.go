@@ -51,7 +51,7 @@ func (s *Silence) IsVoter(id crdt.MachineID) bool { return s.voting.Lists(id) }
 // Forget drops the votes about a machine, since its liveness has changed, as seen from here.
 func (s *Silence) Forget(id crdt.MachineID) {
 	clear(s.about(id).votes)
-	s.reprieve.update(s.voting)
+	s.CountVoters()
 }
 
 // Silent reports whether a majority of the voters found the machine silent within the last voteTTL.

@@ -1,0 +1,32 @@
+package voters
+
+import (
+	"testing"
+	"time"
+)
+
+func TestReprieveAfterOutages(t *testing.T) {
+	for name, c := range map[string]struct {
+		changes []int // the seconds at which the majority is lost and returns, in turn
+		left    int   // seconds, after the last change
+	}{
+		"a short outage":                {[]int{0, 4}, 4},
+		"a long outage":                 {[]int{0, 600}, 30},
+		"the majority is lost again":    {[]int{0, 600, 605}, 0},
+		"a brief second outage":         {[]int{0, 600, 605, 607}, 25},
+		"a long second outage":          {[]int{0, 600, 629, 900}, 30},
+		"a voter that keeps crashing":   {[]int{0, 30, 50, 80}, 10},
+		"an outage after the last ends": {[]int{0, 30, 70, 75}, 5},
+	} {
+		var r reprieve
+		var now time.Time
+		for i, second := range c.changes {
+			now = time.Unix(int64(1000+second), 0)
+			r.update(i%2 == 1, 1, now)
+		}
+
+		if left := max(r.end(now).Sub(now), 0); left != time.Duration(c.left)*time.Second {
+			t.Errorf("%s: %s are left, want %d s", name, left, c.left)
+		}
+	}
+}
