@@ -310,8 +310,10 @@ func (in Installer) start(ctx context.Context, h Host) error {
 	if out, err := h.run(ctx, nil, "peer wait --for converged --timeout 2m"+quote("machine/"+name)); err != nil {
 		return errors.Join(err, errors.New(out))
 	}
-	why, err := peer.Why(ctx, &apiv1.WhyRequest{Key: &apiv1.Key{Kind: "Machine", Name: name}})
-	for _, f := range why.GetBeside() {
+	problems, err := lastingProblems(ctx, func() (*apiv1.WhyResponse, error) {
+		return peer.Why(ctx, &apiv1.WhyRequest{Key: &apiv1.Key{Kind: "Machine", Name: name}})
+	})
+	for _, f := range problems {
 		if in.Backup != nil && f.GetCode() == api.NoMajority {
 			continue // the restore has reset it, which takes a minute
 		}

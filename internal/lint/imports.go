@@ -190,7 +190,10 @@ func programRules() []Rule {
 			Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
 		{
-			Of: "remote", Own: []string{"api", "api/v1", "client", "internal/fsync", "internal/login", "internal/progress"},
+			Of: "remote",
+			Own: []string{
+				"api", "api/v1", "client", "internal/finding", "internal/fsync", "internal/login", "internal/progress", "internal/wake",
+			},
 			Libraries: []string{"google.golang.org/protobuf"},
 		},
 		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
