@@ -121,6 +121,11 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 // hostName matches a name in the DNS.
 var hostName = regexp.MustCompile(`^[a-zA-Z0-9]([-a-zA-Z0-9.]{0,251}[a-zA-Z0-9.])?$`)
 
+// isHostName reports whether a text is a name in the DNS, and no mistyped IPv4 address.
+func isHostName(host string) bool {
+	return hostName.MatchString(host) && strings.Trim(host, "0123456789.") != ""
+}
+
 // callAddress completes the address at which a newcomer is to be called, as "host:port". It returns "" for none, and
 // fails if this machine can't call there.
 func callAddress(cfg Config, given string) (string, error) {
@@ -138,7 +143,7 @@ func callAddress(cfg Config, given string) (string, error) {
 	}
 	ip, notIP := netip.ParseAddr(host)
 	number, notPort := strconv.ParseUint(port, 10, 16)
-	if (notIP != nil && !hostName.MatchString(host)) || ip.IsUnspecified() || ip.IsMulticast() || notPort != nil || number == 0 {
+	if (notIP != nil && !isHostName(host)) || ip.IsUnspecified() || ip.IsMulticast() || notPort != nil || number == 0 {
 		return "", api.Errorf(api.Invalid, "--call %q is not the address of a machine; write HOST or HOST:PORT, as in 203.0.113.5", given)
 	}
 

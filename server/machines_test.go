@@ -15,6 +15,7 @@ func TestNewcomerIsCalledOnlyAtAnAddress(t *testing.T) {
 	for given, want := range map[string]string{
 		"203.0.113.5": "203.0.113.5:7947", "front.example:9000": "front.example:9000", "2001:db8::5": "[2001:db8::5]:7947",
 		"root@203.0.113.5": "", "203.0.113.5:0": "", "203.0.113.5:http": "", ":7947": "", "0.0.0.0": "", "ff02::1": "", "a b": "",
+		"203.0.113.999": "",
 	} {
 		if got, err := callAddress(cfg, given); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v", given, got, err)
