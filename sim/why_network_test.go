@@ -80,3 +80,16 @@ func TestASiteNamesTheFirewallBeforeItsEffect(t *testing.T) {
 		t.Errorf("before the effect: %s", before)
 	}
 }
+
+func TestALinkThatWorksIsNamedOnlyForItsMachine(t *testing.T) {
+	s := newScenario(t, 3, web)
+	s.runFor(time.Minute)
+	at := s.hosts()[0]
+	carried := finding.Finding{
+		Object: keyOf(t, "machine/"+at.name), Machine: at.name, Code: "LinkCarried", Severity: finding.Notice, Sentence: "it is carried",
+		Figures: map[string]string{finding.FigureAdvice: "true"},
+	}
+
+	says(t, s.why(at, "machine/"+at.name, carried), carried.Sentence)
+	says(t, s.why(at, "deployment/web", carried), "!"+carried.Sentence)
+}

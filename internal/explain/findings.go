@@ -180,6 +180,10 @@ func (e *Explainer) ofMachine(s engine.Seen) (list []finding.Finding) {
 
 	for _, machine := range machines {
 		for _, f := range e.observed[machineKey(machine)] {
+			if f.Figures[finding.FigureAdvice] == "true" && s.Eval.Silent == "" {
+				continue // it names no problem, so it explains nothing about the object
+			}
+
 			least := finding.Notice
 			if f.Figures[finding.FigureExplains] != "" { // it must keep up with the errors that it causes
 				least = min(f.Severity, finding.Warning)
