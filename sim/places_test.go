@@ -194,7 +194,7 @@ func TestTheReturnOfTheOnlyCarrierMovesNoPod(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		s := farScenario(t, noPods, firstHome, secondHome, rented)
 		s.setZones("hh-")
-		s.apply(s.machines[0], "{kind: Deployment, name: web, spec: {replicas: 6, grace: 10s, require: {zone: h}, "+plain+"}}")
+		s.apply(s.machines[0], "{kind: Deployment, name: web, spec: {replicas: 24, grace: 10s, require: {zone: h}, "+plain+"}}")
 		early, late, front := s.machines[0], s.machines[1], s.machines[2]
 		placed := s.placement("default")
 		front.cutPower()
@@ -207,7 +207,7 @@ func TestTheReturnOfTheOnlyCarrierMovesNoPod(t *testing.T) {
 
 		reopen := s.places.close([2]*machine{late, front})
 		front.start()
-		s.runFor(8 * time.Second)
+		s.runFor(20 * time.Second)
 		for name, at := range placed {
 			if at == late.name {
 				says(t, s.why(early, "pod/"+name), "a majority of the voters has just returned", "!needs a majority")
@@ -216,7 +216,7 @@ func TestTheReturnOfTheOnlyCarrierMovesNoPod(t *testing.T) {
 
 		reopen()
 		s.wantRest()
-		s.wantStarts(6, 6)
+		s.wantStarts(24, 24)
 	}
 }
 

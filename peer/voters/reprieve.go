@@ -1,14 +1,19 @@
 package voters
 
-import "time"
+import (
+	"time"
+
+	"starling.dev/starling/crdt"
+)
 
 // After an outage that took the majority, machines reconnect one by one. The first ones would at once find the others silent for
-// longer than any grace, and move their pods. So the voters are asked about nobody for a while: the reprieve.
+// longer than any grace, and move their pods. So for a while, the reprieve, a machine neither asks nor finds anybody silent.
 
 const (
 	// longestReprieve covers the longest pause between two dials, and the search for a carrier.
 	longestReprieve = 30 * time.Second
-	// An outage shorter than briefOutage only pauses a running reprieve. Otherwise a voter that keeps crashing could extend it forever.
+	// An outage shorter than briefOutage only pauses a running reprieve, unless all voters were back.
+	// Otherwise a voter that keeps crashing would keep the pods of a dead one from moving.
 	briefOutage = time.Minute
 )
 
@@ -17,26 +22,29 @@ type reprieve struct {
 	lost  time.Time // when the majority was lost; zero while there is one
 	epoch uint64    // of the voters at that time
 	until time.Time // the end of the last reprieve, which lasts as long as its outage, up to longestReprieve
+	whole bool      // all voters have been alive at once since it began
 }
 
-// update records whether there is a majority now.
-func (r *reprieve) update(majority bool, epoch uint64, now time.Time) {
+// update records how many of the voters are alive now.
+func (r *reprieve) update(alive, voters int, epoch uint64, now time.Time) {
 	if r.epoch != epoch { // a person has reset the quorum, or the other voters have gone on
 		r.lost, r.epoch = time.Time{}, epoch
 	}
 
+	majority := alive > voters/2
 	switch {
 	case !majority && r.lost.IsZero():
 		r.lost = now
 	case majority && !r.lost.IsZero():
 		outage := now.Sub(r.lost)
-		if r.until.After(r.lost) && outage < briefOutage {
+		if r.until.After(r.lost) && outage < briefOutage && !r.whole {
 			r.until = r.until.Add(outage)
 		} else {
 			r.until = now.Add(min(outage, longestReprieve))
 		}
-		r.lost = time.Time{}
+		r.lost, r.whole = time.Time{}, false
 	}
+	r.whole = r.whole || alive == voters
 }
 
 // end returns the end of the running reprieve, or zero.
@@ -55,8 +63,15 @@ func (s *Silence) CountVoters() {
 			alive++
 		}
 	}
-	s.reprieve.update(alive > len(v.set.Seats)/2, v.set.Epoch, v.clock.Now)
+	s.reprieve.update(alive, len(v.set.Seats), v.set.Epoch, v.clock.Now)
 }
 
 // Reprieve returns the time before which the voters are not asked, since their majority has just returned. It is zero if there is none.
 func (s *Silence) Reprieve() time.Time { return s.reprieve.end(s.voting.clock.Now) }
+
+// premature reports whether a question or a vote of a machine comes too early to find another silent: in a reprieve, or
+// just before one. A returning machine's first message can arrive before the news that it is alive.
+func (s *Silence) premature(from crdt.MachineID) bool {
+	returning := !s.reprieve.lost.IsZero() && !s.voting.core.Alive(from)
+	return returning || !s.Reprieve().IsZero()
+}

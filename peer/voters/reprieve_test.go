@@ -22,11 +22,23 @@ func TestReprieveAfterOutages(t *testing.T) {
 		var now time.Time
 		for i, second := range c.changes {
 			now = time.Unix(int64(1000+second), 0)
-			r.update(i%2 == 1, 1, now)
+			r.update(1+i%2, 3, 1, now)
 		}
 
 		if left := max(r.end(now).Sub(now), 0); left != time.Duration(c.left)*time.Second {
 			t.Errorf("%s: %s are left, want %d s", name, left, c.left)
 		}
+	}
+}
+
+func TestAnOutageAfterAllVotersWereBackGetsItsOwnReprieve(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(1000+second, 0) }
+	var r reprieve
+	r.update(1, 3, 1, at(0))
+	r.update(3, 3, 1, at(4))
+	r.update(1, 3, 1, at(6))
+	r.update(2, 3, 1, at(61))
+	if left := r.end(at(61)).Sub(at(61)); left != longestReprieve {
+		t.Errorf("%s are left", left)
 	}
 }

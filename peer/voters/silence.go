@@ -109,11 +109,12 @@ func (s *Silence) ReceiveAsk(from crdt.MachineID, m wire.Ask) {
 		v.offerLog(from)
 		return
 	}
-	v.core.Send(from, wire.Vote{Nonce: m.Nonce, Machine: m.Machine, Silent: !v.core.Alive(m.Machine), Epoch: m.Epoch})
+	silent := !v.core.Alive(m.Machine) && !s.premature(from)
+	v.core.Send(from, wire.Vote{Nonce: m.Nonce, Machine: m.Machine, Silent: silent, Epoch: m.Epoch})
 }
 
 // ReceiveVote records a voter's answer. It reports whether that changes the verdict on the machine.
 func (s *Silence) ReceiveVote(from crdt.MachineID, m wire.Vote) (verdict bool) {
-	v := s.voting
-	return m.Epoch == v.set.Epoch && v.Lists(from) && s.note(m.Machine, from, vote{silent: m.Silent, epoch: m.Epoch, at: v.clock.Now})
+	v, silent := s.voting, m.Silent && !s.premature(from)
+	return m.Epoch == v.set.Epoch && v.Lists(from) && s.note(m.Machine, from, vote{silent: silent, epoch: m.Epoch, at: v.clock.Now})
 }
