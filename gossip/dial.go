@@ -85,8 +85,8 @@ func (d *dial) ways() []attempt {
 	return append([]attempt{direct}, others...)
 }
 
-// errNoRoute replaces the error of a further address that says nothing about the machine: this one lacks that IP family, or has last
-// found it at the advertised address. A firewall at a public address would otherwise hide that the peer refuses connections.
+// errNoRoute replaces the error of a further address that says nothing about the machine: the local one lacks that IP family, or has
+// last found it at the advertised address. A firewall at a public address would otherwise hide that the peer refuses connections.
 var errNoRoute = errors.New("there is no route to the address")
 
 func lacksFamily(err error) bool {

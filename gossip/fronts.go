@@ -76,7 +76,7 @@ func frontsAmong(self Member, others []Member, undialable func(Member) bool) []M
 }
 
 // bestFronts returns the first live machines with a public address. Such an address may still be behind a firewall, or a lie.
-// Dials show that, except for this machine's neighbours, so these come last.
+// A failed dial reveals that. Neighbours can be dialed even behind the firewall, so they come last.
 func bestFronts(self Member, others []Member, undialable func(Member) bool) []Member {
 	var outside, neighbours []Member
 	for _, m := range others {

@@ -15,7 +15,7 @@ type route struct {
 	address string
 	// advertised is the first address that Lookup returned for that dial. If it has changed since, the machine has moved.
 	advertised string
-	// proved means that a dial has found the machine at that address, too.
+	// proved means that a dial has found the machine at the advertised address, too.
 	proved bool
 	// indirect means that another way was faster since then. That may have been chance, such as a lost packet.
 	indirect bool

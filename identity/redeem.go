@@ -122,8 +122,8 @@ func (l *Log) redeemable(sponsor crdt.MachineID, r Redemption) (int, error) {
 		return i, nil
 	}
 
-	// The sponsor may be out of the newcomer's reach. Only a newcomer that was admitted in time still has business there. This machine's clock
-	// may be wrong, so the newcomer's has to agree.
+	// Report the expiry here, since the sponsor may be unreachable. Both clocks must agree, and a newcomer that was already admitted
+	// may still retry at the sponsor.
 	useless := r.Request.ClockUnixMillis > grant.ExpiresUnixMillis && len(s.judge.uses[s.judge.nodes[i].rec.id]) == 0
 	if err := r.unexpired(grant); err != nil && useless {
 		return 0, err

@@ -127,7 +127,7 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 	case s.Now.Sub(of.Eval.SilentSince) < grace:
 		f.Sentence += fmt.Sprintf("; it will be replaced after %s of silence, if a majority of the voters agrees and another machine fits", grace)
 	case s.Cluster.Member(machine).Reprieved:
-		f.Sentence += "; a majority of the voters has just returned, so it will be replaced unless that machine follows soon"
+		f.Sentence += "; a majority of the voters has just returned, so it will be replaced unless that machine reconnects soon"
 		f.Remedy = finding.Remedy{}
 	case agree <= voters/2:
 		f.Sentence += fmt.Sprintf("; only %d of %d voters agree that it is silent, and moving its pods needs a majority", agree, voters)

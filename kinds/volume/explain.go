@@ -230,7 +230,7 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 		}
 	}
 	if s.Cluster.Member(home).Reprieved {
-		return "a majority of the voters has just returned, so it fails over unless its machine follows soon", back
+		return "a majority of the voters has just returned, so it fails over unless its machine reconnects soon", back
 	}
 	if agree, voters := s.Votes(home); agree <= voters/2 {
 		return fmt.Sprintf("it fails over when a majority of the voters agrees, and only %d of %d do", agree, voters),
