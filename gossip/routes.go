@@ -35,7 +35,7 @@ func (r route) host() netip.Addr {
 
 // order returns the addresses to dial, given those from Lookup, and the first of these. The last one that worked is always among
 // them, because Lookup may return a forged hint, and it comes first unless the machine has moved. An advertised address that has
-// worked stays first, or one lost packet would move all connections to a public address for good.
+// worked stays first, or one lost packet would move all connections to a public address permanently.
 func (r route) order(hints []string) (addresses []string, advertised string) {
 	if len(hints) > 0 {
 		advertised = hints[0]

@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/internal/finding"
 )
 
-func TestATunnelOfANewMachineIsReportedOnlyIfItKeepsFailing(t *testing.T) {
+func TestTunnelsAfterAJoinAreReportedOnlyIfTheyKeepFailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for failures, want := range map[int]int{0: 1, 5: 1, 1000: 2} {
 			left := failures

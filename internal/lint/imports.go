@@ -35,7 +35,7 @@ var (
 // Rules returns the import rules of all packages. Imports that they don't list are forbidden.
 // docs/adr/0002-packages.md explains them.
 func Rules() []Rule {
-	return slices.Concat(coreRules(), outerRules(), programRules(), machineRules(), siteRules(), alertRules(), fileRules())
+	return slices.Concat(coreRules(), outerRules(), remoteRules(), programRules(), machineRules(), siteRules(), alertRules(), fileRules())
 }
 
 func coreRules() []Rule {
@@ -189,14 +189,6 @@ func programRules() []Rule {
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/progress", "internal/wake", "release"},
 			Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
-		{
-			Of: "remote",
-			Own: []string{
-				"api", "api/v1", "client", "internal/finding", "internal/fsync", "internal/login", "internal/progress", "internal/wake",
-			},
-			Libraries: []string{"google.golang.org/protobuf"},
-		},
-		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
 		{Of: "release/...", Own: []string{"release"}, Libraries: []string{"aead.dev/minisign"}},
 		{Of: "internal/fsync"},
 		{Of: "internal/heap", Own: []string{"internal/wake"}},
@@ -212,6 +204,16 @@ func programRules() []Rule {
 		{Of: "examples/loops/...", Own: []string{"api", "loop"}},
 		{Of: "examples/..."},
 		{Of: "e2e", Own: []string{everything}, Libraries: []string{everything}},
+	}
+}
+
+// remoteRules returns the rules of the packages that work over SSH.
+func remoteRules() []Rule {
+	return []Rule{
+		{Of: "remote", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
+			"api", "api/v1", "client", "internal/finding", "internal/fsync", "internal/login", "internal/progress", "internal/wake",
+		}},
+		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
 	}
 }
 
