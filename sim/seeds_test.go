@@ -27,13 +27,19 @@ func withVolumes(seed uint64) Config {
 func TestVolumeSeeds(t *testing.T) {
 	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", 200)
 	var mu sync.Mutex // guards total
-	each(first, n, func(seed uint64) {
+	try := func(seed uint64) {
 		r, err := Run(withVolumes(seed))
 		mu.Lock()
 		defer mu.Unlock()
 		total.Add(r.Figures)
 		report(t, err)
-	})
+	}
+	each(first, n, try)
+
+	// Few seeds have a failover, so further ones run until there was one.
+	for most := n + 2000; n >= 200 && n < most && total.Sometimes["a volume fails over"] == 0; n++ {
+		try(first + n)
+	}
 	for _, what := range []string{"a volume fails over", "a volume is copied", "a volume moves"} {
 		if t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n); n >= 200 && total.Sometimes[what] == 0 {
 			t.Fail()
