@@ -126,7 +126,7 @@ func isHostName(host string) bool {
 	return hostName.MatchString(host) && strings.Trim(host, "0123456789.") != ""
 }
 
-// callAddress completes the address at which a newcomer is to be called, as "host:port". It returns "" for none, and
+// callAddress completes a newcomer's address for a call, as "host:port". It returns "" for none, and
 // fails if this machine can't call there.
 func callAddress(cfg Config, given string) (string, error) {
 	const streamPort = "7947"
