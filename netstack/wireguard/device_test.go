@@ -118,6 +118,22 @@ func TestIdleTunnelIsNotTakenForBroken(t *testing.T) {
 	})
 }
 
+// A socket that is opened again loses packets. It may also lose its port, since a child process holds the old socket until its exec.
+func TestChangeOfPeersKeepsTheSockets(t *testing.T) {
+	a, b := pair(t)
+	sockets := func() string {
+		out, err := try(a.path, `ss -Hlnue 'sport = :51820' | grep -o 'ino:[0-9]*' | sort`)
+		check(t, err)
+		return string(out)
+	}
+
+	before := sockets()
+	a.meet(b)
+	if after := sockets(); before == "" || after != before {
+		t.Errorf("the sockets changed from %q to %q", before, after)
+	}
+}
+
 // TestDeviceIsRepaired shows that Repair restores a deleted link with its peers.
 func TestDeviceIsRepaired(t *testing.T) {
 	a, b := pair(t)

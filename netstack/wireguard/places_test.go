@@ -132,7 +132,7 @@ func (m *machine) restart(peer *machine) {
 	m.stop()
 	// A child of another test may hold the files of a device in this process for a moment.
 	until(m.t, "the device is gone", func() bool {
-		_, err := try(m.path, "ip link show slwg")
+		_, err := try(m.path, "ip link show slwg || ss -Hlnu 'sport = :51820' | grep .")
 		return facts.Kind == "kernel" || err != nil
 	})
 	m.start()

@@ -2,6 +2,7 @@ package wireguard
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ import (
 type process struct {
 	link   string
 	device *device.Device
+	port   uint16 // the port of the device's sockets; 0 until it is configured
 }
 
 // openProcess creates the device. It ends with the process.
@@ -35,7 +37,7 @@ func openProcess(cfg Config, mtu int) (backend, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make link %s: %w", cfg.Link, err)
 	}
-	p := &process{cfg.Link, device.NewDevice(link, inSpace{conn.NewDefaultBind(), cfg.Machine}, &device.Logger{
+	p := &process{link: cfg.Link, device: device.NewDevice(link, inSpace{conn.NewDefaultBind(), cfg.Machine}, &device.Logger{
 		Verbosef: device.DiscardLogf,
 		Errorf:   func(format string, args ...any) { cfg.Log.Debug("wireguard-go: " + fmt.Sprintf(format, args...)) },
 	})}
@@ -78,6 +80,9 @@ func (p *process) close() error {
 func (p *process) remove() error { return p.close() }
 
 func (p *process) configure(private Key, port uint16, changes []change) error {
+	if port == p.port {
+		port = 0 // keep the sockets: a child process may hold them for a moment, and then the port can't be bound again
+	}
 	if err := p.device.IpcSet(settings(private, port, changes)); err != nil {
 		var refused *device.IPCError
 		if errors.As(err, &refused) && refused.ErrorCode() == ipc.IpcErrorPortInUse {
@@ -88,6 +93,7 @@ func (p *process) configure(private Key, port uint16, changes []change) error {
 	if err := p.device.Up(); err != nil {
 		return fmt.Errorf("start link %s: %w", p.link, err)
 	}
+	p.port = cmp.Or(port, p.port)
 	return nil
 }
 
