@@ -12,7 +12,7 @@ import (
 const (
 	// longestReprieve covers the longest pause between two dials, and the search for a carrier.
 	longestReprieve = 30 * time.Second
-	// An outage shorter than briefOutage only pauses a running reprieve, unless all voters were back.
+	// An outage shorter than briefOutage only pauses a running reprieve. If all voters were back, it may renew it, once.
 	// Otherwise a voter that keeps crashing would keep the pods of a dead one from moving.
 	briefOutage = time.Minute
 )
@@ -23,6 +23,8 @@ type reprieve struct {
 	epoch uint64    // of the voters at that time
 	until time.Time // the end of the last reprieve, which lasts as long as its outage, up to longestReprieve
 	whole bool      // all voters have been alive at once since it began
+	// renewed means that a brief outage has extended it by more than a pause.
+	renewed bool
 }
 
 // update records how many of the voters are alive now.
@@ -36,15 +38,24 @@ func (r *reprieve) update(alive, voters int, epoch uint64, now time.Time) {
 	case !majority && r.lost.IsZero():
 		r.lost = now
 	case majority && !r.lost.IsZero():
-		outage := now.Sub(r.lost)
-		if r.until.After(r.lost) && outage < briefOutage && !r.whole {
-			r.until = r.until.Add(outage)
-		} else {
-			r.until = now.Add(min(outage, longestReprieve))
-		}
-		r.lost, r.whole = time.Time{}, false
+		r.endOutage(now)
 	}
 	r.whole = r.whole || alive == voters
+}
+
+// endOutage begins a reprieve, or continues the one that the outage has interrupted.
+func (r *reprieve) endOutage(now time.Time) {
+	outage := now.Sub(r.lost)
+	fresh, resumed := now.Add(min(outage, longestReprieve)), r.until.Add(outage)
+	switch {
+	case !r.until.After(r.lost) || outage >= briefOutage:
+		r.until, r.renewed = fresh, false
+	case r.whole && !r.renewed && fresh.After(resumed):
+		r.until, r.renewed = fresh, true
+	default:
+		r.until = resumed
+	}
+	r.lost, r.whole = time.Time{}, false
 }
 
 // end returns the end of the running reprieve, or zero.

@@ -32,13 +32,38 @@ func TestReprieveAfterOutages(t *testing.T) {
 }
 
 func TestAnOutageAfterAllVotersWereBackGetsItsOwnReprieve(t *testing.T) {
-	at := func(second int64) time.Time { return time.Unix(1000+second, 0) }
 	var r reprieve
-	r.update(1, 3, 1, at(0))
-	r.update(3, 3, 1, at(4))
-	r.update(1, 3, 1, at(6))
-	r.update(2, 3, 1, at(61))
-	if left := r.end(at(61)).Sub(at(61)); left != longestReprieve {
+	r.update(1, 3, 1, atSecond(0))
+	r.update(3, 3, 1, atSecond(4))
+	r.update(1, 3, 1, atSecond(6))
+	r.update(2, 3, 1, atSecond(61))
+	if left := r.end(atSecond(61)).Sub(atSecond(61)); left != longestReprieve {
 		t.Errorf("%s are left", left)
 	}
 }
+
+func TestABriefOutageDoesNotShortenAReprieve(t *testing.T) {
+	var r reprieve
+	r.update(1, 3, 1, atSecond(0))
+	r.update(3, 3, 1, atSecond(600))
+	r.update(1, 3, 1, atSecond(603))
+	r.update(3, 3, 1, atSecond(604))
+	if end := r.end(atSecond(604)); !end.Equal(atSecond(631)) {
+		t.Errorf("it ends after %s, want 27s", end.Sub(atSecond(604)))
+	}
+}
+
+// The pods of a dead machine must move, although the voters lose each other again and again.
+func TestAReprieveEndsWhileTheCarrierFlaps(t *testing.T) {
+	var r reprieve
+	for start := int64(0); start < 150; start += 30 {
+		r.update(1, 3, 1, atSecond(start))
+		r.update(3, 3, 1, atSecond(start+21))
+		if r.end(atSecond(start + 29)).IsZero() {
+			return
+		}
+	}
+	t.Error("the voters were never asked")
+}
+
+func atSecond(second int64) time.Time { return time.Unix(1000+second, 0) }
