@@ -162,8 +162,13 @@ func (d *Device) on() error {
 		if err := d.open(); err != nil {
 			return err
 		}
-	} else if _, own := d.backend.(*process); own && d.mode == Auto {
-		return errNoKernel
+	} else if p, own := d.backend.(*process); own {
+		if d.mode == Auto {
+			return errNoKernel
+		}
+		if err := p.start(); err != nil { // its port may have been taken while the link was down
+			return err
+		}
 	}
 	return d.fitLink()
 }

@@ -1,11 +1,14 @@
 package wireguard
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // pair returns two machines on a LAN that carries only UDP over IPv4.
@@ -188,6 +191,34 @@ func TestPortInUse(t *testing.T) {
 	check(t, err)
 }
 
+func TestDeviceRegainsItsPort(t *testing.T) {
+	a, b := pair(t)
+	a.meet(b)
+	listens := func() bool {
+		_, err := try(a.path, "ss -Hlnu 'sport = :51820' | grep .")
+		return err == nil
+	}
+	until(t, "the device has closed its sockets", func() bool {
+		check(t, a.device.backend.(*process).device.Down()) // as it does when it sees its link go down
+		return !listens()
+	})
+
+	other, err := New(Config{Machine: a.path, Link: "other", Private: a.private, Underlay: a.device.cfg.Underlay, Log: a.device.cfg.Log})
+	check(t, err)
+	_, err = other.Ensure(On)
+	check(t, err)
+	if err := a.device.Repair(); !errors.Is(err, unix.EADDRINUSE) {
+		t.Errorf("while another device has the port: %v", err)
+	}
+
+	_, err = other.Ensure(Off)
+	check(t, err)
+	check(t, a.device.Repair())
+	if !listens() {
+		t.Error("the device does not listen on its port")
+	}
+}
+
 func TestSmallUnderlay(t *testing.T) {
 	a, _ := pair(t)
 	d, err := New(Config{Private: a.private, Underlay: func() (int, error) { return 1300, nil }, Log: a.device.cfg.Log})
@@ -235,7 +266,7 @@ func TestPlan(t *testing.T) {
 	if peers[0].Endpoint.String() != at.String() || peers[0].AllowedIPs[0].String() != "fd00:1::/96" || !peers[1].Remove {
 		t.Errorf("%+v", peers)
 	}
-	if text := settings(key, 1, c); !strings.Contains(text, "endpoint=10.0.0.1:51820\n") || !strings.Contains(text, "allowed_ip=fd00:1::/96\n") || !strings.Contains(text, "remove=true\n") {
+	if text := settings(key, c); !strings.Contains(text, "endpoint=10.0.0.1:51820\n") || !strings.Contains(text, "allowed_ip=fd00:1::/96\n") || !strings.Contains(text, "remove=true\n") {
 		t.Error(text)
 	}
 }

@@ -2,20 +2,17 @@ package wireguard
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 	"golang.zx2c4.com/wireguard/conn"
 	"golang.zx2c4.com/wireguard/device"
-	"golang.zx2c4.com/wireguard/ipc"
 	"golang.zx2c4.com/wireguard/tun"
 
 	"starling.dev/starling/netstack/linux"
@@ -25,7 +22,6 @@ import (
 type process struct {
 	link   string
 	device *device.Device
-	port   uint16 // the port of the device's sockets; 0 until it is configured
 }
 
 // openProcess creates the device. It ends with the process.
@@ -37,7 +33,7 @@ func openProcess(cfg Config, mtu int) (backend, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make link %s: %w", cfg.Link, err)
 	}
-	p := &process{link: cfg.Link, device: device.NewDevice(link, inSpace{conn.NewDefaultBind(), cfg.Machine}, &device.Logger{
+	p := &process{cfg.Link, device.NewDevice(link, inSpace{conn.NewDefaultBind(), cfg.Machine, cfg.Port}, &device.Logger{
 		Verbosef: device.DiscardLogf,
 		Errorf:   func(format string, args ...any) { cfg.Log.Debug("wireguard-go: " + fmt.Sprintf(format, args...)) },
 	})}
@@ -51,11 +47,13 @@ func openProcess(cfg Config, mtu int) (backend, error) {
 type inSpace struct {
 	conn.Bind
 	machine string
+	port    uint16
 }
 
-func (b inSpace) Open(port uint16) (fns []conn.ReceiveFunc, actual uint16, err error) {
+// Open always binds the same port. After a failure, wireguard-go would ask for a random one.
+func (b inSpace) Open(uint16) (fns []conn.ReceiveFunc, actual uint16, err error) {
 	err = linux.In(b.machine, func() (err error) {
-		fns, actual, err = b.Bind.Open(port)
+		fns, actual, err = b.Bind.Open(b.port)
 		return err
 	})
 	return fns, actual, err
@@ -79,31 +77,27 @@ func (p *process) close() error {
 
 func (p *process) remove() error { return p.close() }
 
-func (p *process) configure(private Key, port uint16, changes []change) error {
-	if port == p.port {
-		port = 0 // keep the sockets: a child process may hold them for a moment, and then the port can't be bound again
-	}
-	if err := p.device.IpcSet(settings(private, port, changes)); err != nil {
-		var refused *device.IPCError
-		if errors.As(err, &refused) && refused.ErrorCode() == ipc.IpcErrorPortInUse {
-			err = errors.Join(err, syscall.EADDRINUSE)
-		}
+// configure leaves the port to [inSpace]. Setting it would close the sockets, and a child process that holds them until its
+// exec would keep the port from being bound again.
+func (p *process) configure(private Key, _ uint16, changes []change) error {
+	if err := p.device.IpcSet(settings(private, changes)); err != nil {
 		return fmt.Errorf("configure link %s: %w", p.link, err)
 	}
+	return p.start()
+}
+
+// start opens the device's sockets, unless they are open.
+func (p *process) start() error {
 	if err := p.device.Up(); err != nil {
 		return fmt.Errorf("start link %s: %w", p.link, err)
 	}
-	p.port = cmp.Or(port, p.port)
 	return nil
 }
 
 // settings converts changes to wireguard-go's configuration protocol.
-func settings(private Key, port uint16, changes []change) string {
+func settings(private Key, changes []change) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "private_key=%s\n", hex.EncodeToString(private[:]))
-	if port != 0 { // even the same port makes the device open its sockets again
-		fmt.Fprintf(&b, "listen_port=%d\n", port)
-	}
 	for _, c := range changes {
 		fmt.Fprintf(&b, "public_key=%s\n", hex.EncodeToString(c.Public[:]))
 		if c.Remove {

@@ -17,7 +17,8 @@ import (
 	"starling.dev/starling/netstack/linux"
 )
 
-const patience = 15 * time.Second
+// patience outlasts two handshakes that cross, after which WireGuard may wait 15 seconds before it tries again.
+const patience = 40 * time.Second
 
 // machine is a machine with a device, in its own network namespace.
 type machine struct {
