@@ -266,7 +266,9 @@ func TestPlan(t *testing.T) {
 	if peers[0].Endpoint.String() != at.String() || peers[0].AllowedIPs[0].String() != "fd00:1::/96" || !peers[1].Remove {
 		t.Errorf("%+v", peers)
 	}
-	if text := settings(key, c); !strings.Contains(text, "endpoint=10.0.0.1:51820\n") || !strings.Contains(text, "allowed_ip=fd00:1::/96\n") || !strings.Contains(text, "remove=true\n") {
+	text := settings(key, c)
+	if !strings.Contains(text, "endpoint=10.0.0.1:51820\n") || !strings.Contains(text, "allowed_ip=fd00:1::/96\n") ||
+		!strings.Contains(text, "remove=true\n") {
 		t.Error(text)
 	}
 }
