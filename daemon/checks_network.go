@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"net/netip"
 	"path/filepath"
@@ -87,7 +86,8 @@ func (n serverNetwork) checkWaiting(context.Context) ([]*apiv1.Finding, error) {
 func (g *mesh) ping(ctx context.Context, id crdt.MachineID) bool {
 	for _, m := range g.membership.Members() {
 		if m.ID == id {
-			return linux.Ping(ctx, cmp.Or(gossip.PathsOf(g.transport).Link(id).Addr, m.Addr.Addr()))
+			to := gossip.PingAddr(g.membership, m, gossip.PathsOf(g.transport).Link(id).Addr)
+			return to.IsValid() && linux.Ping(ctx, to)
 		}
 	}
 	return false

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -128,4 +129,16 @@ func Elsewhere(m *Membership, member Member) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return member.behindNAT() && member.Seen != m.outside.Addr
+}
+
+// PingAddr returns an address at which only a member itself would answer a ping, given the one at which a dial has last found it.
+// It is invalid if there is none: a router may answer at the address of another place, and a machine here at its private one.
+func PingAddr(m *Membership, member Member, dialed netip.Addr) netip.Addr {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	own := member.Addr.Addr()
+	if member.Seen.IsValid() && member.Seen != m.outside.Addr && dialed != own {
+		return netip.Addr{}
+	}
+	return cmp.Or(dialed, own)
 }
