@@ -128,13 +128,15 @@ func (d *detours) answered(id crdt.MachineID, from netip.AddrPort) {
 	})
 }
 
-// blocked reports whether several trials in a row did not arrive at a machine.
-func (d *detours) blocked(id crdt.MachineID) bool {
+// blocked reports whether several trials in a row did not arrive at a machine, and then also their address.
+func (d *detours) blocked(id crdt.MachineID) (netip.Addr, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	path := d.of[id]
-	return path != nil && path.trials > blockedTrials
+	if path := d.of[id]; path != nil && path.trials > blockedTrials {
+		return path.to.Addr(), true
+	}
+	return netip.Addr{}, false
 }
 
 // takeTrial confirms a trial packet to its sender. It ignores any other packet.

@@ -90,6 +90,7 @@ func TestPacketsUseConnectionWhileUDPIsBlocked(t *testing.T) {
 
 	eventually(t, "UDP is reported as blocked", func() bool { return link().NoUDP })
 	eventually(t, "a probe is answered", func() bool { return link().NoUDP && from.Probe(t.Context(), gated.ID) == nil })
+	eventually(t, "the link names the packets' address", func() bool { return link().PacketsTo == gated.Addr.Addr() })
 	open.Store(true)
 	eventually(t, "UDP is used again", func() bool { return !link().NoUDP })
 }

@@ -61,6 +61,8 @@ type Link struct {
 	Connected bool
 	// NoUDP means that the machine can be dialed, but membership's packets don't arrive there. They use the connection instead.
 	NoUDP bool
+	// PacketsTo is where those packets were sent. It is invalid unless NoUDP is set.
+	PacketsTo netip.Addr
 }
 
 // Link returns how a machine is reached. It is cheap.
@@ -72,7 +74,9 @@ func (p *Paths) Link(id crdt.MachineID) Link {
 	}
 	if c := p.t.connOf(id); c != nil {
 		link.Connected, link.Carrier = true, c.carrier
-		link.NoUDP = !r.indirect && c.carrier.IsZero() && p.detours.blocked(id)
+		if !r.indirect && c.carrier.IsZero() {
+			link.PacketsTo, link.NoUDP = p.detours.blocked(id)
+		}
 	}
 	return link
 }

@@ -3,6 +3,7 @@ package checks
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -21,12 +22,20 @@ type Links struct {
 	NoUDP      []string // they can be dialed
 	NoTunnel   []string // they are behind the NAT of another place, and WireGuard is off at one end
 
+	Misdirected []Misdirected
+
 	Stalled     []string // they are not connected: TCP connects, but handshakes time out
 	StallRemedy string
 }
 
 // Carried names a machine, and the one that carries the connection to it.
 type Carried struct{ To, By string }
+
+// Misdirected names a machine that gets no UDP packets at its advertised address, while dials find it at another one.
+type Misdirected struct {
+	To                string
+	Advertised, Found netip.Addr
+}
 
 // Check returns a notice for each carrier, and one for each other kind of link. All these links work for the peers,
 // except the stalled ones. A warning comes first if some don't work for pods.
@@ -65,6 +74,15 @@ func (l Links) Check() (found []*apiv1.Finding) {
 		f := linkNotice(machinekind.LinkWithoutUDP, l.NoUDP)
 		f.Rule = fmt.Sprintf("UDP packets from %s don't arrive at %s, so its probes use the connection", l.Self, someOf(l.NoUDP))
 		f.Remedy = fmt.Sprintf("allow UDP port %d on the way", l.GossipPort)
+		found = append(found, f)
+	}
+
+	for _, m := range l.Misdirected {
+		f := linkNotice(machinekind.LinkWithoutUDP, []string{m.To})
+		f.Rule = fmt.Sprintf("UDP packets from %s don't arrive at %s, which advertises %s but answers at %s, so its probes use the connection",
+			l.Self, m.To, m.Advertised, m.Found)
+		f.Remedy = fmt.Sprintf("if %s is an address of %s, start its peer with --advertise %[1]s; otherwise allow UDP port %[3]d on the way",
+			m.Found, m.To, l.GossipPort)
 		found = append(found, f)
 	}
 

@@ -1,7 +1,9 @@
 package checks
 
 import (
+	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -34,6 +36,15 @@ func TestUnusualLinksAreNamed(t *testing.T) {
 func TestStalledHandshakeHasItsRemedy(t *testing.T) {
 	found := Links{Self: "m1", Stalled: []string{"front"}, StallRemedy: "clamp"}.Check()
 	if len(found) != 1 || found[0].Rule != "TCP connects from m1 to front, but the handshake times out" || found[0].Remedy != "clamp" {
+		t.Errorf("got %v", found)
+	}
+}
+
+func TestWrongAdvertisedAddressIsNamed(t *testing.T) {
+	wrong := Misdirected{To: "m2", Advertised: netip.MustParseAddr("10.0.2.15"), Found: netip.MustParseAddr("192.0.2.2")}
+	found := Links{Self: "m1", Misdirected: []Misdirected{wrong}}.Check()
+	if len(found) != 1 || !strings.Contains(found[0].GetRule(), "advertises 10.0.2.15") ||
+		!strings.Contains(found[0].GetRemedy(), "--advertise 192.0.2.2") {
 		t.Errorf("got %v", found)
 	}
 }
