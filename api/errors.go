@@ -126,7 +126,8 @@ var codes = []Code{
 	{DataDirOlder, "An older version of the program wrote the data directory, and it has to be migrated.",
 		"Run `peer up`, which migrates it or names the steps. Don't purge it: that erases its volumes."},
 	{DiskFailed, "A disk of the machine returns errors or does not answer.",
-		"Send your commands to another machine. Check the disk with `dmesg`, then reboot or replace the machine."},
+		"Try again, since heavy load can cause this, or send your commands to another machine. " +
+			"If it lasts, check the disk with `dmesg`, then reboot or replace the machine."},
 	{DiskFull, "A disk of the machine is full or nearly full.", "Free some space. The peer then resumes writing."},
 	{EntriesSpent, "A loop wrote too many log entries for an object, and is being slowed down.", "Find out with `peer analyze --churn` and `peer events` why its result keeps changing, and correct the spec or the loop."},
 	{FeedbackSpent, "Downstream steps keep invalidating a step, so that each new run is delayed longer.", "Find out with `peer events` how the steps affect each other, and resolve it with an edit."},
