@@ -136,9 +136,11 @@ func Elsewhere(m *Membership, member Member) bool {
 func PingAddr(m *Membership, member Member, dialed netip.Addr) netip.Addr {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	own := member.Addr.Addr()
-	if member.Seen.IsValid() && member.Seen != m.outside.Addr && dialed != own {
+	to := cmp.Or(dialed, member.Addr.Addr())
+	isOwn := dialed.IsValid() && slices.Contains([]netip.Addr{member.Addr.Addr(), member.Also.V4, member.Also.V6}, dialed)
+	isFar := member.Seen.IsValid() && member.Seen != m.outside.Addr
+	if (isFar && !isOwn) || to == member.Seen || to == m.where.Addr() {
 		return netip.Addr{}
 	}
-	return cmp.Or(dialed, own)
+	return to
 }
