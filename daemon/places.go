@@ -56,7 +56,7 @@ func (g *mesh) checkLinks(context.Context) ([]*apiv1.Finding, error) {
 			links.Carried = append(links.Carried, checks.Carried{To: nameOf(id), By: nameOf(link.Carrier)})
 		case link.Undialable:
 			links.Undialable = append(links.Undialable, nameOf(id))
-		case link.NoUDP && link.Addr.IsValid() && link.Addr != link.PacketsTo:
+		case link.PacketsTo.IsValid() && link.Addr.IsValid() && link.Addr != link.PacketsTo:
 			links.Misdirected = append(links.Misdirected, checks.Misdirected{To: nameOf(id), Advertised: link.PacketsTo, Found: link.Addr})
 		case link.NoUDP:
 			links.NoUDP = append(links.NoUDP, nameOf(id))

@@ -61,7 +61,7 @@ type Link struct {
 	Connected bool
 	// NoUDP means that the machine can be dialed, but membership's packets don't arrive there. They use the connection instead.
 	NoUDP bool
-	// PacketsTo is where those packets were sent. It is invalid unless NoUDP is set.
+	// PacketsTo is the advertised address to which those packets were sent. It is invalid if the machine has moved since the last dial.
 	PacketsTo netip.Addr
 }
 
@@ -76,6 +76,9 @@ func (p *Paths) Link(id crdt.MachineID) Link {
 		link.Connected, link.Carrier = true, c.carrier
 		if !r.indirect && c.carrier.IsZero() {
 			link.PacketsTo, link.NoUDP = p.detours.blocked(id)
+		}
+		if advertised, _ := netip.ParseAddrPort(r.advertised); advertised.Addr().Unmap() != link.PacketsTo {
+			link.PacketsTo = netip.Addr{}
 		}
 	}
 	return link

@@ -81,8 +81,8 @@ func (l Links) Check() (found []*apiv1.Finding) {
 		f := linkNotice(machinekind.LinkWithoutUDP, []string{m.To})
 		f.Rule = fmt.Sprintf("UDP packets from %s don't arrive at %s, which advertises %s but answers at %s, so its probes use the connection",
 			l.Self, m.To, m.Advertised, m.Found)
-		f.Remedy = fmt.Sprintf("if %s is an address of %s, start its peer with --advertise %[1]s; otherwise allow UDP port %[3]d on the way",
-			m.Found, m.To, l.GossipPort)
+		f.Remedy = fmt.Sprintf("if other machines can't reach %s, start the peer of %s with --advertise %s; also allow UDP port %d on the way",
+			m.Advertised, m.To, m.Found, l.GossipPort)
 		found = append(found, f)
 	}
 
