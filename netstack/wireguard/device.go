@@ -33,7 +33,8 @@ type Device struct {
 
 // backend is one kind of device. Its methods are called in the machine's namespace.
 type backend interface {
-	// configure sets the device's own key and port, and applies the changes of peers. The port 0 keeps the port.
+	// configure sets the device's own key and port, and applies the changes of peers. The port 0 keeps the port. A device in this
+	// process always keeps the one that it was opened with.
 	configure(private Key, port uint16, changes []change) error
 	peers() ([]state, error)
 	// alive reports whether the device still exists.

@@ -124,6 +124,7 @@ func TestIdleTunnelIsNotTakenForBroken(t *testing.T) {
 // A socket that is opened again loses packets. It may also lose its port, since a child process holds the old socket until its exec.
 func TestChangeOfPeersKeepsTheSockets(t *testing.T) {
 	a, b := pair(t)
+	a.useProcess()
 	sockets := func() string {
 		out, err := try(a.path, `ss -Hlnue 'sport = :51820' | grep -o 'ino:[0-9]*' | sort`)
 		check(t, err)
@@ -193,6 +194,7 @@ func TestPortInUse(t *testing.T) {
 
 func TestDeviceRegainsItsPort(t *testing.T) {
 	a, b := pair(t)
+	a.useProcess()
 	a.meet(b)
 	listens := func() bool {
 		_, err := try(a.path, "ss -Hlnu 'sport = :51820' | grep .")

@@ -17,8 +17,10 @@ import (
 	"starling.dev/starling/netstack/linux"
 )
 
-// patience outlasts two handshakes that cross, after which WireGuard may wait 15 seconds before it tries again.
-const patience = 40 * time.Second
+const patience = 15 * time.Second
+
+// handshakePatience outlasts two handshakes that cross, after which WireGuard may wait 15 seconds before it tries again.
+const handshakePatience = 40 * time.Second
 
 // machine is a machine with a device, in its own network namespace.
 type machine struct {
@@ -121,6 +123,16 @@ func (m *machine) start() {
 	}
 }
 
+// useProcess replaces the machine's device with one in this process, even if the kernel has WireGuard.
+func (m *machine) useProcess() {
+	m.t.Helper()
+	_, err := m.device.Ensure(Off)
+	check(m.t, err)
+	m.device.cfg.InProcess = true
+	_, err = m.device.Ensure(On)
+	check(m.t, err)
+}
+
 // meet makes others this machine's peers, and adds routes to their prefixes.
 func (m *machine) meet(others ...*machine) {
 	m.t.Helper()
@@ -144,7 +156,7 @@ func (m *machine) reaches(o *machine) bool {
 // until waits until done returns true. It fails the test after a timeout.
 func until(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	untilWithin(t, patience, what, done)
+	untilWithin(t, handshakePatience, what, done)
 }
 
 func untilWithin(t testing.TB, timeout time.Duration, what string, done func() bool) {
