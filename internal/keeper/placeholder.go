@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,10 +18,10 @@ const shell = "/bin/sh"
 // script is the placeholder. $0 is the command, $1 its argument, and READY the number of [Config.Ready]. Standard input
 // and output are the connection to the keeper. Descriptor 2 is the program's file.
 //
-// A line to the keeper asks the job to end. The keeper sends [ended] at the job's end. If the connection ends without
-// that, the keeper has died, and the script calls DIED.
-const script = `await() { read -r _ || DIED; exit 0; }; trap 'asked=` + askedValue + `; echo; await "$1"' TERM; ` +
-	`echo >&READY; exec READY>/dev/null; await "$1"`
+// A line to the keeper asks the job to end. The keeper sends a [reminder], and [ended] at the job's end. If the connection
+// ends without that, the keeper has died, and the script calls DIED.
+const script = `await() { while read -r word; do [ "$word" ] && exit 0; done; DIED; exit 0; }; ` +
+	`trap 'asked=` + askedValue + `; echo; await "$1"' TERM; echo >&READY; exec READY>/dev/null; await "$1"`
 
 // resumeScript is DIED in a job's first placeholder. That one stays, so the job's files stay open even if the resumption
 // is killed. Only a shell that can't fork gives up. The child becomes a second placeholder. It exits with 0 at the job's
@@ -34,7 +35,14 @@ const resumeScript = `{ trap 'asked=` + askedValue + `; cut=1; kill $child' TERM
 const againScript = `exit 75`
 
 // ended has two lines, because SIGTERM may make the placeholder read again after it has read one.
-const ended = "\n\n"
+const ended = "end\nend\n"
+
+// reminder makes the placeholder's `read` return once. A shell that gets SIGTERM just before it blocks there runs its trap
+// only after that. This is likely only right after the job has started, so one reminder is enough, after remindAfter.
+const (
+	reminder    = "\n"
+	remindAfter = time.Second
+)
 
 func canHoldPlace() bool { return unix.Access(shell, unix.X_OK) == nil }
 

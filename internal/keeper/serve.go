@@ -117,6 +117,8 @@ func serveJob(terminated context.Context, conn *net.UnixConn, start StartFunc) {
 
 	// A write fails only if the placeholder was killed.
 	_, _ = conn.Write([]byte{0})
+	remind := time.AfterFunc(remindAfter, func() { _, _ = io.WriteString(conn, reminder) })
+	defer remind.Stop()
 	run(asked)
 	_, _ = io.WriteString(conn, ended)
 }
