@@ -65,8 +65,13 @@ func (r Repository) Open(ctx context.Context, create bool) error {
 	if err != nil && strings.Contains(err.Error(), "wrong password") {
 		return fmt.Errorf("%w; a repository keeps its first password, so set that again with `peer secret set`, or undo the change with `peer rollback`", err)
 	}
-	if err != nil && create && !errors.Is(err, errNoAnswer) {
-		if failed := r.contact(ctx, "init"); failed == nil || !strings.Contains(failed.Error(), "already") { // it never replaces a repository
+	if err != nil && strings.Contains(err.Error(), "config or key") {
+		return fmt.Errorf("%w; if it has no backup yet, its creation was interrupted, so delete it and let it be created again", err)
+	}
+	if err != nil && create && !errors.Is(err, errNoAnswer) && ctx.Err() == nil {
+		// restic writes a key, and then the config. If it ends in between, that key spoils the next repository in this place.
+		failed := r.contact(context.WithoutCancel(ctx), "init")
+		if failed == nil || !strings.Contains(failed.Error(), "already") { // it never replaces a repository
 			return failed
 		}
 	}
