@@ -83,6 +83,9 @@ const (
 	JobFailed           = "JobFailed"
 	RolledBack          = "RolledBack"
 	VolumeFailed        = "VolumeFailed"
+	VolumeRestoring     = "VolumeRestoring"
+	SnapshotFailed      = "SnapshotFailed"
+	ShareUnavailable    = "ShareUnavailable"
 	VolumeFull          = "VolumeFull"
 	BackupFailed        = "BackupFailed"
 	WrongCluster        = "WrongCluster"
@@ -196,6 +199,12 @@ var codes = []Code{
 	{UndoFailed, "Undoing a step failed. It is retried with increasing delays.", "Fix the problem that the message names, or skip the step with `peer switch --skip`."},
 	{ValueMissing, "An object uses a value of a config or secret that does not exist.", "Correct the name, or add the value with `peer apply` or `peer secret set`. The step then runs automatically."},
 	{ValueUnavailable, "A value of a config or secret has not reached this machine, or was erased.", "Bring back the machine on which it was set, or set it again."},
+	{VolumeRestoring, "The pod's containers are stopped until a rollback has restored the data of all its volumes.",
+		"Wait. `peer why` of the volume names the cause of a delay, and `peer volume cancel` ends the restore."},
+	{ShareUnavailable, "A pod's machine can't mount a directory of an NFS or SMB server, or the server has stopped answering.",
+		"Check the server, its exports and the credentials. The step is retried, and no container starts without the share."},
+	{SnapshotFailed, "A snapshot that had to be taken before a change has failed, so nothing was changed.",
+		"Fix what the message names. To go on without snapshots, use `--snapshot=false`."},
 	{VolumeFailed, "The file system of a volume has stopped after an I/O error, so its pods can't read or write.",
 		"It is mounted again within a minute, or with `peer restart`; its pods restart. Programs and other pods that hold its files " +
 			"prevent that, so end them. Check the machine's disk with `dmesg`."},

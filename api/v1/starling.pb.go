@@ -404,10 +404,14 @@ func (x *SwitchTo) GetCancel() bool {
 }
 
 type ApplyRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Edits         []*Edit                `protobuf:"bytes,1,rep,name=edits,proto3" json:"edits,omitempty"`
-	Message       string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"` // the author's note
-	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`   // only taken from the local socket; "user:" is added
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Edits   []*Edit                `protobuf:"bytes,1,rep,name=edits,proto3" json:"edits,omitempty"`
+	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"` // the author's note
+	Author  string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`   // only taken from the local socket; "user:" is added
+	// First take snapshots of the volumes that the changed workloads and their dependencies use. Older peers ignore this;
+	// see PlanResponse.takes_snapshots.
+	Snapshot      bool `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	NoSnapshot    bool `protobuf:"varint,5,opt,name=no_snapshot,json=noSnapshot,proto3" json:"no_snapshot,omitempty"` // take none, although a volume has snapshots.always
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -461,6 +465,20 @@ func (x *ApplyRequest) GetAuthor() string {
 		return x.Author
 	}
 	return ""
+}
+
+func (x *ApplyRequest) GetSnapshot() bool {
+	if x != nil {
+		return x.Snapshot
+	}
+	return false
+}
+
+func (x *ApplyRequest) GetNoSnapshot() bool {
+	if x != nil {
+		return x.NoSnapshot
+	}
+	return false
 }
 
 type Outcome struct {
@@ -547,6 +565,7 @@ type ApplyResponse struct {
 	Alone         bool                   `protobuf:"varint,4,opt,name=alone,proto3" json:"alone,omitempty"`                // there is no other machine
 	View          *View                  `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
 	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Snapshots     []*VolumeSnapshot      `protobuf:"bytes,7,rep,name=snapshots,proto3" json:"snapshots,omitempty"` // that were taken before the change
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -619,6 +638,13 @@ func (x *ApplyResponse) GetView() *View {
 func (x *ApplyResponse) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *ApplyResponse) GetSnapshots() []*VolumeSnapshot {
+	if x != nil {
+		return x.Snapshots
 	}
 	return nil
 }
@@ -876,12 +902,14 @@ func (x *ObjectPlan) GetConcerns() []string {
 }
 
 type PlanResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Objects       []*ObjectPlan          `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
-	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
-	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Objects        []*ObjectPlan          `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
+	View           *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	Warnings       []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Snapshots      []*VolumeSnapshot      `protobuf:"bytes,4,rep,name=snapshots,proto3" json:"snapshots,omitempty"`                                  // that would be taken first
+	TakesSnapshots bool                   `protobuf:"varint,5,opt,name=takes_snapshots,json=takesSnapshots,proto3" json:"takes_snapshots,omitempty"` // the peer knows ApplyRequest.snapshot
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *PlanResponse) Reset() {
@@ -933,6 +961,20 @@ func (x *PlanResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *PlanResponse) GetSnapshots() []*VolumeSnapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+func (x *PlanResponse) GetTakesSnapshots() bool {
+	if x != nil {
+		return x.TakesSnapshots
+	}
+	return false
 }
 
 type AnalyzeRequest struct {
@@ -1273,6 +1315,304 @@ func (x *AnalyzeResponse) GetView() *View {
 	return nil
 }
 
+type PlanLossRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The machines that die together: each a name, or "zone=NAME". A zone's bare name counts if no machine has it. Or only "any", for
+	// each machine and each zone in turn.
+	Lose          []string `protobuf:"bytes,1,rep,name=lose,proto3" json:"lose,omitempty"`
+	Brief         bool     `protobuf:"varint,2,opt,name=brief,proto3" json:"brief,omitempty"` // ask no other machine, and return no statements
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanLossRequest) Reset() {
+	*x = PlanLossRequest{}
+	mi := &file_starling_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanLossRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanLossRequest) ProtoMessage() {}
+
+func (x *PlanLossRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanLossRequest.ProtoReflect.Descriptor instead.
+func (*PlanLossRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *PlanLossRequest) GetLose() []string {
+	if x != nil {
+		return x.Lose
+	}
+	return nil
+}
+
+func (x *PlanLossRequest) GetBrief() bool {
+	if x != nil {
+		return x.Brief
+	}
+	return false
+}
+
+type PlanLossResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Losses        []*Loss                `protobuf:"bytes,1,rep,name=losses,proto3" json:"losses,omitempty"`
+	View          *View                  `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	WeakPoints    string                 `protobuf:"bytes,3,opt,name=weak_points,json=weakPoints,proto3" json:"weak_points,omitempty"` // names the losses that the cluster would not survive, in one line; empty if there are none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanLossResponse) Reset() {
+	*x = PlanLossResponse{}
+	mi := &file_starling_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanLossResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanLossResponse) ProtoMessage() {}
+
+func (x *PlanLossResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanLossResponse.ProtoReflect.Descriptor instead.
+func (*PlanLossResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *PlanLossResponse) GetLosses() []*Loss {
+	if x != nil {
+		return x.Losses
+	}
+	return nil
+}
+
+func (x *PlanLossResponse) GetView() *View {
+	if x != nil {
+		return x.View
+	}
+	return nil
+}
+
+func (x *PlanLossResponse) GetWeakPoints() string {
+	if x != nil {
+		return x.WeakPoints
+	}
+	return ""
+}
+
+type Loss struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Machines      []string               `protobuf:"bytes,2,rep,name=machines,proto3" json:"machines,omitempty"`
+	Survives      bool                   `protobuf:"varint,3,opt,name=survives,proto3" json:"survives,omitempty"` // a majority remains, and everything comes back
+	VotersLeft    uint32                 `protobuf:"varint,4,opt,name=voters_left,json=votersLeft,proto3" json:"voters_left,omitempty"`
+	Voters        uint32                 `protobuf:"varint,5,opt,name=voters,proto3" json:"voters,omitempty"`
+	Statements    []*LossStatement       `protobuf:"bytes,6,rep,name=statements,proto3" json:"statements,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Loss) Reset() {
+	*x = Loss{}
+	mi := &file_starling_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Loss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Loss) ProtoMessage() {}
+
+func (x *Loss) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Loss.ProtoReflect.Descriptor instead.
+func (*Loss) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Loss) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Loss) GetMachines() []string {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *Loss) GetSurvives() bool {
+	if x != nil {
+		return x.Survives
+	}
+	return false
+}
+
+func (x *Loss) GetVotersLeft() uint32 {
+	if x != nil {
+		return x.VotersLeft
+	}
+	return 0
+}
+
+func (x *Loss) GetVoters() uint32 {
+	if x != nil {
+		return x.Voters
+	}
+	return 0
+}
+
+func (x *Loss) GetStatements() []*LossStatement {
+	if x != nil {
+		return x.Statements
+	}
+	return nil
+}
+
+type LossStatement struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                         // absent for an image, an address or a link
+	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                 // names those
+	Parent        string                 `protobuf:"bytes,3,opt,name=parent,proto3" json:"parent,omitempty"`                   // of a pod
+	Fate          string                 `protobuf:"bytes,4,opt,name=fate,proto3" json:"fate,omitempty"`                       // back | waits | nowhere | contested | stops | ends | only there
+	AfterMs       int64                  `protobuf:"varint,5,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // about when it is back, without pulling images and starting
+	Copy          string                 `protobuf:"bytes,6,opt,name=copy,proto3" json:"copy,omitempty"`                       // the machine with the copy that a volume continues from, by itself or on request
+	LostMs        int64                  `protobuf:"varint,7,opt,name=lost_ms,json=lostMs,proto3" json:"lost_ms,omitempty"`    // the writes that this copy lacks
+	Why           string                 `protobuf:"bytes,8,opt,name=why,proto3" json:"why,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LossStatement) Reset() {
+	*x = LossStatement{}
+	mi := &file_starling_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LossStatement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LossStatement) ProtoMessage() {}
+
+func (x *LossStatement) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LossStatement.ProtoReflect.Descriptor instead.
+func (*LossStatement) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *LossStatement) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *LossStatement) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *LossStatement) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
+}
+
+func (x *LossStatement) GetFate() string {
+	if x != nil {
+		return x.Fate
+	}
+	return ""
+}
+
+func (x *LossStatement) GetAfterMs() int64 {
+	if x != nil {
+		return x.AfterMs
+	}
+	return 0
+}
+
+func (x *LossStatement) GetCopy() string {
+	if x != nil {
+		return x.Copy
+	}
+	return ""
+}
+
+func (x *LossStatement) GetLostMs() int64 {
+	if x != nil {
+		return x.LostMs
+	}
+	return 0
+}
+
+func (x *LossStatement) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
 type RollbackRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -1287,7 +1627,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_starling_proto_msgTypes[15]
+	mi := &file_starling_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1299,7 +1639,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[15]
+	mi := &file_starling_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1312,7 +1652,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{15}
+	return file_starling_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RollbackRequest) GetKey() *Key {
@@ -1357,6 +1697,152 @@ func (x *RollbackRequest) GetOnly() []*Key {
 	return nil
 }
 
+type RollbackWithDataRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of an object, the last change set with snapshots is undone, or the one that replaced the revision "to". A key with only a
+	// namespace stands for the last one there. "only" must be empty.
+	Rollback      *RollbackRequest `protobuf:"bytes,1,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	Plan          bool             `protobuf:"varint,2,opt,name=plan,proto3" json:"plan,omitempty"` // write nothing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackWithDataRequest) Reset() {
+	*x = RollbackWithDataRequest{}
+	mi := &file_starling_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackWithDataRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackWithDataRequest) ProtoMessage() {}
+
+func (x *RollbackWithDataRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackWithDataRequest.ProtoReflect.Descriptor instead.
+func (*RollbackWithDataRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *RollbackWithDataRequest) GetRollback() *RollbackRequest {
+	if x != nil {
+		return x.Rollback
+	}
+	return nil
+}
+
+func (x *RollbackWithDataRequest) GetPlan() bool {
+	if x != nil {
+		return x.Plan
+	}
+	return false
+}
+
+type RollbackWithDataResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ChangeSet     string                 `protobuf:"bytes,1,opt,name=change_set,json=changeSet,proto3" json:"change_set,omitempty"` // that is undone
+	Snapshots     []*VolumeSnapshot      `protobuf:"bytes,2,rep,name=snapshots,proto3" json:"snapshots,omitempty"`                  // from which the volumes continue
+	Specs         []*Outcome             `protobuf:"bytes,3,rep,name=specs,proto3" json:"specs,omitempty"`                          // "changed", with the revision that returns, or "deleted"
+	Halted        []*Key                 `protobuf:"bytes,4,rep,name=halted,proto3" json:"halted,omitempty"`                        // the workloads whose pods stop meanwhile
+	NowMs         int64                  `protobuf:"varint,5,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	Applied       *ApplyResponse         `protobuf:"bytes,6,opt,name=applied,proto3" json:"applied,omitempty"` // absent for a plan
+	Warnings      []string               `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackWithDataResponse) Reset() {
+	*x = RollbackWithDataResponse{}
+	mi := &file_starling_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackWithDataResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackWithDataResponse) ProtoMessage() {}
+
+func (x *RollbackWithDataResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackWithDataResponse.ProtoReflect.Descriptor instead.
+func (*RollbackWithDataResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *RollbackWithDataResponse) GetChangeSet() string {
+	if x != nil {
+		return x.ChangeSet
+	}
+	return ""
+}
+
+func (x *RollbackWithDataResponse) GetSnapshots() []*VolumeSnapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+func (x *RollbackWithDataResponse) GetSpecs() []*Outcome {
+	if x != nil {
+		return x.Specs
+	}
+	return nil
+}
+
+func (x *RollbackWithDataResponse) GetHalted() []*Key {
+	if x != nil {
+		return x.Halted
+	}
+	return nil
+}
+
+func (x *RollbackWithDataResponse) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
+func (x *RollbackWithDataResponse) GetApplied() *ApplyResponse {
+	if x != nil {
+		return x.Applied
+	}
+	return nil
+}
+
+func (x *RollbackWithDataResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 type GetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
@@ -1369,7 +1855,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_starling_proto_msgTypes[16]
+	mi := &file_starling_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1381,7 +1867,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[16]
+	mi := &file_starling_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1394,7 +1880,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{16}
+	return file_starling_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetRequest) GetKind() string {
@@ -1444,7 +1930,7 @@ type Object struct {
 
 func (x *Object) Reset() {
 	*x = Object{}
-	mi := &file_starling_proto_msgTypes[17]
+	mi := &file_starling_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1456,7 +1942,7 @@ func (x *Object) String() string {
 func (*Object) ProtoMessage() {}
 
 func (x *Object) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[17]
+	mi := &file_starling_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1469,7 +1955,7 @@ func (x *Object) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Object.ProtoReflect.Descriptor instead.
 func (*Object) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{17}
+	return file_starling_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Object) GetKey() *Key {
@@ -1559,7 +2045,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_starling_proto_msgTypes[18]
+	mi := &file_starling_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +2057,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[18]
+	mi := &file_starling_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +2070,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{18}
+	return file_starling_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Conflict) GetPath() string {
@@ -1611,7 +2097,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_starling_proto_msgTypes[19]
+	mi := &file_starling_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1623,7 +2109,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[19]
+	mi := &file_starling_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1636,7 +2122,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{19}
+	return file_starling_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetResponse) GetObjects() []*Object {
@@ -1678,7 +2164,7 @@ type StepStatus struct {
 
 func (x *StepStatus) Reset() {
 	*x = StepStatus{}
-	mi := &file_starling_proto_msgTypes[20]
+	mi := &file_starling_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +2176,7 @@ func (x *StepStatus) String() string {
 func (*StepStatus) ProtoMessage() {}
 
 func (x *StepStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[20]
+	mi := &file_starling_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +2189,7 @@ func (x *StepStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepStatus.ProtoReflect.Descriptor instead.
 func (*StepStatus) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{20}
+	return file_starling_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StepStatus) GetStep() string {
@@ -1840,7 +2326,7 @@ type ObjectState struct {
 
 func (x *ObjectState) Reset() {
 	*x = ObjectState{}
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1852,7 +2338,7 @@ func (x *ObjectState) String() string {
 func (*ObjectState) ProtoMessage() {}
 
 func (x *ObjectState) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[21]
+	mi := &file_starling_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1865,7 +2351,7 @@ func (x *ObjectState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectState.ProtoReflect.Descriptor instead.
 func (*ObjectState) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{21}
+	return file_starling_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ObjectState) GetObject() *Object {
@@ -1925,7 +2411,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1937,7 +2423,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[22]
+	mi := &file_starling_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1950,7 +2436,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{22}
+	return file_starling_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StatusRequest) GetKey() *Key {
@@ -2002,7 +2488,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2014,7 +2500,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[23]
+	mi := &file_starling_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2027,7 +2513,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{23}
+	return file_starling_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StatusResponse) GetObjects() []*ObjectState {
@@ -2084,7 +2570,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2582,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[24]
+	mi := &file_starling_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2595,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{24}
+	return file_starling_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Traffic) GetWindowMs() int64 {
@@ -2150,7 +2636,7 @@ type TrafficFigures struct {
 
 func (x *TrafficFigures) Reset() {
 	*x = TrafficFigures{}
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2648,7 @@ func (x *TrafficFigures) String() string {
 func (*TrafficFigures) ProtoMessage() {}
 
 func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[25]
+	mi := &file_starling_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2661,7 @@ func (x *TrafficFigures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrafficFigures.ProtoReflect.Descriptor instead.
 func (*TrafficFigures) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{25}
+	return file_starling_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TrafficFigures) GetPath() string {
@@ -2243,7 +2729,7 @@ type WhyRequest struct {
 
 func (x *WhyRequest) Reset() {
 	*x = WhyRequest{}
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2255,7 +2741,7 @@ func (x *WhyRequest) String() string {
 func (*WhyRequest) ProtoMessage() {}
 
 func (x *WhyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[26]
+	mi := &file_starling_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2268,7 +2754,7 @@ func (x *WhyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRequest.ProtoReflect.Descriptor instead.
 func (*WhyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{26}
+	return file_starling_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WhyRequest) GetKey() *Key {
@@ -2288,7 +2774,7 @@ type WhyLink struct {
 
 func (x *WhyLink) Reset() {
 	*x = WhyLink{}
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2300,7 +2786,7 @@ func (x *WhyLink) String() string {
 func (*WhyLink) ProtoMessage() {}
 
 func (x *WhyLink) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[27]
+	mi := &file_starling_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2313,7 +2799,7 @@ func (x *WhyLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyLink.ProtoReflect.Descriptor instead.
 func (*WhyLink) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{27}
+	return file_starling_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WhyLink) GetStep() *StepStatus {
@@ -2349,7 +2835,7 @@ type WhyResponse struct {
 
 func (x *WhyResponse) Reset() {
 	*x = WhyResponse{}
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2847,7 @@ func (x *WhyResponse) String() string {
 func (*WhyResponse) ProtoMessage() {}
 
 func (x *WhyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[28]
+	mi := &file_starling_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2860,7 @@ func (x *WhyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyResponse.ProtoReflect.Descriptor instead.
 func (*WhyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{28}
+	return file_starling_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WhyResponse) GetVerdict() string {
@@ -2465,7 +2951,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2963,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[29]
+	mi := &file_starling_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2976,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{29}
+	return file_starling_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Fault) GetSentence() string {
@@ -2522,7 +3008,7 @@ type TunnelsRequest struct {
 
 func (x *TunnelsRequest) Reset() {
 	*x = TunnelsRequest{}
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +3020,7 @@ func (x *TunnelsRequest) String() string {
 func (*TunnelsRequest) ProtoMessage() {}
 
 func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[30]
+	mi := &file_starling_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +3033,7 @@ func (x *TunnelsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsRequest.ProtoReflect.Descriptor instead.
 func (*TunnelsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{30}
+	return file_starling_proto_rawDescGZIP(), []int{36}
 }
 
 type TunnelsResponse struct {
@@ -2561,7 +3047,7 @@ type TunnelsResponse struct {
 
 func (x *TunnelsResponse) Reset() {
 	*x = TunnelsResponse{}
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +3059,7 @@ func (x *TunnelsResponse) String() string {
 func (*TunnelsResponse) ProtoMessage() {}
 
 func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[31]
+	mi := &file_starling_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +3072,7 @@ func (x *TunnelsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelsResponse.ProtoReflect.Descriptor instead.
 func (*TunnelsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{31}
+	return file_starling_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *TunnelsResponse) GetPort() uint32 {
@@ -2628,7 +3114,7 @@ type Tunnel struct {
 
 func (x *Tunnel) Reset() {
 	*x = Tunnel{}
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2640,7 +3126,7 @@ func (x *Tunnel) String() string {
 func (*Tunnel) ProtoMessage() {}
 
 func (x *Tunnel) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[32]
+	mi := &file_starling_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2653,7 +3139,7 @@ func (x *Tunnel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tunnel.ProtoReflect.Descriptor instead.
 func (*Tunnel) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{32}
+	return file_starling_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Tunnel) GetMachine() string {
@@ -2735,7 +3221,7 @@ type RoundTripsRequest struct {
 
 func (x *RoundTripsRequest) Reset() {
 	*x = RoundTripsRequest{}
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +3233,7 @@ func (x *RoundTripsRequest) String() string {
 func (*RoundTripsRequest) ProtoMessage() {}
 
 func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[33]
+	mi := &file_starling_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +3246,7 @@ func (x *RoundTripsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsRequest.ProtoReflect.Descriptor instead.
 func (*RoundTripsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{33}
+	return file_starling_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RoundTripsRequest) GetMachines() []string {
@@ -2781,7 +3267,7 @@ type RoundTripsResponse struct {
 
 func (x *RoundTripsResponse) Reset() {
 	*x = RoundTripsResponse{}
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2793,7 +3279,7 @@ func (x *RoundTripsResponse) String() string {
 func (*RoundTripsResponse) ProtoMessage() {}
 
 func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[34]
+	mi := &file_starling_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2806,7 +3292,7 @@ func (x *RoundTripsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTripsResponse.ProtoReflect.Descriptor instead.
 func (*RoundTripsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{34}
+	return file_starling_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RoundTripsResponse) GetMachines() []string {
@@ -2842,7 +3328,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2854,7 +3340,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[35]
+	mi := &file_starling_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2867,7 +3353,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{35}
+	return file_starling_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RoundTrip) GetFrom() string {
@@ -2912,7 +3398,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2924,7 +3410,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[36]
+	mi := &file_starling_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2937,7 +3423,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{36}
+	return file_starling_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HistoryRequest) GetKey() *Key {
@@ -2996,16 +3482,17 @@ type HistoryEntry struct {
 	Diff      []*FieldDiff           `protobuf:"bytes,10,rep,name=diff,proto3" json:"diff,omitempty"`
 	Current   bool                   `protobuf:"varint,11,opt,name=current,proto3" json:"current,omitempty"`
 	// Only in the audit trail. For other actions than "change", message has the details, and key may be absent.
-	Action        string `protobuf:"bytes,12,opt,name=action,proto3" json:"action,omitempty"` // change, exec, cp, forward, reveal, ...
-	From          string `protobuf:"bytes,13,opt,name=from,proto3" json:"from,omitempty"`     // the caller's network address; empty for a socket on the machine
-	Via           string `protobuf:"bytes,14,opt,name=via,proto3" json:"via,omitempty"`       // the machine that took the call; empty for root's changes, whose author names it
+	Action        string `protobuf:"bytes,12,opt,name=action,proto3" json:"action,omitempty"`       // change, exec, cp, forward, reveal, ...
+	From          string `protobuf:"bytes,13,opt,name=from,proto3" json:"from,omitempty"`           // the caller's network address; empty for a socket on the machine
+	Via           string `protobuf:"bytes,14,opt,name=via,proto3" json:"via,omitempty"`             // the machine that took the call; empty for root's changes, whose author names it
+	Snapshots     []*Key `protobuf:"bytes,15,rep,name=snapshots,proto3" json:"snapshots,omitempty"` // the volumes whose data from before the change set was kept
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3017,7 +3504,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[37]
+	mi := &file_starling_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3030,7 +3517,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{37}
+	return file_starling_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HistoryEntry) GetKey() *Key {
@@ -3131,6 +3618,13 @@ func (x *HistoryEntry) GetVia() string {
 	return ""
 }
 
+func (x *HistoryEntry) GetSnapshots() []*Key {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
 type HistoryResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Entries       []*HistoryEntry        `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"` // oldest first
@@ -3142,7 +3636,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3154,7 +3648,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[38]
+	mi := &file_starling_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3167,7 +3661,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{38}
+	return file_starling_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *HistoryResponse) GetEntries() []*HistoryEntry {
@@ -3205,7 +3699,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3217,7 +3711,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[39]
+	mi := &file_starling_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3230,7 +3724,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{39}
+	return file_starling_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *EventsRequest) GetKey() *Key {
@@ -3293,7 +3787,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3799,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[40]
+	mi := &file_starling_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3812,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{40}
+	return file_starling_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Event) GetKey() *Key {
@@ -3404,7 +3898,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3910,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[41]
+	mi := &file_starling_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3923,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{41}
+	return file_starling_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *WatchRequest) GetKind() string {
@@ -3475,7 +3969,7 @@ type OverviewRequest struct {
 
 func (x *OverviewRequest) Reset() {
 	*x = OverviewRequest{}
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3487,7 +3981,7 @@ func (x *OverviewRequest) String() string {
 func (*OverviewRequest) ProtoMessage() {}
 
 func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[42]
+	mi := &file_starling_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3500,7 +3994,7 @@ func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewRequest.ProtoReflect.Descriptor instead.
 func (*OverviewRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{42}
+	return file_starling_proto_rawDescGZIP(), []int{48}
 }
 
 type OverviewResponse struct {
@@ -3517,7 +4011,7 @@ type OverviewResponse struct {
 
 func (x *OverviewResponse) Reset() {
 	*x = OverviewResponse{}
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3529,7 +4023,7 @@ func (x *OverviewResponse) String() string {
 func (*OverviewResponse) ProtoMessage() {}
 
 func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[43]
+	mi := &file_starling_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3542,7 +4036,7 @@ func (x *OverviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OverviewResponse.ProtoReflect.Descriptor instead.
 func (*OverviewResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{43}
+	return file_starling_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *OverviewResponse) GetObjects() []*Summary {
@@ -3599,7 +4093,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3611,7 +4105,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[44]
+	mi := &file_starling_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3624,7 +4118,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{44}
+	return file_starling_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Summary) GetObject() *Object {
@@ -3663,7 +4157,7 @@ type PodGroup struct {
 
 func (x *PodGroup) Reset() {
 	*x = PodGroup{}
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +4169,7 @@ func (x *PodGroup) String() string {
 func (*PodGroup) ProtoMessage() {}
 
 func (x *PodGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[45]
+	mi := &file_starling_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +4182,7 @@ func (x *PodGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodGroup.ProtoReflect.Descriptor instead.
 func (*PodGroup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{45}
+	return file_starling_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PodGroup) GetVerdict() string {
@@ -3744,7 +4238,7 @@ type GroupedPod struct {
 
 func (x *GroupedPod) Reset() {
 	*x = GroupedPod{}
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3756,7 +4250,7 @@ func (x *GroupedPod) String() string {
 func (*GroupedPod) ProtoMessage() {}
 
 func (x *GroupedPod) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[46]
+	mi := &file_starling_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3769,7 +4263,7 @@ func (x *GroupedPod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupedPod.ProtoReflect.Descriptor instead.
 func (*GroupedPod) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{46}
+	return file_starling_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *GroupedPod) GetName() string {
@@ -3806,7 +4300,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3818,7 +4312,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[47]
+	mi := &file_starling_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3831,7 +4325,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{47}
+	return file_starling_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Problem) GetId() string {
@@ -3883,7 +4377,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3895,7 +4389,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[48]
+	mi := &file_starling_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3908,7 +4402,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{48}
+	return file_starling_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *LogsRequest) GetKey() *Key {
@@ -3996,7 +4490,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4008,7 +4502,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[49]
+	mi := &file_starling_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4021,7 +4515,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{49}
+	return file_starling_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *LogLine) GetTimeNs() int64 {
@@ -4085,7 +4579,7 @@ type ExecInput struct {
 
 func (x *ExecInput) Reset() {
 	*x = ExecInput{}
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4591,7 @@ func (x *ExecInput) String() string {
 func (*ExecInput) ProtoMessage() {}
 
 func (x *ExecInput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[50]
+	mi := &file_starling_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4604,7 @@ func (x *ExecInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecInput.ProtoReflect.Descriptor instead.
 func (*ExecInput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{50}
+	return file_starling_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ExecInput) GetStart() *ExecStart {
@@ -4158,7 +4652,7 @@ type ExecStart struct {
 
 func (x *ExecStart) Reset() {
 	*x = ExecStart{}
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4170,7 +4664,7 @@ func (x *ExecStart) String() string {
 func (*ExecStart) ProtoMessage() {}
 
 func (x *ExecStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[51]
+	mi := &file_starling_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4183,7 +4677,7 @@ func (x *ExecStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecStart.ProtoReflect.Descriptor instead.
 func (*ExecStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{51}
+	return file_starling_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ExecStart) GetKey() *Key {
@@ -4254,7 +4748,7 @@ type CopyStart struct {
 
 func (x *CopyStart) Reset() {
 	*x = CopyStart{}
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4266,7 +4760,7 @@ func (x *CopyStart) String() string {
 func (*CopyStart) ProtoMessage() {}
 
 func (x *CopyStart) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[52]
+	mi := &file_starling_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4279,7 +4773,7 @@ func (x *CopyStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyStart.ProtoReflect.Descriptor instead.
 func (*CopyStart) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{52}
+	return file_starling_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CopyStart) GetKey() *Key {
@@ -4320,7 +4814,7 @@ type CopyData struct {
 
 func (x *CopyData) Reset() {
 	*x = CopyData{}
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4332,7 +4826,7 @@ func (x *CopyData) String() string {
 func (*CopyData) ProtoMessage() {}
 
 func (x *CopyData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[53]
+	mi := &file_starling_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4345,7 +4839,7 @@ func (x *CopyData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyData.ProtoReflect.Descriptor instead.
 func (*CopyData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{53}
+	return file_starling_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CopyData) GetStart() *CopyStart {
@@ -4372,7 +4866,7 @@ type TerminalSize struct {
 
 func (x *TerminalSize) Reset() {
 	*x = TerminalSize{}
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4384,7 +4878,7 @@ func (x *TerminalSize) String() string {
 func (*TerminalSize) ProtoMessage() {}
 
 func (x *TerminalSize) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[54]
+	mi := &file_starling_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4397,7 +4891,7 @@ func (x *TerminalSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminalSize.ProtoReflect.Descriptor instead.
 func (*TerminalSize) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{54}
+	return file_starling_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TerminalSize) GetWidth() uint32 {
@@ -4426,7 +4920,7 @@ type ExecOutput struct {
 
 func (x *ExecOutput) Reset() {
 	*x = ExecOutput{}
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4438,7 +4932,7 @@ func (x *ExecOutput) String() string {
 func (*ExecOutput) ProtoMessage() {}
 
 func (x *ExecOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[55]
+	mi := &file_starling_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4451,7 +4945,7 @@ func (x *ExecOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecOutput.ProtoReflect.Descriptor instead.
 func (*ExecOutput) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{55}
+	return file_starling_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ExecOutput) GetStdout() []byte {
@@ -4494,7 +4988,7 @@ type ForwardData struct {
 
 func (x *ForwardData) Reset() {
 	*x = ForwardData{}
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4506,7 +5000,7 @@ func (x *ForwardData) String() string {
 func (*ForwardData) ProtoMessage() {}
 
 func (x *ForwardData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[56]
+	mi := &file_starling_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4519,7 +5013,7 @@ func (x *ForwardData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardData.ProtoReflect.Descriptor instead.
 func (*ForwardData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{56}
+	return file_starling_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ForwardData) GetKey() *Key {
@@ -4558,7 +5052,7 @@ type MachinesRequest struct {
 
 func (x *MachinesRequest) Reset() {
 	*x = MachinesRequest{}
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +5064,7 @@ func (x *MachinesRequest) String() string {
 func (*MachinesRequest) ProtoMessage() {}
 
 func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[57]
+	mi := &file_starling_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +5077,7 @@ func (x *MachinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesRequest.ProtoReflect.Descriptor instead.
 func (*MachinesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{57}
+	return file_starling_proto_rawDescGZIP(), []int{63}
 }
 
 type MachineInfo struct {
@@ -4612,7 +5106,7 @@ type MachineInfo struct {
 
 func (x *MachineInfo) Reset() {
 	*x = MachineInfo{}
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +5118,7 @@ func (x *MachineInfo) String() string {
 func (*MachineInfo) ProtoMessage() {}
 
 func (x *MachineInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[58]
+	mi := &file_starling_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +5131,7 @@ func (x *MachineInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineInfo.ProtoReflect.Descriptor instead.
 func (*MachineInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{58}
+	return file_starling_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MachineInfo) GetName() string {
@@ -4777,7 +5271,7 @@ type MachinesResponse struct {
 
 func (x *MachinesResponse) Reset() {
 	*x = MachinesResponse{}
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4789,7 +5283,7 @@ func (x *MachinesResponse) String() string {
 func (*MachinesResponse) ProtoMessage() {}
 
 func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[59]
+	mi := &file_starling_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4802,7 +5296,7 @@ func (x *MachinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinesResponse.ProtoReflect.Descriptor instead.
 func (*MachinesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{59}
+	return file_starling_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *MachinesResponse) GetMachines() []*MachineInfo {
@@ -4838,7 +5332,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4850,7 +5344,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[60]
+	mi := &file_starling_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4863,7 +5357,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{60}
+	return file_starling_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *InviteRequest) GetTtlMs() int64 {
@@ -4907,7 +5401,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4919,7 +5413,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[61]
+	mi := &file_starling_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4932,7 +5426,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{61}
+	return file_starling_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *InviteResponse) GetToken() string {
@@ -4982,7 +5476,7 @@ type RemoveMachineRequest struct {
 
 func (x *RemoveMachineRequest) Reset() {
 	*x = RemoveMachineRequest{}
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4994,7 +5488,7 @@ func (x *RemoveMachineRequest) String() string {
 func (*RemoveMachineRequest) ProtoMessage() {}
 
 func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[62]
+	mi := &file_starling_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5007,7 +5501,7 @@ func (x *RemoveMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{62}
+	return file_starling_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RemoveMachineRequest) GetName() string {
@@ -5047,7 +5541,7 @@ type RemoveMachineResponse struct {
 
 func (x *RemoveMachineResponse) Reset() {
 	*x = RemoveMachineResponse{}
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5059,7 +5553,7 @@ func (x *RemoveMachineResponse) String() string {
 func (*RemoveMachineResponse) ProtoMessage() {}
 
 func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[63]
+	mi := &file_starling_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5072,7 +5566,7 @@ func (x *RemoveMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMachineResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{63}
+	return file_starling_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RemoveMachineResponse) GetView() *View {
@@ -5092,7 +5586,7 @@ type DemoteMachineRequest struct {
 
 func (x *DemoteMachineRequest) Reset() {
 	*x = DemoteMachineRequest{}
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5104,7 +5598,7 @@ func (x *DemoteMachineRequest) String() string {
 func (*DemoteMachineRequest) ProtoMessage() {}
 
 func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[64]
+	mi := &file_starling_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5117,7 +5611,7 @@ func (x *DemoteMachineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineRequest.ProtoReflect.Descriptor instead.
 func (*DemoteMachineRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{64}
+	return file_starling_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DemoteMachineRequest) GetName() string {
@@ -5144,7 +5638,7 @@ type DemoteMachineResponse struct {
 
 func (x *DemoteMachineResponse) Reset() {
 	*x = DemoteMachineResponse{}
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5156,7 +5650,7 @@ func (x *DemoteMachineResponse) String() string {
 func (*DemoteMachineResponse) ProtoMessage() {}
 
 func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[65]
+	mi := &file_starling_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5169,7 +5663,7 @@ func (x *DemoteMachineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMachineResponse.ProtoReflect.Descriptor instead.
 func (*DemoteMachineResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{65}
+	return file_starling_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DemoteMachineResponse) GetView() *View {
@@ -5194,7 +5688,7 @@ type ResetQuorumRequest struct {
 
 func (x *ResetQuorumRequest) Reset() {
 	*x = ResetQuorumRequest{}
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5206,7 +5700,7 @@ func (x *ResetQuorumRequest) String() string {
 func (*ResetQuorumRequest) ProtoMessage() {}
 
 func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[66]
+	mi := &file_starling_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5219,7 +5713,7 @@ func (x *ResetQuorumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumRequest.ProtoReflect.Descriptor instead.
 func (*ResetQuorumRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{66}
+	return file_starling_proto_rawDescGZIP(), []int{72}
 }
 
 type ResetQuorumResponse struct {
@@ -5231,7 +5725,7 @@ type ResetQuorumResponse struct {
 
 func (x *ResetQuorumResponse) Reset() {
 	*x = ResetQuorumResponse{}
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5243,7 +5737,7 @@ func (x *ResetQuorumResponse) String() string {
 func (*ResetQuorumResponse) ProtoMessage() {}
 
 func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[67]
+	mi := &file_starling_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5256,7 +5750,7 @@ func (x *ResetQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetQuorumResponse.ProtoReflect.Descriptor instead.
 func (*ResetQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{67}
+	return file_starling_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ResetQuorumResponse) GetView() *View {
@@ -5275,7 +5769,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5287,7 +5781,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[68]
+	mi := &file_starling_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5300,7 +5794,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{68}
+	return file_starling_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -5319,7 +5813,7 @@ type ExportImageRequest struct {
 
 func (x *ExportImageRequest) Reset() {
 	*x = ExportImageRequest{}
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5331,7 +5825,7 @@ func (x *ExportImageRequest) String() string {
 func (*ExportImageRequest) ProtoMessage() {}
 
 func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[69]
+	mi := &file_starling_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5344,7 +5838,7 @@ func (x *ExportImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportImageRequest.ProtoReflect.Descriptor instead.
 func (*ExportImageRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{69}
+	return file_starling_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ExportImageRequest) GetRef() string {
@@ -5363,7 +5857,7 @@ type ImageChunk struct {
 
 func (x *ImageChunk) Reset() {
 	*x = ImageChunk{}
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5375,7 +5869,7 @@ func (x *ImageChunk) String() string {
 func (*ImageChunk) ProtoMessage() {}
 
 func (x *ImageChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[70]
+	mi := &file_starling_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5388,7 +5882,7 @@ func (x *ImageChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageChunk.ProtoReflect.Descriptor instead.
 func (*ImageChunk) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{70}
+	return file_starling_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ImageChunk) GetData() []byte {
@@ -5407,7 +5901,7 @@ type RemoveImagesRequest struct {
 
 func (x *RemoveImagesRequest) Reset() {
 	*x = RemoveImagesRequest{}
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5419,7 +5913,7 @@ func (x *RemoveImagesRequest) String() string {
 func (*RemoveImagesRequest) ProtoMessage() {}
 
 func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[71]
+	mi := &file_starling_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5432,7 +5926,7 @@ func (x *RemoveImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveImagesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{71}
+	return file_starling_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveImagesRequest) GetRefs() []string {
@@ -5450,7 +5944,7 @@ type ImagesRequest struct {
 
 func (x *ImagesRequest) Reset() {
 	*x = ImagesRequest{}
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5462,7 +5956,7 @@ func (x *ImagesRequest) String() string {
 func (*ImagesRequest) ProtoMessage() {}
 
 func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[72]
+	mi := &file_starling_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5475,7 +5969,7 @@ func (x *ImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesRequest.ProtoReflect.Descriptor instead.
 func (*ImagesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{72}
+	return file_starling_proto_rawDescGZIP(), []int{78}
 }
 
 type Image struct {
@@ -5492,7 +5986,7 @@ type Image struct {
 
 func (x *Image) Reset() {
 	*x = Image{}
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5504,7 +5998,7 @@ func (x *Image) String() string {
 func (*Image) ProtoMessage() {}
 
 func (x *Image) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[73]
+	mi := &file_starling_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5517,7 +6011,7 @@ func (x *Image) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Image.ProtoReflect.Descriptor instead.
 func (*Image) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{73}
+	return file_starling_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Image) GetName() string {
@@ -5572,7 +6066,7 @@ type ImagesResponse struct {
 
 func (x *ImagesResponse) Reset() {
 	*x = ImagesResponse{}
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5584,7 +6078,7 @@ func (x *ImagesResponse) String() string {
 func (*ImagesResponse) ProtoMessage() {}
 
 func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[74]
+	mi := &file_starling_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5597,7 +6091,7 @@ func (x *ImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImagesResponse.ProtoReflect.Descriptor instead.
 func (*ImagesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{74}
+	return file_starling_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ImagesResponse) GetImages() []*Image {
@@ -5623,7 +6117,7 @@ type TopRequest struct {
 
 func (x *TopRequest) Reset() {
 	*x = TopRequest{}
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5635,7 +6129,7 @@ func (x *TopRequest) String() string {
 func (*TopRequest) ProtoMessage() {}
 
 func (x *TopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[75]
+	mi := &file_starling_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5648,7 +6142,7 @@ func (x *TopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopRequest.ProtoReflect.Descriptor instead.
 func (*TopRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{75}
+	return file_starling_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *TopRequest) GetWindowMs() int64 {
@@ -5679,7 +6173,7 @@ type ContainerUsage struct {
 
 func (x *ContainerUsage) Reset() {
 	*x = ContainerUsage{}
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5691,7 +6185,7 @@ func (x *ContainerUsage) String() string {
 func (*ContainerUsage) ProtoMessage() {}
 
 func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[76]
+	mi := &file_starling_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5704,7 +6198,7 @@ func (x *ContainerUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContainerUsage.ProtoReflect.Descriptor instead.
 func (*ContainerUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{76}
+	return file_starling_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ContainerUsage) GetKey() *Key {
@@ -5802,7 +6296,7 @@ type MachineUsage struct {
 
 func (x *MachineUsage) Reset() {
 	*x = MachineUsage{}
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5814,7 +6308,7 @@ func (x *MachineUsage) String() string {
 func (*MachineUsage) ProtoMessage() {}
 
 func (x *MachineUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[77]
+	mi := &file_starling_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5827,7 +6321,7 @@ func (x *MachineUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineUsage.ProtoReflect.Descriptor instead.
 func (*MachineUsage) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{77}
+	return file_starling_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MachineUsage) GetMachine() string {
@@ -5906,7 +6400,7 @@ type TopResponse struct {
 
 func (x *TopResponse) Reset() {
 	*x = TopResponse{}
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5918,7 +6412,7 @@ func (x *TopResponse) String() string {
 func (*TopResponse) ProtoMessage() {}
 
 func (x *TopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[78]
+	mi := &file_starling_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5931,7 +6425,7 @@ func (x *TopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopResponse.ProtoReflect.Descriptor instead.
 func (*TopResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{78}
+	return file_starling_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *TopResponse) GetContainers() []*ContainerUsage {
@@ -5979,7 +6473,7 @@ type SeriesRequest struct {
 
 func (x *SeriesRequest) Reset() {
 	*x = SeriesRequest{}
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5991,7 +6485,7 @@ func (x *SeriesRequest) String() string {
 func (*SeriesRequest) ProtoMessage() {}
 
 func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[79]
+	mi := &file_starling_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6004,7 +6498,7 @@ func (x *SeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesRequest.ProtoReflect.Descriptor instead.
 func (*SeriesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{79}
+	return file_starling_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SeriesRequest) GetKey() *Key {
@@ -6034,7 +6528,7 @@ type SeriesResponse struct {
 
 func (x *SeriesResponse) Reset() {
 	*x = SeriesResponse{}
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6046,7 +6540,7 @@ func (x *SeriesResponse) String() string {
 func (*SeriesResponse) ProtoMessage() {}
 
 func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[80]
+	mi := &file_starling_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6059,7 +6553,7 @@ func (x *SeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesResponse.ProtoReflect.Descriptor instead.
 func (*SeriesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{80}
+	return file_starling_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *SeriesResponse) GetStartMs() int64 {
@@ -6109,7 +6603,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6121,7 +6615,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[81]
+	mi := &file_starling_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6134,7 +6628,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{81}
+	return file_starling_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Series) GetName() string {
@@ -6164,7 +6658,7 @@ type HistoryQuery struct {
 
 func (x *HistoryQuery) Reset() {
 	*x = HistoryQuery{}
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6176,7 +6670,7 @@ func (x *HistoryQuery) String() string {
 func (*HistoryQuery) ProtoMessage() {}
 
 func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[82]
+	mi := &file_starling_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6189,7 +6683,7 @@ func (x *HistoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryQuery.ProtoReflect.Descriptor instead.
 func (*HistoryQuery) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{82}
+	return file_starling_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *HistoryQuery) GetKey() *Key {
@@ -6235,7 +6729,7 @@ type MeasureRequest struct {
 
 func (x *MeasureRequest) Reset() {
 	*x = MeasureRequest{}
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6247,7 +6741,7 @@ func (x *MeasureRequest) String() string {
 func (*MeasureRequest) ProtoMessage() {}
 
 func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[83]
+	mi := &file_starling_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6260,7 +6754,7 @@ func (x *MeasureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureRequest.ProtoReflect.Descriptor instead.
 func (*MeasureRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{83}
+	return file_starling_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *MeasureRequest) GetWindowMs() int64 {
@@ -6330,7 +6824,7 @@ type Measurements struct {
 
 func (x *Measurements) Reset() {
 	*x = Measurements{}
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6342,7 +6836,7 @@ func (x *Measurements) String() string {
 func (*Measurements) ProtoMessage() {}
 
 func (x *Measurements) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[84]
+	mi := &file_starling_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6355,7 +6849,7 @@ func (x *Measurements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measurements.ProtoReflect.Descriptor instead.
 func (*Measurements) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{84}
+	return file_starling_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Measurements) GetWindowMs() int64 {
@@ -6444,7 +6938,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6456,7 +6950,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[85]
+	mi := &file_starling_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6469,7 +6963,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{85}
+	return file_starling_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RequestCounts) GetOf() *Key {
@@ -6529,7 +7023,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6541,7 +7035,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[86]
+	mi := &file_starling_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6554,7 +7048,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{86}
+	return file_starling_proto_rawDescGZIP(), []int{92}
 }
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
@@ -6578,7 +7072,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6590,7 +7084,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[87]
+	mi := &file_starling_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6603,7 +7097,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{87}
+	return file_starling_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Finding) GetWhat() string {
@@ -6700,7 +7194,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6712,7 +7206,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[88]
+	mi := &file_starling_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6725,7 +7219,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{88}
+	return file_starling_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ObserveRequest) GetMine() *Observations {
@@ -6755,7 +7249,7 @@ type Observations struct {
 
 func (x *Observations) Reset() {
 	*x = Observations{}
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6767,7 +7261,7 @@ func (x *Observations) String() string {
 func (*Observations) ProtoMessage() {}
 
 func (x *Observations) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[89]
+	mi := &file_starling_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6780,7 +7274,7 @@ func (x *Observations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Observations.ProtoReflect.Descriptor instead.
 func (*Observations) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{89}
+	return file_starling_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Observations) GetFindings() []*Finding {
@@ -6828,7 +7322,7 @@ type DoctorResponse struct {
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6840,7 +7334,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[90]
+	mi := &file_starling_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6853,7 +7347,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{90}
+	return file_starling_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *DoctorResponse) GetFindings() []*Finding {
@@ -6878,7 +7372,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6890,7 +7384,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[91]
+	mi := &file_starling_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6903,7 +7397,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{91}
+	return file_starling_proto_rawDescGZIP(), []int{97}
 }
 
 type DebugResponse struct {
@@ -6917,7 +7411,7 @@ type DebugResponse struct {
 
 func (x *DebugResponse) Reset() {
 	*x = DebugResponse{}
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6929,7 +7423,7 @@ func (x *DebugResponse) String() string {
 func (*DebugResponse) ProtoMessage() {}
 
 func (x *DebugResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[92]
+	mi := &file_starling_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6942,7 +7436,7 @@ func (x *DebugResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugResponse.ProtoReflect.Descriptor instead.
 func (*DebugResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{92}
+	return file_starling_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *DebugResponse) GetStateHash() string {
@@ -6976,7 +7470,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6988,7 +7482,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[93]
+	mi := &file_starling_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7001,7 +7495,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{93}
+	return file_starling_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *AttachRequest) GetLoop() string {
@@ -7048,7 +7542,7 @@ type LoopStep struct {
 
 func (x *LoopStep) Reset() {
 	*x = LoopStep{}
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7060,7 +7554,7 @@ func (x *LoopStep) String() string {
 func (*LoopStep) ProtoMessage() {}
 
 func (x *LoopStep) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[94]
+	mi := &file_starling_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7073,7 +7567,7 @@ func (x *LoopStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStep.ProtoReflect.Descriptor instead.
 func (*LoopStep) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{94}
+	return file_starling_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *LoopStep) GetName() string {
@@ -7246,7 +7740,7 @@ type StepCall struct {
 
 func (x *StepCall) Reset() {
 	*x = StepCall{}
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7258,7 +7752,7 @@ func (x *StepCall) String() string {
 func (*StepCall) ProtoMessage() {}
 
 func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[95]
+	mi := &file_starling_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7271,7 +7765,7 @@ func (x *StepCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
 func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{95}
+	return file_starling_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *StepCall) GetSession() string {
@@ -7382,7 +7876,7 @@ type StepResult struct {
 
 func (x *StepResult) Reset() {
 	*x = StepResult{}
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7394,7 +7888,7 @@ func (x *StepResult) String() string {
 func (*StepResult) ProtoMessage() {}
 
 func (x *StepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[96]
+	mi := &file_starling_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7407,7 +7901,7 @@ func (x *StepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResult.ProtoReflect.Descriptor instead.
 func (*StepResult) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{96}
+	return file_starling_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *StepResult) GetSession() string {
@@ -7484,7 +7978,7 @@ type ChildSpec struct {
 
 func (x *ChildSpec) Reset() {
 	*x = ChildSpec{}
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7496,7 +7990,7 @@ func (x *ChildSpec) String() string {
 func (*ChildSpec) ProtoMessage() {}
 
 func (x *ChildSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[97]
+	mi := &file_starling_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7509,7 +8003,7 @@ func (x *ChildSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildSpec.ProtoReflect.Descriptor instead.
 func (*ChildSpec) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{97}
+	return file_starling_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ChildSpec) GetSlot() uint32 {
@@ -7534,7 +8028,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7546,7 +8040,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[98]
+	mi := &file_starling_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7559,7 +8053,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{98}
+	return file_starling_proto_rawDescGZIP(), []int{104}
 }
 
 type ExplainRequest struct {
@@ -7572,7 +8066,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7584,7 +8078,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[99]
+	mi := &file_starling_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7597,7 +8091,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{99}
+	return file_starling_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ExplainRequest) GetKind() string {
@@ -7627,7 +8121,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7639,7 +8133,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[100]
+	mi := &file_starling_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7652,7 +8146,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{100}
+	return file_starling_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ExplainResponse) GetReaders() []string {
@@ -7700,7 +8194,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7712,7 +8206,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[101]
+	mi := &file_starling_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7725,7 +8219,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{101}
+	return file_starling_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *VerifyRequest) GetKind() string {
@@ -7754,7 +8248,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7766,7 +8260,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[102]
+	mi := &file_starling_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7779,7 +8273,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{102}
+	return file_starling_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *VerifyResponse) GetProof() string {
@@ -7821,7 +8315,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7833,7 +8327,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[103]
+	mi := &file_starling_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7846,7 +8340,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{103}
+	return file_starling_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Release) GetVersion() string {
@@ -7878,7 +8372,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7890,7 +8384,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[104]
+	mi := &file_starling_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7903,7 +8397,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{104}
+	return file_starling_proto_rawDescGZIP(), []int{110}
 }
 
 type HealthResponse struct {
@@ -7917,7 +8411,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7929,7 +8423,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[105]
+	mi := &file_starling_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7942,7 +8436,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{105}
+	return file_starling_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *HealthResponse) GetChecks() map[string]*Check {
@@ -7977,7 +8471,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7989,7 +8483,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[106]
+	mi := &file_starling_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8002,7 +8496,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{106}
+	return file_starling_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Check) GetFault() string {
@@ -8034,7 +8528,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8046,7 +8540,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[107]
+	mi := &file_starling_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8059,7 +8553,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{107}
+	return file_starling_proto_rawDescGZIP(), []int{113}
 }
 
 type RevealRequest struct {
@@ -8073,7 +8567,7 @@ type RevealRequest struct {
 
 func (x *RevealRequest) Reset() {
 	*x = RevealRequest{}
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8085,7 +8579,7 @@ func (x *RevealRequest) String() string {
 func (*RevealRequest) ProtoMessage() {}
 
 func (x *RevealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[108]
+	mi := &file_starling_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8098,7 +8592,7 @@ func (x *RevealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealRequest.ProtoReflect.Descriptor instead.
 func (*RevealRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{108}
+	return file_starling_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RevealRequest) GetKey() *Key {
@@ -8131,7 +8625,7 @@ type RevealResponse struct {
 
 func (x *RevealResponse) Reset() {
 	*x = RevealResponse{}
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8143,7 +8637,7 @@ func (x *RevealResponse) String() string {
 func (*RevealResponse) ProtoMessage() {}
 
 func (x *RevealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[109]
+	mi := &file_starling_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8156,7 +8650,7 @@ func (x *RevealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevealResponse.ProtoReflect.Descriptor instead.
 func (*RevealResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{109}
+	return file_starling_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RevealResponse) GetValue() string {
@@ -8178,7 +8672,7 @@ type CheckSecretRequest struct {
 
 func (x *CheckSecretRequest) Reset() {
 	*x = CheckSecretRequest{}
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8190,7 +8684,7 @@ func (x *CheckSecretRequest) String() string {
 func (*CheckSecretRequest) ProtoMessage() {}
 
 func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[110]
+	mi := &file_starling_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8203,7 +8697,7 @@ func (x *CheckSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretRequest.ProtoReflect.Descriptor instead.
 func (*CheckSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{110}
+	return file_starling_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *CheckSecretRequest) GetKey() *Key {
@@ -8246,7 +8740,7 @@ type CheckSecretResponse struct {
 
 func (x *CheckSecretResponse) Reset() {
 	*x = CheckSecretResponse{}
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8258,7 +8752,7 @@ func (x *CheckSecretResponse) String() string {
 func (*CheckSecretResponse) ProtoMessage() {}
 
 func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[111]
+	mi := &file_starling_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8271,7 +8765,7 @@ func (x *CheckSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckSecretResponse.ProtoReflect.Descriptor instead.
 func (*CheckSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{111}
+	return file_starling_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *CheckSecretResponse) GetBehind() []string {
@@ -8312,7 +8806,7 @@ type ExportSecretRequest struct {
 
 func (x *ExportSecretRequest) Reset() {
 	*x = ExportSecretRequest{}
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8324,7 +8818,7 @@ func (x *ExportSecretRequest) String() string {
 func (*ExportSecretRequest) ProtoMessage() {}
 
 func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[112]
+	mi := &file_starling_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8337,7 +8831,7 @@ func (x *ExportSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretRequest.ProtoReflect.Descriptor instead.
 func (*ExportSecretRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{112}
+	return file_starling_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ExportSecretRequest) GetKey() *Key {
@@ -8363,7 +8857,7 @@ type ExportSecretResponse struct {
 
 func (x *ExportSecretResponse) Reset() {
 	*x = ExportSecretResponse{}
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8375,7 +8869,7 @@ func (x *ExportSecretResponse) String() string {
 func (*ExportSecretResponse) ProtoMessage() {}
 
 func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[113]
+	mi := &file_starling_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8388,7 +8882,7 @@ func (x *ExportSecretResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportSecretResponse.ProtoReflect.Descriptor instead.
 func (*ExportSecretResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{113}
+	return file_starling_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ExportSecretResponse) GetSalted() [][]byte {
@@ -8406,7 +8900,7 @@ type VolumesRequest struct {
 
 func (x *VolumesRequest) Reset() {
 	*x = VolumesRequest{}
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8418,7 +8912,7 @@ func (x *VolumesRequest) String() string {
 func (*VolumesRequest) ProtoMessage() {}
 
 func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[114]
+	mi := &file_starling_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8431,7 +8925,7 @@ func (x *VolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesRequest.ProtoReflect.Descriptor instead.
 func (*VolumesRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{114}
+	return file_starling_proto_rawDescGZIP(), []int{120}
 }
 
 type VolumesResponse struct {
@@ -8444,7 +8938,7 @@ type VolumesResponse struct {
 
 func (x *VolumesResponse) Reset() {
 	*x = VolumesResponse{}
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8456,7 +8950,7 @@ func (x *VolumesResponse) String() string {
 func (*VolumesResponse) ProtoMessage() {}
 
 func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[115]
+	mi := &file_starling_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8469,7 +8963,7 @@ func (x *VolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumesResponse.ProtoReflect.Descriptor instead.
 func (*VolumesResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{115}
+	return file_starling_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *VolumesResponse) GetData() []*VolumeData {
@@ -8492,7 +8986,7 @@ type VolumeData struct {
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Machine       string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Role          string                 `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"` // home | copy | partial | set aside | deleted
+	Role          string                 `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"` // home | copy | partial | set aside | deleted | snapshot
 	Generation    int64                  `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
 	TimeMs        int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when it was last current, if that is known
 	Dir           string                 `protobuf:"bytes,7,opt,name=dir,proto3" json:"dir,omitempty"`
@@ -8501,13 +8995,14 @@ type VolumeData struct {
 	SendingTo     string                 `protobuf:"bytes,10,opt,name=sending_to,json=sendingTo,proto3" json:"sending_to,omitempty"`
 	Sent          int64                  `protobuf:"varint,11,opt,name=sent,proto3" json:"sent,omitempty"`
 	ToSend        int64                  `protobuf:"varint,12,opt,name=to_send,json=toSend,proto3" json:"to_send,omitempty"`
+	Before        string                 `protobuf:"bytes,13,opt,name=before,proto3" json:"before,omitempty"` // the change set that this data precedes; a rollback with data continues from it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VolumeData) Reset() {
 	*x = VolumeData{}
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8519,7 +9014,7 @@ func (x *VolumeData) String() string {
 func (*VolumeData) ProtoMessage() {}
 
 func (x *VolumeData) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[116]
+	mi := &file_starling_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8532,7 +9027,7 @@ func (x *VolumeData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeData.ProtoReflect.Descriptor instead.
 func (*VolumeData) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{116}
+	return file_starling_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *VolumeData) GetKey() *Key {
@@ -8619,6 +9114,182 @@ func (x *VolumeData) GetToSend() int64 {
 	return 0
 }
 
+func (x *VolumeData) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+type TakeSnapshotRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Tag           string                 `protobuf:"bytes,2,opt,name=tag,proto3" json:"tag,omitempty"` // identifies the snapshot; empty: take none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeSnapshotRequest) Reset() {
+	*x = TakeSnapshotRequest{}
+	mi := &file_starling_proto_msgTypes[123]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeSnapshotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeSnapshotRequest) ProtoMessage() {}
+
+func (x *TakeSnapshotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[123]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeSnapshotRequest.ProtoReflect.Descriptor instead.
+func (*TakeSnapshotRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{123}
+}
+
+func (x *TakeSnapshotRequest) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TakeSnapshotRequest) GetTag() string {
+	if x != nil {
+		return x.Tag
+	}
+	return ""
+}
+
+type VolumeSnapshot struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Key     *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Machine string                 `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
+	Name    string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`                    // as in VolumeData; empty in a plan
+	TimeMs  int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when its data was current
+	// Only in a plan. Sizes are in bytes.
+	Used          int64  `protobuf:"varint,5,opt,name=used,proto3" json:"used,omitempty"`
+	Copied        int64  `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`  // 0 if files can share their blocks
+	Problem       string `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"` // why it would fail
+	Needs         int64  `protobuf:"varint,8,opt,name=needs,proto3" json:"needs,omitempty"`    // on the machine's disk
+	Spare         int64  `protobuf:"varint,9,opt,name=spare,proto3" json:"spare,omitempty"`    // the space that is available there
+	Evicts        string `protobuf:"bytes,10,opt,name=evicts,proto3" json:"evicts,omitempty"`  // the name of an older snapshot that is deleted for it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VolumeSnapshot) Reset() {
+	*x = VolumeSnapshot{}
+	mi := &file_starling_proto_msgTypes[124]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VolumeSnapshot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VolumeSnapshot) ProtoMessage() {}
+
+func (x *VolumeSnapshot) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[124]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VolumeSnapshot.ProtoReflect.Descriptor instead.
+func (*VolumeSnapshot) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{124}
+}
+
+func (x *VolumeSnapshot) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *VolumeSnapshot) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *VolumeSnapshot) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *VolumeSnapshot) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *VolumeSnapshot) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *VolumeSnapshot) GetCopied() int64 {
+	if x != nil {
+		return x.Copied
+	}
+	return 0
+}
+
+func (x *VolumeSnapshot) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *VolumeSnapshot) GetNeeds() int64 {
+	if x != nil {
+		return x.Needs
+	}
+	return 0
+}
+
+func (x *VolumeSnapshot) GetSpare() int64 {
+	if x != nil {
+		return x.Spare
+	}
+	return 0
+}
+
+func (x *VolumeSnapshot) GetEvicts() string {
+	if x != nil {
+		return x.Evicts
+	}
+	return ""
+}
+
 type DiscardDataResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -8627,7 +9298,7 @@ type DiscardDataResponse struct {
 
 func (x *DiscardDataResponse) Reset() {
 	*x = DiscardDataResponse{}
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8639,7 +9310,7 @@ func (x *DiscardDataResponse) String() string {
 func (*DiscardDataResponse) ProtoMessage() {}
 
 func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[117]
+	mi := &file_starling_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8652,7 +9323,7 @@ func (x *DiscardDataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDataResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDataResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{117}
+	return file_starling_proto_rawDescGZIP(), []int{125}
 }
 
 type BackupsRequest struct {
@@ -8668,7 +9339,7 @@ type BackupsRequest struct {
 
 func (x *BackupsRequest) Reset() {
 	*x = BackupsRequest{}
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8680,7 +9351,7 @@ func (x *BackupsRequest) String() string {
 func (*BackupsRequest) ProtoMessage() {}
 
 func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[118]
+	mi := &file_starling_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8693,7 +9364,7 @@ func (x *BackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsRequest.ProtoReflect.Descriptor instead.
 func (*BackupsRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{118}
+	return file_starling_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *BackupsRequest) GetKey() *Key {
@@ -8741,7 +9412,7 @@ type BackupsResponse struct {
 
 func (x *BackupsResponse) Reset() {
 	*x = BackupsResponse{}
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8753,7 +9424,7 @@ func (x *BackupsResponse) String() string {
 func (*BackupsResponse) ProtoMessage() {}
 
 func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[119]
+	mi := &file_starling_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8766,7 +9437,7 @@ func (x *BackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupsResponse.ProtoReflect.Descriptor instead.
 func (*BackupsResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{119}
+	return file_starling_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *BackupsResponse) GetBackups() []*VolumeBackup {
@@ -8794,7 +9465,7 @@ type VolumeBackup struct {
 
 func (x *VolumeBackup) Reset() {
 	*x = VolumeBackup{}
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8806,7 +9477,7 @@ func (x *VolumeBackup) String() string {
 func (*VolumeBackup) ProtoMessage() {}
 
 func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[120]
+	mi := &file_starling_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8819,7 +9490,7 @@ func (x *VolumeBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeBackup.ProtoReflect.Descriptor instead.
 func (*VolumeBackup) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{120}
+	return file_starling_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *VolumeBackup) GetId() string {
@@ -8853,7 +9524,7 @@ type UserRole struct {
 
 func (x *UserRole) Reset() {
 	*x = UserRole{}
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8865,7 +9536,7 @@ func (x *UserRole) String() string {
 func (*UserRole) ProtoMessage() {}
 
 func (x *UserRole) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[121]
+	mi := &file_starling_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8878,7 +9549,7 @@ func (x *UserRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserRole.ProtoReflect.Descriptor instead.
 func (*UserRole) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{121}
+	return file_starling_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *UserRole) GetRole() string {
@@ -8906,7 +9577,7 @@ type EnableUsersRequest struct {
 
 func (x *EnableUsersRequest) Reset() {
 	*x = EnableUsersRequest{}
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8918,7 +9589,7 @@ func (x *EnableUsersRequest) String() string {
 func (*EnableUsersRequest) ProtoMessage() {}
 
 func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[122]
+	mi := &file_starling_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8931,7 +9602,7 @@ func (x *EnableUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnableUsersRequest.ProtoReflect.Descriptor instead.
 func (*EnableUsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{122}
+	return file_starling_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *EnableUsersRequest) GetName() string {
@@ -8972,7 +9643,7 @@ type ChangeUserRequest struct {
 
 func (x *ChangeUserRequest) Reset() {
 	*x = ChangeUserRequest{}
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8984,7 +9655,7 @@ func (x *ChangeUserRequest) String() string {
 func (*ChangeUserRequest) ProtoMessage() {}
 
 func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[123]
+	mi := &file_starling_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8997,7 +9668,7 @@ func (x *ChangeUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserRequest.ProtoReflect.Descriptor instead.
 func (*ChangeUserRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{123}
+	return file_starling_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ChangeUserRequest) GetName() string {
@@ -9075,7 +9746,7 @@ type ChangeUserResponse struct {
 
 func (x *ChangeUserResponse) Reset() {
 	*x = ChangeUserResponse{}
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9087,7 +9758,7 @@ func (x *ChangeUserResponse) String() string {
 func (*ChangeUserResponse) ProtoMessage() {}
 
 func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[124]
+	mi := &file_starling_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9100,7 +9771,7 @@ func (x *ChangeUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeUserResponse.ProtoReflect.Descriptor instead.
 func (*ChangeUserResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{124}
+	return file_starling_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ChangeUserResponse) GetUser() *UserInfo {
@@ -9147,7 +9818,7 @@ type UserInfo struct {
 
 func (x *UserInfo) Reset() {
 	*x = UserInfo{}
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9159,7 +9830,7 @@ func (x *UserInfo) String() string {
 func (*UserInfo) ProtoMessage() {}
 
 func (x *UserInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[125]
+	mi := &file_starling_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9172,7 +9843,7 @@ func (x *UserInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserInfo.ProtoReflect.Descriptor instead.
 func (*UserInfo) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{125}
+	return file_starling_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *UserInfo) GetName() string {
@@ -9239,7 +9910,7 @@ type UsersRequest struct {
 
 func (x *UsersRequest) Reset() {
 	*x = UsersRequest{}
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9251,7 +9922,7 @@ func (x *UsersRequest) String() string {
 func (*UsersRequest) ProtoMessage() {}
 
 func (x *UsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[126]
+	mi := &file_starling_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9264,7 +9935,7 @@ func (x *UsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersRequest.ProtoReflect.Descriptor instead.
 func (*UsersRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{126}
+	return file_starling_proto_rawDescGZIP(), []int{134}
 }
 
 type UsersResponse struct {
@@ -9278,7 +9949,7 @@ type UsersResponse struct {
 
 func (x *UsersResponse) Reset() {
 	*x = UsersResponse{}
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9290,7 +9961,7 @@ func (x *UsersResponse) String() string {
 func (*UsersResponse) ProtoMessage() {}
 
 func (x *UsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[127]
+	mi := &file_starling_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9303,7 +9974,7 @@ func (x *UsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsersResponse.ProtoReflect.Descriptor instead.
 func (*UsersResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{127}
+	return file_starling_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *UsersResponse) GetUsers() []*UserInfo {
@@ -9341,7 +10012,7 @@ type CanRequest struct {
 
 func (x *CanRequest) Reset() {
 	*x = CanRequest{}
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9353,7 +10024,7 @@ func (x *CanRequest) String() string {
 func (*CanRequest) ProtoMessage() {}
 
 func (x *CanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[128]
+	mi := &file_starling_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9366,7 +10037,7 @@ func (x *CanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanRequest.ProtoReflect.Descriptor instead.
 func (*CanRequest) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{128}
+	return file_starling_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *CanRequest) GetUser() string {
@@ -9415,7 +10086,7 @@ type CanResponse struct {
 
 func (x *CanResponse) Reset() {
 	*x = CanResponse{}
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9427,7 +10098,7 @@ func (x *CanResponse) String() string {
 func (*CanResponse) ProtoMessage() {}
 
 func (x *CanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_starling_proto_msgTypes[129]
+	mi := &file_starling_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9440,7 +10111,7 @@ func (x *CanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CanResponse.ProtoReflect.Descriptor instead.
 func (*CanResponse) Descriptor() ([]byte, []int) {
-	return file_starling_proto_rawDescGZIP(), []int{129}
+	return file_starling_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *CanResponse) GetAllowed() bool {
@@ -9502,17 +10173,20 @@ const file_starling_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x12\n" +
 	"\x04mode\x18\x02 \x01(\tR\x04mode\x12\x12\n" +
 	"\x04skip\x18\x03 \x03(\tR\x04skip\x12\x16\n" +
-	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"i\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\xa6\x01\n" +
 	"\fApplyRequest\x12'\n" +
 	"\x05edits\x18\x01 \x03(\v2\x11.starling.v1.EditR\x05edits\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
-	"\x06author\x18\x03 \x01(\tR\x06author\"\x7f\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\x12\x1a\n" +
+	"\bsnapshot\x18\x04 \x01(\bR\bsnapshot\x12\x1f\n" +
+	"\vno_snapshot\x18\x05 \x01(\bR\n" +
+	"noSnapshot\"\x7f\n" +
 	"\aOutcome\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
 	"\x03rev\x18\x03 \x01(\tR\x03rev\x12\x16\n" +
 	"\x06change\x18\x04 \x01(\tR\x06change\x12\x16\n" +
-	"\x06result\x18\x05 \x01(\tR\x06result\"\xd2\x01\n" +
+	"\x06result\x18\x05 \x01(\tR\x06result\"\x8d\x02\n" +
 	"\rApplyResponse\x12\x1d\n" +
 	"\n" +
 	"change_set\x18\x01 \x01(\tR\tchangeSet\x120\n" +
@@ -9520,7 +10194,8 @@ const file_starling_proto_rawDesc = "" +
 	"\aheld_by\x18\x03 \x01(\tR\x06heldBy\x12\x14\n" +
 	"\x05alone\x18\x04 \x01(\bR\x05alone\x12%\n" +
 	"\x04view\x18\x05 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"\x98\x01\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x129\n" +
+	"\tsnapshots\x18\a \x03(\v2\x1b.starling.v1.VolumeSnapshotR\tsnapshots\"\x98\x01\n" +
 	"\bPlanStep\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x16\n" +
@@ -9543,11 +10218,13 @@ const file_starling_proto_rawDesc = "" +
 	"to_machine\x18\x06 \x01(\tR\ttoMachine\x12\x18\n" +
 	"\aaddress\x18\a \x01(\tR\aaddress\x12\x10\n" +
 	"\x03gap\x18\b \x01(\tR\x03gap\x12\x1a\n" +
-	"\bconcerns\x18\t \x03(\tR\bconcerns\"\x84\x01\n" +
+	"\bconcerns\x18\t \x03(\tR\bconcerns\"\xe8\x01\n" +
 	"\fPlanResponse\x121\n" +
 	"\aobjects\x18\x01 \x03(\v2\x17.starling.v1.ObjectPlanR\aobjects\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x1a\n" +
-	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"+\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x129\n" +
+	"\tsnapshots\x18\x04 \x03(\v2\x1b.starling.v1.VolumeSnapshotR\tsnapshots\x12'\n" +
+	"\x0ftakes_snapshots\x18\x05 \x01(\bR\x0etakesSnapshots\"+\n" +
 	"\x0eAnalyzeRequest\x12\x19\n" +
 	"\bsince_ms\x18\x01 \x01(\x03R\asinceMs\"\xec\x02\n" +
 	"\n" +
@@ -9578,7 +10255,34 @@ const file_starling_proto_rawDesc = "" +
 	"\x05steps\x18\x01 \x03(\v2\x17.starling.v1.StepTimingR\x05steps\x12,\n" +
 	"\x05loops\x18\x02 \x03(\v2\x16.starling.v1.LoopChurnR\x05loops\x12\x17\n" +
 	"\afrom_ms\x18\x03 \x01(\x03R\x06fromMs\x12%\n" +
-	"\x04view\x18\x04 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xbc\x01\n" +
+	"\x04view\x18\x04 \x01(\v2\x11.starling.v1.ViewR\x04view\";\n" +
+	"\x0fPlanLossRequest\x12\x12\n" +
+	"\x04lose\x18\x01 \x03(\tR\x04lose\x12\x14\n" +
+	"\x05brief\x18\x02 \x01(\bR\x05brief\"\x85\x01\n" +
+	"\x10PlanLossResponse\x12)\n" +
+	"\x06losses\x18\x01 \x03(\v2\x11.starling.v1.LossR\x06losses\x12%\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x1f\n" +
+	"\vweak_points\x18\x03 \x01(\tR\n" +
+	"weakPoints\"\xc7\x01\n" +
+	"\x04Loss\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bmachines\x18\x02 \x03(\tR\bmachines\x12\x1a\n" +
+	"\bsurvives\x18\x03 \x01(\bR\bsurvives\x12\x1f\n" +
+	"\vvoters_left\x18\x04 \x01(\rR\n" +
+	"votersLeft\x12\x16\n" +
+	"\x06voters\x18\x05 \x01(\rR\x06voters\x12:\n" +
+	"\n" +
+	"statements\x18\x06 \x03(\v2\x1a.starling.v1.LossStatementR\n" +
+	"statements\"\xd3\x01\n" +
+	"\rLossStatement\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\asubject\x18\x02 \x01(\tR\asubject\x12\x16\n" +
+	"\x06parent\x18\x03 \x01(\tR\x06parent\x12\x12\n" +
+	"\x04fate\x18\x04 \x01(\tR\x04fate\x12\x19\n" +
+	"\bafter_ms\x18\x05 \x01(\x03R\aafterMs\x12\x12\n" +
+	"\x04copy\x18\x06 \x01(\tR\x04copy\x12\x17\n" +
+	"\alost_ms\x18\a \x01(\x03R\x06lostMs\x12\x10\n" +
+	"\x03why\x18\b \x01(\tR\x03why\"\xbc\x01\n" +
 	"\x0fRollbackRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x1d\n" +
@@ -9586,7 +10290,19 @@ const file_starling_proto_rawDesc = "" +
 	"change_set\x18\x03 \x01(\tR\tchangeSet\x12\x18\n" +
 	"\amessage\x18\x04 \x01(\tR\amessage\x12\x16\n" +
 	"\x06author\x18\x05 \x01(\tR\x06author\x12$\n" +
-	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\"b\n" +
+	"\x04only\x18\x06 \x03(\v2\x10.starling.v1.KeyR\x04only\"g\n" +
+	"\x17RollbackWithDataRequest\x128\n" +
+	"\brollback\x18\x01 \x01(\v2\x1c.starling.v1.RollbackRequestR\brollback\x12\x12\n" +
+	"\x04plan\x18\x02 \x01(\bR\x04plan\"\xb3\x02\n" +
+	"\x18RollbackWithDataResponse\x12\x1d\n" +
+	"\n" +
+	"change_set\x18\x01 \x01(\tR\tchangeSet\x129\n" +
+	"\tsnapshots\x18\x02 \x03(\v2\x1b.starling.v1.VolumeSnapshotR\tsnapshots\x12*\n" +
+	"\x05specs\x18\x03 \x03(\v2\x14.starling.v1.OutcomeR\x05specs\x12(\n" +
+	"\x06halted\x18\x04 \x03(\v2\x10.starling.v1.KeyR\x06halted\x12\x15\n" +
+	"\x06now_ms\x18\x05 \x01(\x03R\x05nowMs\x124\n" +
+	"\aapplied\x18\x06 \x01(\v2\x1a.starling.v1.ApplyResponseR\aapplied\x12\x1a\n" +
+	"\bwarnings\x18\a \x03(\tR\bwarnings\"b\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
@@ -9738,7 +10454,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x06not_by\x18\x03 \x03(\tR\x05notBy\x12\x19\n" +
 	"\bsince_ms\x18\x04 \x01(\x03R\asinceMs\x12\x12\n" +
 	"\x04diff\x18\x05 \x01(\bR\x04diff\x12\x14\n" +
-	"\x05audit\x18\x06 \x01(\bR\x05audit\"\xfe\x02\n" +
+	"\x05audit\x18\x06 \x01(\bR\x05audit\"\xae\x03\n" +
 	"\fHistoryEntry\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\tR\x03rev\x12\x16\n" +
@@ -9755,7 +10471,8 @@ const file_starling_proto_rawDesc = "" +
 	"\acurrent\x18\v \x01(\bR\acurrent\x12\x16\n" +
 	"\x06action\x18\f \x01(\tR\x06action\x12\x12\n" +
 	"\x04from\x18\r \x01(\tR\x04from\x12\x10\n" +
-	"\x03via\x18\x0e \x01(\tR\x03via\"\x83\x01\n" +
+	"\x03via\x18\x0e \x01(\tR\x03via\x12.\n" +
+	"\tsnapshots\x18\x0f \x03(\v2\x10.starling.v1.KeyR\tsnapshots\"\x83\x01\n" +
 	"\x0fHistoryResponse\x123\n" +
 	"\aentries\x18\x01 \x03(\v2\x19.starling.v1.HistoryEntryR\aentries\x12%\n" +
 	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x14\n" +
@@ -10212,7 +10929,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x0eVolumesRequest\"e\n" +
 	"\x0fVolumesResponse\x12+\n" +
 	"\x04data\x18\x01 \x03(\v2\x17.starling.v1.VolumeDataR\x04data\x12%\n" +
-	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xb1\x02\n" +
+	"\x04view\x18\x02 \x01(\v2\x11.starling.v1.ViewR\x04view\"\xc9\x02\n" +
 	"\n" +
 	"VolumeData\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
@@ -10230,7 +10947,23 @@ const file_starling_proto_rawDesc = "" +
 	"sending_to\x18\n" +
 	" \x01(\tR\tsendingTo\x12\x12\n" +
 	"\x04sent\x18\v \x01(\x03R\x04sent\x12\x17\n" +
-	"\ato_send\x18\f \x01(\x03R\x06toSend\"\x15\n" +
+	"\ato_send\x18\f \x01(\x03R\x06toSend\x12\x16\n" +
+	"\x06before\x18\r \x01(\tR\x06before\"K\n" +
+	"\x13TakeSnapshotRequest\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x10\n" +
+	"\x03tag\x18\x02 \x01(\tR\x03tag\"\x85\x02\n" +
+	"\x0eVolumeSnapshot\x12\"\n" +
+	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x17\n" +
+	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\x12\x12\n" +
+	"\x04used\x18\x05 \x01(\x03R\x04used\x12\x16\n" +
+	"\x06copied\x18\x06 \x01(\x03R\x06copied\x12\x18\n" +
+	"\aproblem\x18\a \x01(\tR\aproblem\x12\x14\n" +
+	"\x05needs\x18\b \x01(\x03R\x05needs\x12\x14\n" +
+	"\x05spare\x18\t \x01(\x03R\x05spare\x12\x16\n" +
+	"\x06evicts\x18\n" +
+	" \x01(\tR\x06evicts\"\x15\n" +
 	"\x13DiscardDataResponse\"\xa2\x01\n" +
 	"\x0eBackupsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x18\n" +
@@ -10304,11 +11037,13 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xa5\x1b\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\x9e\x1d\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
-	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12D\n" +
-	"\bRollback\x12\x1c.starling.v1.RollbackRequest\x1a\x1a.starling.v1.ApplyResponse\x128\n" +
+	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
+	"\bPlanLoss\x12\x1c.starling.v1.PlanLossRequest\x1a\x1d.starling.v1.PlanLossResponse\x12D\n" +
+	"\bRollback\x12\x1c.starling.v1.RollbackRequest\x1a\x1a.starling.v1.ApplyResponse\x12_\n" +
+	"\x10RollbackWithData\x12$.starling.v1.RollbackWithDataRequest\x1a%.starling.v1.RollbackWithDataResponse\x128\n" +
 	"\x03Get\x12\x17.starling.v1.GetRequest\x1a\x18.starling.v1.GetResponse\x12A\n" +
 	"\x06Status\x12\x1a.starling.v1.StatusRequest\x1a\x1b.starling.v1.StatusResponse\x128\n" +
 	"\x03Why\x12\x17.starling.v1.WhyRequest\x1a\x18.starling.v1.WhyResponse\x12D\n" +
@@ -10358,7 +11093,8 @@ const file_starling_proto_rawDesc = "" +
 	"\n" +
 	"SendVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
 	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12H\n" +
-	"\vDiscardData\x12\x17.starling.v1.VolumeData\x1a .starling.v1.DiscardDataResponse\x12>\n" +
+	"\vDiscardData\x12\x17.starling.v1.VolumeData\x1a .starling.v1.DiscardDataResponse\x12M\n" +
+	"\fTakeSnapshot\x12 .starling.v1.TakeSnapshotRequest\x1a\x1b.starling.v1.VolumeSnapshot\x12>\n" +
 	"\x05Debug\x12\x19.starling.v1.DebugRequest\x1a\x1a.starling.v1.DebugResponseB$Z\"starling.dev/starling/api/v1;apiv1b\x06proto3"
 
 var (
@@ -10374,397 +11110,425 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 146)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 154)
 var file_starling_proto_goTypes = []any{
-	(EditKind)(0),                 // 0: starling.v1.EditKind
-	(*Key)(nil),                   // 1: starling.v1.Key
-	(*View)(nil),                  // 2: starling.v1.View
-	(*Edit)(nil),                  // 3: starling.v1.Edit
-	(*SwitchTo)(nil),              // 4: starling.v1.SwitchTo
-	(*ApplyRequest)(nil),          // 5: starling.v1.ApplyRequest
-	(*Outcome)(nil),               // 6: starling.v1.Outcome
-	(*ApplyResponse)(nil),         // 7: starling.v1.ApplyResponse
-	(*PlanStep)(nil),              // 8: starling.v1.PlanStep
-	(*FieldDiff)(nil),             // 9: starling.v1.FieldDiff
-	(*ObjectPlan)(nil),            // 10: starling.v1.ObjectPlan
-	(*PlanResponse)(nil),          // 11: starling.v1.PlanResponse
-	(*AnalyzeRequest)(nil),        // 12: starling.v1.AnalyzeRequest
-	(*StepTiming)(nil),            // 13: starling.v1.StepTiming
-	(*LoopChurn)(nil),             // 14: starling.v1.LoopChurn
-	(*AnalyzeResponse)(nil),       // 15: starling.v1.AnalyzeResponse
-	(*RollbackRequest)(nil),       // 16: starling.v1.RollbackRequest
-	(*GetRequest)(nil),            // 17: starling.v1.GetRequest
-	(*Object)(nil),                // 18: starling.v1.Object
-	(*Conflict)(nil),              // 19: starling.v1.Conflict
-	(*GetResponse)(nil),           // 20: starling.v1.GetResponse
-	(*StepStatus)(nil),            // 21: starling.v1.StepStatus
-	(*ObjectState)(nil),           // 22: starling.v1.ObjectState
-	(*StatusRequest)(nil),         // 23: starling.v1.StatusRequest
-	(*StatusResponse)(nil),        // 24: starling.v1.StatusResponse
-	(*Traffic)(nil),               // 25: starling.v1.Traffic
-	(*TrafficFigures)(nil),        // 26: starling.v1.TrafficFigures
-	(*WhyRequest)(nil),            // 27: starling.v1.WhyRequest
-	(*WhyLink)(nil),               // 28: starling.v1.WhyLink
-	(*WhyResponse)(nil),           // 29: starling.v1.WhyResponse
-	(*Fault)(nil),                 // 30: starling.v1.Fault
-	(*TunnelsRequest)(nil),        // 31: starling.v1.TunnelsRequest
-	(*TunnelsResponse)(nil),       // 32: starling.v1.TunnelsResponse
-	(*Tunnel)(nil),                // 33: starling.v1.Tunnel
-	(*RoundTripsRequest)(nil),     // 34: starling.v1.RoundTripsRequest
-	(*RoundTripsResponse)(nil),    // 35: starling.v1.RoundTripsResponse
-	(*RoundTrip)(nil),             // 36: starling.v1.RoundTrip
-	(*HistoryRequest)(nil),        // 37: starling.v1.HistoryRequest
-	(*HistoryEntry)(nil),          // 38: starling.v1.HistoryEntry
-	(*HistoryResponse)(nil),       // 39: starling.v1.HistoryResponse
-	(*EventsRequest)(nil),         // 40: starling.v1.EventsRequest
-	(*Event)(nil),                 // 41: starling.v1.Event
-	(*WatchRequest)(nil),          // 42: starling.v1.WatchRequest
-	(*OverviewRequest)(nil),       // 43: starling.v1.OverviewRequest
-	(*OverviewResponse)(nil),      // 44: starling.v1.OverviewResponse
-	(*Summary)(nil),               // 45: starling.v1.Summary
-	(*PodGroup)(nil),              // 46: starling.v1.PodGroup
-	(*GroupedPod)(nil),            // 47: starling.v1.GroupedPod
-	(*Problem)(nil),               // 48: starling.v1.Problem
-	(*LogsRequest)(nil),           // 49: starling.v1.LogsRequest
-	(*LogLine)(nil),               // 50: starling.v1.LogLine
-	(*ExecInput)(nil),             // 51: starling.v1.ExecInput
-	(*ExecStart)(nil),             // 52: starling.v1.ExecStart
-	(*CopyStart)(nil),             // 53: starling.v1.CopyStart
-	(*CopyData)(nil),              // 54: starling.v1.CopyData
-	(*TerminalSize)(nil),          // 55: starling.v1.TerminalSize
-	(*ExecOutput)(nil),            // 56: starling.v1.ExecOutput
-	(*ForwardData)(nil),           // 57: starling.v1.ForwardData
-	(*MachinesRequest)(nil),       // 58: starling.v1.MachinesRequest
-	(*MachineInfo)(nil),           // 59: starling.v1.MachineInfo
-	(*MachinesResponse)(nil),      // 60: starling.v1.MachinesResponse
-	(*InviteRequest)(nil),         // 61: starling.v1.InviteRequest
-	(*InviteResponse)(nil),        // 62: starling.v1.InviteResponse
-	(*RemoveMachineRequest)(nil),  // 63: starling.v1.RemoveMachineRequest
-	(*RemoveMachineResponse)(nil), // 64: starling.v1.RemoveMachineResponse
-	(*DemoteMachineRequest)(nil),  // 65: starling.v1.DemoteMachineRequest
-	(*DemoteMachineResponse)(nil), // 66: starling.v1.DemoteMachineResponse
-	(*ResetQuorumRequest)(nil),    // 67: starling.v1.ResetQuorumRequest
-	(*ResetQuorumResponse)(nil),   // 68: starling.v1.ResetQuorumResponse
-	(*Chunk)(nil),                 // 69: starling.v1.Chunk
-	(*ExportImageRequest)(nil),    // 70: starling.v1.ExportImageRequest
-	(*ImageChunk)(nil),            // 71: starling.v1.ImageChunk
-	(*RemoveImagesRequest)(nil),   // 72: starling.v1.RemoveImagesRequest
-	(*ImagesRequest)(nil),         // 73: starling.v1.ImagesRequest
-	(*Image)(nil),                 // 74: starling.v1.Image
-	(*ImagesResponse)(nil),        // 75: starling.v1.ImagesResponse
-	(*TopRequest)(nil),            // 76: starling.v1.TopRequest
-	(*ContainerUsage)(nil),        // 77: starling.v1.ContainerUsage
-	(*MachineUsage)(nil),          // 78: starling.v1.MachineUsage
-	(*TopResponse)(nil),           // 79: starling.v1.TopResponse
-	(*SeriesRequest)(nil),         // 80: starling.v1.SeriesRequest
-	(*SeriesResponse)(nil),        // 81: starling.v1.SeriesResponse
-	(*Series)(nil),                // 82: starling.v1.Series
-	(*HistoryQuery)(nil),          // 83: starling.v1.HistoryQuery
-	(*MeasureRequest)(nil),        // 84: starling.v1.MeasureRequest
-	(*Measurements)(nil),          // 85: starling.v1.Measurements
-	(*RequestCounts)(nil),         // 86: starling.v1.RequestCounts
-	(*DoctorRequest)(nil),         // 87: starling.v1.DoctorRequest
-	(*Finding)(nil),               // 88: starling.v1.Finding
-	(*ObserveRequest)(nil),        // 89: starling.v1.ObserveRequest
-	(*Observations)(nil),          // 90: starling.v1.Observations
-	(*DoctorResponse)(nil),        // 91: starling.v1.DoctorResponse
-	(*DebugRequest)(nil),          // 92: starling.v1.DebugRequest
-	(*DebugResponse)(nil),         // 93: starling.v1.DebugResponse
-	(*AttachRequest)(nil),         // 94: starling.v1.AttachRequest
-	(*LoopStep)(nil),              // 95: starling.v1.LoopStep
-	(*StepCall)(nil),              // 96: starling.v1.StepCall
-	(*StepResult)(nil),            // 97: starling.v1.StepResult
-	(*ChildSpec)(nil),             // 98: starling.v1.ChildSpec
-	(*FinishResponse)(nil),        // 99: starling.v1.FinishResponse
-	(*ExplainRequest)(nil),        // 100: starling.v1.ExplainRequest
-	(*ExplainResponse)(nil),       // 101: starling.v1.ExplainResponse
-	(*VerifyRequest)(nil),         // 102: starling.v1.VerifyRequest
-	(*VerifyResponse)(nil),        // 103: starling.v1.VerifyResponse
-	(*Release)(nil),               // 104: starling.v1.Release
-	(*HealthRequest)(nil),         // 105: starling.v1.HealthRequest
-	(*HealthResponse)(nil),        // 106: starling.v1.HealthResponse
-	(*Check)(nil),                 // 107: starling.v1.Check
-	(*BackupRequest)(nil),         // 108: starling.v1.BackupRequest
-	(*RevealRequest)(nil),         // 109: starling.v1.RevealRequest
-	(*RevealResponse)(nil),        // 110: starling.v1.RevealResponse
-	(*CheckSecretRequest)(nil),    // 111: starling.v1.CheckSecretRequest
-	(*CheckSecretResponse)(nil),   // 112: starling.v1.CheckSecretResponse
-	(*ExportSecretRequest)(nil),   // 113: starling.v1.ExportSecretRequest
-	(*ExportSecretResponse)(nil),  // 114: starling.v1.ExportSecretResponse
-	(*VolumesRequest)(nil),        // 115: starling.v1.VolumesRequest
-	(*VolumesResponse)(nil),       // 116: starling.v1.VolumesResponse
-	(*VolumeData)(nil),            // 117: starling.v1.VolumeData
-	(*DiscardDataResponse)(nil),   // 118: starling.v1.DiscardDataResponse
-	(*BackupsRequest)(nil),        // 119: starling.v1.BackupsRequest
-	(*BackupsResponse)(nil),       // 120: starling.v1.BackupsResponse
-	(*VolumeBackup)(nil),          // 121: starling.v1.VolumeBackup
-	(*UserRole)(nil),              // 122: starling.v1.UserRole
-	(*EnableUsersRequest)(nil),    // 123: starling.v1.EnableUsersRequest
-	(*ChangeUserRequest)(nil),     // 124: starling.v1.ChangeUserRequest
-	(*ChangeUserResponse)(nil),    // 125: starling.v1.ChangeUserResponse
-	(*UserInfo)(nil),              // 126: starling.v1.UserInfo
-	(*UsersRequest)(nil),          // 127: starling.v1.UsersRequest
-	(*UsersResponse)(nil),         // 128: starling.v1.UsersResponse
-	(*CanRequest)(nil),            // 129: starling.v1.CanRequest
-	(*CanResponse)(nil),           // 130: starling.v1.CanResponse
-	nil,                           // 131: starling.v1.View.SilentSinceMsEntry
-	nil,                           // 132: starling.v1.Edit.FieldsEntry
-	nil,                           // 133: starling.v1.Object.FieldsEntry
-	nil,                           // 134: starling.v1.Object.StatusEntry
-	nil,                           // 135: starling.v1.Traffic.MissingEntry
-	nil,                           // 136: starling.v1.LogsRequest.LabelsEntry
-	nil,                           // 137: starling.v1.MachineInfo.LabelsEntry
-	nil,                           // 138: starling.v1.SeriesResponse.MissingEntry
-	nil,                           // 139: starling.v1.MeasureRequest.CursorsEntry
-	nil,                           // 140: starling.v1.Finding.FiguresEntry
-	nil,                           // 141: starling.v1.DebugResponse.FiguresEntry
-	nil,                           // 142: starling.v1.StepCall.FieldsEntry
-	nil,                           // 143: starling.v1.StepCall.PreviousEntry
-	nil,                           // 144: starling.v1.StepResult.OutputsEntry
-	nil,                           // 145: starling.v1.ChildSpec.FieldsEntry
-	nil,                           // 146: starling.v1.HealthResponse.ChecksEntry
+	(EditKind)(0),                    // 0: starling.v1.EditKind
+	(*Key)(nil),                      // 1: starling.v1.Key
+	(*View)(nil),                     // 2: starling.v1.View
+	(*Edit)(nil),                     // 3: starling.v1.Edit
+	(*SwitchTo)(nil),                 // 4: starling.v1.SwitchTo
+	(*ApplyRequest)(nil),             // 5: starling.v1.ApplyRequest
+	(*Outcome)(nil),                  // 6: starling.v1.Outcome
+	(*ApplyResponse)(nil),            // 7: starling.v1.ApplyResponse
+	(*PlanStep)(nil),                 // 8: starling.v1.PlanStep
+	(*FieldDiff)(nil),                // 9: starling.v1.FieldDiff
+	(*ObjectPlan)(nil),               // 10: starling.v1.ObjectPlan
+	(*PlanResponse)(nil),             // 11: starling.v1.PlanResponse
+	(*AnalyzeRequest)(nil),           // 12: starling.v1.AnalyzeRequest
+	(*StepTiming)(nil),               // 13: starling.v1.StepTiming
+	(*LoopChurn)(nil),                // 14: starling.v1.LoopChurn
+	(*AnalyzeResponse)(nil),          // 15: starling.v1.AnalyzeResponse
+	(*PlanLossRequest)(nil),          // 16: starling.v1.PlanLossRequest
+	(*PlanLossResponse)(nil),         // 17: starling.v1.PlanLossResponse
+	(*Loss)(nil),                     // 18: starling.v1.Loss
+	(*LossStatement)(nil),            // 19: starling.v1.LossStatement
+	(*RollbackRequest)(nil),          // 20: starling.v1.RollbackRequest
+	(*RollbackWithDataRequest)(nil),  // 21: starling.v1.RollbackWithDataRequest
+	(*RollbackWithDataResponse)(nil), // 22: starling.v1.RollbackWithDataResponse
+	(*GetRequest)(nil),               // 23: starling.v1.GetRequest
+	(*Object)(nil),                   // 24: starling.v1.Object
+	(*Conflict)(nil),                 // 25: starling.v1.Conflict
+	(*GetResponse)(nil),              // 26: starling.v1.GetResponse
+	(*StepStatus)(nil),               // 27: starling.v1.StepStatus
+	(*ObjectState)(nil),              // 28: starling.v1.ObjectState
+	(*StatusRequest)(nil),            // 29: starling.v1.StatusRequest
+	(*StatusResponse)(nil),           // 30: starling.v1.StatusResponse
+	(*Traffic)(nil),                  // 31: starling.v1.Traffic
+	(*TrafficFigures)(nil),           // 32: starling.v1.TrafficFigures
+	(*WhyRequest)(nil),               // 33: starling.v1.WhyRequest
+	(*WhyLink)(nil),                  // 34: starling.v1.WhyLink
+	(*WhyResponse)(nil),              // 35: starling.v1.WhyResponse
+	(*Fault)(nil),                    // 36: starling.v1.Fault
+	(*TunnelsRequest)(nil),           // 37: starling.v1.TunnelsRequest
+	(*TunnelsResponse)(nil),          // 38: starling.v1.TunnelsResponse
+	(*Tunnel)(nil),                   // 39: starling.v1.Tunnel
+	(*RoundTripsRequest)(nil),        // 40: starling.v1.RoundTripsRequest
+	(*RoundTripsResponse)(nil),       // 41: starling.v1.RoundTripsResponse
+	(*RoundTrip)(nil),                // 42: starling.v1.RoundTrip
+	(*HistoryRequest)(nil),           // 43: starling.v1.HistoryRequest
+	(*HistoryEntry)(nil),             // 44: starling.v1.HistoryEntry
+	(*HistoryResponse)(nil),          // 45: starling.v1.HistoryResponse
+	(*EventsRequest)(nil),            // 46: starling.v1.EventsRequest
+	(*Event)(nil),                    // 47: starling.v1.Event
+	(*WatchRequest)(nil),             // 48: starling.v1.WatchRequest
+	(*OverviewRequest)(nil),          // 49: starling.v1.OverviewRequest
+	(*OverviewResponse)(nil),         // 50: starling.v1.OverviewResponse
+	(*Summary)(nil),                  // 51: starling.v1.Summary
+	(*PodGroup)(nil),                 // 52: starling.v1.PodGroup
+	(*GroupedPod)(nil),               // 53: starling.v1.GroupedPod
+	(*Problem)(nil),                  // 54: starling.v1.Problem
+	(*LogsRequest)(nil),              // 55: starling.v1.LogsRequest
+	(*LogLine)(nil),                  // 56: starling.v1.LogLine
+	(*ExecInput)(nil),                // 57: starling.v1.ExecInput
+	(*ExecStart)(nil),                // 58: starling.v1.ExecStart
+	(*CopyStart)(nil),                // 59: starling.v1.CopyStart
+	(*CopyData)(nil),                 // 60: starling.v1.CopyData
+	(*TerminalSize)(nil),             // 61: starling.v1.TerminalSize
+	(*ExecOutput)(nil),               // 62: starling.v1.ExecOutput
+	(*ForwardData)(nil),              // 63: starling.v1.ForwardData
+	(*MachinesRequest)(nil),          // 64: starling.v1.MachinesRequest
+	(*MachineInfo)(nil),              // 65: starling.v1.MachineInfo
+	(*MachinesResponse)(nil),         // 66: starling.v1.MachinesResponse
+	(*InviteRequest)(nil),            // 67: starling.v1.InviteRequest
+	(*InviteResponse)(nil),           // 68: starling.v1.InviteResponse
+	(*RemoveMachineRequest)(nil),     // 69: starling.v1.RemoveMachineRequest
+	(*RemoveMachineResponse)(nil),    // 70: starling.v1.RemoveMachineResponse
+	(*DemoteMachineRequest)(nil),     // 71: starling.v1.DemoteMachineRequest
+	(*DemoteMachineResponse)(nil),    // 72: starling.v1.DemoteMachineResponse
+	(*ResetQuorumRequest)(nil),       // 73: starling.v1.ResetQuorumRequest
+	(*ResetQuorumResponse)(nil),      // 74: starling.v1.ResetQuorumResponse
+	(*Chunk)(nil),                    // 75: starling.v1.Chunk
+	(*ExportImageRequest)(nil),       // 76: starling.v1.ExportImageRequest
+	(*ImageChunk)(nil),               // 77: starling.v1.ImageChunk
+	(*RemoveImagesRequest)(nil),      // 78: starling.v1.RemoveImagesRequest
+	(*ImagesRequest)(nil),            // 79: starling.v1.ImagesRequest
+	(*Image)(nil),                    // 80: starling.v1.Image
+	(*ImagesResponse)(nil),           // 81: starling.v1.ImagesResponse
+	(*TopRequest)(nil),               // 82: starling.v1.TopRequest
+	(*ContainerUsage)(nil),           // 83: starling.v1.ContainerUsage
+	(*MachineUsage)(nil),             // 84: starling.v1.MachineUsage
+	(*TopResponse)(nil),              // 85: starling.v1.TopResponse
+	(*SeriesRequest)(nil),            // 86: starling.v1.SeriesRequest
+	(*SeriesResponse)(nil),           // 87: starling.v1.SeriesResponse
+	(*Series)(nil),                   // 88: starling.v1.Series
+	(*HistoryQuery)(nil),             // 89: starling.v1.HistoryQuery
+	(*MeasureRequest)(nil),           // 90: starling.v1.MeasureRequest
+	(*Measurements)(nil),             // 91: starling.v1.Measurements
+	(*RequestCounts)(nil),            // 92: starling.v1.RequestCounts
+	(*DoctorRequest)(nil),            // 93: starling.v1.DoctorRequest
+	(*Finding)(nil),                  // 94: starling.v1.Finding
+	(*ObserveRequest)(nil),           // 95: starling.v1.ObserveRequest
+	(*Observations)(nil),             // 96: starling.v1.Observations
+	(*DoctorResponse)(nil),           // 97: starling.v1.DoctorResponse
+	(*DebugRequest)(nil),             // 98: starling.v1.DebugRequest
+	(*DebugResponse)(nil),            // 99: starling.v1.DebugResponse
+	(*AttachRequest)(nil),            // 100: starling.v1.AttachRequest
+	(*LoopStep)(nil),                 // 101: starling.v1.LoopStep
+	(*StepCall)(nil),                 // 102: starling.v1.StepCall
+	(*StepResult)(nil),               // 103: starling.v1.StepResult
+	(*ChildSpec)(nil),                // 104: starling.v1.ChildSpec
+	(*FinishResponse)(nil),           // 105: starling.v1.FinishResponse
+	(*ExplainRequest)(nil),           // 106: starling.v1.ExplainRequest
+	(*ExplainResponse)(nil),          // 107: starling.v1.ExplainResponse
+	(*VerifyRequest)(nil),            // 108: starling.v1.VerifyRequest
+	(*VerifyResponse)(nil),           // 109: starling.v1.VerifyResponse
+	(*Release)(nil),                  // 110: starling.v1.Release
+	(*HealthRequest)(nil),            // 111: starling.v1.HealthRequest
+	(*HealthResponse)(nil),           // 112: starling.v1.HealthResponse
+	(*Check)(nil),                    // 113: starling.v1.Check
+	(*BackupRequest)(nil),            // 114: starling.v1.BackupRequest
+	(*RevealRequest)(nil),            // 115: starling.v1.RevealRequest
+	(*RevealResponse)(nil),           // 116: starling.v1.RevealResponse
+	(*CheckSecretRequest)(nil),       // 117: starling.v1.CheckSecretRequest
+	(*CheckSecretResponse)(nil),      // 118: starling.v1.CheckSecretResponse
+	(*ExportSecretRequest)(nil),      // 119: starling.v1.ExportSecretRequest
+	(*ExportSecretResponse)(nil),     // 120: starling.v1.ExportSecretResponse
+	(*VolumesRequest)(nil),           // 121: starling.v1.VolumesRequest
+	(*VolumesResponse)(nil),          // 122: starling.v1.VolumesResponse
+	(*VolumeData)(nil),               // 123: starling.v1.VolumeData
+	(*TakeSnapshotRequest)(nil),      // 124: starling.v1.TakeSnapshotRequest
+	(*VolumeSnapshot)(nil),           // 125: starling.v1.VolumeSnapshot
+	(*DiscardDataResponse)(nil),      // 126: starling.v1.DiscardDataResponse
+	(*BackupsRequest)(nil),           // 127: starling.v1.BackupsRequest
+	(*BackupsResponse)(nil),          // 128: starling.v1.BackupsResponse
+	(*VolumeBackup)(nil),             // 129: starling.v1.VolumeBackup
+	(*UserRole)(nil),                 // 130: starling.v1.UserRole
+	(*EnableUsersRequest)(nil),       // 131: starling.v1.EnableUsersRequest
+	(*ChangeUserRequest)(nil),        // 132: starling.v1.ChangeUserRequest
+	(*ChangeUserResponse)(nil),       // 133: starling.v1.ChangeUserResponse
+	(*UserInfo)(nil),                 // 134: starling.v1.UserInfo
+	(*UsersRequest)(nil),             // 135: starling.v1.UsersRequest
+	(*UsersResponse)(nil),            // 136: starling.v1.UsersResponse
+	(*CanRequest)(nil),               // 137: starling.v1.CanRequest
+	(*CanResponse)(nil),              // 138: starling.v1.CanResponse
+	nil,                              // 139: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 140: starling.v1.Edit.FieldsEntry
+	nil,                              // 141: starling.v1.Object.FieldsEntry
+	nil,                              // 142: starling.v1.Object.StatusEntry
+	nil,                              // 143: starling.v1.Traffic.MissingEntry
+	nil,                              // 144: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 145: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 146: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 147: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 148: starling.v1.Finding.FiguresEntry
+	nil,                              // 149: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 150: starling.v1.StepCall.FieldsEntry
+	nil,                              // 151: starling.v1.StepCall.PreviousEntry
+	nil,                              // 152: starling.v1.StepResult.OutputsEntry
+	nil,                              // 153: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 154: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	131, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	139, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	132, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	140, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
 	6,   // 7: starling.v1.ApplyResponse.outcomes:type_name -> starling.v1.Outcome
 	2,   // 8: starling.v1.ApplyResponse.view:type_name -> starling.v1.View
-	1,   // 9: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
-	9,   // 10: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
-	8,   // 11: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
-	10,  // 12: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
-	2,   // 13: starling.v1.PlanResponse.view:type_name -> starling.v1.View
-	1,   // 14: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
-	13,  // 15: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
-	14,  // 16: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
-	2,   // 17: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
-	1,   // 18: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
-	1,   // 19: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
-	1,   // 20: starling.v1.Object.key:type_name -> starling.v1.Key
-	133, // 21: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	134, // 22: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
-	19,  // 23: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
-	18,  // 24: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
-	2,   // 25: starling.v1.GetResponse.view:type_name -> starling.v1.View
-	18,  // 26: starling.v1.ObjectState.object:type_name -> starling.v1.Object
-	21,  // 27: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
-	88,  // 28: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
-	1,   // 29: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
-	22,  // 30: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
-	2,   // 31: starling.v1.StatusResponse.view:type_name -> starling.v1.View
-	25,  // 32: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	26,  // 33: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	135, // 34: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
-	1,   // 35: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	21,  // 36: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	28,  // 37: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
-	2,   // 38: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	30,  // 39: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	88,  // 40: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	88,  // 41: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
-	33,  // 42: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	36,  // 43: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
-	2,   // 44: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
-	1,   // 45: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
-	1,   // 46: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
-	9,   // 47: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
-	38,  // 48: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
-	2,   // 49: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	1,   // 50: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
-	1,   // 51: starling.v1.Event.key:type_name -> starling.v1.Key
-	45,  // 52: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	48,  // 53: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	59,  // 54: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 55: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
-	18,  // 56: starling.v1.Summary.object:type_name -> starling.v1.Object
-	46,  // 57: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	47,  // 58: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	88,  // 59: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	1,   // 60: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	136, // 61: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	52,  // 62: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	55,  // 63: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 64: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	55,  // 65: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 66: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	53,  // 67: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 68: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	137, // 69: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	59,  // 70: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 71: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 72: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 73: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 74: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	74,  // 75: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 76: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 77: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	77,  // 78: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 79: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	117, // 80: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	78,  // 81: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	1,   // 82: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	82,  // 83: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	138, // 84: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	2,   // 85: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	1,   // 86: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	1,   // 87: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 88: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	139, // 89: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	83,  // 90: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	86,  // 91: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	77,  // 92: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	50,  // 93: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	82,  // 94: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	1,   // 95: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 96: starling.v1.Finding.object:type_name -> starling.v1.Key
-	140, // 97: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	90,  // 98: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	88,  // 99: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	88,  // 100: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 101: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	141, // 102: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 103: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	95,  // 104: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 105: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	142, // 106: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	143, // 107: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	144, // 108: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	98,  // 109: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	145, // 110: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 111: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 112: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	146, // 113: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 114: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 115: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 116: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 117: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	117, // 118: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 119: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 120: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 121: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 122: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	121, // 123: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	122, // 124: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	122, // 125: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	126, // 126: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 127: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	122, // 128: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	126, // 129: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 130: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 131: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	107, // 132: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 133: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 134: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 135: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	17,  // 136: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	23,  // 137: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	27,  // 138: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	37,  // 139: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	40,  // 140: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	42,  // 141: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	43,  // 142: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	49,  // 143: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	51,  // 144: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	54,  // 145: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	57,  // 146: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	58,  // 147: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	61,  // 148: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	63,  // 149: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	65,  // 150: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	67,  // 151: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	123, // 152: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	124, // 153: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	127, // 154: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	129, // 155: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	69,  // 156: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	73,  // 157: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	70,  // 158: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	72,  // 159: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	76,  // 160: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	80,  // 161: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	84,  // 162: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	31,  // 163: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	34,  // 164: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	87,  // 165: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	89,  // 166: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	12,  // 167: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	102, // 168: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	100, // 169: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	94,  // 170: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	97,  // 171: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	69,  // 172: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	104, // 173: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	105, // 174: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	108, // 175: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	109, // 176: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	111, // 177: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	113, // 178: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	115, // 179: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	69,  // 180: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	119, // 181: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	117, // 182: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	92,  // 183: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 184: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 185: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	7,   // 186: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	20,  // 187: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	24,  // 188: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	29,  // 189: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	39,  // 190: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	41,  // 191: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	22,  // 192: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	44,  // 193: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	50,  // 194: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	56,  // 195: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	54,  // 196: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	57,  // 197: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	60,  // 198: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	62,  // 199: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	64,  // 200: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	66,  // 201: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	68,  // 202: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	125, // 203: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	125, // 204: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	128, // 205: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	130, // 206: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	75,  // 207: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	75,  // 208: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	71,  // 209: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	75,  // 210: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	79,  // 211: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	81,  // 212: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	85,  // 213: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	32,  // 214: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	35,  // 215: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	91,  // 216: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	90,  // 217: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	15,  // 218: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	103, // 219: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	101, // 220: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	96,  // 221: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	99,  // 222: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	104, // 223: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	69,  // 224: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	106, // 225: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	69,  // 226: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	110, // 227: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	112, // 228: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	114, // 229: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	116, // 230: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	69,  // 231: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	120, // 232: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	118, // 233: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	93,  // 234: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	184, // [184:235] is the sub-list for method output_type
-	133, // [133:184] is the sub-list for method input_type
-	133, // [133:133] is the sub-list for extension type_name
-	133, // [133:133] is the sub-list for extension extendee
-	0,   // [0:133] is the sub-list for field type_name
+	125, // 9: starling.v1.ApplyResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	1,   // 10: starling.v1.ObjectPlan.key:type_name -> starling.v1.Key
+	9,   // 11: starling.v1.ObjectPlan.diff:type_name -> starling.v1.FieldDiff
+	8,   // 12: starling.v1.ObjectPlan.steps:type_name -> starling.v1.PlanStep
+	10,  // 13: starling.v1.PlanResponse.objects:type_name -> starling.v1.ObjectPlan
+	2,   // 14: starling.v1.PlanResponse.view:type_name -> starling.v1.View
+	125, // 15: starling.v1.PlanResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	1,   // 16: starling.v1.LoopChurn.worst:type_name -> starling.v1.Key
+	13,  // 17: starling.v1.AnalyzeResponse.steps:type_name -> starling.v1.StepTiming
+	14,  // 18: starling.v1.AnalyzeResponse.loops:type_name -> starling.v1.LoopChurn
+	2,   // 19: starling.v1.AnalyzeResponse.view:type_name -> starling.v1.View
+	18,  // 20: starling.v1.PlanLossResponse.losses:type_name -> starling.v1.Loss
+	2,   // 21: starling.v1.PlanLossResponse.view:type_name -> starling.v1.View
+	19,  // 22: starling.v1.Loss.statements:type_name -> starling.v1.LossStatement
+	1,   // 23: starling.v1.LossStatement.key:type_name -> starling.v1.Key
+	1,   // 24: starling.v1.RollbackRequest.key:type_name -> starling.v1.Key
+	1,   // 25: starling.v1.RollbackRequest.only:type_name -> starling.v1.Key
+	20,  // 26: starling.v1.RollbackWithDataRequest.rollback:type_name -> starling.v1.RollbackRequest
+	125, // 27: starling.v1.RollbackWithDataResponse.snapshots:type_name -> starling.v1.VolumeSnapshot
+	6,   // 28: starling.v1.RollbackWithDataResponse.specs:type_name -> starling.v1.Outcome
+	1,   // 29: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
+	7,   // 30: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
+	1,   // 31: starling.v1.Object.key:type_name -> starling.v1.Key
+	141, // 32: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	142, // 33: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	25,  // 34: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
+	24,  // 35: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
+	2,   // 36: starling.v1.GetResponse.view:type_name -> starling.v1.View
+	24,  // 37: starling.v1.ObjectState.object:type_name -> starling.v1.Object
+	27,  // 38: starling.v1.ObjectState.steps:type_name -> starling.v1.StepStatus
+	94,  // 39: starling.v1.ObjectState.findings:type_name -> starling.v1.Finding
+	1,   // 40: starling.v1.StatusRequest.key:type_name -> starling.v1.Key
+	28,  // 41: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
+	2,   // 42: starling.v1.StatusResponse.view:type_name -> starling.v1.View
+	31,  // 43: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
+	32,  // 44: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
+	143, // 45: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	1,   // 46: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
+	27,  // 47: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	34,  // 48: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	2,   // 49: starling.v1.WhyResponse.view:type_name -> starling.v1.View
+	36,  // 50: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	94,  // 51: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	94,  // 52: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	39,  // 53: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	42,  // 54: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
+	2,   // 55: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
+	1,   // 56: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
+	1,   // 57: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
+	9,   // 58: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
+	1,   // 59: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
+	44,  // 60: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	2,   // 61: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
+	1,   // 62: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
+	1,   // 63: starling.v1.Event.key:type_name -> starling.v1.Key
+	51,  // 64: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	54,  // 65: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	65,  // 66: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 67: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
+	24,  // 68: starling.v1.Summary.object:type_name -> starling.v1.Object
+	52,  // 69: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	53,  // 70: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	94,  // 71: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	1,   // 72: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	144, // 73: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	58,  // 74: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	61,  // 75: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	1,   // 76: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	61,  // 77: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	1,   // 78: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	59,  // 79: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	1,   // 80: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	145, // 81: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	65,  // 82: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 83: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 84: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 85: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 86: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	80,  // 87: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 88: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 89: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	83,  // 90: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 91: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	123, // 92: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	84,  // 93: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	1,   // 94: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	88,  // 95: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	146, // 96: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	2,   // 97: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	1,   // 98: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	1,   // 99: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 100: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	147, // 101: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	89,  // 102: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	92,  // 103: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	83,  // 104: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	56,  // 105: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	88,  // 106: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	1,   // 107: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 108: starling.v1.Finding.object:type_name -> starling.v1.Key
+	148, // 109: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	96,  // 110: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	94,  // 111: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	94,  // 112: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 113: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	149, // 114: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 115: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	101, // 116: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 117: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	150, // 118: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	151, // 119: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	152, // 120: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	104, // 121: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	153, // 122: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 123: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 124: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	154, // 125: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 126: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 127: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 128: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 129: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	123, // 130: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 131: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 132: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 133: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 134: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	1,   // 135: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 136: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	129, // 137: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	130, // 138: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	130, // 139: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	134, // 140: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 141: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	130, // 142: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	134, // 143: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 144: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 145: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	113, // 146: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 147: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 148: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 149: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	20,  // 150: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	21,  // 151: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 152: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	29,  // 153: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	33,  // 154: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	43,  // 155: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	46,  // 156: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	48,  // 157: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	49,  // 158: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	55,  // 159: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	57,  // 160: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	60,  // 161: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	63,  // 162: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	64,  // 163: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	67,  // 164: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	69,  // 165: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	71,  // 166: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	73,  // 167: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	131, // 168: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	132, // 169: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	135, // 170: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	137, // 171: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	75,  // 172: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	79,  // 173: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	76,  // 174: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	78,  // 175: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	82,  // 176: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	86,  // 177: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	90,  // 178: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	37,  // 179: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	40,  // 180: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	93,  // 181: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	95,  // 182: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	12,  // 183: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	108, // 184: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	106, // 185: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	100, // 186: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	103, // 187: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	75,  // 188: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	110, // 189: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	111, // 190: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	114, // 191: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	115, // 192: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	117, // 193: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	119, // 194: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	121, // 195: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	75,  // 196: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	127, // 197: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	123, // 198: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	124, // 199: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	98,  // 200: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 201: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 202: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 203: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 204: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	22,  // 205: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	26,  // 206: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	30,  // 207: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	35,  // 208: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	45,  // 209: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	47,  // 210: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	28,  // 211: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	50,  // 212: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	56,  // 213: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	62,  // 214: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	60,  // 215: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	63,  // 216: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	66,  // 217: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	68,  // 218: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	70,  // 219: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	72,  // 220: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	74,  // 221: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	133, // 222: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	133, // 223: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	136, // 224: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	138, // 225: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	81,  // 226: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	81,  // 227: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	77,  // 228: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	81,  // 229: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	85,  // 230: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	87,  // 231: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	91,  // 232: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	38,  // 233: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	41,  // 234: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	97,  // 235: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	96,  // 236: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	15,  // 237: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	109, // 238: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	107, // 239: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	102, // 240: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	105, // 241: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	110, // 242: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	75,  // 243: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	112, // 244: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	75,  // 245: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	116, // 246: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	118, // 247: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	120, // 248: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	122, // 249: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	75,  // 250: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	128, // 251: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	126, // 252: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	125, // 253: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	99,  // 254: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	201, // [201:255] is the sub-list for method output_type
+	147, // [147:201] is the sub-list for method input_type
+	147, // [147:147] is the sub-list for extension type_name
+	147, // [147:147] is the sub-list for extension extendee
+	0,   // [0:147] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
@@ -10778,7 +11542,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   146,
+			NumMessages:   154,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -41,8 +41,13 @@ const (
 	StarlingApplyProcedure = "/starling.v1.Starling/Apply"
 	// StarlingPlanProcedure is the fully-qualified name of the Starling's Plan RPC.
 	StarlingPlanProcedure = "/starling.v1.Starling/Plan"
+	// StarlingPlanLossProcedure is the fully-qualified name of the Starling's PlanLoss RPC.
+	StarlingPlanLossProcedure = "/starling.v1.Starling/PlanLoss"
 	// StarlingRollbackProcedure is the fully-qualified name of the Starling's Rollback RPC.
 	StarlingRollbackProcedure = "/starling.v1.Starling/Rollback"
+	// StarlingRollbackWithDataProcedure is the fully-qualified name of the Starling's RollbackWithData
+	// RPC.
+	StarlingRollbackWithDataProcedure = "/starling.v1.Starling/RollbackWithData"
 	// StarlingGetProcedure is the fully-qualified name of the Starling's Get RPC.
 	StarlingGetProcedure = "/starling.v1.Starling/Get"
 	// StarlingStatusProcedure is the fully-qualified name of the Starling's Status RPC.
@@ -137,6 +142,8 @@ const (
 	StarlingBackupsProcedure = "/starling.v1.Starling/Backups"
 	// StarlingDiscardDataProcedure is the fully-qualified name of the Starling's DiscardData RPC.
 	StarlingDiscardDataProcedure = "/starling.v1.Starling/DiscardData"
+	// StarlingTakeSnapshotProcedure is the fully-qualified name of the Starling's TakeSnapshot RPC.
+	StarlingTakeSnapshotProcedure = "/starling.v1.Starling/TakeSnapshot"
 	// StarlingDebugProcedure is the fully-qualified name of the Starling's Debug RPC.
 	StarlingDebugProcedure = "/starling.v1.Starling/Debug"
 )
@@ -147,8 +154,12 @@ type StarlingClient interface {
 	Apply(context.Context, *v1.ApplyRequest) (*v1.ApplyResponse, error)
 	// Plan tells what the edits would change, re-run and leave, and changes nothing.
 	Plan(context.Context, *v1.ApplyRequest) (*v1.PlanResponse, error)
+	// Says what would happen if machines died now.
+	PlanLoss(context.Context, *v1.PlanLossRequest) (*v1.PlanLossResponse, error)
 	// Rollback writes an old spec again, of one object or of a whole change set.
 	Rollback(context.Context, *v1.RollbackRequest) (*v1.ApplyResponse, error)
+	// Undoes a change set that took snapshots, and lets its volumes continue from them.
+	RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error)
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
 	// Status tells where each step of an object stands; without an object, the cluster.
 	Status(context.Context, *v1.StatusRequest) (*v1.StatusResponse, error)
@@ -237,6 +248,8 @@ type StarlingClient interface {
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
 	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
+	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
+	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -264,10 +277,22 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Plan")),
 			connect.WithClientOptions(opts...),
 		),
+		planLoss: connect.NewClient[v1.PlanLossRequest, v1.PlanLossResponse](
+			httpClient,
+			baseURL+StarlingPlanLossProcedure,
+			connect.WithSchema(starlingMethods.ByName("PlanLoss")),
+			connect.WithClientOptions(opts...),
+		),
 		rollback: connect.NewClient[v1.RollbackRequest, v1.ApplyResponse](
 			httpClient,
 			baseURL+StarlingRollbackProcedure,
 			connect.WithSchema(starlingMethods.ByName("Rollback")),
+			connect.WithClientOptions(opts...),
+		),
+		rollbackWithData: connect.NewClient[v1.RollbackWithDataRequest, v1.RollbackWithDataResponse](
+			httpClient,
+			baseURL+StarlingRollbackWithDataProcedure,
+			connect.WithSchema(starlingMethods.ByName("RollbackWithData")),
 			connect.WithClientOptions(opts...),
 		),
 		get: connect.NewClient[v1.GetRequest, v1.GetResponse](
@@ -552,6 +577,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("DiscardData")),
 			connect.WithClientOptions(opts...),
 		),
+		takeSnapshot: connect.NewClient[v1.TakeSnapshotRequest, v1.VolumeSnapshot](
+			httpClient,
+			baseURL+StarlingTakeSnapshotProcedure,
+			connect.WithSchema(starlingMethods.ByName("TakeSnapshot")),
+			connect.WithClientOptions(opts...),
+		),
 		debug: connect.NewClient[v1.DebugRequest, v1.DebugResponse](
 			httpClient,
 			baseURL+StarlingDebugProcedure,
@@ -563,57 +594,60 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 
 // starlingClient implements StarlingClient.
 type starlingClient struct {
-	apply         *connect.Client[v1.ApplyRequest, v1.ApplyResponse]
-	plan          *connect.Client[v1.ApplyRequest, v1.PlanResponse]
-	rollback      *connect.Client[v1.RollbackRequest, v1.ApplyResponse]
-	get           *connect.Client[v1.GetRequest, v1.GetResponse]
-	status        *connect.Client[v1.StatusRequest, v1.StatusResponse]
-	why           *connect.Client[v1.WhyRequest, v1.WhyResponse]
-	history       *connect.Client[v1.HistoryRequest, v1.HistoryResponse]
-	events        *connect.Client[v1.EventsRequest, v1.Event]
-	watch         *connect.Client[v1.WatchRequest, v1.ObjectState]
-	overview      *connect.Client[v1.OverviewRequest, v1.OverviewResponse]
-	logs          *connect.Client[v1.LogsRequest, v1.LogLine]
-	exec          *connect.Client[v1.ExecInput, v1.ExecOutput]
-	copy          *connect.Client[v1.CopyData, v1.CopyData]
-	forward       *connect.Client[v1.ForwardData, v1.ForwardData]
-	machines      *connect.Client[v1.MachinesRequest, v1.MachinesResponse]
-	invite        *connect.Client[v1.InviteRequest, v1.InviteResponse]
-	removeMachine *connect.Client[v1.RemoveMachineRequest, v1.RemoveMachineResponse]
-	demoteMachine *connect.Client[v1.DemoteMachineRequest, v1.DemoteMachineResponse]
-	resetQuorum   *connect.Client[v1.ResetQuorumRequest, v1.ResetQuorumResponse]
-	enableUsers   *connect.Client[v1.EnableUsersRequest, v1.ChangeUserResponse]
-	changeUser    *connect.Client[v1.ChangeUserRequest, v1.ChangeUserResponse]
-	users         *connect.Client[v1.UsersRequest, v1.UsersResponse]
-	can           *connect.Client[v1.CanRequest, v1.CanResponse]
-	loadImage     *connect.Client[v1.Chunk, v1.ImagesResponse]
-	images        *connect.Client[v1.ImagesRequest, v1.ImagesResponse]
-	exportImage   *connect.Client[v1.ExportImageRequest, v1.ImageChunk]
-	removeImages  *connect.Client[v1.RemoveImagesRequest, v1.ImagesResponse]
-	top           *connect.Client[v1.TopRequest, v1.TopResponse]
-	series        *connect.Client[v1.SeriesRequest, v1.SeriesResponse]
-	measure       *connect.Client[v1.MeasureRequest, v1.Measurements]
-	tunnels       *connect.Client[v1.TunnelsRequest, v1.TunnelsResponse]
-	roundTrips    *connect.Client[v1.RoundTripsRequest, v1.RoundTripsResponse]
-	doctor        *connect.Client[v1.DoctorRequest, v1.DoctorResponse]
-	observe       *connect.Client[v1.ObserveRequest, v1.Observations]
-	analyze       *connect.Client[v1.AnalyzeRequest, v1.AnalyzeResponse]
-	verify        *connect.Client[v1.VerifyRequest, v1.VerifyResponse]
-	explain       *connect.Client[v1.ExplainRequest, v1.ExplainResponse]
-	attach        *connect.Client[v1.AttachRequest, v1.StepCall]
-	finish        *connect.Client[v1.StepResult, v1.FinishResponse]
-	loadRelease   *connect.Client[v1.Chunk, v1.Release]
-	exportRelease *connect.Client[v1.Release, v1.Chunk]
-	health        *connect.Client[v1.HealthRequest, v1.HealthResponse]
-	backup        *connect.Client[v1.BackupRequest, v1.Chunk]
-	reveal        *connect.Client[v1.RevealRequest, v1.RevealResponse]
-	checkSecret   *connect.Client[v1.CheckSecretRequest, v1.CheckSecretResponse]
-	exportSecret  *connect.Client[v1.ExportSecretRequest, v1.ExportSecretResponse]
-	volumes       *connect.Client[v1.VolumesRequest, v1.VolumesResponse]
-	sendVolume    *connect.Client[v1.Chunk, v1.Chunk]
-	backups       *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
-	discardData   *connect.Client[v1.VolumeData, v1.DiscardDataResponse]
-	debug         *connect.Client[v1.DebugRequest, v1.DebugResponse]
+	apply            *connect.Client[v1.ApplyRequest, v1.ApplyResponse]
+	plan             *connect.Client[v1.ApplyRequest, v1.PlanResponse]
+	planLoss         *connect.Client[v1.PlanLossRequest, v1.PlanLossResponse]
+	rollback         *connect.Client[v1.RollbackRequest, v1.ApplyResponse]
+	rollbackWithData *connect.Client[v1.RollbackWithDataRequest, v1.RollbackWithDataResponse]
+	get              *connect.Client[v1.GetRequest, v1.GetResponse]
+	status           *connect.Client[v1.StatusRequest, v1.StatusResponse]
+	why              *connect.Client[v1.WhyRequest, v1.WhyResponse]
+	history          *connect.Client[v1.HistoryRequest, v1.HistoryResponse]
+	events           *connect.Client[v1.EventsRequest, v1.Event]
+	watch            *connect.Client[v1.WatchRequest, v1.ObjectState]
+	overview         *connect.Client[v1.OverviewRequest, v1.OverviewResponse]
+	logs             *connect.Client[v1.LogsRequest, v1.LogLine]
+	exec             *connect.Client[v1.ExecInput, v1.ExecOutput]
+	copy             *connect.Client[v1.CopyData, v1.CopyData]
+	forward          *connect.Client[v1.ForwardData, v1.ForwardData]
+	machines         *connect.Client[v1.MachinesRequest, v1.MachinesResponse]
+	invite           *connect.Client[v1.InviteRequest, v1.InviteResponse]
+	removeMachine    *connect.Client[v1.RemoveMachineRequest, v1.RemoveMachineResponse]
+	demoteMachine    *connect.Client[v1.DemoteMachineRequest, v1.DemoteMachineResponse]
+	resetQuorum      *connect.Client[v1.ResetQuorumRequest, v1.ResetQuorumResponse]
+	enableUsers      *connect.Client[v1.EnableUsersRequest, v1.ChangeUserResponse]
+	changeUser       *connect.Client[v1.ChangeUserRequest, v1.ChangeUserResponse]
+	users            *connect.Client[v1.UsersRequest, v1.UsersResponse]
+	can              *connect.Client[v1.CanRequest, v1.CanResponse]
+	loadImage        *connect.Client[v1.Chunk, v1.ImagesResponse]
+	images           *connect.Client[v1.ImagesRequest, v1.ImagesResponse]
+	exportImage      *connect.Client[v1.ExportImageRequest, v1.ImageChunk]
+	removeImages     *connect.Client[v1.RemoveImagesRequest, v1.ImagesResponse]
+	top              *connect.Client[v1.TopRequest, v1.TopResponse]
+	series           *connect.Client[v1.SeriesRequest, v1.SeriesResponse]
+	measure          *connect.Client[v1.MeasureRequest, v1.Measurements]
+	tunnels          *connect.Client[v1.TunnelsRequest, v1.TunnelsResponse]
+	roundTrips       *connect.Client[v1.RoundTripsRequest, v1.RoundTripsResponse]
+	doctor           *connect.Client[v1.DoctorRequest, v1.DoctorResponse]
+	observe          *connect.Client[v1.ObserveRequest, v1.Observations]
+	analyze          *connect.Client[v1.AnalyzeRequest, v1.AnalyzeResponse]
+	verify           *connect.Client[v1.VerifyRequest, v1.VerifyResponse]
+	explain          *connect.Client[v1.ExplainRequest, v1.ExplainResponse]
+	attach           *connect.Client[v1.AttachRequest, v1.StepCall]
+	finish           *connect.Client[v1.StepResult, v1.FinishResponse]
+	loadRelease      *connect.Client[v1.Chunk, v1.Release]
+	exportRelease    *connect.Client[v1.Release, v1.Chunk]
+	health           *connect.Client[v1.HealthRequest, v1.HealthResponse]
+	backup           *connect.Client[v1.BackupRequest, v1.Chunk]
+	reveal           *connect.Client[v1.RevealRequest, v1.RevealResponse]
+	checkSecret      *connect.Client[v1.CheckSecretRequest, v1.CheckSecretResponse]
+	exportSecret     *connect.Client[v1.ExportSecretRequest, v1.ExportSecretResponse]
+	volumes          *connect.Client[v1.VolumesRequest, v1.VolumesResponse]
+	sendVolume       *connect.Client[v1.Chunk, v1.Chunk]
+	backups          *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
+	discardData      *connect.Client[v1.VolumeData, v1.DiscardDataResponse]
+	takeSnapshot     *connect.Client[v1.TakeSnapshotRequest, v1.VolumeSnapshot]
+	debug            *connect.Client[v1.DebugRequest, v1.DebugResponse]
 }
 
 // Apply calls starling.v1.Starling.Apply.
@@ -634,9 +668,27 @@ func (c *starlingClient) Plan(ctx context.Context, req *v1.ApplyRequest) (*v1.Pl
 	return nil, err
 }
 
+// PlanLoss calls starling.v1.Starling.PlanLoss.
+func (c *starlingClient) PlanLoss(ctx context.Context, req *v1.PlanLossRequest) (*v1.PlanLossResponse, error) {
+	response, err := c.planLoss.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Rollback calls starling.v1.Starling.Rollback.
 func (c *starlingClient) Rollback(ctx context.Context, req *v1.RollbackRequest) (*v1.ApplyResponse, error) {
 	response, err := c.rollback.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RollbackWithData calls starling.v1.Starling.RollbackWithData.
+func (c *starlingClient) RollbackWithData(ctx context.Context, req *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error) {
+	response, err := c.rollbackWithData.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1010,6 +1062,15 @@ func (c *starlingClient) DiscardData(ctx context.Context, req *v1.VolumeData) (*
 	return nil, err
 }
 
+// TakeSnapshot calls starling.v1.Starling.TakeSnapshot.
+func (c *starlingClient) TakeSnapshot(ctx context.Context, req *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error) {
+	response, err := c.takeSnapshot.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Debug calls starling.v1.Starling.Debug.
 func (c *starlingClient) Debug(ctx context.Context, req *v1.DebugRequest) (*v1.DebugResponse, error) {
 	response, err := c.debug.CallUnary(ctx, connect.NewRequest(req))
@@ -1025,8 +1086,12 @@ type StarlingHandler interface {
 	Apply(context.Context, *v1.ApplyRequest) (*v1.ApplyResponse, error)
 	// Plan tells what the edits would change, re-run and leave, and changes nothing.
 	Plan(context.Context, *v1.ApplyRequest) (*v1.PlanResponse, error)
+	// Says what would happen if machines died now.
+	PlanLoss(context.Context, *v1.PlanLossRequest) (*v1.PlanLossResponse, error)
 	// Rollback writes an old spec again, of one object or of a whole change set.
 	Rollback(context.Context, *v1.RollbackRequest) (*v1.ApplyResponse, error)
+	// Undoes a change set that took snapshots, and lets its volumes continue from them.
+	RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error)
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
 	// Status tells where each step of an object stands; without an object, the cluster.
 	Status(context.Context, *v1.StatusRequest) (*v1.StatusResponse, error)
@@ -1115,6 +1180,8 @@ type StarlingHandler interface {
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
 	DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error)
+	// Between machines: takes a snapshot of a volume at its home, or says what that would cost.
+	TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error)
 	// Debug returns figures for tests and for people who look for faults.
 	Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error)
 }
@@ -1138,10 +1205,22 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Plan")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingPlanLossHandler := connect.NewUnaryHandlerSimple(
+		StarlingPlanLossProcedure,
+		svc.PlanLoss,
+		connect.WithSchema(starlingMethods.ByName("PlanLoss")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingRollbackHandler := connect.NewUnaryHandlerSimple(
 		StarlingRollbackProcedure,
 		svc.Rollback,
 		connect.WithSchema(starlingMethods.ByName("Rollback")),
+		connect.WithHandlerOptions(opts...),
+	)
+	starlingRollbackWithDataHandler := connect.NewUnaryHandlerSimple(
+		StarlingRollbackWithDataProcedure,
+		svc.RollbackWithData,
+		connect.WithSchema(starlingMethods.ByName("RollbackWithData")),
 		connect.WithHandlerOptions(opts...),
 	)
 	starlingGetHandler := connect.NewUnaryHandlerSimple(
@@ -1426,6 +1505,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("DiscardData")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingTakeSnapshotHandler := connect.NewUnaryHandlerSimple(
+		StarlingTakeSnapshotProcedure,
+		svc.TakeSnapshot,
+		connect.WithSchema(starlingMethods.ByName("TakeSnapshot")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingDebugHandler := connect.NewUnaryHandlerSimple(
 		StarlingDebugProcedure,
 		svc.Debug,
@@ -1438,8 +1523,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingApplyHandler.ServeHTTP(w, r)
 		case StarlingPlanProcedure:
 			starlingPlanHandler.ServeHTTP(w, r)
+		case StarlingPlanLossProcedure:
+			starlingPlanLossHandler.ServeHTTP(w, r)
 		case StarlingRollbackProcedure:
 			starlingRollbackHandler.ServeHTTP(w, r)
+		case StarlingRollbackWithDataProcedure:
+			starlingRollbackWithDataHandler.ServeHTTP(w, r)
 		case StarlingGetProcedure:
 			starlingGetHandler.ServeHTTP(w, r)
 		case StarlingStatusProcedure:
@@ -1534,6 +1623,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingBackupsHandler.ServeHTTP(w, r)
 		case StarlingDiscardDataProcedure:
 			starlingDiscardDataHandler.ServeHTTP(w, r)
+		case StarlingTakeSnapshotProcedure:
+			starlingTakeSnapshotHandler.ServeHTTP(w, r)
 		case StarlingDebugProcedure:
 			starlingDebugHandler.ServeHTTP(w, r)
 		default:
@@ -1553,8 +1644,16 @@ func (UnimplementedStarlingHandler) Plan(context.Context, *v1.ApplyRequest) (*v1
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Plan is not implemented"))
 }
 
+func (UnimplementedStarlingHandler) PlanLoss(context.Context, *v1.PlanLossRequest) (*v1.PlanLossResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.PlanLoss is not implemented"))
+}
+
 func (UnimplementedStarlingHandler) Rollback(context.Context, *v1.RollbackRequest) (*v1.ApplyResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Rollback is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) RollbackWithData(context.Context, *v1.RollbackWithDataRequest) (*v1.RollbackWithDataResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.RollbackWithData is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error) {
@@ -1743,6 +1842,10 @@ func (UnimplementedStarlingHandler) Backups(context.Context, *v1.BackupsRequest)
 
 func (UnimplementedStarlingHandler) DiscardData(context.Context, *v1.VolumeData) (*v1.DiscardDataResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.DiscardData is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) TakeSnapshot(context.Context, *v1.TakeSnapshotRequest) (*v1.VolumeSnapshot, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.TakeSnapshot is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Debug(context.Context, *v1.DebugRequest) (*v1.DebugResponse, error) {
