@@ -85,6 +85,10 @@ const (
 	FromEmpty   = "empty"
 	FromCopy    = "copy"
 	FromDeleted = "deleted:" // followed by the ID of an earlier volume of this name
+	// FromSnapshot is followed by the tag of a snapshot, and FromVersion by the version of a home that was set aside. Unlike the
+	// name of its directory, neither denotes the data once pods have used it again.
+	FromSnapshot = "snapshot:"
+	FromVersion  = "version:"
 )
 
 // Hold holds the arguments of [VolumeHome.Hold].

@@ -104,6 +104,9 @@ func concrete(f api.Field) string {
 // others returns valid values of the field that differ from its current one.
 func others(kind string, f api.Field) []string {
 	old := Catalog().Effective(kind, whole(kind))[concrete(f)]
+	if strings.HasSuffix(f.Path, ".share") {
+		return []string{`"nfs://nas/srv"`}
+	}
 	if len(f.Enum) == 0 {
 		return []string{map[api.Type]string{
 			api.TypeString: `"new"`, api.TypeInt: "7", api.TypeBool: "true", api.TypeStrings: `["new"]`, api.TypeCPU: `"1"`,

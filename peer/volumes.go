@@ -25,6 +25,13 @@ type declaration struct {
 // withVolumes adds the edits of the volumes that the edited objects declare, and gives each new volume its first
 // home. So that is chosen once, and without a quorum.
 func (w *writes) withVolumes(edits []Edit) ([]Edit, *api.Error) {
+	marks, edits := cutMarks(edits)
+	edits, fault := withDeclared(w, edits)
+	return withMarks(marks, edits), fault
+}
+
+// withDeclared is withVolumes for edits without marks.
+func withDeclared(w *writes, edits []Edit) ([]Edit, *api.Error) {
 	list := w.declarations(edits)
 	if len(list) == 0 && !slices.ContainsFunc(edits, func(e Edit) bool { return volume.Is(e.Key) }) {
 		return edits, nil
@@ -48,6 +55,8 @@ func (w *writes) withVolumes(edits []Edit) ([]Edit, *api.Error) {
 		f := e.Fields.Clone()
 		delete(f, volume.FieldRequest)
 		delete(f, volume.FieldBackup)
+		delete(f, volume.FieldSnapshot)
+		delete(f, volume.FieldRestore)
 		if _, exists := w.c.engine.Live(crdt.Ref(e.Key)); !exists {
 			f[volume.FieldRequest] = w.firstHome(e, list, created)
 			created[e.Key] = &lifecycle.Object{Key: e.Key, Fields: f}

@@ -117,9 +117,11 @@ var own = podset.Own{
 	{Path: FieldPaused, Type: api.TypeBool, Default: "false",
 		Doc: "Whether pods keep the revision that they run. " +
 			"Missing pods are still created, with the previous revision while other pods have an earlier one. `peer roll` writes it."},
+	fieldRestore,
 }
 
 var statusFields = []api.Field{
+	fieldHalted,
 	{Path: "status.replicas", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The desired number of pods: spec.replicas, or the number that spec.scale or the loop of spec.scaling sets."},
 	{Path: statusScaled, Type: api.TypeInt, Owner: LoopDeployment,

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -24,6 +25,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		fields[witnessed] = api.Int(good)
 	}
 	previous, trial := fallback(o, good)
+	trial = trial && !volume.CameWithData(o) // the revision before must never run on the restored data
 	if trial = trial && patience(o.Fields) > 0; trial {
 		fields["revisions.trial"] = api.Bool(o.Results["pods"].Outputs.Has("status.trial.failure"))
 		podset.Alarm(v, o, "status.trial.deadline", fields)
@@ -40,6 +42,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 	}
 	deriveAwaited(o, v, fields)
+	deriveRestore(o, v, fields)
 	alias.DeriveSlots(o, children, fields)
 	machines := deriveMachines(o, v, fields)
 	deriveChildren(o, v, children, machines, trial, fields)

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/service"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -54,13 +55,16 @@ func pods() lifecycle.Loop {
 	return lifecycle.Loop{
 		Name: LoopDeployment,
 		Steps: []lifecycle.Step{{
-			Name:     StepPods,
-			Where:    lifecycle.OnExecutor,
-			Reads:    []string{"spec", FieldPercent, FieldPaused, FieldRetry, "alarm", "machines", "revisions", "children", "scaling"},
+			Name:  StepPods,
+			Where: lifecycle.OnExecutor,
+			Reads: []string{
+				"spec", FieldPercent, FieldPaused, FieldRetry, "alarm", "machines", "revisions", "children", "scaling",
+				volume.DerivedRestore, podsLeft,
+			},
 			Feedback: []string{"scaling"}, // a loop may scale according to the pods
 			Outputs: []string{
 				"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots", "status.trial",
-				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed,
+				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed, fieldHalted.Path,
 			},
 			Timeout:  10 * time.Minute, // without progress of any pod
 			Children: "Pod",
@@ -109,6 +113,9 @@ type deployment struct {
 // managePods decides which pods should exist, within the bounds of the rollout.
 func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
 	d := newDeployment(in)
+	if in.Fields.Has(volume.DerivedRestore) {
+		return d.halt()
+	}
 	var restores uint64
 	if o, ok := v.Cluster().Object(in.Key); ok {
 		restores = o.Revisions.Restores

@@ -28,8 +28,10 @@ const (
 	Operations = 7
 	// Zones adds no field. Voters spread over zones.
 	Zones = 8
+	// Data adds snapshots, rollbacks with data, and shared storage.
+	Data = 9
 	// Current is the level of this program.
-	Current = Zones
+	Current = Data
 )
 
 // Field has the feature level in the status of a machine.

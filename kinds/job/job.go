@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/schedule"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -38,9 +39,11 @@ func Kind() lifecycle.Kind {
 		Table:   table,
 		Targets: []lifecycle.Target{{Name: api.TargetReady, Goal: true, Requires: []string{"runs"}, Doc: "No run is in progress, and the last one has not failed."}},
 		Loops: []lifecycle.Loop{{Name: loop, Steps: []lifecycle.Step{{
-			Name:     "runs",
-			Reads:    []string{"spec", FieldRun, FieldCancel, "revision", "pins", "children", "alarm", "isolated"},
-			Outputs:  []string{"status.runs", "status.last", "status.next", "status.skipped", "status.seen", "status.wake", fieldFailed},
+			Name:  "runs",
+			Reads: []string{"spec", FieldRun, FieldCancel, "revision", "pins", "children", "alarm", "isolated", volume.DerivedRestore},
+			Outputs: []string{
+				"status.runs", "status.last", "status.next", "status.skipped", "status.seen", "status.wake", fieldFailed, fieldHalted.Path,
+			},
 			Timeout:  7 * 24 * time.Hour,
 			Children: "Pod",
 			Manage:   manage,
@@ -127,6 +130,7 @@ var own = podset.Own{
 	{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady}, Doc: "The job's target."},
 	{Path: FieldRun, Type: api.TypeInt, Doc: "A counter that `peer job run` increments."},
 	{Path: FieldCancel, Type: api.TypeStrings, Doc: "The runs that `peer job cancel` has ended last."},
+	fieldRestore,
 }
 
 var statusFields = []api.Field{
@@ -143,6 +147,7 @@ var statusFields = []api.Field{
 	{Path: "status.runs.*.exit", Type: api.TypeInt, Owner: loop, Doc: "The exit code of the pod that made it fail."},
 	{Path: "status.runs.*.message", Type: api.TypeString, Owner: loop, Doc: "How far it is, or why it failed."},
 	{Path: fieldFailed, Type: api.TypeTime, Owner: loop, Doc: "When a run last failed."},
+	fieldHalted,
 }
 
 func rules(_ *api.Catalog, f api.Fields, add api.Report) {
@@ -166,13 +171,15 @@ func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
 	if pins := pod.Pins(o.Key.Namespace, o.Fields, c); pins != "" {
 		f["pins"] = pins
 	}
+	volume.DeriveRestore(o, c, f)
 	for _, child := range c.Children(o, loop) {
 		at, r := api.Child("children", child.Object.Fields.String(pod.FieldTicket)), child.Object.Results["container"]
 		f[at+".state"] = api.Str(podActive)
 		switch {
 		case child.Object.Deleted:
 			f[at+".state"] = api.Str(podLeaving)
-			if r.Executor == "" || r.Phase == lifecycle.PhaseUndone || !c.Member(r.Executor).Alive {
+			stopped := r.Executor == "" || r.Phase == lifecycle.PhaseUndone
+			if stopped || (!c.Member(r.Executor).Alive && !f.Has(volume.DerivedRestore)) {
 				f[at+".state"] = api.Str(podGone)
 			}
 		case pod.Finished(child.Object, c):

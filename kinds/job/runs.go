@@ -77,9 +77,11 @@ func manage(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecyc
 	d.addRequested()
 	d.addScheduled()
 	d.adopt()
+	d.replaceForRestore()
 	d.proceed()
 	d.dateFailure()
 	err := d.report()
+	err = cmp.Or(d.confirmRestore(), err)
 	return d.out, d.children, err
 }
 
@@ -255,7 +257,7 @@ func (d *decision) judge(r *run) {
 
 // proceed works on the runs in their order, one at a time, and drops old ones.
 func (d *decision) proceed() {
-	busy, closed := false, 0
+	busy, closed := d.isHalted(), 0
 	for _, r := range d.runs {
 		if r.state == Queued && !busy {
 			r.state, r.started = Running, d.now

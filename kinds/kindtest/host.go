@@ -22,6 +22,8 @@ type Host struct {
 	Full  string // the message for a full disk, or empty
 	// Rebuilt is part of the digest of every tag. Change it to simulate a rebuilt image.
 	Rebuilt string
+	// Mounted holds the IDs of the mounted shares.
+	Mounted []string
 	runs    map[string]string
 	pids    map[string]uint32
 }

@@ -19,7 +19,7 @@ var attributeFields = []api.Field{
 			`"0750 999:999 ./" is the mount's own directory, also that of a new volume. ` +
 			"An archive may list more in its file " + config.AttributesFile + ", in JSON."},
 	{Path: "spec.containers.*.mounts.*.options", Type: api.TypeStrings, Since: features.Docker,
-		Doc: "Options of a tmpfs: noexec, ro, mode=0700, uid=1000, gid=1000."},
+		Doc: "Mount options. A tmpfs takes noexec, ro, mode=0700, uid=1000 and gid=1000. A share takes those of the kernel's client."},
 }
 
 // TmpfsOption matches the values of spec.containers.*.mounts.*.options.
@@ -28,8 +28,11 @@ var TmpfsOption = regexp.MustCompile(`^(noexec|ro|mode=0?[0-7]{3,4}|[ug]id=\d{1,
 // attributeRules checks the attributes and options of the mount at a path.
 func attributeRules(f api.Fields, mount string, add api.Report) {
 	for _, option := range f.Strings(mount + ".options") {
+		if f.Has(mount + ".share") {
+			break
+		}
 		if !f.Has(mount + ".tmpfs") {
-			add(mount+".options", "only a tmpfs has options")
+			add(mount+".options", "only a tmpfs or a share has options")
 		} else if !TmpfsOption.MatchString(option) {
 			add(mount+".options", "%q is unknown; write noexec, ro, or as in mode=0700, uid=1000 and gid=1000", option)
 		}
@@ -41,7 +44,7 @@ func attributeRules(f api.Fields, mount string, add api.Report) {
 	case err != nil:
 		add(mount+".attributes", "%v", err)
 	case len(all) == 0:
-	case f.Has(mount+".tmpfs") || f.Has(mount+".machine"):
+	case f.Has(mount+".tmpfs") || f.Has(mount+".machine") || f.Has(mount+".share"):
 		add(mount+".attributes", "only a config, a secret or a volume has attributes")
 	case sourceOf(f, mount) == "" && (len(all) > 1 || !hasRoot):
 		add(mount+".attributes", "without a config or secret, only the directory ./ has attributes")

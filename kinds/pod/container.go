@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack"
 
@@ -36,10 +37,11 @@ func container() lifecycle.Loop {
 				fieldDefaults, fieldImagePort, "spec.containers.*.skipEntrypoint", alias.Field, FieldMachineNames, FieldAccess,
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
+				volume.DerivedRestore, fieldShares,
 			},
 			Outputs: []string{
 				"status.containers", "status.running", "status.fence", "status.mounted", "status.setting", "status.confidential", fieldApplied,
-				fieldExposed,
+				fieldExposed, fieldHalted.Path,
 			},
 			Portable: []string{"status.containers", "status.running", "status.mounted", "status.setting", "status.confidential"},
 			Timeout:  2 * time.Minute,
@@ -52,6 +54,9 @@ func container() lifecycle.Loop {
 }
 
 func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if in.Fields.Has(volume.DerivedRestore) {
+		return nil, halt(ctx, h, in)
+	}
 	if in.Done && (in.Fields.Has(FieldTicket) || len(in.Fields.Keys("status.volumes")) > 0) && allExited(in.Fields, in.Previous) {
 		return in.Previous, nil // it has no claim to its ticket or its volumes any more
 	}
@@ -60,6 +65,10 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	}
 	specs := containerSpecs(in)
 	dirs, err := addVolumes(ctx, h, in, specs)
+	if err != nil {
+		return nil, err
+	}
+	shared, err := addShares(h, in, specs)
 	if err != nil {
 		return nil, err
 	}
@@ -75,9 +84,11 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	used := addData(h, in, specs)
 	box := sandbox(h, in)
 	box.Awaits = func(s host.ContainerStatus) bool { return awaits(ctx, h, in, s) }
+	stopUnblocking := unblockShares(h, in, shared)
 	statuses, err := h.Containers().Ensure(ctx, box, specs)
+	stopUnblocking()
 	if err == nil && len(statuses) == len(specs) {
-		err = pruneData(h, in.ID, used) // the old containers have ended
+		err = errors.Join(pruneData(h, in.ID, used), pruneShares(h, in.ID, shared)) // the old containers have ended
 	}
 	if err != nil {
 		return nil, err
@@ -156,6 +167,7 @@ func started(in lifecycle.Inputs) lifecycle.Outputs {
 }
 
 func stop(ctx context.Context, h host.Host, in lifecycle.Inputs) error {
+	defer unblockShares(h, in, nil)()
 	if err := h.Containers().Remove(ctx, in.ID); err != nil {
 		return err
 	}

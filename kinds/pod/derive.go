@@ -28,6 +28,8 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		deriveVolumes(o, v, fields)
 	}
 	deriveKept(o.Fields, fields)
+	deriveShares(o.Fields, fields)
+	volume.DeriveRestore(o, v, fields)
 	if !placed {
 		return fields
 	}

@@ -168,6 +168,7 @@ var podFields = []api.Field{
 		Doc: "A machine to which the pod moves if it fits there. `peer machine balance` writes it."},
 	{Path: "lifecycle.restart", Type: api.TypeInt, Default: "0",
 		Doc: "A counter that `peer restart` increments. When it changes, the containers restart in place."},
+	fieldRestore, fieldHalted,
 
 	{Path: "status.machine", Type: api.TypeString, Owner: LoopScheduler,
 		Doc: "The machine on which the pod is placed."},

@@ -248,7 +248,10 @@ func ownNames(f api.Fields) string {
 
 // Weakened returns the settings of a spec that weaken the isolation of its containers.
 func Weakened(f api.Fields) (list []string) {
-	patterns := []string{"security.add", "security.setuid", "security.anySyscall", "security.privileged", "devices", "mounts.*.machine", "ulimits.rtprio"}
+	patterns := []string{
+		"security.add", "security.setuid", "security.anySyscall", "security.privileged", "devices", "mounts.*.machine", "mounts.*.share",
+		"ulimits.rtprio",
+	}
 	for _, at := range f.Paths() {
 		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) || (at == FieldAccess && hasClusterAccess(f)) ||
 			slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })

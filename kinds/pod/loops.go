@@ -17,7 +17,9 @@ func Kind() lifecycle.Kind {
 			{Name: api.TargetRunning, Goal: true, Requires: []string{"container"},
 				Doc: "All containers run that should."},
 		},
-		Loops:   []lifecycle.Loop{scheduler(), admission(), image(), address(), networking(), storage(), objects(), data(), container(), readiness()},
+		Loops: []lifecycle.Loop{
+			scheduler(), admission(), image(), address(), networking(), storage(), sharing(), objects(), data(), container(), readiness(),
+		},
 		Derive:  alias.WithRival(derive),
 		Uses:    Effects,
 		Needs:   Volumes,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -21,7 +22,7 @@ func objects() lifecycle.Loop {
 			If:         []string{dependsOn, bindsTo},
 			RequiredBy: []string{"container"},
 			Where:      lifecycle.OnExecutor,
-			Reads:      []string{dependsOn, bindsTo, whenStarted},
+			Reads:      []string{dependsOn, bindsTo, whenStarted, volume.DerivedRestore},
 			Consults:   []string{ConsultsObjects},
 			Outputs:    []string{"status.objects"},
 			Timeout:    5 * time.Second,
@@ -55,7 +56,7 @@ func WaitsFor(status api.Fields) string { return status.String(objectsWaits) }
 // required decides whether all objects that the pod requires are up.
 func required(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	others, ok := v.(lifecycle.Others)
-	if !ok {
+	if !ok || in.Fields.Has(volume.DerivedRestore) { // the step container has to run, and stop the pod
 		return met, nil
 	}
 	for _, key := range Required(in.Fields) {

@@ -29,6 +29,7 @@ const (
 	OpenFilesExhausted    = "OpenFilesExhausted"
 	OutputStopped         = "OutputStopped"
 	ProcessOOMKilled      = "ProcessOOMKilled"
+	ShareDown             = "ShareDown"
 	TmpfsFull             = "TmpfsFull"
 	ValueSuspect          = "ValueSuspect"
 	VolumeNotWritable     = "VolumeNotWritable"
@@ -60,6 +61,7 @@ var containerDocs = []finding.Doc{
 	{Code: OpenFilesExhausted, Means: "A process of a container has 95 % of the open files that its limit permits."},
 	{Code: OutputStopped, Means: "A running container of a job has written nothing for a minute. The finding quotes its last line."},
 	{Code: ProcessOOMKilled, Means: "The kernel killed a process of a running container for lack of memory. It ends 5 minutes later."},
+	{Code: ShareDown, Means: "The server of a mounted NFS or SMB share has not answered for 5 seconds, or refuses the mount now."},
 	{Code: TmpfsFull, Means: "A tmpfs of a container, or its /dev/shm, is 95 % full."},
 	{Code: ValueSuspect, Means: "A variable has a stray line break or space, is empty by reference, or names another that is not expanded."},
 	{Code: VolumeNotWritable, Means: "Owners and modes keep a container's user from writing to a volume, or to the files at its top."},
@@ -97,7 +99,7 @@ func WritableVolumes(pod api.Key, f api.Fields, container string) (list []Volume
 	mounts := api.Child("spec.containers", container) + ".mounts"
 	for _, name := range f.Keys(mounts) {
 		at := api.Child(mounts, name)
-		if sourceOf(f, at) != "" || f.Has(at+".tmpfs") || f.Has(at+".machine") || f.Bool(at+".readonly") {
+		if sourceOf(f, at) != "" || f.Has(at+".tmpfs") || f.Has(at+".machine") || f.Has(at+".share") || f.Bool(at+".readonly") {
 			continue
 		}
 

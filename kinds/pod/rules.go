@@ -169,7 +169,8 @@ func mountRules(f api.Fields, at string, add api.Report) {
 	taken := map[string]string{}
 	for _, name := range f.Keys(at) {
 		mount := api.Child(at, name)
-		sources := slices.DeleteFunc([]string{"volume", "machine", "config", "secret", "tmpfs"}, func(s string) bool { return !f.Has(mount + "." + s) })
+		sources := []string{"volume", "machine", "share", "config", "secret", "tmpfs"}
+		sources = slices.DeleteFunc(sources, func(s string) bool { return !f.Has(mount + "." + s) })
 		switch err := api.CheckName(f.String(mount + ".volume")); {
 		case f.Has(mount+".volume") && strings.Contains(f.String(mount+".file"), "/"):
 			add(mount+".file", "a single file of a volume can't be in a subdirectory")
@@ -183,6 +184,7 @@ func mountRules(f api.Fields, at string, add api.Report) {
 			add(mount, "the pod has no volume %q; add it to spec.volumes%s", name, api.DidYouMean(name, volumes))
 		}
 		attributeRules(f, mount, add)
+		shareRules(f, mount, add)
 		where := f.String(mount + ".path")
 		if where == "" && !f.Has(mount+".path") {
 			continue

@@ -41,6 +41,7 @@ const (
 	MountValues            // a config or a secret, which is always read-only
 	MountTmpfs             // memory
 	MountMachine           // a path of the machine
+	MountShare             // a directory of a file server
 )
 
 // Mount is one mount of a container.
@@ -103,6 +104,8 @@ func mountType(f api.Fields, mount string) MountType {
 		return MountTmpfs
 	case f.Has(mount + ".machine"):
 		return MountMachine
+	case f.Has(mount + ".share"):
+		return MountShare
 	case sourceOf(f, mount) != "" && !f.Has(mount+".volume"):
 		return MountValues
 	}
@@ -117,4 +120,9 @@ func (s Setup) MountOf(file string) (found Mount, ok bool) {
 		}
 	}
 	return found, ok
+}
+
+// IsBelowShare reports whether the way to a path leads through a share. Looking at it blocks while that share's server is down.
+func (s Setup) IsBelowShare(file string) bool {
+	return slices.ContainsFunc(s.Mounts, func(m Mount) bool { return m.Type == MountShare && strings.HasPrefix(file+"/", m.Path+"/") })
 }

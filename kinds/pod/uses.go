@@ -25,7 +25,7 @@ const FieldPins = "spec.parent.pins"
 type use struct {
 	source string // "config/NAME" or "secret/NAME"
 	name   string // of the value; empty for all values
-	mount  string // empty for a reference in the environment
+	mount  string // empty for a reference in the environment, and for the credentials of a share
 	live   bool   // the files are replaced while the container runs
 }
 
@@ -88,6 +88,9 @@ func usesOf(f api.Fields, container string) (list []use) {
 			u.live = u.name == "" && onChange(f, container) != ChangeRestart && !f.Has(mount+".volume")
 			list = append(list, u)
 		}
+		if f.Has(mount + ".credentials") {
+			list = append(list, credentialUses(f.Sub(mount))...)
+		}
 	}
 	return list
 }
@@ -95,7 +98,8 @@ func usesOf(f api.Fields, container string) (list []use) {
 // mayUse is a quick check that spares most pods the search for uses.
 func mayUse(f api.Fields) bool {
 	for path, v := range f {
-		if strings.Contains(v, "${") || strings.HasSuffix(path, ".config") || strings.HasSuffix(path, ".secret") {
+		if strings.Contains(v, "${") || strings.HasSuffix(path, ".config") || strings.HasSuffix(path, ".secret") ||
+			strings.HasSuffix(path, ".credentials") {
 			return true
 		}
 	}

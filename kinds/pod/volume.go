@@ -196,7 +196,7 @@ func addVolumes(ctx context.Context, h host.Host, in lifecycle.Inputs, specs []h
 		mounts := api.Child("spec.containers", specs[i].Name) + ".mounts"
 		for _, name := range f.Keys(mounts) {
 			at := api.Child(mounts, name)
-			if sourceOf(f, at) != "" && !f.Has(at+".volume") || f.Has(at+".tmpfs") {
+			if sourceOf(f, at) != "" && !f.Has(at+".volume") || f.Has(at+".tmpfs") || f.Has(at+".share") {
 				continue
 			}
 			m := host.Mount{Source: f.String(at + ".machine"), Target: f.String(at + ".path"), ReadOnly: f.Bool(at + ".readonly")}
@@ -274,6 +274,43 @@ func imagesToPrefetch(o *lifecycle.Object) (list []string) {
 
 // Fit implements [volume.Pods].
 func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (machine, why string) {
+	need, machines := demand(v, pods, w)
+	p := sched.Place(need, machines)
+	if p.Machine != "" {
+		return p.Machine, ""
+	}
+	if w.Only != "" {
+		return "", refusalOf(w.Only, p.Refusals)
+	}
+	_, why = verdict(need, machines, p.Refusals)
+	return "", why
+}
+
+// Room returns the need of some pods of one namespace together, and all machines that fit them. If there are none, it returns the
+// reason. home is the machine with their volumes, which counts even if it is drained; optional.
+func Room(v lifecycle.View, pods []*lifecycle.Object, home string) (need sched.Need, fitting []sched.Machine, why string) {
+	namespace := pods[0].Key.Namespace
+	need, machines := demand(v, pods, volume.Wish{Namespace: namespace})
+	refusals := sched.Place(need, machines).Refusals
+	if home != "" {
+		if fits, _ := (Pods{}).Fit(v, pods, volume.Wish{Only: home, Home: home, Namespace: namespace}); fits != "" {
+			refusals = slices.DeleteFunc(refusals, func(r sched.Refusal) bool { return r.Machine == home })
+		}
+	}
+
+	for _, m := range machines {
+		if !slices.ContainsFunc(refusals, func(r sched.Refusal) bool { return r.Machine == m.Name }) {
+			fitting = append(fitting, m)
+		}
+	}
+	if len(fitting) == 0 {
+		_, why = verdict(need, machines, refusals)
+	}
+	return need, fitting, why
+}
+
+// demand returns the need of pods that run on one machine, and the candidates.
+func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Need, []sched.Machine) {
 	need := sched.Need{ID: w.Seed, Parent: w.Seed, Data: w.Only, Previous: w.Home, Require: map[string]string{}, Refused: map[string]string{}}
 	keys, runtime := []api.Key{}, ""
 	for _, o := range pods {
@@ -300,15 +337,7 @@ func (Pods) Fit(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (mach
 	if len(pods) > 0 && w.Only == "" {
 		countKin(v, pods[0], &need, machines)
 	}
-	p := sched.Place(need, machines)
-	if p.Machine != "" {
-		return p.Machine, ""
-	}
-	if w.Only != "" {
-		return "", refusalOf(w.Only, p.Refusals)
-	}
-	_, why = verdict(need, machines, p.Refusals)
-	return "", why
+	return need, machines
 }
 
 // FirstHome returns the request that creates a volume: beside the user's other volumes, or on a machine that fits the

@@ -190,7 +190,10 @@ func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.S
 		f.Sentence, f.Remedy = f.Sentence+"; "+more, remedy
 	case step.Code == api.DiskFull:
 		f.Sentence = fmt.Sprintf("%s: %s on %s: %s", o.Key, step.Step, step.Machine, step.Message)
-		f.Remedy = finding.Advise("Free some space, lower the size, or choose another machine with `peer volume move`.")
+		f.Remedy = finding.Advise("Free some space, lower the size, or choose another machine with `peer volume move`. " +
+			"`peer volume ls` lists snapshots and other data that you could discard.")
+	case step.Code == api.VolumeLost && o.Status().Has("status.silent"):
+		f.Remedy = finding.Advise("Bring %s back, if you can. Otherwise continue from a backup with `peer volume restore`.", Of(o).Claim.Machine)
 	case step.Code == api.VolumeUnplaced:
 		f.Sentence += lastRefusal(o)
 	case step.Code == api.BackupFailed:
@@ -209,6 +212,10 @@ func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.S
 // whileSilent says what happens to a volume whose machine is silent. If it is to fail over, it names the first unmet condition.
 func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, finding.Remedy) {
 	v, home := Of(of.Object), of.Eval.Silent
+	if _, pending := v.Restoring(); pending {
+		return "a rollback with data waits for that machine, so it does not fail over",
+			finding.Run("Bring "+home+" back. To give up the rollback, and keep the newer data, run %s.", "peer volume cancel "+v.Key.String())
+	}
 	if r := of.Object.Results["schedule"]; r.Code == api.VolumeUnplaced && v.Claim.Leased {
 		return r.Message, finding.ForCode(r.Code)
 	}

@@ -97,6 +97,7 @@ func (g *group) derive() api.Fields {
 	f := claimFields("claim", s.Claim)
 	next := g.successor()
 	f["next.machine"], f["next.from"], f["member"] = api.Str(next.Machine), api.Str(next.From), api.Bool(g.c.Belongs(next.Machine))
+	deriveWaits(g.c, s, f)
 	if next.From == host.FromCopy && len(s.tried) > 0 {
 		f["tried"] = api.List(s.tried...)
 	}
@@ -148,6 +149,9 @@ func (g *group) successor() Request {
 	s, stay := g.self, Request{Machine: g.self.Claim.Machine}
 	if s.Request.From != "" {
 		return s.Request
+	}
+	if _, lapsed := s.Restoring(); lapsed {
+		return stay // until a person cancels that
 	}
 	home := g.c.Member(stay.Machine)
 	due := func(v State) bool { return g.lasted(home, cmp.Or(v.Fields.Duration("spec.grace"), defaultGrace)) }
@@ -212,9 +216,12 @@ func (g *group) suits(machine string) bool {
 	return true
 }
 
+// heirs returns the machines that have data from which a volume could continue, best first.
+func heirs(s State) []string { return append(s.givers(), s.copies("status.copied")...) }
+
 // heir returns the machine to which a volume can fail over, or "". If no copy was usable, the first one is retried.
 func (g *group) heir(s State) (first string) {
-	for _, machine := range append(s.givers(), s.copies("status.copied")...) {
+	for _, machine := range heirs(s) {
 		if s.Claim.Leased && leased(s.Fields) && g.c.Member(machine).Alive && g.allowed(machine) {
 			first = cmp.Or(first, machine)
 			if !slices.Contains(s.tried, machine) {

@@ -56,6 +56,8 @@ func scheduler(pods Pods) lifecycle.Loop {
 			Outputs: []string{"status.machine", "status.silent", "status.tried", "status.lost"},
 			Timeout: 5 * time.Second,
 			Decide:  locate,
+
+			Patience: func(api.Fields) time.Duration { return haltPatience },
 		}, {
 			Name:     "schedule",
 			Requires: []string{"locate"},
@@ -78,6 +80,10 @@ func scheduler(pods Pods) lifecycle.Loop {
 }
 
 func locate(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if err := awaitHalt(in); err != nil {
+		return in.Previous, err
+	}
+
 	machine := in.Fields.String("next.machine")
 	if !in.Fields.Bool("member") {
 		// The claims of a removed machine no longer count, so they name an earlier home or none.

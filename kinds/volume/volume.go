@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/schedule"
 )
 
@@ -71,6 +72,13 @@ func Fields(at string) []api.Field {
 			Doc: "How long the machine may be silent before a failover begins."},
 		{Path: at + ".snapshot", Type: api.TypeBool, Computed: "true",
 			Doc: "Whether copies and backups show a single instant, as databases need it. The pods are paused while a snapshot is made. Unless the volume has a size or is on XFS or btrfs, a snapshot takes as much space as the data."},
+		{Path: at + ".snapshots.always", Type: api.TypeBool, Computed: "false", Since: features.Data,
+			Doc: "Whether each update of a workload that uses the volume, or depends on one that does, first takes a snapshot. " +
+				"Only workloads of the volume's namespace count."},
+		{Path: at + ".snapshots.keep", Type: api.TypeInt, Computed: "3", Since: features.Data,
+			Doc: "How many snapshots a machine keeps; 1 to 100."},
+		{Path: at + ".snapshots.maxAge", Type: api.TypeDuration, Computed: "168h", Since: features.Data,
+			Doc: "How long a snapshot is kept; at least 1h. Time during which its machine's peer does not run is not counted."},
 		{Path: at + ".backup.to", Type: api.TypeString,
 			Doc: "Where backups go: s3://HOST/BUCKET, s3+http://HOST/BUCKET, sftp://USER@HOST/PATH, or a directory that all machines have mounted. The volume gets the restic repository NAMESPACE.NAME there."},
 		{Path: at + ".backup.secret", Type: api.TypeString,
@@ -87,6 +95,8 @@ func Fields(at string) []api.Field {
 // Groups returns the groups of [Fields].
 func Groups(at string) []api.Group {
 	return []api.Group{
+		{Path: at + ".snapshots", Doc: "The snapshots that `peer apply --snapshot` takes for `peer rollback --with-data`. " +
+			"The field snapshot does not turn them on or off."},
 		{Path: at + ".backup", Doc: "Encrypted backups, which restic makes."},
 		{Path: at + ".backup.keep", Doc: "Which backups are kept beside those of the last 24 hours: " + strings.Join(periods, ", ") + ". By default, all."},
 		{Path: at + ".backup.keep.*", Key: api.KeyName},
@@ -104,6 +114,10 @@ var ownFields = []api.Field{
 		Doc: "A machine that should become the home, the version of the data for which that holds, and the data that replaces it, if any. `peer volume` writes it, and `peer apply` ignores it."},
 	{Path: FieldBackup, Type: api.TypeInt,
 		Doc: "A counter that `peer volume backup` increments. `peer apply` ignores it."},
+	{Path: FieldSnapshot, Type: api.TypeStrings, Since: features.Data,
+		Doc: "The machine, the name and the time of the data from before the change set that wrote this field. `peer apply` ignores it."},
+	{Path: FieldRestore, Type: api.TypeStrings, Since: features.Data,
+		Doc: "The last rollback with data: its ID, the term that it ends, and the workloads that stop first. `peer apply` ignores it."},
 
 	{Path: "status.machine", Type: api.TypeString, Owner: loopScheduler, Doc: "The machine that has the data, or is taking over."},
 	{Path: "status.lost", Type: api.TypeString, Owner: loopScheduler, Doc: "The machine that had the data when it was removed from the cluster."},
@@ -148,6 +162,8 @@ func Check(f api.Fields, at string, add api.Report) {
 	add.IntRange(f, at+".copies", 0, 3)
 	add.DurationRange(f, at+".every", time.Second, 24*time.Hour)
 	add.DurationRange(f, at+".grace", time.Second, 24*time.Hour)
+	add.IntRange(f, at+".snapshots.keep", 1, 100)
+	add.DurationRange(f, at+".snapshots.maxAge", time.Hour, 366*24*time.Hour)
 	if f.Int(at+".copies") == 0 && f.String(at+".onLoss") == lossFailover {
 		add(at+".onLoss", "a failover needs a copy; add copies: 1")
 	}

@@ -1,0 +1,82 @@
+package volume
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"starling.dev/starling/host"
+	"starling.dev/starling/lifecycle"
+)
+
+// Outlook says what the volumes do that pods use together, once their home has been silent for long.
+type Outlook struct {
+	Volumes []State
+	// Pods are those that would follow them.
+	Pods []*lifecycle.Object
+	// Heirs are the machines that they may fail over to, in the order in which they are tried. Each has a copy of all.
+	Heirs []string
+	// Grace is how long they wait before that.
+	Grace time.Duration
+	// Why is the reason if there are no heirs.
+	Why string
+}
+
+// OutlookOf returns the outlook of a volume, in a cluster in which its home is silent.
+func OutlookOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) Outlook {
+	g := groupOf(c, pods, o)
+	out := Outlook{Volumes: g.volumes}
+	for _, u := range g.essential().users {
+		out.Pods = append(out.Pods, u.Pod)
+	}
+	for _, v := range g.volumes {
+		out.Grace = max(out.Grace, cmp.Or(v.Fields.Duration("spec.grace"), defaultGrace))
+	}
+
+	if g.successor().From != host.FromCopy {
+		out.Why = whyNoFailover(g)
+		return out
+	}
+	for _, machine := range heirs(g.self) {
+		lacks := func(v State) bool { return !slices.Contains(heirs(v), machine) }
+		if c.Member(machine).Alive && g.allowed(machine) && !slices.ContainsFunc(g.volumes, lacks) {
+			out.Heirs = append(out.Heirs, machine)
+		}
+	}
+	if len(out.Heirs) == 0 {
+		out.Why = "no machine has a copy of each volume of its pods"
+	}
+	return out
+}
+
+// Copies returns the machines that have received a copy of a volume, according to its status.
+func Copies(s State) []string { return slices.Clone(s.copies("status.copied")) }
+
+// whyNoFailover returns the first condition of [group.successor] that is not met.
+func whyNoFailover(g *group) string {
+	for _, v := range append([]State{g.self}, g.volumes...) {
+		name := v.Key.String()
+		if v.Key == g.self.Key {
+			name = "it"
+		}
+		switch _, restoring := v.Restoring(); {
+		case restoring || v.Request.From != "":
+			return name + " waits for other data, and does not fail over meanwhile"
+		case !v.Claim.Leased || !leased(v.Fields):
+			return name + " has no onLoss: failover"
+		case g.heir(v) == "":
+			return name + " has no copy on a remaining machine"
+		}
+	}
+
+	if !g.c.Member(g.self.Claim.Machine).Silent {
+		return "a failover needs a majority of the voters"
+	}
+	for _, u := range g.users {
+		if u.Unguarded && u.Runs == g.self.Claim.Machine {
+			return fmt.Sprintf("%s has not restarted since failover was turned on", u.Pod.Key)
+		}
+	}
+	return "its pods could not follow: " + g.nowhere()
+}

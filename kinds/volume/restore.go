@@ -1,0 +1,181 @@
+package volume
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/lifecycle"
+)
+
+// A restore replaces the data of volumes and the specs of workloads together. No pod may see the one without the other, since a
+// newer program would migrate the restored data again. One change set writes [FieldRestore] to the volumes and to the workloads:
+//
+//  1. Each workload stops its pods, and confirms that in its status.
+//  2. Once all have, each volume continues from the requested data. That raises its term.
+//  3. Once all have, the workloads start their pods.
+//
+// Each stage follows from the log alone, so a restore resumes after any crash.
+
+// FieldRestore is the field of a volume or a workload that names its last restore.
+const FieldRestore = "lifecycle.restore"
+
+// DerivedRestore is the derived field of a workload whose pods must not run. It has the ID of the restore, and a volume that it
+// waits for.
+const DerivedRestore = "restoring"
+
+// Restore is a rollback with data.
+type Restore struct {
+	ID                 string
+	Volumes, Workloads []api.Key
+}
+
+// OfVolume returns the value of [FieldRestore] for one of its volumes.
+func (r Restore) OfVolume(s State) string {
+	return api.List(append([]string{r.ID, strconv.FormatInt(s.Claim.Term, 10)}, names(r.Workloads)...)...)
+}
+
+// OfWorkload returns the value of [FieldRestore] for one of its workloads, which then has a revision.
+func (r Restore) OfWorkload(revision uint64) string {
+	return api.List(append([]string{r.ID, strconv.FormatUint(revision, 10)}, names(r.Volumes)...)...)
+}
+
+// CameWithData reports whether the pods of a workload have had no new revision since a restore.
+func CameWithData(o *lifecycle.Object) bool {
+	parts := o.Fields.Strings(FieldRestore)
+	if len(parts) < 2 {
+		return false
+	}
+
+	restored, err := strconv.ParseUint(parts[1], 10, 64)
+	return err == nil && o.Revisions.Newest <= restored // a revision that only scales is not the newest
+}
+
+// Stopping is the message of a workload whose pods have yet to stop for a restore.
+const Stopping = "its pods are stopping for a rollback with data"
+
+func names(keys []api.Key) (list []string) {
+	for _, key := range keys {
+		list = append(list, key.Kind+"/"+key.Namespace+"/"+key.Name)
+	}
+	return list
+}
+
+// keysOf is the inverse of names. It skips malformed ones.
+func keysOf(names []string) (keys []api.Key) {
+	for _, name := range names {
+		if parts := strings.Split(name, "/"); len(parts) == 3 && !slices.Contains(parts, "") {
+			keys = append(keys, api.Key{Kind: parts[0], Namespace: parts[1], Name: parts[2]})
+		}
+	}
+	return keys
+}
+
+// Restoring returns the restore that has yet to replace the volume's data. Its list of volumes is empty.
+func (s State) Restoring() (r Restore, pending bool) {
+	parts := s.Fields.Strings(FieldRestore)
+	if len(parts) < 2 {
+		return Restore{}, false
+	}
+
+	term, err := strconv.ParseInt(parts[1], 10, 64)
+	if err != nil || s.Claim.Term > term {
+		return Restore{}, false
+	}
+	return Restore{ID: parts[0], Workloads: keysOf(parts[2:])}, true
+}
+
+// RestoreFields returns the fields that a workload needs for restores. loop is the one that stops its pods.
+func RestoreFields(loop string) (request, confirmation api.Field) {
+	request = api.Field{Path: FieldRestore, Type: api.TypeStrings, Since: features.Data,
+		Doc: "The ID, the revision and the volumes of the last `peer rollback --with-data`. No pod runs until their data is restored. " +
+			"`peer apply` ignores it."}
+	confirmation = api.Field{Path: Halted(loop), Type: api.TypeString, Owner: loop,
+		Doc: "The ID of the restore for which all containers have stopped."}
+	return request, confirmation
+}
+
+// Halted returns the output in which a loop confirms a restore.
+func Halted(loop string) string { return api.LoopStatus(loop) + ".halted" }
+
+// DeriveRestore adds [DerivedRestore] to the derived fields of a workload, if it applies.
+func DeriveRestore(o *lifecycle.Object, c lifecycle.Cluster, derived api.Fields) {
+	if !o.Fields.Has(FieldRestore) {
+		return
+	}
+
+	parts := o.Fields.Strings(FieldRestore)
+	for _, key := range keysOf(parts) {
+		v, ok := c.Object(key)
+		if !ok || v.Deleted || !Is(key) {
+			continue
+		}
+		if r, pending := In(c, v).Restoring(); pending && r.ID == parts[0] {
+			derived[DerivedRestore] = api.List(r.ID, key.String())
+			return
+		}
+	}
+}
+
+// Halts returns the ID of the restore for which a workload with these reads has to stop, and a message about it. The ID is empty if
+// there is none.
+func Halts(reads api.Fields) (id, message string) {
+	parts := reads.Strings(DerivedRestore)
+	if len(parts) != 2 {
+		return "", ""
+	}
+	return parts[0], fmt.Sprintf("no container runs until the data of %s is restored; see `peer why %[1]s`", parts[1])
+}
+
+// deriveWaits adds the reason why a volume's restore can't replace its data yet, if there is one.
+func deriveWaits(c lifecycle.Cluster, s State, derived api.Fields) {
+	r, pending := s.Restoring()
+	if pending && s.Request.From == "" {
+		derived["next.lapsed"] = "true"
+		return
+	}
+	for _, key := range r.Workloads {
+		if o, exists := c.Object(key); exists && !hasHalted(o, r.ID) {
+			derived["next.awaits"] = api.Str(key.String())
+			return
+		}
+	}
+}
+
+// haltPatience is how long the pods may take to stop for a restore, before that counts as a failure. The restore goes on waiting.
+const haltPatience = 5 * time.Minute
+
+// awaitHalt returns the result of the step locate while a restore has to wait, and otherwise nil.
+func awaitHalt(in lifecycle.Inputs) error {
+	switch cancel := "`peer volume cancel " + in.Key.String() + "`"; {
+	case in.Fields.Has("next.lapsed"):
+		message := "it has moved while a rollback with data was requested; end that with " + cancel + ", and roll back again"
+		return &lifecycle.Error{Code: api.VolumeRestoring, Wait: true, Message: message, Outputs: in.Previous}
+	case in.Fields.Has("next.awaits"):
+		const format = "its data is restored once the pods of %s have stopped; %s cancels that"
+		return &lifecycle.Pending{Message: fmt.Sprintf(format, in.Fields.String("next.awaits"), cancel)}
+	}
+	return nil
+}
+
+// runners holds the loop and the step that run the containers of each kind of workload.
+var runners = map[string]struct{ loop, step string }{
+	"Pod": {"container", "container"}, "Deployment": {"deployment", "pods"}, "Job": {"job", "runs"},
+}
+
+// hasHalted reports whether a workload has stopped for a restore, and will start only with the spec that came with that.
+func hasHalted(o *lifecycle.Object, id string) bool {
+	runner := runners[o.Key.Kind]
+	result := o.Results[runner.step]
+	idle := result.Phase == lifecycle.PhaseNever || result.Phase == lifecycle.PhaseUndone
+	if o.Deleted {
+		return idle
+	}
+
+	parts := o.Fields.Strings(FieldRestore)
+	return len(parts) > 0 && parts[0] == id && (idle || result.Outputs.String(Halted(runner.loop)) == id)
+}

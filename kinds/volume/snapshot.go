@@ -1,0 +1,54 @@
+package volume
+
+import (
+	"cmp"
+	"strconv"
+	"time"
+
+	"starling.dev/starling/api"
+)
+
+// FieldSnapshot says where the data from before a change set is. That change set writes it, so the volume's history lists them all.
+const FieldSnapshot = "lifecycle.snapshot"
+
+// Snapshot is the value of [FieldSnapshot].
+type Snapshot struct {
+	// Request lets the volume continue from the data.
+	Request
+	// Time is when the data was current.
+	Time time.Time
+}
+
+// Value returns the snapshot as the value of a field.
+func (s Snapshot) Value() string {
+	return api.List(s.Machine, s.From, strconv.FormatInt(s.Time.UnixMilli(), 10))
+}
+
+// ParseSnapshot is the inverse of [Snapshot.Value].
+func ParseSnapshot(value string) (Snapshot, bool) {
+	parts := api.Fields{"": value}.Strings("")
+	if len(parts) != 3 || parts[1] == "" {
+		return Snapshot{}, false
+	}
+
+	ms, err := strconv.ParseInt(parts[2], 10, 64)
+	return Snapshot{Request{Machine: parts[0], From: parts[1]}, time.UnixMilli(ms)}, err == nil
+}
+
+// SnapshotPolicy says when a volume gets snapshots, and which ones are kept.
+type SnapshotPolicy struct {
+	// Always means that updates take one without being asked.
+	Always bool
+	// Keep limits their number on one machine, and MaxAge their age.
+	Keep   int64
+	MaxAge time.Duration
+}
+
+// Snapshots returns the policy of a volume with these fields.
+func Snapshots(f api.Fields) SnapshotPolicy {
+	return SnapshotPolicy{
+		Always: f.Bool("spec.snapshots.always"),
+		Keep:   cmp.Or(f.Int("spec.snapshots.keep"), 3),
+		MaxAge: cmp.Or(f.Duration("spec.snapshots.maxAge"), 7*24*time.Hour),
+	}
+}
