@@ -83,10 +83,15 @@ func space(dir string) (total, free int64) {
 // spared returns how much of a machine's disk stays free, so that it still takes pods.
 func spared(total int64) int64 { return min(total/10, 2<<30) }
 
+// spare returns the bytes that the machine's disk can give to volumes.
+func (k disk) spare() int64 {
+	total, free := space(string(k))
+	return max(free-spared(total), 0)
+}
+
 // room fails unless the machine's disk can spare some bytes, and still take pods.
 func (k disk) room(bytes int64) error {
-	total, free := space(string(k))
-	if free = max(free-spared(total), 0); bytes > free {
+	if free := k.spare(); bytes > free {
 		return &lifecycle.Error{Code: api.DiskFull, Message: fmt.Sprintf("it needs %dMi more in %s, and the disk can spare %dMi", bytes>>20, filepath.Dir(string(k)), free>>20)}
 	}
 	return nil
@@ -112,8 +117,7 @@ func (k disk) create(size int64) error {
 
 func (k disk) format(size int64) error {
 	for _, step := range []func() error{
-		func() error { return k.room(imageSize(size)) },
-		func() error { return allocate(k.at("image"), imageSize(size)) },
+		func() error { return k.createImage(imageSize(size)) },
 		func() error { return run("mkfs.xfs", "-q", "-K", "-m", "reflink=1", "-s", "size=4096", k.at("image")) },
 		k.mount,
 		func() error { return k.noteOverhead(0) },
@@ -251,7 +255,7 @@ func (k disk) trim() error {
 	if err := k.open(); err != nil || !k.sized() {
 		return err
 	}
-	return cmp.Or(allocate(k.at("fs/reserve"), 0), mirror.Sync(k.data()), run("fstrim", k.at("fs")))
+	return cmp.Or(k.markThin(), allocate(k.at("fs/reserve"), 0), mirror.Sync(k.data()), run("fstrim", k.at("fs")))
 }
 
 func (k disk) unmount() error {

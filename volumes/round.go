@@ -221,19 +221,30 @@ func (s *Store) snapshot(ctx context.Context, v host.Volume, d *record.Data, pur
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+	files, err := s.cloneInstant(ctx, n, d, to)
+	if err != nil {
+		return err
+	}
+	return use(ctx, dir, files)
+}
+
+// cloneInstant makes a target equal to a home at one instant. The pods are paused for the files that changed during a first pass.
+func (s *Store) cloneInstant(ctx context.Context, n *volumeDir, home *record.Data, to *mirror.Target) ([]mirror.File, error) {
 	n.cloning.Add(1)
-	files, err := to.Clone(ctx, k.data())
+	defer n.cloning.Add(-1)
+
+	dir := n.disk(home).data()
+	files, err := to.Clone(ctx, dir)
 	if err == nil {
-		err = s.paused(ctx, n, d.Name, func(ctx context.Context) (err error) {
-			files, err = to.Clone(ctx, k.data())
+		err = s.paused(ctx, n, home.Name, func(ctx context.Context) (err error) {
+			files, err = to.Clone(ctx, dir)
 			return err
 		})
 	}
-	n.cloning.Add(-1)
 	if err != nil {
-		return fmt.Errorf("make a snapshot: %w", err)
+		return nil, fmt.Errorf("make a snapshot: %w", err)
 	}
-	return use(ctx, dir, files)
+	return files, nil
 }
 
 // paused calls do while the pods that use some data are paused.

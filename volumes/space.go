@@ -57,7 +57,7 @@ func (n *volumeDir) limit(k disk, size int64) error {
 	}
 
 	// The snapshots that a crash has left would count against the size.
-	return cmp.Or(k.dropSnapshot("copy"), k.dropSnapshot("backup"), k.offer(size, size))
+	return cmp.Or(k.dropSnapshot("copy"), k.dropSnapshot("backup"), k.dropSnapshot("keep"), k.offer(size, size))
 }
 
 // margin returns the free space that a new snapshot must leave: half of the space that is kept beyond the needs of the pods.

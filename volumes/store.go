@@ -150,6 +150,11 @@ func (n *volumeDir) read() (*record.Record, error) {
 
 // update changes the record durably, unless change fails. New data gets the given size.
 func (n *volumeDir) update(size int64, change func(*record.Record) error) error {
+	return n.updateWith(func(k disk) error { return k.create(size) }, change)
+}
+
+// updateWith is like update, with a function that creates new data.
+func (n *volumeDir) updateWith(create func(disk) error, change func(*record.Record) error) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r, err := n.read()
@@ -165,7 +170,7 @@ func (n *volumeDir) update(size int64, change func(*record.Record) error) error 
 		if slices.Contains(old, d) {
 			continue
 		}
-		if err := n.disk(d).create(size); err != nil {
+		if err := create(n.disk(d)); err != nil {
 			return errors.Join(err, n.disk(d).remove())
 		}
 	}
@@ -286,6 +291,9 @@ func (s *Store) Limit(_ context.Context, v host.Volume) error {
 			return errors.New("its directory was created without a size; it gets one when it is moved or restored")
 		}
 		if err := n.limit(k, v.Size); err != nil {
+			return err
+		}
+		if err := k.thicken(); err != nil {
 			return err
 		}
 		if k.full(v.Size) {

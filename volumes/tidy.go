@@ -43,7 +43,7 @@ const deleted record.Role = "deleted"
 // role returns the role of data, as people see it.
 func (k Known) role(d *record.Data) record.Role {
 	switch {
-	case d.Role == record.Partial || d.Role == record.Aside:
+	case d.Role == record.Partial || d.Role == record.Aside || d.Role == record.Snapshot:
 	case d.Volume == k.Deleted:
 		return deleted
 	case k.Deleted != "" || k.Live != nil && d.Volume != k.Live.ID:
@@ -59,6 +59,8 @@ const surplusKept = 10 * time.Minute
 func (k Known) keeps(d *record.Data) time.Duration {
 	switch {
 	case len(d.Users) > 0 || d.Role == record.Aside:
+	case d.Role == record.Snapshot:
+		return k.keepsSnapshot(d)
 	case d.Role == record.Partial && (k.Live == nil || d.Volume != k.Live.ID):
 		return surplusKept
 	case d.Volume == k.Deleted:
@@ -104,7 +106,7 @@ func (n *volumeDir) tidy(passed time.Duration, k Known) error {
 			d.Unwanted += passed
 			if k.keeps(d) == 0 {
 				d.Unwanted = 0
-			} else if d.Unwanted >= k.keeps(d) {
+			} else if d.Unwanted >= k.keeps(d) || k.isSurplus(r, d) {
 				expired = append(expired, d.Name)
 			}
 			if d.Role == record.Aside && d.Volume != "" && len(d.Users) == 0 && n.disk(d).length("fs/reserve") > 0 {
@@ -119,7 +121,7 @@ func (n *volumeDir) tidy(passed time.Duration, k Known) error {
 	return err
 }
 
-// Discard deletes data that was set aside, or whose volume was deleted.
+// Discard deletes a snapshot, or data that was set aside, or whose volume was deleted.
 func (s *Store) Discard(ctx context.Context, key api.Key, data string) error {
 	if !slices.Contains(s.keys(), key) {
 		return api.Errorf(api.NotFound, "this machine has no data of %s; see `peer volume ls`", key)
@@ -130,7 +132,10 @@ func (s *Store) Discard(ctx context.Context, key api.Key, data string) error {
 	}
 	defer n.receiving.release()
 	k := s.Known(ctx, key)
-	return cmp.Or(n.tidy(0, k), n.discard(data, func(d *record.Data) bool { return k.role(d) == record.Aside || k.role(d) == deleted }))
+	unused := func(d *record.Data) bool {
+		return slices.Contains([]record.Role{record.Aside, record.Snapshot, deleted}, k.role(d))
+	}
+	return cmp.Or(n.tidy(0, k), n.discard(data, unused))
 }
 
 func (n *volumeDir) discard(name string, may func(*record.Data) bool) error {
@@ -175,6 +180,10 @@ func (s *Store) List(ctx context.Context) (list []Item) {
 		}
 		for _, d := range r.Data {
 			k := n.disk(d)
+			if d.Role == record.Snapshot { // there may be many
+				list = append(list, Item{Key: key, Data: *d, Dir: k.data(), Used: d.Bytes})
+				continue
+			}
 			if d.Role != record.Partial && n.mu.TryLock() {
 				_ = k.mount() // it is listed anyway
 				n.mu.Unlock()

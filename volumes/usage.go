@@ -3,6 +3,7 @@ package volumes
 import (
 	"context"
 	"os"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -74,7 +75,8 @@ func CopyTimes(ctx context.Context, s *Store) map[api.Key]time.Time {
 }
 
 func (k disk) hasSnapshot() bool {
-	_, forCopy := os.Lstat(k.snapshot("copy"))
-	_, forBackup := os.Lstat(k.snapshot("backup"))
-	return forCopy == nil || forBackup == nil
+	return slices.ContainsFunc([]string{"copy", "backup", "keep"}, func(purpose string) bool {
+		_, err := os.Lstat(k.snapshot(purpose))
+		return err == nil
+	})
 }

@@ -21,6 +21,8 @@ const (
 	Copy    Role = "copy"      // a consistent state of the past
 	Partial Role = "partial"   // it is being received
 	Aside   Role = "set aside" // the volume went on without it; only a person deletes it
+	// Snapshot is the state before a change. Nothing writes to it, and it expires.
+	Snapshot Role = "snapshot"
 )
 
 // Record describes a machine's data of all volumes that have had one name. The zero value has none.
@@ -50,6 +52,9 @@ type Data struct {
 	Closed bool
 	// Unwanted is for how long the data has been useless. It counts running time, since dates can be wrong.
 	Unwanted time.Duration
+	// Tag identifies a snapshot, and Bytes is the size of its files. Other data has neither.
+	Tag   string `json:",omitempty"`
+	Bytes int64  `json:",omitempty"`
 }
 
 // Add adds empty data.
@@ -118,7 +123,7 @@ func (r *Record) Hold(v host.Volume, h host.Hold) (host.Claim, error) {
 		c.Round, c.Leased, c.Fence, c.Change = 0, h.Fence != 0, max(c.Fence, h.Fence), c.Change+1
 	}
 	if d.Role != Home {
-		d.Round, d.Time = 0, time.Time{}
+		d.Round, d.Time, d.Tag, d.Bytes = 0, time.Time{}, "", 0
 	}
 	d.Volume, d.Role, d.Claim, d.Closed = v.ID, Home, c, false
 	return r.Learn(v.ID, c), nil
@@ -160,7 +165,7 @@ func (r *Record) source(volume, from string) *Data {
 		return r.Find(volume, Copy)
 	}
 	return r.first(func(d *Data) bool {
-		return d.Name == from && d.Role != Partial || host.FromDeleted+d.Volume == from && d == r.current(d.Volume)
+		return d.From() == from || d.Name == from && d.Role != Partial || host.FromDeleted+d.Volume == from && d == r.current(d.Volume)
 	})
 }
 

@@ -50,6 +50,8 @@ type Disk struct {
 	// Began is called when a history begins, and Sent after each round. Both are optional.
 	Began func(v host.Volume, from string)
 	Sent  func(host.Purpose)
+	// Now dates the copies. Optional.
+	Now func() time.Time
 	// Full makes the disk refuse all rounds.
 	Full bool
 	// Dirs holds the content by directory.
@@ -152,7 +154,11 @@ func (k *Disk) Send(_ context.Context, v host.Volume, s host.Send) (host.Claim, 
 	content := *k.Dirs[dir(v.Key, from)]
 	content.Torn = s.Purpose == host.SendAhead
 	other.Dirs[dir(v.Key, to)] = &content
-	other.Record(v.Key).Complete(to, v, round, s.Purpose, time.Time{})
+	var now time.Time
+	if k.Now != nil {
+		now = k.Now()
+	}
+	other.Record(v.Key).Complete(to, v, round, s.Purpose, now)
 	if k.Sent != nil {
 		k.Sent(s.Purpose)
 	}
@@ -170,4 +176,18 @@ func Live(all []*lifecycle.Object, key api.Key) host.Volume {
 		}
 	}
 	return host.Volume{}
+}
+
+// TakeSnapshot takes a snapshot of a volume whose home is this disk, and returns its data.
+func (k *Disk) TakeSnapshot(v host.Volume, tag string, now time.Time) (*record.Data, error) {
+	r := k.Record(v.Key)
+	home, err := r.Held(v.Claim.Version(v.ID))
+	if err != nil {
+		return nil, err
+	}
+
+	kept := r.Add("", record.Partial)
+	kept.MarkSnapshot(v, tag, now, 0)
+	k.Dirs[dir(v.Key, kept)] = new(*k.Dirs[dir(v.Key, home)])
+	return kept, nil
 }

@@ -1,0 +1,35 @@
+package record
+
+import (
+	"slices"
+	"time"
+
+	"starling.dev/starling/host"
+)
+
+// MarkSnapshot makes a snapshot of data that [Record.Add] has added, and that now has all files of a home at some time.
+func (d *Data) MarkSnapshot(v host.Volume, tag string, at time.Time, bytes int64) {
+	d.Volume, d.Role, d.Claim, d.Tag, d.Time, d.Bytes = v.ID, Snapshot, v.Claim, tag, at, bytes
+}
+
+// From returns the value of [host.Hold.From] that denotes the data as it is now, or "" if there is none.
+func (d *Data) From() string {
+	switch {
+	case d.Role == Snapshot:
+		return host.FromSnapshot + d.Tag
+	case d.Role == Aside && d.Claim.Machine != "":
+		return host.FromVersion + d.Claim.Version(d.Volume)
+	}
+	return ""
+}
+
+// Newer counts the snapshots that were taken after one. It skips the newest until the log has recorded its [Data.From], so that a
+// failed change evicts nothing.
+func (r *Record) Newer(snapshot *Data, recorded string) int64 {
+	later := slices.Clone(r.Data[slices.Index(r.Data, snapshot)+1:])
+	later = slices.DeleteFunc(later, func(d *Data) bool { return d.Role != Snapshot })
+	if n := len(later); n > 0 && later[n-1].From() != recorded {
+		return int64(n - 1)
+	}
+	return int64(len(later))
+}
