@@ -1,0 +1,58 @@
+package rollback
+
+import (
+	"encoding/hex"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer"
+)
+
+// Undo returns the edit that gives an object the spec from before one of its changes.
+func Undo(key api.Key, o *crdt.Object, rev crdt.Rev) (peer.Edit, *api.Error) {
+	if len(rev.Parents) == 0 {
+		return peer.Edit{Kind: peer.EditDelete, Key: key}, nil
+	}
+	return To(key, o, rev.Parents)
+}
+
+// To returns the edit that gives an object the spec of some revisions.
+func To(key api.Key, o *crdt.Object, revs []crdt.ID) (peer.Edit, *api.Error) {
+	spec, err := o.SpecAt(revs...)
+	if err != nil {
+		return peer.Edit{}, api.Errorf(api.NotFound, "%s: %w", key, err)
+	}
+	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: spec, Restores: numberOf(o, revs)}, nil
+}
+
+// numberOf returns the highest revision number among some changes of an object.
+func numberOf(o *crdt.Object, changes []crdt.ID) (number uint64) {
+	for _, rev := range o.Revs() {
+		if slices.Contains(changes, rev.Change) {
+			number = max(number, rev.Number)
+		}
+	}
+	return number
+}
+
+// IsMark reports whether a change only records a snapshot or a restore.
+func IsMark(rev crdt.Rev) bool {
+	return !rev.IsRev && slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool {
+		return op.Path == volume.FieldSnapshot || op.Path == volume.FieldRestore
+	})
+}
+
+// WithoutRestore returns fields that a person applies without the record of a restore. An exported object has that, and it would be wrong
+// for another object.
+func WithoutRestore(f api.Fields) api.Fields {
+	if !f.Has(volume.FieldRestore) {
+		return f
+	}
+	f = f.Clone()
+	delete(f, volume.FieldRestore)
+	return f
+}
+
+func setOf(rev crdt.Rev) string { return hex.EncodeToString(rev.Set[:6]) }
