@@ -1,0 +1,92 @@
+package loss
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
+)
+
+// volumes predicts the fate of the volumes on the lost machines, and of their pods.
+func (p *prediction) volumes() {
+	seen := map[api.Key]bool{}
+	for _, o := range p.after.Objects(volume.Key("", "").Kind) {
+		if o.Deleted || seen[o.Key] || !p.isLost(volume.Of(o).Claim.Machine) {
+			continue
+		}
+
+		outlook := volume.OutlookOf(p.after, pod.Pods{}, o)
+		heir, why := p.heir(outlook)
+		pods := slices.DeleteFunc(outlook.Pods, func(o *lifecycle.Object) bool { return !p.follows(o) })
+		after := detection + outlook.Grace + leaseEnd
+		for _, v := range outlook.Volumes {
+			seen[v.Key] = true
+			if heir != "" {
+				p.say(Statement{Object: v.Key, Fate: Back, After: after, Heir: heir, CopyTime: p.facts.Copies[v.Key][heir]})
+			} else {
+				p.say(p.waiting(v, why, o.Key))
+			}
+		}
+
+		if heir != "" && len(pods) > 0 {
+			p.movers = append(p.movers, &mover{pods: pods, volumes: outlook.Volumes, heir: heir, after: after})
+			continue
+		}
+		for _, user := range pods {
+			p.say(about(user, Waits, "its volumes wait"))
+		}
+	}
+}
+
+// follows reports whether a pod of a lost volume has no statement yet, and should run. It needs room even if it has none now.
+func (p *prediction) follows(o *lifecycle.Object) bool {
+	return (machineOf(o) == "" || p.isLost(machineOf(o))) && !o.Deleted && !o.Fields.Has(pod.FieldMachine) &&
+		!o.Fields.Has(pod.FieldTicket) && o.Fields.String("lifecycle.target") != api.TargetStopped
+}
+
+// heir returns the first machine whose copies are all recent enough for a failover, or else the reason.
+func (p *prediction) heir(o volume.Outlook) (machine, why string) {
+	for _, machine := range o.Heirs {
+		unusable := func(v volume.State) bool {
+			at, exists := p.facts.Copies[v.Key][machine]
+			return p.facts.Copies != nil && (!exists || p.after.Now().Add(detection).Sub(at) > volume.MaxLoss(v.Fields))
+		}
+		if !slices.ContainsFunc(o.Volumes, unusable) {
+			return machine, ""
+		}
+	}
+	if o.Why == "" {
+		return "", "the copies are missing, or too old for a failover"
+	}
+	return "", o.Why
+}
+
+// waiting returns the statement of a volume that does not fail over, with the newest data that a person could continue from. why is the
+// reason for the first volume of its group.
+func (p *prediction) waiting(v volume.State, why string, first api.Key) Statement {
+	s := Statement{Object: v.Key, Fate: Waits, Why: why}
+	if v.Key != first {
+		s.Why = fmt.Sprintf("its pods also use %s, which waits", first)
+	}
+	for _, machine := range p.remaining {
+		if at := p.facts.Copies[v.Key][machine]; at.After(s.CopyTime) {
+			s.Heir, s.CopyTime = machine, at
+		}
+	}
+
+	copied := slices.DeleteFunc(volume.Copies(v), p.isLost)
+	switch backup := v.Status.Time("status.backup.time"); {
+	case s.Heir != "" || p.facts.Copies == nil:
+	case len(copied) > 0:
+		s.Why += "; it should have a copy on " + copied[0] + ", which has not confirmed that"
+	case backup.IsZero():
+		s.Why += "; no remaining machine has a copy, and it has no backup"
+	default:
+		s.Why += fmt.Sprintf("; its last backup is %s old", api.FormatDuration(p.after.Now().Sub(backup).Round(time.Second)))
+	}
+	return s
+}
