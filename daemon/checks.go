@@ -25,6 +25,7 @@ func (n serverNetwork) checks() []observe.Check {
 		containerChecks(n).limits(),
 		containerChecks(n).volumes(),
 		containerChecks(n).directories(),
+		{Name: "the shares of pods", Every: 20 * time.Second, Run: containerChecks(n).outages},
 		containerChecks(n).failures(),
 		containerChecks(n).programs(output),
 		{Name: "the sites", Every: 10 * time.Second, Run: func(context.Context) ([]*apiv1.Finding, error) {

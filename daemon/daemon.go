@@ -22,6 +22,7 @@ import (
 	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/internal/machine/probes"
+	"starling.dev/starling/internal/machine/shares"
 	"starling.dev/starling/internal/machine/shipping"
 	"starling.dev/starling/internal/machine/sleep"
 	"starling.dev/starling/internal/machine/usage"
@@ -64,6 +65,7 @@ type Daemon struct {
 	containerd *oci.Supervisor // this peer's own containerd; nil if the system's is used
 	leases     *oci.Leases
 	data       *datadir.Watched
+	shares     *shares.Mounter
 	facts      *facts
 	programs   *server.Programs
 	// scanned says whether the startup scan has finished in this process.
@@ -116,6 +118,7 @@ func Open(ctx context.Context, cfg Config) (*Daemon, error) {
 		cfg.Logger.Info("created a new cluster", "cluster", h.log.Cluster(), "machine", cfg.Name)
 	}
 	d := &Daemon{cfg: cfg, home: h, verifier: peer.NewVerifier(crdt.VerifyEd25519), programs: server.NewPrograms()}
+	d.shares = shares.Of(cfg.Namespace)
 	d.data = &datadir.Watched{Dir: datadir.Of(cfg.Namespace)}
 	err = d.build(ctx)
 	if why, removed := removal(err); removed {
@@ -180,7 +183,7 @@ func (d *Daemon) buildCore(context.Context) (err error) {
 			d.facts.cluster, d.facts.delegated, func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		}, d.cfg.Logger},
 		provider: provider{d}, Certifier: d.certifier(), volumes: d.volumes, facts: d.facts, leases: d.leases, programs: d.programs,
-		Sender: d.alerts,
+		Sender: d.alerts, shares: d.shares,
 	}
 	o := &opener{home: d.home, verifier: d.verifier, scanned: &d.scanned}
 	d.core, err = peer.NewDriver(peer.DriverConfig{
@@ -254,7 +257,8 @@ func (d *Daemon) stopPods(ctx context.Context, limit time.Duration) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
-	return d.runtime.Shutdown(ctx)
+	defer d.shares.UnblockAll(shares.None)()
+	return errors.Join(d.runtime.Shutdown(ctx), d.shares.Purge()) // systemd would wait for a server that is down
 }
 
 // lazyTransport allows the loop to be built before the transport that feeds it.

@@ -33,12 +33,14 @@ type machineHost struct {
 	programs   host.LoopCaller
 	leases     *oci.Leases
 	tunnels    tunnels
+	shares     host.Shares
 }
 
 func (h *machineHost) Images() host.Images          { return h.images }
 func (h *machineHost) Containers() host.Containers  { return h.containers }
 func (h *machineHost) Network() host.Network        { return h.network }
 func (h *machineHost) Volumes() host.Volumes        { return h.volumes }
+func (h *machineHost) Shares() host.Shares          { return h.shares }
 func (h *machineHost) Facts() host.Facts            { return h.facts }
 func (h *machineHost) Leases() host.Leases          { return h.leases }
 func (h *machineHost) Tunnels() host.Tunnels        { return h.tunnels }

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/history"
+	"starling.dev/starling/internal/machine/shares"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
@@ -136,7 +137,7 @@ func Purge(ctx context.Context, cfg Config) error {
 		return storeError(cfg, err)
 	}
 	if member {
-		d := &Daemon{cfg: cfg, home: h}
+		d := &Daemon{cfg: cfg, home: h, shares: shares.Of(cfg.Namespace)}
 		if err := d.purge(ctx); err != nil {
 			return errors.Join(err, h.store.Close())
 		}
@@ -167,6 +168,9 @@ func (d *Daemon) purge(ctx context.Context) error {
 	if err := d.purgeContainers(ctx); err != nil {
 		return fmt.Errorf("remove the pods' containers: %w", err)
 	}
+	if err := d.shares.Purge(); err != nil {
+		return fmt.Errorf("unmount the pods' shares: %w", err)
+	}
 	if err := errors.Join(datadir.Of(d.cfg.Namespace).Remove(), d.network.Purge(ctx), clat.Purge(clat.Config{}), wireguard.Purge(), follower.Purge(d.followerConfig()), d.network.Close()); err != nil {
 		return fmt.Errorf("remove the pods' networks: %w", err)
 	}
@@ -181,6 +185,7 @@ func (d *Daemon) purgeContainers(ctx context.Context) error {
 		err = d.startContainerd(ctx)
 	}
 	if err == nil {
+		defer d.shares.UnblockAll(shares.None)()
 		err = errors.Join(d.runtime.Purge(ctx), d.runtime.Close())
 	}
 	if err == nil && d.containerd != nil {

@@ -48,10 +48,11 @@ func (d *Daemon) retire(ctx context.Context) error {
 	d.cfg.Logger.Info("this computer is no longer part of the cluster; stopping its pods")
 	site.Stop(site.Socket(d.cfg.Socket))
 	none := func(string) bool { return false }
+	defer d.shares.UnblockAll(none)()
 	err := d.runtime.Sweep(ctx, none)
 	d.logs.Erase() // they can no longer be read, and no peer would let them expire
 	_, failed := d.network.Sweep(ctx, none)
-	return errors.Join(err, failed, datadir.Of(d.cfg.Namespace).Remove())
+	return errors.Join(err, failed, datadir.Of(d.cfg.Namespace).Remove(), d.shares.Purge())
 }
 
 // retireUnopened calls retire for a peer that can't be opened any more.

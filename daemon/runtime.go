@@ -46,7 +46,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.login, Settings: d.puller.registrySettings,
 			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers, Untrusted: d.mesh.isMember,
 		},
-		BeforeStop: d.follower.Drain, Memory: memory, NoMemoryCgroup: !hasMemoryCgroup(os.DirFS(cgroupRoot)),
+		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check, Memory: memory, NoMemoryCgroup: !hasMemoryCgroup(os.DirFS(cgroupRoot)),
 	})
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"starling.dev/starling/internal/machine/shares"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -28,6 +29,7 @@ type sweeper struct {
 	runtime *oci.Runtime
 	data    datadir.Dir
 	volumes *volumes.Store
+	shares  *shares.Mounter
 	network *linux.Network
 	scanned *atomic.Bool // set once the scan has finished
 	log     *slog.Logger
@@ -60,7 +62,9 @@ func (s *sweeper) sweepOnce(ctx context.Context) (map[string]lifecycle.Reservati
 			return kept
 		}
 	}
-	if err := errors.Join(s.runtime.Sweep(ctx, holds("container")), s.data.Sweep(holds("data"))); err != nil {
+	defer s.shares.UnblockAll(holds("container"))()
+	pods := errors.Join(s.runtime.Sweep(ctx, holds("container")), s.data.Sweep(holds("data")))
+	if err := errors.Join(pods, s.shares.Sweep(holds(pod.StepShares))); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(s.volumes.Sweep(holds("container")), s.runtime.SweepImageVolumes(holds(pod.StepImageVolumes))); err != nil {

@@ -40,7 +40,7 @@ func (d *Daemon) podTasks() []Task {
 	log, stored := d.cfg.Logger, d.runtime.Images()
 	sweep := &sweeper{
 		core: d.core, runtime: d.runtime, data: datadir.Of(d.cfg.Namespace), volumes: d.volumes, network: d.network,
-		scanned: &d.scanned, log: log,
+		shares: d.shares, scanned: &d.scanned, log: log,
 	}
 	collector := images.NewCollector(images.CollectorConfig{Store: stored, Needed: d.placed.neededImages, Log: log})
 	replicator := images.NewReplicator(images.ReplicatorConfig{

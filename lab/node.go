@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/machine/shares"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/oci"
@@ -110,6 +111,7 @@ func (l *Lab) Kill(ctx context.Context, n int) error {
 		oci.ResumeAll(l.Namespace(n)),
 		containerd{}.kill(ctx, l.state.Socket, l.Namespace(n)),
 		datadir.Of(l.Namespace(n)).Remove(),
+		shares.Of(l.Namespace(n)).Purge(),
 		l.powerOffDisk(n),
 	)
 }

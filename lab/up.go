@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/machine/shares"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
@@ -141,7 +142,7 @@ func (l *Lab) phase(ctx context.Context, n int) (string, error) {
 func (l *Lab) Down(ctx context.Context) error {
 	var errs []error
 	for n := 1; n <= max(l.state.Nodes, l.highest()); n++ {
-		errs = append(errs, l.stop(n), oci.ResumeAll(l.Namespace(n)), datadir.Of(l.Namespace(n)).Remove())
+		errs = append(errs, l.stop(n), oci.ResumeAll(l.Namespace(n)), datadir.Of(l.Namespace(n)).Remove(), shares.Of(l.Namespace(n)).Purge())
 		site.Stop(site.Socket(l.Socket(n)))
 		if l.state.Socket != "" {
 			errs = append(errs, containerd{}.purge(ctx, l.state.Socket, l.Namespace(n)))

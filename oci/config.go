@@ -34,6 +34,9 @@ type Config struct {
 	// BeforeStop is called before a running container of a pod is asked to stop, and the
 	// stop waits for it. It can remove the pod from services that send it work. Optional.
 	BeforeStop func(ctx context.Context, podID string) error
+	// CheckMount returns an error if access to the source of a mount would block. It is asked before a container starts, and
+	// before files are copied there. Optional.
+	CheckMount func(ctx context.Context, source string) error
 	// LogOpened is called when a container is about to start, once the directory of its log exists. Optional.
 	LogOpened func()
 	// KeepLogs is called before a pod's files are removed, and may move the directory of its logs elsewhere. The pod has an ID, and

@@ -41,6 +41,11 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 		return nil, fault.New(api.NoMemoryCgroup, nil, "container %s of pod %s has a memory limit, and the kernel's memory cgroup is off",
 			spec.Name, pod.Name)
 	}
+	for _, m := range spec.Mounts {
+		if err := checkMount(ctx, c.cfg, m.Source, m.Target); err != nil {
+			return nil, err
+		}
+	}
 	image, err := c.images.Find(ctx, spec.Image, spec.Digest)
 	if err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 // ReadFiles writes a file or directory of a running container as an archive. It needs no
 // program in the container. It follows links as a process in the container would.
 func (r *Runtime) ReadFiles(ctx context.Context, podID, container, name string, w io.Writer) error {
-	return r.inFiles(ctx, podID, container, func(top *os.File) error {
+	return r.inFiles(ctx, podID, container, name, func(top *os.File) error {
 		f, err := tree.Open(top, name)
 		if err != nil {
 			return err
@@ -30,7 +30,7 @@ func (r *Runtime) ReadFiles(ctx context.Context, podID, container, name string, 
 // WriteFiles extracts an archive in a running container. If name is a directory, the
 // content goes below it. Otherwise the content gets this name in the parent directory.
 func (r *Runtime) WriteFiles(ctx context.Context, podID, container, name string, archive io.Reader) error {
-	return r.inFiles(ctx, podID, container, func(top *os.File) error {
+	return r.inFiles(ctx, podID, container, name, func(top *os.File) error {
 		into, as := name, ""
 		dir, err := tree.Open(top, into, unix.O_DIRECTORY)
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
@@ -50,10 +50,17 @@ func (r *Runtime) WriteFiles(ctx context.Context, podID, container, name string,
 	})
 }
 
-// inFiles calls f with the root directory of a running container.
-func (r *Runtime) inFiles(ctx context.Context, podID, container string, f func(top *os.File) error) error {
+// inFiles calls f with the root directory of a running container, unless access to a path in it would block.
+func (r *Runtime) inFiles(ctx context.Context, podID, container, name string, f func(top *os.File) error) error {
 	task, err := r.runningTask(r.in(ctx), podID, container)
 	if err != nil {
+		return err
+	}
+	loaded, err := r.client.LoadContainer(r.in(ctx), task.ID())
+	if err != nil {
+		return r.explain(err)
+	}
+	if err := checkMountsAt(ctx, r.cfg, loaded, name); err != nil {
 		return err
 	}
 	top, err := os.OpenFile(procRoot(int(task.Pid())), unix.O_PATH|unix.O_DIRECTORY, 0)

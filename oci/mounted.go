@@ -61,7 +61,8 @@ func hiddenNames(image, container, path string) []string {
 	defer above.Close()
 
 	return slices.DeleteFunc(namesBelow(image, path), func(name string) bool {
-		return unix.Fstatat(int(above.Fd()), name, &unix.Stat_t{}, unix.AT_SYMLINK_NOFOLLOW) != unix.ENOENT
+		const flags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_STATX_DONT_SYNC // it may be a share whose server is down
+		return unix.Statx(int(above.Fd()), name, flags, 0, &unix.Statx_t{}) != unix.ENOENT
 	})
 }
 

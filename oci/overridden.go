@@ -18,8 +18,12 @@ func (c Running) Overridden(dir string) []string {
 
 func overriddenNames(image, container, dir string) []string {
 	return slices.DeleteFunc(namesBelow(image, dir), func(name string) bool {
-		own, mounted := regularFile(image, path.Join(dir, name)), regularFile(container, path.Join(dir, name))
-		if own == nil || mounted == nil {
+		own := regularFile(image, path.Join(dir, name))
+		if own == nil { // the container may have a share there, whose server may be down
+			return true
+		}
+		mounted := regularFile(container, path.Join(dir, name))
+		if mounted == nil {
 			return true
 		}
 		age := mounted.ModTime().Compare(own.ModTime()) // a reproducible build gives all versions the same time

@@ -207,6 +207,9 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 	if err != nil {
 		return startFailure(*rec, err)
 	}
+	if err := checkMountsAt(ctx, s.r.cfg, container, "/"); err != nil {
+		return err
+	}
 	task, err := container.NewTask(ctx, cio.BinaryIO(s.r.cfg.LoggerPath, map[string]string{"logger": rec.Suspended.Logger}))
 	if err == nil {
 		err = task.Start(ctx)

@@ -62,7 +62,7 @@ func pathsIn(m pod.Mount, names []string) (paths []string) {
 
 // overridden reports a volume that hides newer versions of its image's files. A volume gets those only while it is empty.
 func overridden(m mount) []finding.Finding {
-	if m.of.Inside == nil {
+	if m.of.Inside == nil || m.of.Setup.IsBelowShare(m.Path) {
 		return nil
 	}
 	names := m.of.Inside.Overridden(m.Path)

@@ -44,7 +44,9 @@ func outOfDescriptors(c Container) []finding.Finding {
 }
 
 func fullTmpfs(c Container) (list []finding.Finding) {
-	mounts := slices.DeleteFunc(slices.Clone(c.Setup.Mounts), func(m pod.Mount) bool { return m.Type != pod.MountTmpfs })
+	mounts := slices.DeleteFunc(slices.Clone(c.Setup.Mounts), func(m pod.Mount) bool {
+		return m.Type != pod.MountTmpfs || c.Setup.IsBelowShare(m.Path)
+	})
 	if _, replaced := c.Setup.MountOf(sharedMemory); !replaced {
 		mounts = append(mounts, pod.Mount{Path: sharedMemory})
 	}

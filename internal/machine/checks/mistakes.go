@@ -119,6 +119,8 @@ func hidingMounts(c Container) (list []finding.Finding) {
 	for _, m := range c.Setup.Mounts {
 		remedy := "If the program needs them, mount single files with " + m.Field + ".file, or choose another path, with %s."
 		switch {
+		case c.Setup.IsBelowShare(m.Path):
+			continue
 		case m.Type == pod.MountTmpfs && !slices.Contains(scratchDirs, path.Base(m.Path)):
 			remedy = "If the program needs them, replace " + m.Field + " with a volume, which gets them, with %s."
 		case m.Type != pod.MountValues:
