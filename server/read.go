@@ -183,6 +183,7 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 		if key.Name != "" && incarnations == 0 && len(out.Entries) == 0 {
 			return noSuch(c, key)
 		}
+		addSnapshots(ctx, c, out.Entries)
 		slices.SortStableFunc(out.Entries, func(a, b *apiv1.HistoryEntry) int { return int(a.TimeMs - b.TimeMs) })
 		return nil
 	})

@@ -13,6 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/rollback"
 	"starling.dev/starling/peer"
 )
 
@@ -41,14 +42,8 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	if err != nil {
 		return nil, err
 	}
-	var rest []peer.Edit
-	for _, e := range edits {
-		if e.Undo = true; e.Kind == peer.EditDelete && admit.Sealed(e.Key) {
-			kept = append(kept, e.Key.String()+" was kept, because deleting a secret can't be undone; to erase it, run `peer delete`")
-		} else {
-			rest = append(rest, e)
-		}
-	}
+	rest, secrets := asUndo(edits)
+	kept = append(kept, secrets...)
 	if len(rest) == 0 {
 		return nil, wire(api.Errorf(api.Invalid, "%s", strings.Join(kept, "\n")))
 	}
@@ -61,6 +56,18 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 		out.Warnings = append(out.Warnings, kept...)
 	}
 	return out, err
+}
+
+// asUndo marks edits as those of a rollback. It leaves out the deletions of secrets, and warns of them.
+func asUndo(edits []peer.Edit) (rest []peer.Edit, warnings []string) {
+	for _, e := range edits {
+		if e.Undo = true; e.Kind == peer.EditDelete && admit.Sealed(e.Key) {
+			warnings = append(warnings, e.Key.String()+" was kept, because deleting a secret can't be undone; to erase it, run `peer delete`")
+		} else {
+			rest = append(rest, e)
+		}
+	}
+	return rest, warnings
 }
 
 // undoOne returns the edit that restores an earlier revision of the object, and the revision's name. If to is empty, it
@@ -80,11 +87,8 @@ func undoOne(c *peer.Core, key api.Key, to string) (peer.Edit, string, *api.Erro
 	if len(revs) == 0 {
 		return peer.Edit{}, "", api.Errorf(api.NotFound, "%s has no revision before %s", key, o.Current())
 	}
-	spec, err := o.SpecAt(revs...)
-	if err != nil {
-		return peer.Edit{}, "", api.Errorf(api.NotFound, "%s: %w", key, err)
-	}
-	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: spec, Restores: numberOf(o, revs)}, o.RevName(revs...), nil
+	edit, fault := rollback.To(key, o, revs)
+	return edit, o.RevName(revs...), fault
 }
 
 // restOfChangeSet warns of the configs and secrets that changed together with an object's last revision. A rollback of the
@@ -152,7 +156,10 @@ func undoSet(c *peer.Core, set string, only []*apiv1.Key) ([]peer.Edit, *api.Err
 				if hex.EncodeToString(rev.Set[:6]) != set || len(only) > 0 && !slices.ContainsFunc(only, func(k *apiv1.Key) bool { return keyOf(k) == key }) {
 					continue
 				}
-				edit, fault := undoRev(key, o, rev)
+				if rollback.IsMark(rev) {
+					continue
+				}
+				edit, fault := rollback.Undo(key, o, rev)
 				if fault != nil {
 					return nil, fault
 				}
@@ -164,25 +171,4 @@ func undoSet(c *peer.Core, set string, only []*apiv1.Key) ([]peer.Edit, *api.Err
 		return nil, api.Errorf(api.NotFound, "unknown change set %q; `peer history` lists them", set)
 	}
 	return edits, nil
-}
-
-func undoRev(key api.Key, o *crdt.Object, rev crdt.Rev) (peer.Edit, *api.Error) {
-	if len(rev.Parents) == 0 {
-		return peer.Edit{Kind: peer.EditDelete, Key: key}, nil
-	}
-	spec, err := o.SpecAt(rev.Parents...)
-	if err != nil {
-		return peer.Edit{}, api.Errorf(api.NotFound, "%s: %w", key, err)
-	}
-	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: spec, Restores: numberOf(o, rev.Parents)}, nil
-}
-
-// numberOf returns the highest revision number among some changes of an object.
-func numberOf(o *crdt.Object, changes []crdt.ID) (number uint64) {
-	for _, rev := range o.Revs() {
-		if slices.Contains(changes, rev.Change) {
-			number = max(number, rev.Number)
-		}
-	}
-	return number
 }

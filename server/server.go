@@ -123,6 +123,8 @@ type Server struct {
 	board   *observe.Board
 	callers callers
 	trail   *trail
+	// weakPoints is the answer that each `peer status` asks for.
+	weakPoints slowAnswer[*apiv1.PlanLossResponse]
 	// member says that the callers are other machines, of either rank, not people.
 	member bool
 }

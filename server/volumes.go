@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/machine/backups"
+	"starling.dev/starling/internal/rollback"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
@@ -24,10 +25,15 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 	if err != nil {
 		return nil, err
 	}
+	var points []rollback.Point
+	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { points = rollback.Points(c) }); err != nil {
+		return nil, wire(err)
+	}
 	for _, i := range s.cfg.Volumes.List(ctx) {
 		out.Data = append(out.Data, &apiv1.VolumeData{
 			Key: keyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation, TimeMs: max(i.Time.UnixMilli(), 0),
 			Dir: i.Dir, Used: i.Used, Size: i.Size, SendingTo: i.To, Sent: i.Done, ToSend: i.Total,
+			Before: changeSetAfter(points, self, i),
 		})
 	}
 	others.ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {

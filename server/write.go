@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/rollback"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
@@ -47,7 +48,7 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 	if err != nil {
 		return nil, wire(err)
 	}
-	return s.write(ctx, req.GetAuthor(), req.GetMessage(), edits, admit.Apply)
+	return snapshotter{s}.write(ctx, req, edits)
 }
 
 // write completes, seals and writes edits.
@@ -132,6 +133,7 @@ func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {
 			edit.Kind = peer.EditSwitch
 			edit.Switch = peer.Switch{Target: to.GetTarget(), Mode: mode, Skip: to.GetSkip(), Cancel: to.GetCancel()}
 		case apiv1.EditKind_EDIT_KIND_APPLY:
+			edit.Fields = rollback.WithoutRestore(edit.Fields)
 		default:
 			return nil, api.Errorf(api.SpecInvalid, "%s: the edit has no kind", edit.Key)
 		}
@@ -168,8 +170,9 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	if err != nil {
 		return nil, wire(err)
 	}
-	out, edits := &apiv1.PlanResponse{}, prepared.Edits
+	out, edits := &apiv1.PlanResponse{TakesSnapshots: true}, prepared.Edits
 	var plans []peer.ObjectPlan
+	var snapshots rollback.Plan
 	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		if fault = s.callers.mayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
 			return fault
@@ -178,8 +181,9 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 		for _, p := range plans {
 			out.Objects = append(out.Objects, planTo(c, p))
 		}
-		out.View = view(c)
-		return fault
+		out.View, snapshots = view(c), planSnapshots(c, req, plans)
+		suggestSnapshots(ctx, c, plans, snapshots, out)
+		return cmp.Or(fault, mayMark(access.CallerOf(ctx), c, who, snapshots, edits))
 	})
 	if err != nil {
 		return nil, err
@@ -190,7 +194,8 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	warnings, _ := s.warnings(ctx, edits, func(look func(*peer.Core) bool) error { // the plan is of use without them
 		return s.cfg.Driver.Query(ctx, func(c *peer.Core) { look(c) })
 	})
-	out.Warnings = slices.Concat(warnings, prepared.Notes)
+	out.Warnings = slices.Concat(warnings, prepared.Notes, snapshots.Warnings)
+	out.Snapshots = snapshotter{s}.estimate(ctx, snapshots)
 	return out, nil
 }
 

@@ -62,6 +62,8 @@ var table = map[string]rule{
 	"Rollback": people("changing the cluster", Change, anywhere),
 	"Plan":     people("planning a change", Change, anywhere),
 
+	"RollbackWithData": people("changing the cluster", Change, anywhere),
+
 	// The replicated state, of which each machine has its own copy.
 	"Get":      people("reading objects", Read, named),
 	"Why":      people("explaining objects", Read, named),
@@ -70,6 +72,7 @@ var table = map[string]rule{
 	"Watch":    people("watching objects", Read, named),
 	"Overview": people("watching the cluster", Read, anywhere),
 	"Machines": people("listing the machines", Read, anywhere),
+	"PlanLoss": people("planning the loss of a machine", Read, anywhere),
 	"Analyze":  people("analyzing steps", Read, everywhere),
 	"Verify":   people("verifying lifecycles", Read, anywhere),
 	"Explain":  people("explaining fields", Read, anywhere),
@@ -121,23 +124,25 @@ var table = map[string]rule{
 	"ExportSecret": machines("fetch values"),
 	"Volumes":      trusted("listing another machine's data", Read, anywhere),
 	"SendVolume":   machines("send a volume"),
+	"TakeSnapshot": {callers: Manager, action: "taking a snapshot on a machine"},
 	"Backups":      trusted("reading backups on another machine", Change, named),
 	"DiscardData":  trusted("discarding data on another machine", Change, named),
 }
 
 // ofManagers holds the calls that people can't make on a member. Each value completes "only managers can".
 var ofManagers = map[string]string{
-	"Apply":         "change the cluster",
-	"Rollback":      "change the cluster",
-	"Invite":        "invite machines",
-	"DemoteMachine": "demote machines",
-	"ResetQuorum":   "vote",
-	"EnableUsers":   "add users",
-	"ChangeUser":    "change users",
-	"LoadImage":     "load images",
-	"LoadRelease":   "begin an upgrade",
-	"Backup":        "back up the cluster",
-	"CheckSecret":   "ask other machines for their secrets",
+	"Apply":            "change the cluster",
+	"Rollback":         "change the cluster",
+	"RollbackWithData": "change the cluster",
+	"Invite":           "invite machines",
+	"DemoteMachine":    "demote machines",
+	"ResetQuorum":      "vote",
+	"EnableUsers":      "add users",
+	"ChangeUser":       "change users",
+	"LoadImage":        "load images",
+	"LoadRelease":      "begin an upgrade",
+	"Backup":           "back up the cluster",
+	"CheckSecret":      "ask other machines for their secrets",
 }
 
 func nameOf(procedure string) string {

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/rollback"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes"
+)
+
+// RollbackWithData restores the specs and the data from before a change set with snapshots, or only says what that would do.
+func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
+	which := req.GetRollback()
+	if len(which.GetOnly()) > 0 {
+		return nil, wire(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
+	}
+	data, err := s.Volumes(ctx, &apiv1.VolumesRequest{}) // first, since it takes long, and the edits must be fresh
+	if err != nil {
+		return nil, err
+	}
+
+	var point rollback.Point
+	var restore rollback.Restore
+	now := time.Now()
+	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+		if point, fault = findPoint(ctx, c, which); fault != nil {
+			return fault
+		}
+		restore, fault = rollback.WithData(c, point, rand.Text(), now)
+		return cmp.Or(fault, mayEdit(access.CallerOf(ctx), restore.Edits))
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	out := restoreTo(point, restore, now)
+	if out.Snapshots, err = locateSnapshots(point, data); err != nil || req.GetPlan() {
+		return out, wire(err)
+	}
+	edits, warnings := asUndo(restore.Edits)
+	message := cmp.Or(which.GetMessage(), "roll back change set "+point.Set+" with its data")
+	if out.Applied, err = s.write(ctx, which.GetAuthor(), message, edits, admit.Apply); err != nil {
+		return nil, err
+	}
+	out.Applied.Warnings = append(out.Applied.Warnings, warnings...)
+	out.Applied.Outcomes = slices.DeleteFunc(out.Applied.Outcomes, func(o *apiv1.Outcome) bool {
+		return !slices.ContainsFunc(restore.Specs, func(e peer.Edit) bool { return e.Key == keyOf(o.GetKey()) })
+	})
+	return out, nil
+}
+
+// findPoint returns the point that a request names. It fails unless the caller may change its volumes.
+func findPoint(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (p rollback.Point, fault *api.Error) {
+	caller := access.CallerOf(ctx)
+	switch key := keyOf(req.GetKey()); {
+	case req.GetChangeSet() != "":
+		p, fault = rollback.FindSet(c, req.GetChangeSet())
+	case !caller.Has(access.NeedFor(access.Change, key)):
+		fault = caller.May(access.NeedFor(access.Change, key))
+	default:
+		p, fault = rollback.Find(c, key, req.GetTo())
+	}
+
+	for _, s := range p.Snapshots {
+		fault = cmp.Or(fault, caller.May(access.NeedFor(access.Change, s.Volume)))
+	}
+	return p, fault
+}
+
+func restoreTo(p rollback.Point, r rollback.Restore, now time.Time) *apiv1.RollbackWithDataResponse {
+	out := &apiv1.RollbackWithDataResponse{ChangeSet: p.Set, NowMs: now.UnixMilli(), Warnings: r.Warnings}
+	specs, _ := asUndo(r.Specs)
+	for _, e := range specs {
+		spec := &apiv1.Outcome{Key: keyTo(e.Key), Result: "changed", Rev: fmt.Sprint(e.Restores)}
+		if e.Kind == peer.EditDelete {
+			spec.Result, spec.Rev = "deleted", ""
+		}
+		out.Specs = append(out.Specs, spec)
+	}
+	for _, key := range r.Halted {
+		out.Halted = append(out.Halted, keyTo(key))
+	}
+	return out
+}
+
+// locateSnapshots fails unless reachable machines have all data of a point.
+func locateSnapshots(p rollback.Point, all *apiv1.VolumesResponse) (list []*apiv1.VolumeSnapshot, err error) {
+	for _, s := range p.Snapshots {
+		i := slices.IndexFunc(all.GetData(), func(d *apiv1.VolumeData) bool {
+			return keyOf(d.GetKey()) == s.Volume && d.GetMachine() == s.Machine && d.GetBefore() == p.Set
+		})
+		switch {
+		case i >= 0:
+			name := all.GetData()[i].GetName()
+			list = append(list, &apiv1.VolumeSnapshot{Key: keyTo(s.Volume), Machine: s.Machine, Name: name, TimeMs: s.Time.UnixMilli()})
+		case slices.Contains(all.GetView().GetUnreachable(), s.Machine):
+			return nil, api.Errorf(api.MachineUnreachable, "the snapshot of %s is on %s, which can't be reached; nothing was changed",
+				s.Volume, s.Machine)
+		default:
+			return nil, api.Errorf(api.NotFound, "%s no longer has the data of %s from before change set %s: it has expired, was discarded, "+
+				"or was restored already. Nothing was changed; `peer volume ls` lists the data that is left", s.Machine, s.Volume, p.Set)
+		}
+	}
+	return list, nil
+}
+
+// changeSetAfter returns the point that data on this machine belongs to, or "".
+func changeSetAfter(points []rollback.Point, machine string, i volumes.Item) string {
+	for _, p := range slices.Backward(points) {
+		for _, s := range p.Snapshots {
+			if s.Volume == i.Key && s.Machine == machine && s.From == i.From() {
+				return p.Set
+			}
+		}
+	}
+	return ""
+}
+
+// addSnapshots names the snapshots of the entries' change sets, as far as the caller may read their volumes.
+func addSnapshots(ctx context.Context, c *peer.Core, entries []*apiv1.HistoryEntry) {
+	bySet := map[string][]*apiv1.Key{}
+	for _, p := range rollback.Points(c) {
+		for _, s := range p.Snapshots {
+			if access.CallerOf(ctx).Has(access.NeedFor(access.Read, s.Volume)) {
+				bySet[p.Set] = append(bySet[p.Set], keyTo(s.Volume))
+			}
+		}
+	}
+	for _, e := range entries {
+		e.Snapshots = bySet[e.GetChangeSet()]
+	}
+}
