@@ -82,6 +82,7 @@ func TestWhyNamesAConfigThatNothingUses(t *testing.T) {
 	checkAnswers(t, map[string]whyCase{
 		"beside a deployment": {settings + strings.Replace(settings, "name: c,", "name: former,", 1) + configured, "deployment/shop/web",
 			[]string{"notice SourceUnused", "wrote config/shop/former", "!config/shop/c "}},
+		"of a project":  {web + "{kind: Config, name: compose-objects, spec: {}}", "deployment/web", []string{"!SourceUnused"}},
 		"of registries": {web + "{kind: Config, name: registries, spec: {}}", "deployment/web", []string{"!SourceUnused"}},
 	})
 }

@@ -51,7 +51,7 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 		}
 		for _, o := range scene.In(k.Table.Name, namespace) {
 			s, _ := c.See(o.Key)
-			if last, ok := lastChange(s); ok && scene.Now.Sub(last.at) < lately && !configuresCluster(o.Key) {
+			if last, ok := lastChange(s); ok && scene.Now.Sub(last.at) < lately && !configuresCluster(o.Key) && !isInventory(o.Key) {
 				changes = append(changes, last)
 			}
 		}
@@ -74,3 +74,6 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 func configuresCluster(key api.Key) bool {
 	return key.Namespace == api.DefaultNamespace && (key.Name == "registries" || key.Name == "log-shipping")
 }
+
+// isInventory reports whether a config is the one in which a Compose project lists its objects.
+func isInventory(key api.Key) bool { return key.Name == "compose-objects" }
