@@ -116,8 +116,13 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 	case bool(d.External):
 		s.out[at+"volume"] = api.Str(nameOf(d.Name))
 		s.note("volumes.%s is external, so %s must exist; projects can't share a volume", v.Source, volume.Key(s.Namespace, nameOf(d.Name)))
-	case d.DriverOpts["o"] == "bind" && path.IsAbs(d.DriverOpts["device"]):
-		s.mountMachine(at, d.DriverOpts["device"], v.ReadOnly)
+	case driverOf(d).binds():
+		readOnly := v.ReadOnly || slices.Contains(driverOf(d).options, "ro")
+		s.set(at+"readonly", api.Bool(readOnly))
+		s.mountMachine(at, d.DriverOpts["device"], readOnly)
+	case driverOf(d).protocol() != "":
+		delete(s.out, at+"fromImage")
+		mountShare(s, at, v.Source, driverOf(d))
 	case len(d.DriverOpts) > 0 || !accept(&d.Driver, "", "local"):
 		s.out[at+"volume"] = api.Str(nameOf(v.Source)) // avoids a second error
 		s.refuse("volumes", "the driver of %s has no counterpart; mount the storage on the machines, and write its absolute path", v.Source)
