@@ -31,7 +31,7 @@ import (
 	"starling.dev/starling/kinds/pod"
 )
 
-// Session is one run of `peer deploy`. All fields but Builder are required.
+// Session is one run of `peer deploy`. All fields but Builder, Snapshot and NoSnapshot are required.
 type Session struct {
 	Peer   *client.Client
 	Author string
@@ -43,6 +43,8 @@ type Session struct {
 	Log     io.Writer
 	Say     func(format string, args ...any)
 	Applied func(*apiv1.ApplyResponse)
+	// Snapshot and NoSnapshot are those of [apiv1.ApplyRequest].
+	Snapshot, NoSnapshot bool
 }
 
 var builders = []string{"docker", "podman", "buildah"}

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/pod"
@@ -47,7 +48,10 @@ func (s Session) RollOut(ctx context.Context, note string, edits []*apiv1.Edit) 
 		}
 	}
 	w := s.watch(ctx, workloads)
-	done, err := s.Peer.Apply(ctx, &apiv1.ApplyRequest{Edits: edits, Message: cmp.Or(note, "deploy"), Author: s.Author})
+	request := &apiv1.ApplyRequest{
+		Edits: edits, Message: cmp.Or(note, "deploy"), Author: s.Author, Snapshot: s.Snapshot, NoSnapshot: s.NoSnapshot,
+	}
+	done, err := volumes.Apply(ctx, s.Peer, request, s.Say)
 	if err != nil {
 		return err
 	}
@@ -64,7 +68,13 @@ func (s Session) RollOut(ctx context.Context, note string, edits []*apiv1.Edit) 
 		return s.confirm(ctx, refreshed)
 	}
 	s.Say("%s", failed)
-	return s.goBack(ctx, done, before)
+	err = s.goBack(ctx, done, before)
+	if len(done.GetSnapshots()) > 0 {
+		const remedy = "The data was not rolled back. To return to the snapshots, run `peer rollback %s --with-data`.\n" +
+			"If an earlier attempt has changed the data, name its change set instead; `peer history` lists them"
+		return fmt.Errorf("%w\n"+remedy, err, done.GetChangeSet())
+	}
+	return err
 }
 
 // refreshes reports whether an edit asks for a newer image of some container.

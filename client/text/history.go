@@ -47,6 +47,9 @@ func historyNotes(e *apiv1.HistoryEntry) (notes []string) {
 	if e.GetDeletes() {
 		notes = append(notes, "(deleted)")
 	}
+	if len(e.GetSnapshots()) > 0 {
+		notes = append(notes, "(snapshot of "+keyList(e.GetSnapshots())+")")
+	}
 	if e.GetRefused() != "" {
 		notes = append(notes, "(refused: "+e.GetRefused()+")")
 	}

@@ -15,6 +15,9 @@ func (s Style) Plan(p *apiv1.PlanResponse) string {
 	for _, o := range p.GetObjects() {
 		parts = append(parts, s.objectPlan(o))
 	}
+	if len(p.GetSnapshots()) > 0 {
+		parts = append(parts, Snapshots(p.GetSnapshots()))
+	}
 	return strings.Join(parts, "\n")
 }
 

@@ -18,7 +18,11 @@ func (s Style) Volumes(list []*apiv1.VolumeData) string {
 		if d.GetTimeMs() > 0 {
 			age = s.ago(d.GetTimeMs())
 		}
-		rows = append(rows, []string{key.String(), name, d.GetRole(), fmt.Sprint(d.GetGeneration()), size(d.GetUsed()), limit, age, Sending(d)})
+		remark := Sending(d)
+		if d.GetBefore() != "" {
+			remark = "before change set " + d.GetBefore()
+		}
+		rows = append(rows, []string{key.String(), name, d.GetRole(), fmt.Sprint(d.GetGeneration()), size(d.GetUsed()), limit, age, remark})
 		if d.GetRole() == "set aside" || d.GetRole() == "deleted" {
 			dirs += fmt.Sprintf("%s of %s is in %s\n", name, key, d.GetDir())
 		}

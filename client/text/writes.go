@@ -11,6 +11,9 @@ import (
 // Applied prints what a change set did to each object.
 func (s Style) Applied(a *apiv1.ApplyResponse) string {
 	var b strings.Builder
+	for _, taken := range a.GetSnapshots() {
+		fmt.Fprintf(&b, "%s has the snapshot %s/%s\n", client.KeyOf(taken.GetKey()), taken.GetMachine(), taken.GetName())
+	}
 	for _, o := range a.GetOutcomes() {
 		fmt.Fprintf(&b, "%s %s", client.KeyOf(o.GetKey()), o.GetResult())
 		if o.GetRev() != "" && o.GetResult() != "deleted" {

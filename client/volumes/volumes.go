@@ -193,6 +193,9 @@ func (v Volume) Cancel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if restore, pending := s.Restoring(); pending {
+		return v.cancelRestore(ctx, restore.ID)
+	}
 	if s.Request.Machine == "" || s.Claim.Machine == "" {
 		return fmt.Errorf("no move of %s was requested; `peer machine resume` ends the moves of a drain", s.Key)
 	}
@@ -248,7 +251,7 @@ func (v Volume) replace(ctx context.Context, message string, r volume.Request) e
 	return v.arrived(ctx, volume.StepHold, r.Machine)
 }
 
-// Discard deletes data that was set aside.
+// Discard deletes a snapshot, or data that was set aside.
 func (v Volume) Discard(ctx context.Context, data string) error {
 	d, err := v.find(ctx, data)
 	if err == nil {
@@ -283,6 +286,7 @@ func onlyOn(machine string, all []*apiv1.VolumeData) []*apiv1.VolumeData {
 			return o.GetRole() == "home" && client.KeyOf(o.GetKey()) == client.KeyOf(d.GetKey())
 		}
 		last := d.GetRole() == "copy" && !slices.ContainsFunc(all, home)
-		return d.GetMachine() != machine || d.GetRole() != "set aside" && d.GetRole() != "deleted" && !last
+		stays := slices.Contains([]string{"set aside", "deleted", "snapshot"}, d.GetRole())
+		return d.GetMachine() != machine || !(stays || last)
 	})
 }

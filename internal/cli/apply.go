@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/volumes"
 )
 
 func applyCommand(c *cli) *cobra.Command {
@@ -24,7 +27,9 @@ func applyCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			done, err := c.conn.changed(cmd.Context(), noteOf(note, specs), edits...)
+			req := &apiv1.ApplyRequest{Edits: edits, Message: noteOf(note, specs), Author: c.conn.author()}
+			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
+			done, err := volumes.Apply(cmd.Context(), c.conn.peer(), req, c.term.say)
 			switch {
 			case err != nil:
 				return located(err, specs)
@@ -36,6 +41,7 @@ func applyCommand(c *cli) *cobra.Command {
 		},
 	}
 	from.flags(cmd)
+	snapshotFlag(cmd)
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	outputFlag(cmd, &output)
 	return cmd

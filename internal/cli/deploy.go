@@ -23,6 +23,7 @@ func deployCommand(c *cli) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, dir := cmd.Context(), append(args, ".")[0]
 			d.Peer, d.Author, d.Log, d.Say, d.Applied = c.conn.peer(), c.conn.author(), c.term.rawErrs, c.term.say, c.term.applied
+			d.Snapshot, d.NoSnapshot = snapshotChoice(cmd)
 			if len(from.files) == 0 {
 				from.files = compose.Find(dir)
 			} else if len(args) > 0 {
@@ -47,6 +48,7 @@ func deployCommand(c *cli) *cobra.Command {
 		},
 	}
 	from.flags(cmd)
+	snapshotFlag(cmd)
 	cmd.Flags().StringVar(&name, "name", "", "Dockerfile: the deployment, as NAME or NAMESPACE/NAME (default: the directory's name)")
 	cmd.Flags().StringVar(&d.Builder, "builder", "", "docker, podman or buildah (default: the first that works)")
 	cmd.Flags().Var(duration{&d.Timeout}, "timeout",

@@ -72,7 +72,7 @@ func watchStatus(t *testing.T, output string, one bool, answers ...*apiv1.Status
 	err := liveView{
 		output: output,
 		size:   func() (int, int) { return 5, 80 },
-		ask:    func(context.Context) (frame, error) { return statusFrame(answers[0], nil, one), nil },
+		ask:    func(context.Context) (frame, error) { return statusFrame(answers[0], nil, one, ""), nil },
 		pause: func(context.Context, time.Duration) bool {
 			answers = answers[1:]
 			return len(answers) > 0

@@ -1,29 +1,46 @@
 package cli
 
 import (
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/volumes"
 )
 
 func planCommand(c *cli) *cobra.Command {
 	var from sources
 	var output string
+	var lose []string
 	cmd := &cobra.Command{
-		Use: "plan -f FILE", Short: "Show what applying files would change",
+		Use: "plan -f FILE", Short: "Show what applying files, or losing a machine, would change",
 		Long: "Show which fields would change, which steps would run again and where, what would stay, and how this\n" +
-			"affects the service. Nothing is changed. The exit code is 2 if there would be changes.",
-		Example: "  peer plan -f web.yaml",
-		Args:    from.noArgs,
+			"affects the service. Nothing is changed. The exit code is 2 if there would be changes.\n\n" +
+			"With --lose, show what would happen if a machine or a zone died now. The exit code is 2 if something would not\n" +
+			"come back, or if no majority would remain.",
+		Example: "  peer plan -f web.yaml\n  peer plan --lose m2\n  peer plan --lose any",
+		Args: func(cmd *cobra.Command, args []string) error {
+			changed := cmd.Flags().Changed
+			if changed("lose") && (len(args) > 0 || changed("filename") || changed("snapshot")) {
+				return errors.New("--lose is about the cluster as it is, and takes no files; name several machines with commas: --lose m2,m3")
+			}
+			return from.noArgs(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := knownOutput(output); err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("lose") {
+				return planLoss(cmd.Context(), c, lose, output)
 			}
 			specs, edits, err := c.readEdits(cmd.Context(), from)
 			if err != nil {
 				return err
 			}
-			plan, err := c.conn.peer().Plan(cmd.Context(), &apiv1.ApplyRequest{Edits: edits, Author: c.conn.author()})
+			req := &apiv1.ApplyRequest{Edits: edits, Author: c.conn.author()}
+			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
+			plan, err := volumes.Plan(cmd.Context(), c.conn.peer(), req)
 			if err != nil {
 				return located(err, specs)
 			}
@@ -35,6 +52,8 @@ func planCommand(c *cli) *cobra.Command {
 		},
 	}
 	from.flags(cmd)
+	snapshotFlag(cmd)
+	cmd.Flags().StringSliceVar(&lose, "lose", nil, "instead of files: the `MACHINES` or zones that die together, or any for each in turn")
 	outputFlag(cmd, &output)
 	return cmd
 }

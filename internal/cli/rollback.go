@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"regexp"
 
 	"github.com/spf13/cobra"
@@ -13,21 +14,32 @@ var changeSetName = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
 func rollbackCommand(c *cli) *cobra.Command {
 	var to, note string
+	var withData, agreed bool
 	cmd := &cobra.Command{
 		Use: "rollback OBJ|CHANGESET", Short: "Restore an earlier spec as a new revision",
 		Long: "Restore an earlier spec as a new revision, for one object or for all objects of a change set.\n" +
-			"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.",
-		Example:           "  peer rollback web\n  peer rollback web --to 3\n  peer rollback deployment/web\n  peer rollback 5f0c9a3be1d2",
+			"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n\n" +
+			"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
+			"The newer data is set aside; the same command undoes that. The name of a namespace stands for its last such change set.",
+		Example: "  peer rollback web\n  peer rollback web --to 3\n  peer rollback deployment/web\n  peer rollback 5f0c9a3be1d2\n" +
+			"  peer rollback shop --with-data",
 		Args:              objectArgs(1, 1),
 		ValidArgsFunction: c.complete.object,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req := &apiv1.RollbackRequest{To: to, Message: note, Author: c.conn.author()}
+			resolve := c.keys.pastObject
+			if withData {
+				resolve = func(ctx context.Context, args []string) (*apiv1.Key, error) { return objectOrNamespace(ctx, c, args) }
+			}
 			if changeSetName.MatchString(args[0]) {
 				req.ChangeSet = args[0]
-			} else if key, err := c.keys.pastObject(cmd.Context(), args); err != nil {
+			} else if key, err := resolve(cmd.Context(), args); err != nil {
 				return err
 			} else {
 				req.Key = key
+			}
+			if withData {
+				return rollBackWithData(cmd.Context(), c, req, agreed)
 			}
 			done, err := c.conn.peer().Rollback(cmd.Context(), req)
 			if err != nil {
@@ -39,5 +51,7 @@ func rollbackCommand(c *cli) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the revision to restore (default: the previous one)")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	cmd.Flags().BoolVar(&withData, "with-data", false, "restore the volumes too, from the snapshots of an apply or a deploy with --snapshot")
+	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "with --with-data: don't ask")
 	return cmd
 }

@@ -38,7 +38,11 @@ func statusCommand(c *cli) *cobra.Command {
 				if err != nil {
 					return nil, c.keys.withSuggestion(ctx, key, err)
 				}
-				return statusFrame(got, c.conn.peer().Arriving(ctx, got.GetObjects()), key.GetName() != ""), nil
+				var weak string
+				if len(args) == 0 && output == "" {
+					weak = weakPoints(ctx, c)
+				}
+				return statusFrame(got, c.conn.peer().Arriving(ctx, got.GetObjects()), key.GetName() != "", weak), nil
 			}
 			if err := (liveView{ask: ask, output: output}).show(cmd.Context(), c.term, watch); err != nil {
 				return err
@@ -59,13 +63,17 @@ func statusCommand(c *cli) *cobra.Command {
 	return cmd
 }
 
-func statusFrame(got *apiv1.StatusResponse, arriving []*apiv1.Image, one bool) frame {
+// statusFrame shows a status. weak is a line about single points of failure, or empty.
+func statusFrame(got *apiv1.StatusResponse, arriving []*apiv1.Image, one bool, weak string) frame {
 	return func(t *terminal, output string) error {
 		if err := t.printStatus(got, output, one); err != nil {
 			return err
 		}
 		for _, i := range arriving {
 			t.say("%s", text.Transfer(i))
+		}
+		if weak != "" {
+			t.say("%s", weak)
 		}
 		return nil
 	}

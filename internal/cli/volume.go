@@ -21,7 +21,8 @@ func volumeCommand(c *cli) *cobra.Command {
 	var output, at, as string
 	var plan, deleted bool
 	list := &cobra.Command{
-		Use: "ls", Short: "List the data on all machines: homes, copies, and data that was set aside", Example: "  peer volume ls", Args: cobra.NoArgs,
+		Use: "ls", Short: "List the data on all machines: homes, copies, snapshots, and data that was set aside",
+		Example: "  peer volume ls", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			got, err := c.conn.peer().Volumes(cmd.Context(), &apiv1.VolumesRequest{})
 			if err != nil {
@@ -59,7 +60,7 @@ func volumeCommand(c *cli) *cobra.Command {
 	add("move VOLUME MACHINE", "Move a volume with its pods, which stop only for the last changes", "move db-0-data m2",
 		func(v volumes.Volume, ctx context.Context, machine string) error { return v.Move(ctx, machine, plan) },
 	).Flags().BoolVar(&plan, "plan", false, "only show what would move")
-	add("cancel VOLUME", "Cancel a move", "cancel db-0-data", only(volumes.Volume.Cancel))
+	add("cancel VOLUME", "Cancel a move, or a rollback with data", "cancel db-0-data", only(volumes.Volume.Cancel))
 	add("backup VOLUME", "Make a backup now", "backup db-0-data", only(volumes.Volume.Backup))
 	add("backups VOLUME", "List the backups", "backups db-0-data", only(volumes.Volume.ListBackups))
 	add("verify VOLUME", "Read and check all backups", "verify db-0-data", only(volumes.Volume.Verify))
@@ -68,6 +69,6 @@ func volumeCommand(c *cli) *cobra.Command {
 	restore.Flags().StringVar(&at, "at", "", "the last backup up to this `TIME`, or the one with this ID (default: the last one)")
 	restore.Flags().StringVar(&as, "as", "", "restore into a new volume of this `NAME` instead")
 	add("recover VOLUME DATA", `Continue from data that ls shows, or from "empty", and set the current data aside`, "recover db-0-data m2/1", volumes.Volume.Recover)
-	add("discard VOLUME DATA", "Delete data that was set aside", "discard db-0-data m1/1", volumes.Volume.Discard)
+	add("discard VOLUME DATA", "Delete a snapshot, or data that was set aside", "discard db-0-data m1/1", volumes.Volume.Discard)
 	return cmd
 }

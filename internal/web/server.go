@@ -73,6 +73,7 @@ func (s *Server) handler(ctx context.Context) http.Handler {
 	calls.Handle("POST /api/get", call(peer.Get))
 	calls.Handle("POST /api/volumes", call(peer.Volumes))
 	calls.Handle("POST /api/backups", call(peer.Backups))
+	calls.Handle("POST /api/losses", call(peer.PlanLoss))
 	calls.Handle("POST /api/series", call(peer.Series))
 	calls.Handle("POST /api/spec", call(edit.spec))
 	calls.Handle("POST /api/plan", call(edit.plan))

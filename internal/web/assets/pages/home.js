@@ -1,5 +1,6 @@
 // The first page: the present problems, and then a summary of the cluster.
 import { useState } from "preact/hooks";
+import { every, useAnswer } from "../core/answer.js";
 import { useCluster } from "../core/cluster.js";
 import { count } from "../core/format.js";
 import { html } from "../core/html.js";
@@ -39,6 +40,15 @@ function Remarks() {
   </details>`;
 }
 
+function WeakPoints() {
+  const cluster = useCluster();
+  /** @type {{value?: {weakPoints: string, losses: unknown[]}}} */
+  const { value } = useAnswer("losses", { brief: true }, every(cluster, 30));
+  return value && value.weakPoints && value.losses.length > 1 && html`<p class="muted">
+    Single points of failure: ${value.weakPoints}. <code>peer plan --lose any</code> has the details.
+  </p>`;
+}
+
 function Tiles() {
   const cluster = useCluster();
   return html`<ul class="tiles">
@@ -71,6 +81,7 @@ export function Home() {
   return html`<${Heading} title="Overview" beside=${html`<span role="status">${verdict}</span>`}><a class="button" href="#/new">New</a><//>
     <${Problems} />
     <${Tiles} />
+    <${WeakPoints} />
     <div class="columns">
       <${Card} title="Apps" aside=${apps.length > firstApps && html`<a href="#/apps">All ${apps.length.toLocaleString("en")}</a>`}>
         ${apps.length > 0

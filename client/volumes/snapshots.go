@@ -1,0 +1,78 @@
+package volumes
+
+import (
+	"context"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/kinds/volume"
+)
+
+// Apply writes a change set. If that asks for snapshots, it first says which ones are taken.
+func Apply(ctx context.Context, peer *client.Client, req *apiv1.ApplyRequest, say func(string, ...any)) (*apiv1.ApplyResponse, error) {
+	if req.GetSnapshot() {
+		plan, err := Plan(ctx, peer, req)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range plan.GetSnapshots() {
+			if s.GetProblem() == "" { // the call below reports a problem
+				say("taking a %s", strings.TrimSpace(text.Snapshots([]*apiv1.VolumeSnapshot{s})))
+			}
+		}
+	}
+	return peer.Apply(ctx, req)
+}
+
+// Plan plans a change set. It fails if that asks for snapshots, and the peer would ignore that.
+func Plan(ctx context.Context, peer *client.Client, req *apiv1.ApplyRequest) (*apiv1.PlanResponse, error) {
+	plan, err := peer.Plan(ctx, req)
+	if err == nil && req.GetSnapshot() && !plan.GetTakesSnapshots() {
+		return nil, api.Errorf(api.Invalid, "the peer of %s is too old for --snapshot; nothing was changed. Run `peer upgrade`",
+			plan.GetView().GetMachine())
+	}
+	return plan, err
+}
+
+// AwaitRestore waits until the volume continues from the data that a rollback has asked for.
+func (v Volume) AwaitRestore(ctx context.Context) error {
+	s, err := v.await(ctx, volume.StepHold, func(s state) bool {
+		_, pending := s.Restoring()
+		return !pending
+	})
+	if err == nil && !s.Fields.Has(volume.FieldRestore) {
+		return api.Errorf(api.Conflict, "the restore of %s was cancelled, so the earlier specs run with its newer data", s.Key)
+	}
+	if err == nil {
+		v.Print(s.Key.String() + " is restored on " + s.Home() + "\n")
+	}
+	return err
+}
+
+// cancelRestore ends a restore for all its volumes that have not switched yet.
+func (v Volume) cancelRestore(ctx context.Context, id string) error {
+	got, err := v.Peer.Get(ctx, &apiv1.GetRequest{Kind: v.Key.GetKind()})
+	if err != nil {
+		return err
+	}
+
+	req := &apiv1.ApplyRequest{Author: v.Author, Message: "cancel the restore"}
+	for _, o := range got.GetObjects() {
+		s := volume.Read(client.KeyOf(o.GetKey()), o.GetId(), o.GetFields(), o.GetStatus())
+		if parts := s.Fields.Strings(volume.FieldRestore); len(parts) == 0 || parts[0] != id {
+			continue
+		}
+		if _, pending := s.Restoring(); !pending {
+			v.Say("%s is restored already; `peer volume recover` continues from its newer data", s.Key)
+			continue
+		}
+		v.Say("%s keeps its newer data, and its workloads start with the earlier specs", s.Key)
+		unset := []string{volume.FieldRequest, volume.FieldRestore}
+		req.Edits = append(req.Edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_PATCH, Key: o.GetKey(), Unset: unset})
+	}
+	_, err = v.Peer.Apply(ctx, req)
+	return err
+}

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+)
+
+// planLoss shows what would happen if machines died now.
+func planLoss(ctx context.Context, c *cli, lose []string, output string) error {
+	if len(lose) == 0 {
+		return api.Errorf(api.Invalid, "--lose needs a machine, a zone, or any")
+	}
+	got, err := c.conn.peer().PlanLoss(ctx, &apiv1.PlanLossRequest{Lose: lose})
+	if connect.CodeOf(err) == connect.CodeUnimplemented {
+		return api.Errorf(api.Invalid, "the peer is too old for --lose; run `peer upgrade`")
+	}
+	if err != nil {
+		return err
+	}
+
+	if err := c.term.show(got, output, c.term.style().Losses(got.GetLosses())); err != nil {
+		return err
+	}
+	if got.GetWeakPoints() != "" {
+		return &exitStatus{code: exitDifference}
+	}
+	return nil
+}
+
+// weakPoints returns a line about the single points of failure, or "" if there are none or the peer can't tell soon.
+func weakPoints(ctx context.Context, c *cli) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	got, _ := c.conn.peer().PlanLoss(ctx, &apiv1.PlanLossRequest{Brief: true}) // an older peer, or a user who may not read everything
+	if len(got.GetLosses()) < 2 || got.GetWeakPoints() == "" {                 // a single machine needs no reminder
+		return ""
+	}
+	return "single points of failure: " + got.GetWeakPoints() + "; see `peer plan --lose any`"
+}
