@@ -1,10 +1,6 @@
 package lint
 
-import (
-	"slices"
-	"strconv"
-	"strings"
-)
+import "slices"
 
 // Rule says which packages a package may import beside the standard library.
 type Rule struct {
@@ -49,6 +45,10 @@ func coreRules() []Rule {
 		{Of: "lifecycle", Own: []string{"api", "internal/finding"}},
 		{Of: "internal/finding", Own: []string{"api"}},
 		{Of: "internal/explain", Own: []string{"api", "crdt", "internal/finding", "kinds", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/loss", Own: []string{
+			"api", "internal/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
+		}},
 		{Of: "sched", Own: []string{"api"}},
 		{Of: "quorum", Own: []string{"crdt"}},
 		{Of: "rules", Own: []string{"api", "kinds/custom"}, Libraries: []string{"cel.dev/cel-go"}},
@@ -134,7 +134,9 @@ func outerRules() []Rule {
 		{Of: "oci/imagestore", Own: []string{"api", "host", "internal/keyed", "internal/retryafter", "internal/wake", "lifecycle", "oci/fault"},
 			Libraries: append([]string{"golang.org/x/net/http/httpproxy"}, runtimes...)},
 		{Of: "client/forward", Own: []string{"api/v1", "client"}, Libraries: append([]string{"github.com/vishvananda/netlink"}, system...)},
-		{Of: "deploy", Own: []string{"api", "api/v1", "client", "client/text", "compose", "internal/progress", "internal/wake", "kinds/..."},
+		{Of: "deploy", Own: []string{
+			"api", "api/v1", "client", "client/text", "client/volumes", "compose", "internal/progress", "internal/wake", "kinds/...",
+		},
 			Libraries: append([]string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}, registry...)},
 		{Of: "oci/tree", Libraries: system},
 		{Of: "oci/testimage", Libraries: registry},
@@ -147,7 +149,7 @@ func programRules() []Rule {
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
 			"internal/measure", "internal/traffic", "internal/history", "internal/machine/usage",
-			"internal/logs", "internal/machine/podlogs", "kinds/features", "kinds/selector",
+			"internal/logs", "internal/machine/podlogs", "kinds/features", "kinds/selector", "internal/rollback", "internal/loss",
 			"internal/access", "internal/admit", "internal/explain", "internal/finding",
 			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
@@ -185,7 +187,10 @@ func programRules() []Rule {
 		}},
 		{Of: "loop", Own: []string{"api", "api/v1/...", "client", "kinds/custom"}, Libraries: wire},
 		{Of: "systemd", Own: []string{"api", "daemon", "netstack/linux"}},
-		{Of: "lab", Own: []string{"api", "api/v1/...", "client", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci", "oci/datadir", "volumes"}, Libraries: system},
+		{Of: "lab", Libraries: system, Own: []string{
+			"api", "api/v1/...", "client", "internal/machine/shares", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci",
+			"oci/datadir", "volumes",
+		}},
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/progress", "internal/wake", "release"},
 			Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
@@ -228,6 +233,7 @@ func machineRules() []Rule {
 		{Of: "internal/machine/...", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...",
 		}},
+		{Of: "internal/machine/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
 		{Of: "internal/machine/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
 		{Of: "internal/machine/sleep", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/finding", "internal/machine/gate", "internal/machine/observe", "internal/wake", "kinds/pod",
@@ -319,74 +325,4 @@ func fileRules() []Rule {
 		{Of: "internal/textfile"},
 		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "internal/envfile", "kinds/secret"}},
 	}
-}
-
-// CheckImports applies the rules. Tests may import anything.
-func (t *Tree) CheckImports(rules []Rule) (problems []string) {
-	for _, f := range t.Files {
-		if f.Test() {
-			continue
-		}
-		rule, ok := ruleOf(rules, f.Package())
-		if !ok {
-			problems = append(problems, t.at(f.Syntax.Package, "package %s has no rule; add one to internal/lint/imports.go and say why in an ADR", f.Package()))
-			continue
-		}
-		for _, spec := range f.Syntax.Imports {
-			name, err := strconv.Unquote(spec.Path.Value)
-			if err == nil && !rule.allows(name) {
-				problems = append(problems, t.at(spec.Pos(), "%s may not import %s", f.Package(), name))
-			}
-		}
-	}
-	return problems
-}
-
-func (r Rule) allows(name string) bool {
-	if own, ok := strings.CutPrefix(name, Module+"/"); ok {
-		return slices.ContainsFunc(r.Own, func(p string) bool { return fits(p, own) })
-	}
-	if first, _, _ := strings.Cut(name, "/"); !strings.Contains(first, ".") {
-		return true // the standard library
-	}
-	return slices.ContainsFunc(r.Libraries, func(l string) bool { return fits(l+"/...", name) || l == everything })
-}
-
-// fits reports whether a pattern matches a name.
-func fits(pattern, name string) bool {
-	base, below := strings.CutSuffix(pattern, "/...")
-	return pattern == everything || name == base || below && strings.HasPrefix(name, base+"/")
-}
-
-func ruleOf(rules []Rule, pkg string) (best Rule, ok bool) {
-	for _, r := range rules {
-		if !fits(r.Of, pkg) {
-			continue
-		}
-		exact, old := r.Of == pkg, len(best.Of)
-		if exact {
-			return r, true
-		}
-		if len(r.Of) > old {
-			best, ok = r, true
-		}
-	}
-	return best, ok
-}
-
-// Reach returns all packages of the module that may be linked into pkg according to the rules.
-func Reach(rules []Rule, pkg string) map[string]bool {
-	seen := map[string]bool{}
-	todo := []string{pkg}
-	for len(todo) > 0 {
-		r, _ := ruleOf(rules, todo[0])
-		todo = todo[1:]
-		for _, own := range r.Own {
-			if !seen[own] {
-				seen[own] = true
-				todo = append(todo, own)
-			}
-		}
-	}
-	return seen
 }
