@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
@@ -40,6 +41,9 @@ func (w *World) watchRolls() error {
 func (c *checker) rollout(in lifecycle.Inputs, children []lifecycle.Child) {
 	f := in.Fields
 	replicas, surge, unavailable := f.Int("spec.replicas"), f.Int("spec.surge"), f.Int("spec.unavailable")
+	if f.Bool("spec.perMachine") {
+		replicas, surge = f.Int("machines.count"), 0
+	}
 	total, serving := int64(0), int64(0)
 	state := map[int]string{}
 	for _, slot := range f.Keys("children") {
@@ -58,6 +62,12 @@ func (c *checker) rollout(in lifecycle.Inputs, children []lifecycle.Child) {
 		case available(was) && (ch.Delete || ch.Fields != nil):
 			taken++
 		}
+	}
+	if f.Has(volume.DerivedRestore) { // a person has asked for all pods to stop
+		if made > 0 {
+			c.w.fail(12, "%s makes %d pods of %s while its data is being restored", in.Machine, made, in.Key)
+		}
+		return
 	}
 	if made > 0 {
 		c.w.sometimes("a deployment makes a pod")
@@ -116,10 +126,16 @@ func (c *checker) replaced(m *machine, in *instance, old *container) {
 	}
 }
 
+// builtTag moves like movingTag. Its digests are well-formed, so that specs can have them.
+const builtTag = "localhost/built:1"
+
 // digestOf returns the image that a tag means now.
 func (w *World) digestOf(ref string) string {
-	if ref == movingTag {
+	switch ref {
+	case movingTag:
 		return fmt.Sprint("sha256:push", w.pushes)
+	case builtTag:
+		return fmt.Sprintf("sha256:%064x", w.pushes)
 	}
 	return "sha256:" + ref
 }
