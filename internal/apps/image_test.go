@@ -94,6 +94,15 @@ func archiveOf(t *testing.T, image string) string {
 	return file
 }
 
+// TestImages builds each image, and prints the name of its file. `make vm-test` gets its images here.
+func TestImages(t *testing.T) {
+	recipes, err := os.ReadDir("testdata/images")
+	check(t, err)
+	for _, r := range recipes {
+		t.Run(r.Name(), func(t *testing.T) { t.Log(archiveOf(t, r.Name())) })
+	}
+}
+
 // hashOf returns a hash of everything that an image is made from, apart from its packages.
 func hashOf(t *testing.T, folder string) []byte {
 	hash := sha256.New()
