@@ -131,4 +131,6 @@ var podGroups = []api.Group{
 	{Path: "status.volumes.*", Key: api.KeyName},
 	{Path: "status.containers", Doc: "The observed state of the containers, by name."},
 	{Path: "status.containers.*", Key: api.KeyName, Doc: "One container."},
+	{Path: "status.loops", Doc: "Further fields, by the loop that writes them."},
+	{Path: api.LoopStatus(LoopContainer), Doc: "Further facts about the containers."},
 }
