@@ -20,7 +20,7 @@ type Cluster interface {
 }
 
 // The config that lists the objects which came from the files, and its field. Others in the namespace are never pruned.
-const inventory, inventoryField = "compose-objects", "spec.values.objects"
+const inventory, inventoryField = config.Inventory, "spec.values.objects"
 
 // IsInventory reports whether an object lists the objects of a project.
 func IsInventory(key api.Key) bool { return key == config.Key(key.Namespace, inventory) }

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -51,7 +52,7 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 		}
 		for _, o := range scene.In(k.Table.Name, namespace) {
 			s, _ := c.See(o.Key)
-			if last, ok := lastChange(s); ok && scene.Now.Sub(last.at) < lately && !configuresCluster(o.Key) && !isInventory(o.Key) {
+			if last, ok := lastChange(s); ok && scene.Now.Sub(last.at) < lately && !configuresCluster(o.Key) && o.Key.Name != config.Inventory {
 				changes = append(changes, last)
 			}
 		}
@@ -74,6 +75,3 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 func configuresCluster(key api.Key) bool {
 	return key.Namespace == api.DefaultNamespace && (key.Name == "registries" || key.Name == "log-shipping")
 }
-
-// isInventory reports whether a config is the one in which a Compose project lists its objects.
-func isInventory(key api.Key) bool { return key.Name == "compose-objects" }

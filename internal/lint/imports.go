@@ -44,7 +44,7 @@ func coreRules() []Rule {
 		{Of: "identity", Own: []string{"api", "crdt", "internal/fsync"}},
 		{Of: "lifecycle", Own: []string{"api", "internal/finding"}},
 		{Of: "internal/finding", Own: []string{"api"}},
-		{Of: "internal/explain", Own: []string{"api", "crdt", "internal/finding", "kinds", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/explain", Own: []string{"api", "crdt", "internal/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/loss", Own: []string{
 			"api", "internal/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",

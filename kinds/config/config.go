@@ -20,6 +20,9 @@ func Kind() lifecycle.Kind {
 	}
 }
 
+// Inventory is the name of the config in which a Compose project lists its objects.
+const Inventory = "compose-objects"
+
 // Key returns the key of a config.
 func Key(namespace, name string) api.Key {
 	return api.Key{Kind: table.Name, Namespace: namespace, Name: name}
