@@ -19,7 +19,7 @@ import (
 // A kept snapshot is separate data beside the home, with its own file system if the volume has a size. So no write of the pods
 // can evict it or lose space to it, and the volume continues from it without another copy.
 
-// Cost says what a kept snapshot of a volume takes, in bytes.
+// Cost is the size of a snapshot that is yet to be taken, in bytes.
 type Cost struct {
 	// Used is the size of the data. Copied is the part that has to be copied: none if files can share their blocks.
 	Used, Copied int64

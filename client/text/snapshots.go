@@ -37,7 +37,7 @@ func Snapshots(list []*apiv1.VolumeSnapshot) string {
 	return b.String()
 }
 
-// Restore says what a rollback with data does.
+// Restore describes a planned rollback with data.
 func (s Style) Restore(r *apiv1.RollbackWithDataResponse) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "This returns to the state before change set %s:\n", r.GetChangeSet())

@@ -52,7 +52,7 @@ func workloadExisted(ctx context.Context, c *cli, key api.Key) (bool, error) {
 	return false, nil
 }
 
-// rollBackWithData says what a rollback with data sets aside, asks, and then follows it.
+// rollBackWithData prints the plan of a rollback with data, asks for confirmation, and waits until the volumes are restored.
 func rollBackWithData(ctx context.Context, c *cli, req *apiv1.RollbackRequest, agreed bool) error {
 	plan, err := c.conn.peer().RollbackWithData(ctx, &apiv1.RollbackWithDataRequest{Rollback: req, Plan: true})
 	if connect.CodeOf(err) == connect.CodeUnimplemented {

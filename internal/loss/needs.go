@@ -22,7 +22,7 @@ func (p *prediction) isOnlyThere(holders []string) bool {
 		!slices.ContainsFunc(holders, func(m string) bool { return slices.Contains(p.remaining, m) })
 }
 
-// lacks returns what a pod or a job needs and no remaining machine has, or "". It also names the images that have to be pulled again.
+// lacks names an image, secret or share of a pod or job that would be lost, or returns "". It also reports images to pull again.
 func (p *prediction) lacks(o *lifecycle.Object) (missing string) {
 	for _, container := range o.Fields.Keys("spec.containers") {
 		image := o.Fields.String(api.Child("spec.containers", container) + ".image")

@@ -37,7 +37,7 @@ func (t Take) Mark(tag string, at time.Time) peer.Edit {
 	return Mark(t.Volume, volume.Snapshot{Request: data, Time: at})
 }
 
-// NewPlan returns the snapshots for a change set with these plans. If nobody has asked, only volumes that always get one have one.
+// NewPlan returns the snapshots for a change set with these plans. Unless asked is set, only snapshots.always counts.
 func NewPlan(c *peer.Core, plans []peer.ObjectPlan, asked bool) (p Plan) {
 	if !asked && !AnyAlways(c) {
 		return p

@@ -27,8 +27,8 @@ func AnyAlways(c *peer.Core) bool {
 	return slices.ContainsFunc(c.Objects(volumeKind), func(o *lifecycle.Object) bool { return volume.Snapshots(o.Fields).Always })
 }
 
-// Volumes returns the volumes that get a snapshot before a change set with these plans, sorted by key. If nobody has asked, they
-// are those that always get one.
+// Volumes returns the volumes that get a snapshot before a change set with these plans, sorted by key. Unless asked is set, they
+// are those with snapshots.always.
 func Volumes(c *peer.Core, plans []peer.ObjectPlan, asked bool) (list []volume.State) {
 	for _, p := range plans {
 		if p.Outcome.Result == "unchanged" || (!asked && !isUpdate(p)) {

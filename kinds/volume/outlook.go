@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// Outlook says what the volumes do that pods use together, once their home has been silent for long.
+// Outlook predicts the failover of a group of volumes whose home stays silent.
 type Outlook struct {
 	Volumes []State
 	// Pods are those that would follow them.
