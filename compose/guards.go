@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 // A router that can't be converted is left out. That is not safe if it guards some paths of a host, and another router serves them.
@@ -14,10 +16,10 @@ const traefikServices = "traefik.http.services."
 
 var (
 	// harmless matches the settings of middleware that refuses nobody for who they are.
-	harmless = regexp.MustCompile(`(?i)^(addprefix|buffering|circuitbreaker|compress|errors|headers|inflightreq|ratelimit|redirect\w+|` +
+	harmless = lazy.Regexp(`(?i)^(addprefix|buffering|circuitbreaker|compress|errors|headers|inflightreq|ratelimit|redirect\w+|` +
 		`replacepath\w*|retry|stripprefix\w*)\b`)
 	// harmlessInCaddy matches the like among Caddy's directives, also within a handle or a route. A matcher does nothing by itself.
-	harmlessInCaddy = regexp.MustCompile(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
+	harmlessInCaddy = lazy.Regexp(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
 		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
 		`@|tls($|\.(dns|issuer|on_demand|protocols|resolvers))|$)`)
 	// unconditional matches the arguments of Caddy's redir if they have no matcher.
@@ -55,7 +57,7 @@ func mayGuard(project map[string]string, list string, undefined bool) bool {
 		defined := false
 		for key := range project {
 			setting, ok := strings.CutPrefix(key, middlewares+middlewareName(name)+".")
-			if ok && !harmless.MatchString(setting) {
+			if ok && !harmless().MatchString(setting) {
 				return true
 			}
 			defined = defined || ok
@@ -222,7 +224,7 @@ func mayGuardInCaddy(addresses, setting, value string) bool {
 		hasPath := strings.Contains(strings.ReplaceAll(addresses, "://", ""), "/")
 		return hasPath || !unconditional.MatchString(value)
 	}
-	return !harmlessInCaddy.MatchString(setting) || byAddress.MatchString(setting+" "+value)
+	return !harmlessInCaddy().MatchString(setting) || byAddress.MatchString(setting+" "+value)
 }
 
 // refuseGuardElsewhere refuses a site of Caddy if another block may guard some of its requests, and this one lacks that guard.

@@ -6,8 +6,9 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"strings"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 // PodLinkPrefix begins the name of the machine's end of every pod's link. Firewall rules match
@@ -52,11 +53,11 @@ func ResolvWithoutSearch(server netip.Addr) string {
 	return fmt.Sprintf("nameserver %s\n%s", server, resolvOptions)
 }
 
-var partPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{1,96}$`)
+var partPattern = lazy.Regexp(`^[A-Za-z0-9_-]{1,96}$`)
 
 // CheckName returns an error if a scope or a pod's ID can't be part of a name.
 func CheckName(what, s string) error {
-	if !partPattern.MatchString(s) {
+	if !partPattern().MatchString(s) {
 		return fmt.Errorf("%s %q: use 1 to 96 letters, digits, '-' and '_'", what, s)
 	}
 	return nil
@@ -73,7 +74,7 @@ func SpaceName(scope, podID string) string {
 // PodOfName is the inverse of SpaceName. ok is false if the name is not of this scope.
 func PodOfName(scope, name string) (podID string, ok bool) {
 	id, ok := strings.CutPrefix(name, namePrefix+"."+scope+".")
-	return id, ok && partPattern.MatchString(id)
+	return id, ok && partPattern().MatchString(id)
 }
 
 // HostLink returns the name of the machine's end of a pod's link: the prefix and 48 bits of a hash.

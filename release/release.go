@@ -12,10 +12,11 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"slices"
 
 	"aead.dev/minisign"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 // The names of the files in an archive. They may be in a directory.
@@ -46,7 +47,7 @@ func (id ID) comment(system string) string {
 // File returns the name of the archive.
 func (id ID) File() string { return "starling_" + id.Version + "_linux_" + id.Arch + ".tar.gz" }
 
-var comment = regexp.MustCompile(`^starling ([\w.+~-]{1,64}) (\w{1,16})/(\w{1,16})$`)
+var comment = lazy.Regexp(`^starling ([\w.+~-]{1,64}) (\w{1,16})/(\w{1,16})$`)
 
 // Sign returns the content of the SignatureFile. Equal arguments give equal signatures.
 func Sign(key minisign.PrivateKey, id ID, program []byte) []byte {
@@ -75,7 +76,7 @@ func Extract(w io.Writer, archive io.Reader, keys []minisign.PublicKey) (ID, err
 	if i < 0 {
 		return ID{}, fmt.Errorf("%w, %X", ErrUntrusted, signature.KeyID)
 	}
-	m := comment.FindStringSubmatch(signature.TrustedComment)
+	m := comment().FindStringSubmatch(signature.TrustedComment)
 	if m == nil || !program.Verify(keys[i], signed) {
 		return ID{}, errors.New("the program does not match its signature; download the release again")
 	}

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"net"
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/internal/audit"
 	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -119,11 +119,11 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 }
 
 // hostName matches a name in the DNS.
-var hostName = regexp.MustCompile(`^[a-zA-Z0-9]([-a-zA-Z0-9.]{0,251}[a-zA-Z0-9.])?$`)
+var hostName = lazy.Regexp(`^[a-zA-Z0-9]([-a-zA-Z0-9.]{0,251}[a-zA-Z0-9.])?$`)
 
 // isHostName reports whether a text is a name in the DNS, and no mistyped IPv4 address.
 func isHostName(host string) bool {
-	return hostName.MatchString(host) && strings.Trim(host, "0123456789.") != ""
+	return hostName().MatchString(host) && strings.Trim(host, "0123456789.") != ""
 }
 
 // callAddress completes a newcomer's address for a call, as "host:port". It returns "" for none, and

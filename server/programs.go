@@ -4,13 +4,13 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"regexp"
 	"sync"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -120,7 +120,7 @@ func resultOf(r *apiv1.StepResult) (lifecycle.Outputs, error) {
 }
 
 // codePattern matches valid error codes. Any other code is replaced by [api.StepFailed].
-var codePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]{0,63}$`)
+var codePattern = lazy.Regexp(`^[A-Za-z][A-Za-z0-9]{0,63}$`)
 
 // failureOf returns the error that a call ended with, or nil if its step is done.
 func failureOf(r *apiv1.StepResult) error {
@@ -131,7 +131,7 @@ func failureOf(r *apiv1.StepResult) error {
 		return &lifecycle.Pending{Message: r.GetMessage()}
 	}
 	code := r.GetCode()
-	if !codePattern.MatchString(code) {
+	if !codePattern().MatchString(code) {
 		code = api.StepFailed
 	}
 	failed := &lifecycle.Error{Code: code, Message: r.GetMessage(), Wait: r.GetWait()}

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/textfile"
 	"starling.dev/starling/kinds"
 )
@@ -193,12 +194,12 @@ var (
 	// ordinary matches text that needs no quotes, unless it is special.
 	ordinary = regexp.MustCompile(`^-{0,2}[\w/]([ :]*[\w./@+=,()-])*$`)
 	// special matches what some version of YAML reads as a truth value, null, a number, a time or a map.
-	special = regexp.MustCompile(`^(?i:true|false|null|yes|no|on|off|y|n|-?(0[xob]\w*|[\d_:]*\.?[\d_]*(e[-+]?\d+)?)|\d+-\d+-\d.*)$|: `)
+	special = lazy.Regexp(`^(?i:true|false|null|yes|no|on|off|y|n|-?(0[xob]\w*|[\d_:]*\.?[\d_]*(e[-+]?\d+)?)|\d+-\d+-\d.*)$|: `)
 )
 
 // unquote removes the brackets of JSON, and the quotes that no YAML parser needs.
 func unquote(n *yaml.Node) {
-	if n.Kind != yaml.ScalarNode || (ordinary.MatchString(n.Value) && !special.MatchString(n.Value)) {
+	if n.Kind != yaml.ScalarNode || (ordinary.MatchString(n.Value) && !special().MatchString(n.Value)) {
 		n.Style = 0
 	}
 	for _, child := range n.Content {

@@ -40,10 +40,12 @@ func coreRules() []Rule {
 		{Of: "api", Own: []string{"internal/textfile"}, Libraries: []string{"go.yaml.in/yaml/v4"}},
 		{Of: "api/v1/...", Own: []string{"api/v1"}, Libraries: wire},
 		{Of: "crdt"},
+		{Of: "internal/lazy"},
 		// Decisions: pure packages, and the core that consists of them.
 		{Of: "identity", Own: []string{"api", "crdt", "internal/fsync"}},
 		{Of: "lifecycle", Own: []string{"api", "internal/finding"}},
 		{Of: "internal/finding", Own: []string{"api"}},
+		{Of: "internal/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
 		{Of: "internal/explain", Own: []string{"api", "crdt", "internal/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/loss", Own: []string{
@@ -55,11 +57,13 @@ func coreRules() []Rule {
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 		{Of: "kinds/...", Own: []string{
 			"api", "host", "internal/finding", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service", "netstack/policy",
-			"sched",
+			"sched", "internal/keyproof", "internal/lazy",
 		}},
 		{
-			Of:        "kinds/site",
-			Own:       []string{"api", "host", "internal/finding", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service"},
+			Of: "kinds/site",
+			Own: []string{
+				"api", "host", "internal/finding", "internal/lazy", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service",
+			},
 			Libraries: []string{"golang.org/x/net/idna"},
 		},
 		{Of: "kinds/schedule", Own: []string{"api"}, Libraries: []string{"github.com/robfig/cron/v3"}},
@@ -83,7 +87,7 @@ func coreRules() []Rule {
 			"lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault", "volumes/record", "volumes/volumetest",
 		}},
 		{Of: "internal/queue"},
-		{Of: "internal/printable", Libraries: wire},
+		{Of: "internal/printable", Own: []string{"internal/lazy"}, Libraries: wire},
 		{Of: "sim/random", Own: []string{"crdt", "quorum"}},
 		{Of: "sim/specs", Own: []string{"api", "host", "kinds/pod", "peer", "sim/random"}},
 		{Of: "sim/disk", Own: []string{"crdt"}},
@@ -93,7 +97,7 @@ func coreRules() []Rule {
 func outerRules() []Rule {
 	return []Rule{
 		// Network: plans, algorithms, and the code that applies them to a kernel.
-		{Of: "netstack", Own: []string{"api"}},
+		{Of: "netstack", Own: []string{"api", "internal/lazy"}},
 		{Of: "netstack/xlat"},
 		{Of: "netstack/dns64", Own: []string{"netstack/xlat"}, Libraries: []string{"github.com/miekg/dns"}},
 		{Of: "netstack/linux/firewall", Own: []string{"netstack", "netstack/linux/nft"},
@@ -153,6 +157,7 @@ func programRules() []Rule {
 			"internal/access", "internal/admit", "internal/explain", "internal/finding",
 			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
+			"internal/lazy",
 		}},
 		{Of: "internal/admit", Own: []string{
 			"api", "crdt", "kinds", "kinds/features", "kinds/legacy", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle",
@@ -178,7 +183,7 @@ func programRules() []Rule {
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/advisor", "internal/measure", "internal/history", "internal/metrics", "kinds/machine",
 			"internal/logs", "kinds/features", "kinds/selector",
-			"internal/alerting", "internal/explain", "kinds/alert",
+			"internal/alerting", "internal/explain", "internal/keyproof", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
 			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
 			"internal/machine/...", "internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",
@@ -194,7 +199,7 @@ func programRules() []Rule {
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/progress", "internal/wake", "release"},
 			Libraries: append([]string{"aead.dev/minisign"}, wire...)},
 		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
-		{Of: "release/...", Own: []string{"release"}, Libraries: []string{"aead.dev/minisign"}},
+		{Of: "release/...", Own: []string{"release", "internal/lazy"}, Libraries: []string{"aead.dev/minisign"}},
 		{Of: "internal/fsync"},
 		{Of: "internal/heap", Own: []string{"internal/wake"}},
 		{Of: "internal/keeper", Own: []string{"internal/heap", "internal/wake"}, Libraries: system},
@@ -231,7 +236,7 @@ func machineRules() []Rule {
 			Libraries: append([]string{"golang.org/x/sync/errgroup"}, wire...),
 		},
 		{Of: "internal/machine/...", Libraries: system, Own: []string{
-			"api", "api/v1", "internal/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...",
+			"api", "api/v1", "internal/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...", "internal/lazy",
 		}},
 		{Of: "internal/machine/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
 		{Of: "internal/machine/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
@@ -279,7 +284,9 @@ func alertRules() []Rule {
 			"api", "internal/alerting/...", "internal/explain", "internal/finding", "kinds/alert", "lifecycle", "peer",
 		}},
 		{Of: "internal/alerting/decide", Own: []string{"api", "internal/finding"}},
-		{Of: "internal/alerting/notify", Own: []string{"internal/finding", "internal/printable", "internal/retryafter", "kinds/alert"}},
+		{Of: "internal/alerting/notify", Own: []string{
+			"internal/finding", "internal/lazy", "internal/printable", "internal/retryafter", "kinds/alert",
+		}},
 	}
 }
 
@@ -287,7 +294,7 @@ func alertRules() []Rule {
 func siteRules() []Rule {
 	return []Rule{
 		{Of: "internal/forward", Libraries: []string{"golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"}},
-		{Of: "internal/routing"},
+		{Of: "internal/routing", Own: []string{"internal/lazy"}},
 		{
 			Of: "internal/filter", Own: []string{"internal/forward", "internal/keyed", "internal/lobby", "internal/routing"},
 			Libraries: []string{"github.com/GehirnInc/crypt", "github.com/klauspost/compress/gzip", "golang.org/x/crypto/bcrypt"},
@@ -297,7 +304,7 @@ func siteRules() []Rule {
 			Of: "netstack/site",
 			Own: []string{
 				"api", "internal/filter", "internal/forward", "internal/lobby", "internal/routing", "internal/traffic", "internal/wake",
-				"netstack", "netstack/clat",
+				"netstack", "netstack/clat", "internal/lazy",
 			},
 			Libraries: []string{"golang.org/x/sync/errgroup"},
 		},
@@ -312,13 +319,14 @@ func siteRules() []Rule {
 func fileRules() []Rule {
 	return []Rule{
 		{
-			Of: "client/...", Own: []string{"api", "api/v1/...", "client", "internal/textfile", "kinds"},
+			Of: "client/...", Own: []string{"api", "api/v1/...", "client", "internal/textfile", "kinds", "internal/lazy"},
 			Libraries: append([]string{"go.yaml.in/yaml/v4"}, wire...),
 		},
 		{
 			Of: "compose",
 			Own: []string{
 				"api", "api/v1", "client", "host", "internal/envfile", "internal/routing", "internal/textfile", "kinds/...", "sched",
+				"internal/lazy",
 			},
 			Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
 		},

@@ -3,14 +3,13 @@ package printable
 import (
 	"regexp"
 	"strings"
-	"sync"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 // escapes matches the escape sequences of a terminal: control sequences such as colours, strings such as links, and the short ones.
 // The dashboard's log panel removes the same.
-var escapes = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]PX^_][^\x07\x1b]*(?:\x07|\x1b\\)|[ -/]*[0-~])`)
-})
+var escapes = lazy.Regexp(`\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]PX^_][^\x07\x1b]*(?:\x07|\x1b\\)|[ -/]*[0-~])`)
 
 // Matches reports whether a pattern matches a line as it was written, or as people see it: without escape sequences and a final \r.
 func Matches(pattern *regexp.Regexp, line string) bool {

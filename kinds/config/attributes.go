@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/lazy"
 )
 
 // AttributesFile is the file of an archive that lists the attributes of the others, as a JSON list of the lines of
@@ -22,7 +22,7 @@ const LinkArrow = " -> "
 
 const stickyBit, setgidBit = 0o1000, 0o2000
 
-var attributesLine = regexp.MustCompile(`(?s)^([0-3]?[0-7]{3}) (\d{1,9}|[123]\d{9}):(\d{1,9}|[123]\d{9}) (.+)$`)
+var attributesLine = lazy.Regexp(`(?s)^([0-3]?[0-7]{3}) (\d{1,9}|[123]\d{9}):(\d{1,9}|[123]\d{9}) (.+)$`)
 
 // FormatAttributes returns a line for each name, in their order: "0600 1000:1000 key" for a file, "0755 0:0 spool/" for a
 // directory, and "0777 0:0 current -> v2" for a link. The name of the top directory is ".".
@@ -67,7 +67,7 @@ func ParseAttributes(lines []string) (map[string]host.Attributes, error) {
 }
 
 func parseAttributes(line string) (name string, a host.Attributes, ok bool) {
-	m := attributesLine.FindStringSubmatch(line)
+	m := attributesLine().FindStringSubmatch(line)
 	if m == nil {
 		return "", a, false
 	}

@@ -3,11 +3,11 @@ package custom
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/lazy"
 )
 
 // reservedKinds are the names of future kinds. No custom kind may use one, so that an upgrade never
@@ -137,7 +137,7 @@ func checkFieldPath(path string) error {
 		return fmt.Errorf("%q is in the status, where each loop writes below its own name; write it as in status.loops.LOOP.size", path)
 	}
 	for i, seg := range segments[1:] {
-		if seg != "*" && !fieldName.MatchString(seg) && (segments[0] != "status" || i != 1) {
+		if seg != "*" && !fieldName().MatchString(seg) && (segments[0] != "status" || i != 1) {
 			return fmt.Errorf("%q in %q is not a valid field name: use letters and digits, with a lower case letter first, or * for a key of a map", seg, path)
 		}
 	}
@@ -148,4 +148,4 @@ func checkFieldPath(path string) error {
 }
 
 // fieldName matches the names of fields in custom kinds.
-var fieldName = regexp.MustCompile(`^[a-z][A-Za-z0-9]{0,62}$`)
+var fieldName = lazy.Regexp(`^[a-z][A-Za-z0-9]{0,62}$`)

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/netstack"
@@ -71,9 +72,9 @@ var isolationGroups = []api.Group{
 }
 
 var (
-	ulimitName = regexp.MustCompile(`^(as|core|cpu|data|fsize|locks|memlock|msgqueue|nice|nofile|nproc|rss|rtprio|rttime|sigpending|stack)$`)
-	sysctlName = regexp.MustCompile(`^(net\.|fs\.mqueue\.|kernel\.(msg|sem|shm))[\w.-]*$`)
-	hostKey    = matching("host name", regexp.MustCompile(`^\w[\w.-]{0,252}$`), "write letters, digits, dots and hyphens")
+	ulimitName = lazy.Regexp(`^(as|core|cpu|data|fsize|locks|memlock|msgqueue|nice|nofile|nproc|rss|rtprio|rttime|sigpending|stack)$`)
+	sysctlName = lazy.Regexp(`^(net\.|fs\.mqueue\.|kernel\.(msg|sem|shm))[\w.-]*$`)
+	hostKey    = matching("host name", lazy.Regexp(`^\w[\w.-]{0,252}$`), "write letters, digits, dots and hyphens")
 	deviceForm = regexp.MustCompile(`^(/[^:]+)(?::(/[^:]+))?(?::([rwm]+))?$`)
 
 	capabilities = strings.Fields(`ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE
@@ -82,9 +83,9 @@ var (
 		SYS_NICE SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM`)
 )
 
-func matching(name string, pattern *regexp.Regexp, remedy string) api.KeyRule {
+func matching(name string, pattern func() *regexp.Regexp, remedy string) api.KeyRule {
 	return api.KeyRule{Name: name, Check: func(key string) error {
-		if !pattern.MatchString(key) {
+		if !pattern().MatchString(key) {
 			return fmt.Errorf("%q is not a %s; %s", key, name, remedy)
 		}
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -158,7 +159,11 @@ func CheckResources(f api.Fields, at string, add api.Report) {
 		add(at+".cpu", "%s is too little; the minimum is %s", api.FormatCPU(n), api.FormatCPU(minCPU))
 	}
 	if n := f.Bytes(at + ".memory"); f.Has(at+".memory") && n < minMemory {
-		add(at+".memory", "%d bytes are too little for any program; the minimum is %s. Did you mean %dMi?", n, api.FormatBytes(minMemory), n)
+		guess := ""
+		if n<<20 >= minMemory && n < 64<<10 { // the unit may have been forgotten
+			guess = fmt.Sprintf(". Did you mean %dMi?", n)
+		}
+		add(at+".memory", "%d bytes are too little for any program; the minimum is %s%s", n, api.FormatBytes(minMemory), guess)
 	}
 }
 
@@ -244,19 +249,19 @@ var (
 
 	imageName   = regexp.MustCompile(`^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)*$`)
 	imageHost   = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?|\[[0-9a-fA-F:]+\])(:[0-9]+)?$`)
-	imageTag    = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$`)
-	imageDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+	imageTag    = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$`)
+	imageDigest = lazy.Regexp(`^sha256:[0-9a-f]{64}$`)
 )
 
 // checkImage checks an image reference, HOST/NAME:TAG@DIGEST, by the rules of registries.
 func checkImage(ref string) error {
 	rest, digest, hasDigest := strings.Cut(ref, "@")
-	if hasDigest && !imageDigest.MatchString(digest) {
+	if hasDigest && !imageDigest().MatchString(digest) {
 		return fmt.Errorf("%q has a bad digest; write @sha256: and 64 hex digits", ref)
 	}
 	name, tag := rest, ""
 	if i := strings.LastIndexByte(rest, ':'); i > strings.LastIndexByte(rest, '/') {
-		if name, tag = rest[:i], rest[i+1:]; !imageTag.MatchString(tag) {
+		if name, tag = rest[:i], rest[i+1:]; !imageTag().MatchString(tag) {
 			return fmt.Errorf("%q has a bad tag; write up to 128 letters, digits, dots, - and _", ref)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
@@ -201,7 +202,7 @@ func Effects(f api.Fields, source api.Key, changed func(name string) bool) (list
 }
 
 var (
-	secretName    = regexp.MustCompile(`(?i)(pass(word|wd|phrase)?|.pwd|_pw|secret|token|(api|secret|private|access|master|encryption)_?key)$`)
+	secretName    = lazy.Regexp(`(?i)(pass(word|wd|phrase)?|.pwd|_pw|secret|token|(api|secret|private|access|master|encryption)_?key)$`)
 	harmlessName  = regexp.MustCompile(`(?i)(by|com|multi|ask)pass$|^oldpwd$`)
 	passwordInURL = regexp.MustCompile(`://[^/:@\s]*:[^/@\s]+@`)
 	switchValue   = regexp.MustCompile(`(?i)^(|0|1|yes|no|true|false)$`)
@@ -255,5 +256,5 @@ func useRules(f api.Fields, at string, add api.Report) {
 
 // IsSecretName reports whether the name of a variable suggests a secret, as MYSQL_PWD and REDISPASS do.
 func IsSecretName(name string) bool {
-	return secretName.MatchString(name) && !harmlessName.MatchString(name)
+	return secretName().MatchString(name) && !harmlessName.MatchString(name)
 }

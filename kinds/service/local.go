@@ -1,9 +1,8 @@
 package service
 
 import (
-	"regexp"
-
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/netstack/service"
 )
 
@@ -16,10 +15,10 @@ const (
 
 const maxLocalName = 253
 
-var localName = regexp.MustCompile(`^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$`)
+var localName = lazy.Regexp(`^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$`)
 
 // IsLocalName reports whether a text is valid in the fields with local names.
-func IsLocalName(text string) bool { return len(text) <= maxLocalName && localName.MatchString(text) }
+func IsLocalName(text string) bool { return len(text) <= maxLocalName && localName().MatchString(text) }
 
 func localRules(f api.Fields, add api.Report) {
 	for _, field := range []string{FieldNames, FieldPodPrefixes, FieldDomains} {

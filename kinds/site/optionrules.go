@@ -4,24 +4,24 @@ import (
 	"errors"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/routing"
 )
 
 var (
 	keyHeader  = api.KeyRule{Name: "header", Check: checkHeader}
-	headerName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
+	headerName = lazy.Regexp(`^[A-Za-z0-9_-]{1,100}$`)
 	// framing lists the headers that delimit messages. Another value would let one request pass for two.
 	framing = []string{"connection", "content-length", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"}
 )
 
 func checkHeader(name string) error {
-	if !headerName.MatchString(name) {
+	if !headerName().MatchString(name) {
 		return errors.New("the name of a header has only letters, digits, - and _")
 	}
 	if slices.Contains(framing, strings.ToLower(name)) {

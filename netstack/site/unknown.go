@@ -2,10 +2,11 @@ package site
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 const (
@@ -15,7 +16,7 @@ const (
 )
 
 // hostName matches plausible host names. Any visitor chooses the text, and a person will read it.
-var hostName = regexp.MustCompile(`^[a-z0-9.-]{1,253}$`)
+var hostName = lazy.Regexp(`^[a-z0-9.-]{1,253}$`)
 
 // unknownHosts remembers the hosts that visitors asked for without success. The zero value is ready for use.
 type unknownHosts struct {
@@ -29,7 +30,7 @@ type visits struct {
 }
 
 func (u *unknownHosts) note(host string, now time.Time) {
-	if !hostName.MatchString(host) {
+	if !hostName().MatchString(host) {
 		return
 	}
 

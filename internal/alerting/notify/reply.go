@@ -3,10 +3,10 @@ package notify
 import (
 	"fmt"
 	"net/textproto"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 // maxReply is the most bytes of a mail server's text in a reason.
@@ -14,11 +14,9 @@ const maxReply = 160
 
 var (
 	// enhancedCode matches a status of RFC 3463, such as 5.7.1.
-	enhancedCode = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[245]\.\d{1,3}\.\d{1,3}$`) })
+	enhancedCode = lazy.Regexp(`^[245]\.\d{1,3}\.\d{1,3}$`)
 	// plainWord matches a word of a sentence or an acronym, with its punctuation.
-	plainWord = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^\(?(?:[A-Za-z][a-z']*|[A-Z]{2,8})(?:-[A-Za-z][a-z]*)?\)?[.,:;!]?$`)
-	})
+	plainWord = lazy.Regexp(`^\(?(?:[A-Za-z][a-z']*|[A-Z]{2,8})(?:-[A-Za-z][a-z]*)?\)?[.,:;!]?$`)
 )
 
 // describeReply returns the codes of a mail server's refusal, and the plain words of its text. The rest, such as IDs, times and

@@ -3,17 +3,17 @@ package checks
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/netstack/service"
 )
 
 // ipv6Word matches text that may be an IPv6 address.
-var ipv6Word = regexp.MustCompile(`[[:xdigit:]]{1,4}(?::[[:xdigit:]]{0,4}){2,7}`)
+var ipv6Word = lazy.Regexp(`[[:xdigit:]]{1,4}(?::[[:xdigit:]]{0,4}){2,7}`)
 
 // StaleAddresses reports the containers whose variables or arguments have an address of the cluster that belongs to nothing.
 func StaleAddresses(containers []Container, directory *service.Directory, cluster netip.Prefix) (found []*apiv1.Finding) {
@@ -69,7 +69,7 @@ func (o *Output) KeptAddresses(containers []Container, directory *service.Direct
 
 // addressIn returns the first address in a text that matches, or zero.
 func addressIn(text string, matches func(netip.Addr) bool) netip.Addr {
-	for _, word := range ipv6Word.FindAllString(text, -1) {
+	for _, word := range ipv6Word().FindAllString(text, -1) {
 		if a, err := netip.ParseAddr(word); err == nil && matches(a) {
 			return a
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 const (
@@ -41,10 +43,11 @@ var (
 	// oneSession matches the high levels that PostgreSQL and nginx use for the failure of a single connection.
 	oneSession = regexp.MustCompile(`\bFATAL:  |\[crit\]`)
 	// level matches the level of a log line: INFO, [info], level=info, "level":"info", or "info:" after at most one word.
-	level = regexp.MustCompile(`\b(` + strings.ToUpper(levels) + `)\b` +
+	level = lazy.Regexp(`\b(` + strings.ToUpper(levels) + `)\b` +
 		`|(?i:(?:\[|:|\b(?:level|lvl|severity)"?[=:] ?"?)(` + levels + `)(?:\]|"|\s)|^(?:\S+ )?(` + levels + `):)`)
 	// unlevelled matches errors without a level: exceptions, and the failures of HTTP clients and of shells.
-	unlevelled = regexp.MustCompile(`^Traceback \(|^(?:Uncaught |Caused by: )?[\w.$]*(?:Error|Exception)(?::| in thread )` +
+	unlevelled = lazy.Regexp(`^Traceback \(|^(?:Uncaught |Caused by: )?[\w.$]*(?:Error|Exception)(?::| in thread )` +
+		`|^[\w.]+\.(?:errors?|exceptions?)\.[A-Z]\w*: ` +
 		`|\bpanic(?:ked at| serving)|returned error: |status code:? [45]\d\d|^curl: \(\d+\)|Segmentation fault` +
 		`|I/O error|Input/output error|: (?:command )?not found$|: No such file or directory`)
 )
@@ -100,7 +103,7 @@ func classify(text string) (l failureLine, failed bool) {
 		l.routine = true
 	case strings.HasPrefix(name, "w"): // a warning counts only with a symptom
 	case name == "":
-		failed = unlevelled.MatchString(text)
+		failed = unlevelled().MatchString(text)
 	default:
 		failed, l.grave = true, slices.Contains(strings.Split(graveLevels, "|"), name) && !oneSession.MatchString(text)
 	}
@@ -121,7 +124,7 @@ func LastError(lines []string) string {
 
 // levelOf returns the first level that a line names, in lower case, or "".
 func levelOf(text string) string {
-	groups := level.FindStringSubmatch(text)
+	groups := level().FindStringSubmatch(text)
 	if groups == nil {
 		return ""
 	}
