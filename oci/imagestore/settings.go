@@ -124,14 +124,20 @@ func defaultAddress(domain string, plainHTTP []string) *url.URL {
 	return address
 }
 
-// roots returns the certificates that are trusted for a host: the system's, and those of the config.
+// roots returns the certificates that are trusted for a host: the system's, and those of the config. If the config has none, it
+// returns nil, so that the system's are read only when a connection needs them.
 func (s settings) roots(host string) (*x509.CertPool, error) {
+	own, _ := s.file(host, fileCA)
+	_, hasOwn := s[own]
+	if _, hasCommon := s[fileCA]; !hasOwn && !hasCommon {
+		return nil, nil
+	}
+
 	pool, err := x509.SystemCertPool()
 	if err != nil {
 		pool = x509.NewCertPool()
 	}
 
-	own, _ := s.file(host, fileCA)
 	for _, name := range []string{fileCA, own} {
 		if content, ok := s[name]; ok && !pool.AppendCertsFromPEM([]byte(content)) {
 			return nil, invalidSetting(name, "holds no certificate in PEM format")
