@@ -139,6 +139,7 @@ func (r beforeRead) Read(b []byte) (int, error) {
 // write sends datagrams and acknowledgements until the session ends.
 func (s *session) write(from *queue) error {
 	var ackDue <-chan time.Time // nil while no acknowledgement is owed
+	var acknowledged uint64
 	for !s.hasEnded() {
 		queued, arrived := from.ready, s.arrived
 		if s.window.isFull(time.Now()) {
@@ -153,10 +154,12 @@ func (s *session) write(from *queue) error {
 		case <-queued:
 			err = s.writeBatch(from)
 		case <-arrived:
-			ackDue = time.After(ackDelay)
+			if s.received.Load() > acknowledged { // the signal may be older than the last acknowledgement
+				ackDue = time.After(ackDelay)
+			}
 		case <-ackDue:
-			ackDue = nil
-			_, err = s.conn.Write(binary.BigEndian.AppendUint64(make([]byte, lengthSize), s.received.Load()))
+			ackDue, acknowledged = nil, s.received.Load()
+			_, err = s.conn.Write(binary.BigEndian.AppendUint64(make([]byte, lengthSize), acknowledged))
 		case <-s.window.moved:
 		case <-s.ended:
 		}

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// testPaths gives a machine the links that a test sets, and connections in memory.
+// testPaths gives a machine the links that a test sets, and connections over the loopback link.
 type testPaths struct {
 	self   *machine
 	dials  atomic.Int32
@@ -45,8 +45,14 @@ func (p *testPaths) Connect(context.Context, string) error {
 
 func (p *testPaths) Dial(context.Context, string) (net.Conn, string, error) {
 	p.dials.Add(1)
-	near, left := net.Pipe()
-	right, far := net.Pipe()
+	near, left, err := tcpPair()
+	if err != nil {
+		return nil, "", err
+	}
+	right, far, err := tcpPair()
+	if err != nil {
+		return nil, "", errors.Join(err, near.Close(), left.Close())
+	}
 	splice := func(to, from net.Conn) {
 		_, err := io.Copy(to, from)
 		if err == nil { // a carrier that has died tells nobody
@@ -63,6 +69,20 @@ func (p *testPaths) Dial(context.Context, string) (net.Conn, string, error) {
 
 	other.current.Load().Accept(p.self.name, far, carrier)
 	return near, carrier, nil
+}
+
+// tcpPair returns both ends of a TCP connection. Unlike a [net.Pipe], it buffers writes.
+func tcpPair() (near, far net.Conn, err error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, nil, err
+	}
+	defer l.Close()
+	if near, err = net.Dial("tcp", l.Addr().String()); err != nil {
+		return nil, nil, err
+	}
+	far, err = l.Accept()
+	return near, far, err
 }
 
 func (p *testPaths) Blame(net.Conn) { p.blames.Add(1) }
