@@ -150,6 +150,10 @@ type Mount struct {
 	Exact bool
 	// Root is the mode and owner that a new Source gets, unless the image has a directory for it. Optional.
 	Root Attributes
+	// Foreign means that others control the files, so their set-user-ID bits and devices have no effect.
+	Foreign bool
+	// NoExec keeps the files from being executed.
+	NoExec bool
 }
 
 // ContainerStatus is the state of a container after Ensure. It has only facts that stay true while
@@ -380,6 +384,7 @@ type TunnelEnd struct {
 	Port   uint16
 	Device string // kernel | process
 	MTU    int
+	Proof  string // shows that the machine has the private key; optional
 }
 
 // TunnelPeer is another machine and the prefixes behind it.

@@ -37,7 +37,7 @@ func TestRestartMountsAShareAgain(t *testing.T) {
 	if e := l.settle(); e.Verdict != lifecycle.Converged || len(before) != 1 || len(l.host.Mounted) != 1 || l.host.Mounted[0] == before[0] {
 		t.Fatalf("it is %s with the mounts %v, after %v", e.Verdict, l.host.Mounted, before)
 	}
-	if got := l.host.Specs[0].Mounts; len(got) != 1 || got[0].Source != "/shares/"+l.host.Mounted[0] {
+	if got := l.host.Specs[0].Mounts; len(got) != 1 || got[0].Source != "/shares/"+l.host.Mounted[0] || !got[0].Foreign {
 		t.Errorf("the container mounts %v", got)
 	}
 }

@@ -106,3 +106,19 @@ func TestShutdownSendsTheSignalOfThePod(t *testing.T) {
 		t.Errorf("Shutdown returned %v, and the process runs: %v", err, alive(pid))
 	}
 }
+
+func TestForeignFilesGiveNoPrivileges(t *testing.T) {
+	f, spec := newFixture(t), app()
+	spec.Mounts = []host.Mount{
+		{Source: t.TempDir(), Target: "/read", ReadOnly: true, Foreign: true, NoExec: true},
+		{Source: t.TempDir(), Target: "/write", Foreign: true},
+	}
+	f.ensure(spec)
+
+	out, _ := f.output("app", "/bin/probe", "cat", "/proc/mounts")
+	for _, want := range []string{` /read \S+ ro,nosuid,nodev,noexec`, ` /write \S+ rw,nosuid,nodev`} {
+		if !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("no mount matches %q:\n%s", want, out)
+		}
+	}
+}

@@ -28,6 +28,7 @@ const (
 	labelGiven      = "starling.dev/given"      // JSON of givenLabel
 	labelStarted    = "starling.dev/started"    // RFC 3339, set once it runs
 	labelStopping   = "starling.dev/stopping"   // set before we stop it
+	labelSignalled  = "starling.dev/signalled"  // a duration, see record.Signalled; set if the grace outlasts an attempt to stop it
 	labelFlaw       = "starling.dev/flaw"       // why its program will probably not run, if that is known
 	labelExit       = "starling.dev/exit"       // JSON of exitLabel, set once settled
 	labelSuspended  = "starling.dev/suspended"  // JSON of suspendedLabel, set from before it is suspended until it runs again
@@ -60,6 +61,7 @@ type record struct {
 	Given        givenLabel
 	Started      time.Time // zero if no start was recorded
 	Stopping     bool
+	Signalled    time.Duration // the [BootTime] at which it got its stop signal, or 0
 	Exit         *exitLabel
 	Flaw         string // see labelFlaw
 	Suspended    *suspendedLabel
@@ -142,6 +144,7 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 	}
 	_ = json.Unmarshal([]byte(labels[labelGiven]), &r.Given) // an older peer did not write it
 	r.Started, _ = time.Parse(time.RFC3339Nano, labels[labelStarted])
+	r.Signalled, _ = time.ParseDuration(labels[labelSignalled])
 	var exit exitLabel
 	if json.Unmarshal([]byte(labels[labelExit]), &exit) == nil {
 		r.Exit = &exit

@@ -64,6 +64,7 @@ func TestSpecHashIsStable(t *testing.T) {
 		"pod.Resolv", "pod.Hosts", "pod.MachineNames", "pod.Stop.Signal", "pod.Stop.Grace", "pod.Stop.Last", "pod.Awaits",
 		"spec.Role", "spec.Restart", "spec.Ports",
 		"spec.Mounts.FromImage", "spec.Mounts.File", "spec.Mounts.Exact", // released hashes lack them
+		"spec.Mounts.Foreign", "spec.Mounts.NoExec", // a share with other options has another source
 	}
 	var varied []string
 	check := func(field string, change func()) {

@@ -126,7 +126,14 @@ func withEnvFile(file string) oci.SpecOpts {
 func ownMounts(spec host.ContainerSpec) []specs.Mount {
 	var mounts []specs.Mount
 	for _, m := range spec.Mounts {
-		mounts = append(mounts, bind(seed.Source(m), m.Target, m.ReadOnly))
+		mount := bind(seed.Source(m), m.Target, m.ReadOnly) // runc may drop the flags that the source has
+		if m.Foreign {
+			mount.Options = append(mount.Options, "nosuid", "nodev")
+		}
+		if m.NoExec {
+			mount.Options = append(mount.Options, "noexec")
+		}
+		mounts = append(mounts, mount)
 	}
 	return mounts
 }

@@ -40,10 +40,21 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 	if err != nil {
 		return fmt.Errorf("stop container %s: %w", rec.ID, err)
 	}
-	if err := endTask(ctx, task, rec); err != nil {
-		return fmt.Errorf("stop container %s: %w", rec.ID, err)
+	if err := endTask(ctx, task, &rec); err != nil {
+		return errors.Join(fmt.Errorf("stop container %s: %w", rec.ID, err), noteSignal(ctx, r, rec))
 	}
 	return nil
+}
+
+// noteSignal lets the next attempt go on with the grace. A grace may be longer than any attempt, and would otherwise never end.
+func noteSignal(ctx context.Context, r *Runtime, rec record) error {
+	if rec.Signalled == 0 {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	defer cancel()
+	return r.setLabels(ctx, rec.ID, map[string]string{labelSignalled: rec.Signalled.String()})
 }
 
 // Shutdown ends all containers with their own signals and grace, before the machine goes down. It records nothing, so
@@ -63,7 +74,7 @@ func (r *Runtime) Shutdown(ctx context.Context) error {
 			group.Go(func() {
 				task, err := r.task(ctx, rec.ID)
 				if err == nil {
-					err = endTask(ctx, task, rec)
+					err = endTask(ctx, task, &rec)
 				}
 				errs[i] = err
 			})
@@ -86,18 +97,23 @@ func (r *Runtime) drain(ctx context.Context, rec record) error {
 }
 
 // endTask sends the stop signal, waits, and then kills the task. It kills a task that was
-// never started at once, because there is no program that could handle a signal.
-func endTask(ctx context.Context, task containerd.Task, rec record) error {
+// never started at once, because there is no program that could handle a signal. It sets rec.Signalled.
+func endTask(ctx context.Context, task containerd.Task, rec *record) error {
 	ended, err := task.Wait(ctx)
 	if err != nil {
 		return err
 	}
 	grace := time.Duration(0)
 	if rec.Phase == phaseRunning && rec.Stop.Grace > 0 {
-		if err := kill(ctx, task, stopSignal(cmp.Or(rec.Stop.Signal, rec.ImageSignal)), false); err != nil {
-			return err
+		if rec.Signalled == 0 { // many programs take a second signal as the order to quit at once
+			sending, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime) // a cancelled call may still deliver it
+			defer cancel()
+			if err := kill(sending, task, stopSignal(cmp.Or(rec.Stop.Signal, rec.ImageSignal)), false); err != nil {
+				return err
+			}
+			rec.Signalled = BootTime()
 		}
-		grace = rec.Stop.Grace
+		grace = rec.Signalled + rec.Stop.Grace - BootTime()
 	}
 	patience := time.NewTimer(grace)
 	defer patience.Stop()

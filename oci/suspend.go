@@ -184,7 +184,7 @@ func (s Suspender) dropTask(ctx context.Context, rec record) error {
 	if rec.Phase != phaseStopped {
 		task, err := s.r.task(ctx, rec.ID)
 		if err == nil {
-			err = endTask(ctx, task, rec)
+			err = endTask(ctx, task, &rec)
 		}
 		if err != nil && !errdefs.IsNotFound(err) {
 			return fmt.Errorf("stop container %s: %w", rec.ID, err)

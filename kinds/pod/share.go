@@ -197,7 +197,10 @@ func addShares(h host.Host, in lifecycle.Inputs, specs []host.ContainerSpec) (id
 		}
 
 		c := &specs[slices.IndexFunc(specs, func(c host.ContainerSpec) bool { return c.Name == m.container })]
-		c.Mounts = append(c.Mounts, host.Mount{Source: dir, Target: m.fields.String("path"), ReadOnly: m.fields.Bool("readonly")})
+		c.Mounts = append(c.Mounts, host.Mount{
+			Source: dir, Target: m.fields.String("path"), ReadOnly: m.fields.Bool("readonly"),
+			Foreign: true, NoExec: slices.Contains(m.fields.Strings("options"), "noexec"),
+		})
 		sortMounts(c.Mounts)
 		ids = append(ids, id)
 	}

@@ -25,9 +25,12 @@ func main() {
 	case "wait":
 		wait()
 	case "stubborn":
-		signal.Ignore(syscall.SIGTERM)
+		signals := make(chan os.Signal, 1)
+		signal.Notify(signals, syscall.SIGTERM)
 		fmt.Println("ignoring SIGTERM")
-		select {}
+		for range signals {
+			fmt.Println("signalled")
+		}
 	case "cat":
 		cat(args)
 	case "env":
