@@ -43,11 +43,20 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 		return nil
 	case standIn(member.ID).Addr() != addrFrom(n.Addr) || n.Port != standInPort:
 		return fmt.Errorf("%s has the address %s", member.ID, n.Address())
+	case !speaksOurVersions(n):
+		return fmt.Errorf("%s speaks other versions of memberlist's protocols", member.ID)
 	case !d.m.cfg.Admitted(member.ID):
 		d.m.table.meet(member)
 		return fmt.Errorf("%s does not belong to the cluster", member.ID)
 	}
 	return nil
+}
+
+// speaksOurVersions reports whether a machine uses the same versions as all peers do: memberlist's default, and 0 for the delegate.
+// With one that doesn't in its list, memberlist would refuse every exchange of state, also between the others.
+func speaksOurVersions(n *memberlist.Node) bool {
+	const ours = memberlist.ProtocolVersion2Compatible
+	return n.PMin <= ours && n.PCur == ours && n.PMax >= ours && n.DMin == 0 && n.DCur == 0
 }
 
 // NotifyJoin records a machine that is alive.
