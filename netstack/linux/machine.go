@@ -179,7 +179,7 @@ func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unr
 		}
 	}
 	if n.plan != nil {
-		m.Peers, unreached = findPeers(*n.plan, state, m.Uplinks)
+		m.Peers, unreached = findPeers(*n.plan, state, m.Uplinks, n.host.isIPv6Disabled)
 	}
 	for _, p := range m.Peers {
 		if !slices.Contains(m.Uplinks, p.Link) {
@@ -198,7 +198,7 @@ func (n *Network) planMachineLocked(state machineState) (m netstack.Machine, unr
 
 // findPeers looks up the link to the machine of each route in the plan. It skips the addresses of
 // pods that are attached to this machine.
-func findPeers(plan host.RoutePlan, state machineState, uplinks []string) ([]netstack.Peer, error) {
+func findPeers(plan host.RoutePlan, state machineState, uplinks []string, lacksIPv6 func(link string) bool) ([]netstack.Peer, error) {
 	homes := map[string]netip.Prefix{}
 	for _, r := range plan.Routes {
 		if r.Prefix.Bits() == netstack.MachineBits {
@@ -222,7 +222,7 @@ func findPeers(plan host.RoutePlan, state machineState, uplinks []string) ([]net
 		link := onLink(r.Via, state, uplinks)
 		home := homes[r.Machine]
 		isReachable := link != "" && (r.Via.Is6() || home.IsValid())
-		if r.Optional && (!isReachable || netstack.IsOurLink(link)) {
+		if r.Optional && (!isReachable || netstack.IsOurLink(link) || (!slices.Contains(uplinks, link) && lacksIPv6(link))) {
 			continue
 		}
 		if !isReachable {

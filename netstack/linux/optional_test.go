@@ -25,3 +25,13 @@ func TestAnOptionalRouteThatCannotBeSetIsNoError(t *testing.T) {
 		reaches(t, m.node.Namespace, server, netstack.MachineAddress(m.own))
 	}
 }
+
+func TestAnOptionalRouteUsesNoLinkWithoutIPv6(t *testing.T) {
+	m := newCluster(t, 1).machines[0]
+	m.sh(t, "ip link add other type veth peer name end; echo 1 >/proc/sys/net/ipv6/conf/other/disable_ipv6; "+
+		"ip addr add 198.51.100.1/24 dev other; ip link set other up; ip link set end up")
+
+	prefix := netstack.MachinePrefix(m.cfg.Cluster, []byte("another machine's ID"))
+	route := host.Route{Prefix: prefix, Machine: "liar", Via: netip.MustParseAddr("198.51.100.2"), Optional: true}
+	check(t, m.Routes(t.Context(), m.plan(route)))
+}

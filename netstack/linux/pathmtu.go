@@ -43,6 +43,8 @@ const (
 	echoHeaders, minimumMTU = 48, 1280
 	// echoWait is how long a machine may take to answer, and echoGrace how much later than a small packet a large one may arrive.
 	echoWait, echoGrace = 400 * time.Millisecond, 150 * time.Millisecond
+	// echoRepeats is the number of large packets that must all be lost. Fewer would often be on a path with heavy loss.
+	echoRepeats = 32
 	// maxPaths limits the machines that one check probes.
 	maxPaths = 32
 )
@@ -115,7 +117,11 @@ func (n *Network) largestPacket(to netip.Addr, mtu int) (int, error) {
 		return largest, err
 	}
 	// The packet may have been lost by chance, or a router has reported its MTU, and the kernel adapts.
-	sizes := []int{mtu, mtu, mtu}
+	if largest, err := echo(conn, to, slices.Repeat([]int{mtu}, echoRepeats)); err != nil || largest == mtu {
+		return largest, err
+	}
+
+	sizes := []int{mtu}
 	for size := min(mtu, defaultMTU) - 1; size >= minimumMTU; size-- {
 		if size%20 == 0 {
 			sizes = append(sizes, size)

@@ -19,6 +19,12 @@ func TestPathThatDropsLargePackets(t *testing.T) {
 		t.Fatalf("on a sound network: %v, %v", found, err)
 	}
 
+	const loss = `meta length > 1410 numgen inc mod 1000 < 20 drop`
+	c.machines[2].sh(t, `nft 'table netdev loss { chain in { type filter hook ingress device eth0 priority 0; `+loss+`; }; }'`)
+	if found, err := m.CheckPaths(others); err != nil || len(found) > 0 {
+		t.Fatalf("on a path that loses 20 packets in a row: %v, %v", found, err)
+	}
+
 	c.machines[1].sh(t, `nft 'table netdev wire { chain in { type filter hook ingress device eth0 priority 0; meta length > 1410 drop; }; }'`)
 	found, err := m.CheckPaths(others)
 	check(t, err)
