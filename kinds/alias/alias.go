@@ -1,6 +1,7 @@
 package alias
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -97,7 +98,7 @@ func precedes(a, b *lifecycle.Object) bool {
 	if x, y := a.Results["address"].Untrusted, b.Results["address"].Untrusted; x != y {
 		return y
 	}
-	return a.ID < b.ID
+	return cmp.Or(cmp.Compare(Distance(a), Distance(b)), cmp.Compare(a.ID, b.ID)) < 0
 }
 
 // Assign adds an alias to the outputs of a step that reads [Rival].
@@ -117,7 +118,11 @@ func Assign(v lifecycle.View, in lifecycle.Inputs, out lifecycle.Outputs) error 
 		return nil
 	}
 	own := slices.IndexFunc(machines, func(m *lifecycle.Object) bool { return m.Key.Name == in.Machine })
-	number, found := freeNumber(v, max(own, 0), max(len(machines), 1))
+	from := 0
+	if o, ok := v.Cluster().Object(in.Key); ok {
+		from = preferred(o)
+	}
+	number, found := freeNumber(v, from, max(own, 0), max(len(machines), 1))
 	if !found {
 		return &lifecycle.Error{Code: api.PoolExhausted, Wait: true, Message: "all IPv4 aliases are in use; delete objects that have one"}
 	}
@@ -129,12 +134,10 @@ func Assign(v lifecycle.View, in lifecycle.Inputs, out lifecycle.Outputs) error 
 	return nil
 }
 
-// freeNumber returns an unused number. It begins with those that belong to one of n shares, so that machines which decide at the same
-// time choose different ones. The start is random, so that a number is rarely used again soon.
-func freeNumber(v lifecycle.View, share, n int) (number uint16, found bool) {
-	const count = netstack.LastAlias - netstack.FirstAlias + 1
-	perShare := (count + n - 1) / n
-	start := int(v.Random() % uint64(perShare))
+// freeNumber returns an unused number near the position from. It begins with those that belong to one of n shares, so that machines
+// which decide at the same time choose different ones.
+func freeNumber(v lifecycle.View, from, share, n int) (number uint16, found bool) {
+	perShare, start := (count+n-1)/n, from/n
 
 	for i := range perShare * n {
 		at := (start+i)%perShare*n + (share+i/perShare)%n

@@ -3,6 +3,7 @@ package pod
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -17,7 +18,8 @@ var cloudAddress = api.LoopStatus("cloud") + ".address"
 
 // address chooses a random IPv6 address for the pod, from the prefix of its machine or of the LAN.
 // The pod keeps the address for life, even if it moves. Only a LAN that gets another prefix
-// renumbers its pods, and a move from one member to another. In mode cloud the custom loop "cloud" assigns the address, and may change it.
+// renumbers its pods, and a move away from a member; see [leavesMember].
+// In mode cloud the custom loop "cloud" assigns the address, and may change it.
 func address() lifecycle.Loop {
 	return lifecycle.Loop{
 		Name: LoopAddress,
@@ -49,7 +51,7 @@ func draw(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		return delegated(in)
 	}
 	prefix, err := netip.ParsePrefix(in.Fields.String("machine.prefix"))
-	if old, ok := in.Previous["status.address"]; ok && !renumbered(prefix, in.Previous.String("status.address")) && !betweenMembers(v, in) {
+	if old, ok := in.Previous["status.address"]; ok && !renumbered(prefix, in.Previous.String("status.address")) && !leavesMember(v, in) {
 		return lifecycle.Outputs{"status.address": old}, nil
 	}
 	if err != nil {
@@ -61,10 +63,17 @@ func draw(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	return lifecycle.Outputs{"status.address": api.Str(netstack.RandomAddress(prefix, v.Random).String())}, nil
 }
 
-// betweenMembers reports whether a pod has come from one machine with the rank member to another. No manager attests its address.
-func betweenMembers(v lifecycle.View, in lifecycle.Inputs) bool {
+// leavesMember reports whether a pod has come from a machine with the rank member, and must not keep its address. That member could
+// report an address from its prefix for another pod too. And on the next member, no manager would attest any address.
+func leavesMember(v lifecycle.View, in lifecycle.Inputs) bool {
 	o, known := peek(v, in.Key)
-	return known && o.Results["address"].Untrusted && o.Results["address"].Executor != in.Machine && v.Member(in.Machine).Untrusted
+	if !known || !o.Results["address"].Untrusted || o.Results["address"].Executor == in.Machine {
+		return false
+	}
+
+	address, _ := netip.ParseAddr(in.Previous.String("status.address")) // no prefix contains the zero address
+	ofManager := func(m *lifecycle.Object) bool { return !v.Member(m.Key.Name).Untrusted && IsAtHome(m, address) }
+	return v.Member(in.Machine).Untrusted || !slices.ContainsFunc(v.Objects("Machine"), ofManager)
 }
 
 // delegated returns the address that the loop cloud has assigned.

@@ -20,7 +20,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	}
 	p.Address, _ = netip.ParseAddr(status.String("status.address"))
 	p.Alias, p.Running = alias.Of(o), running(o, g)
-	p.Untrusted = o.Results["address"].Untrusted
+	p.Untrusted, p.AliasDistance = o.Results["address"].Untrusted, alias.Distance(o)
 	p.Home, _, _ = Home(o)
 	p.Outdated = !p.Serving && readyOn(o, p.Home)
 	p.Slot, p.Revision = int(o.Fields.Int("spec.parent.slot")), o.Fields.Int("spec.parent.revision")

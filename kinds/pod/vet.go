@@ -13,13 +13,17 @@ import (
 // FeignsMount reports whether only a member says that a pod uses a volume, which is not on that member. Such a pod must not
 // influence where the volume goes.
 func FeignsMount(o *lifecycle.Object, key api.Key, c lifecycle.Cluster) bool {
-	r := o.Results["container"]
-	isKey := func(n lifecycle.Need) bool { return n.Key == key }
-	if !r.Untrusted || !volume.Is(key) || slices.ContainsFunc(Volumes(o.Key, o.Fields), isKey) {
+	if !MountIsHearsay(o, key) {
 		return false
 	}
 	v, exists := c.Object(key)
-	return !exists || volume.In(c, v).Claim.Machine != r.Executor
+	return !exists || volume.In(c, v).Claim.Machine != o.Results["container"].Executor
+}
+
+// MountIsHearsay reports whether only a member says that one of a volume's users uses it, and not the pod's spec.
+func MountIsHearsay(o *lifecycle.Object, key api.Key) bool {
+	isKey := func(n lifecycle.Need) bool { return n.Key == key }
+	return o.Results["container"].Untrusted && volume.Is(key) && !slices.ContainsFunc(Volumes(o.Key, o.Fields), isKey)
 }
 
 // vet implements [lifecycle.Kind.Vet]. On a member, a pod has an address from the member's prefix, or the one that a manager gave it.

@@ -95,11 +95,9 @@ func Make(machine string, pods []service.Pod, allows []Allow) Plan {
 	}
 	var p Plan
 	here := map[string]bool{}
-	for _, pod := range pods {
-		if _, ok := guarded[pod.Namespace]; ok && pod.Machine == machine && pod.Address.IsValid() {
-			p.Pods = append(p.Pods, Guarded{pod.Address, pod.Namespace})
-			here[pod.Namespace] = true
-		}
+	for _, pod := range guardedPods(machine, pods, guarded) {
+		p.Pods = append(p.Pods, Guarded{pod.Address, pod.Namespace})
+		here[pod.Namespace] = true
 	}
 	slices.SortFunc(p.Pods, func(a, b Guarded) int { return a.Address.Compare(b.Address) })
 	for name := range here {
@@ -107,6 +105,22 @@ func Make(machine string, pods []service.Pod, allows []Allow) Plan {
 	}
 	slices.SortFunc(p.Namespaces, func(a, b Namespace) int { return cmp.Compare(a.Name, b.Name) })
 	return p
+}
+
+// guardedPods returns a machine's pods in the guarded namespaces, by their addresses. One that comes from a member may bring the address
+// of another, until this machine has given it a new one. The kernel would refuse a plan with both.
+func guardedPods(machine string, pods []service.Pod, guarded map[string][]Allow) map[netip.Addr]service.Pod {
+	byAddress := map[netip.Addr]service.Pod{}
+	for _, pod := range pods {
+		if _, ok := guarded[pod.Namespace]; !ok || pod.Machine != machine || !pod.Address.IsValid() {
+			continue
+		}
+		other, taken := byAddress[pod.Address]
+		if !taken || (other.Untrusted && !pod.Untrusted) || (other.Untrusted == pod.Untrusted && pod.ID < other.ID) {
+			byAddress[pod.Address] = pod
+		}
+	}
+	return byAddress
 }
 
 // rules resolves the Allows of one namespace. It omits an Allow if either end has no pods.

@@ -48,3 +48,24 @@ namespace shop
 		t.Errorf("a machine without pods is to enforce\n%s", p)
 	}
 }
+
+func TestAnAddressFromAMemberIsGuardedOnce(t *testing.T) {
+	own, arriving := pod("shop", "db", "m1", "fd00::2"), pod("lab", "probe", "m1", "fd00::2")
+	arriving.Untrusted = true
+	allows := []Allow{{Key: key("shop", "a")}, {Key: key("lab", "a")}}
+
+	for _, pods := range [][]service.Pod{{own, arriving}, {arriving, own}} {
+		if got := Make("m1", pods, allows).Pods; len(got) != 1 || got[0].Namespace != "shop" {
+			t.Errorf("the guarded pods are %v, want only that of shop", got)
+		}
+	}
+}
+
+func TestAnUnguardedPodDoesNotTakeTheGuardOffAnAddress(t *testing.T) {
+	own, arrived := pod("shop", "db", "m1", "fd00::2"), pod("lab", "probe", "m1", "fd00::2")
+	own.ID, arrived.ID = "2", "1"
+
+	if got := Make("m1", []service.Pod{own, arrived}, []Allow{{Key: key("shop", "a")}}).Pods; len(got) != 1 {
+		t.Errorf("the guarded pods are %v, want that of shop", got)
+	}
+}

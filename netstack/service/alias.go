@@ -1,6 +1,7 @@
 package service
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -63,7 +64,7 @@ func (d *Directory) Aliases() map[netip.Addr]netip.Addr {
 // precedence orders the objects that have one alias. The lowest gets it.
 func (p *Pod) precedence() string {
 	if p.Untrusted {
-		return "~" + p.ID // after all IDs and names
+		return fmt.Sprintf("~%05d%s", p.AliasDistance, p.ID) // after all IDs and names
 	}
 	return p.ID
 }

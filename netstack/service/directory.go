@@ -138,15 +138,19 @@ func (d *Directory) own(before, after Service) {
 }
 
 // passOwner moves an owner from one address to another. Either may be zero. An alias that two objects claim belongs to the
-// one with the lower ID.
+// one that comes first; see [Directory.Aliases]. An IPv6 address that a member reports takes none from a manager's pod.
 func (d *Directory) passOwner(before, after netip.Addr, was, now Owner) {
 	if d.owners[before].id() == was.id() {
 		delete(d.owners, before)
 	}
-	if other, taken := d.owners[after]; after.IsValid() && (!taken || !after.Is4() || now.id() <= other.id()) {
+	other, taken := d.owners[after]
+	contested := taken && (after.Is4() || (now.isUntrusted() && !other.isUntrusted()))
+	if after.IsValid() && (!contested || now.id() <= other.id()) {
 		d.owners[after] = now
 	}
 }
+
+func (o Owner) isUntrusted() bool { return o.Pod != nil && o.Pod.Untrusted }
 
 func (o Owner) id() string {
 	switch {

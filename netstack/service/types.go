@@ -34,8 +34,10 @@ type Pod struct {
 	// Alias is its IPv4 alias, or zero. Home is the machine that has connected it; see [Directory.Second].
 	Alias netip.Addr
 	Home  string
-	// Untrusted reports whether a machine with the rank member has chosen its alias, which may then be that of another.
+	// Untrusted reports whether a machine with the rank member has reported its address and alias, which may then be those of another.
 	Untrusted bool
+	// AliasDistance decides between two such pods with one alias: the lower one gets it. It is below 65,536.
+	AliasDistance int
 	// Slot is its number among the children of Parent, from 0.
 	Slot int
 	// Revision is the revision of Parent that its spec comes from.
