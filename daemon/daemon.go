@@ -19,6 +19,7 @@ import (
 	"starling.dev/starling/internal/advisor"
 	"starling.dev/starling/internal/alerting"
 	"starling.dev/starling/internal/apparmor"
+	"starling.dev/starling/internal/keyproof"
 	"starling.dev/starling/internal/machine/podlogs"
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/internal/machine/probes"
@@ -175,10 +176,15 @@ func (d *Daemon) buildNetwork(context.Context) (err error) {
 }
 
 func (d *Daemon) buildCore(context.Context) (err error) {
+	tunnelKey, err := d.home.tunnelKey()
+	if err != nil {
+		return err
+	}
+
 	d.alerts = newAlertSender(d)
 	h := &machineHost{
 		images: d.runtime.Images(), containers: d.runtime.Containers(),
-		tunnels: tunnels{d.tunnels, d.home.facts.WireGuard, d.home.isLAN()},
+		tunnels: tunnels{d.tunnels, d.home.facts.WireGuard, d.home.isLAN(), keyproof.Make(tunnelKey, d.facts.own)},
 		network: podNetwork{d.network, d.nat64.translator, &d.nat64.untranslated, d.tunnels, d.follower, claims{
 			d.facts.cluster, d.facts.delegated, func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) },
 		}, d.cfg.Logger},

@@ -52,8 +52,9 @@ func (h *home) tunnelKey() (key wireguard.Key, err error) {
 // tunnels adapts the device to the machine's lifecycle.
 type tunnels struct {
 	device *wireguard.Device
-	told   *bool // the stored setting, for a machine whose spec has none
-	lan    bool  // pods have addresses of the LAN, which tunnels don't carry
+	told   *bool  // the stored setting, for a machine whose spec has none
+	lan    bool   // pods have addresses of the LAN, which tunnels don't carry
+	proof  string // that this machine has the device's key
 }
 
 // Ensure implements host.Tunnels.
@@ -72,7 +73,7 @@ func (t tunnels) Ensure(_ context.Context, on *bool) (end host.TunnelEnd, err er
 	if err != nil || facts == (wireguard.Facts{}) {
 		return end, err
 	}
-	return host.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU}, nil
+	return host.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU, Proof: t.proof}, nil
 }
 
 // Routes makes the machines that are reached by tunnels peers of the device, and adds routes to all machines.

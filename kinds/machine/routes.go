@@ -55,13 +55,12 @@ func RoutesOf(v lifecycle.Cluster, moved []*lifecycle.Object) map[string]string 
 	return lists
 }
 
-// copiesKey reports whether a member reports the WireGuard key of a manager. Its tunnel would replace the manager's.
+// copiesKey reports whether a member reports the WireGuard key of another machine. Its tunnel would replace that machine's.
 func copiesKey(v lifecycle.Cluster, m *lifecycle.Object) bool {
 	const path = "status.wireguard.key"
 	own := m.Results["wireguard"]
-	return own.Untrusted && own.Outputs.Has(path) && slices.ContainsFunc(v.Objects("Machine"), func(other *lifecycle.Object) bool {
-		r := other.Results["wireguard"]
-		return !r.Untrusted && r.Outputs[path] == own.Outputs[path] && v.Belongs(other.Key.Name)
+	return !OwnsKey(m) && own.Outputs.Has(path) && slices.ContainsFunc(v.Objects("Machine"), func(other *lifecycle.Object) bool {
+		return OwnsKey(other) && other.Results["wireguard"].Outputs[path] == own.Outputs[path] && v.Belongs(other.Key.Name)
 	})
 }
 

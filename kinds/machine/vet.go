@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/keyproof"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
@@ -41,6 +42,9 @@ func vet(r lifecycle.Report) bool {
 	key, err := base64.StdEncoding.Strict().DecodeString(out.String("status.wireguard.key"))
 	if err != nil || len(key) != wireGuardKeySize || base64.StdEncoding.EncodeToString(key) != out.String("status.wireguard.key") {
 		maps.DeleteFunc(out, func(path, _ string) bool { return api.Below(path, "status.wireguard") })
+	}
+	if !keyproof.Holds(out.String(fieldKeyProof), key, r.Prefix) {
+		delete(out, fieldKeyProof)
 	}
 	return true
 }

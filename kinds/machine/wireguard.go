@@ -13,6 +13,9 @@ import (
 	"starling.dev/starling/host"
 )
 
+// fieldKeyProof has the proof that the machine holds the private half of its WireGuard key. A member's false one is dropped.
+const fieldKeyProof = "status.loops.wireguard.proof"
+
 // wireGuard maintains the machine's WireGuard device. A machine is ready once it has the device;
 // the state of its tunnels does not matter. The routes step sets the device's peers.
 func wireGuard() lifecycle.Loop {
@@ -23,7 +26,7 @@ func wireGuard() lifecycle.Loop {
 			Name:    "wireguard",
 			Where:   lifecycle.OnMachine,
 			Reads:   []string{"spec.wireguard"},
-			Outputs: []string{"status.wireguard"},
+			Outputs: []string{"status.wireguard", fieldKeyProof},
 			Timeout: 30 * time.Second,
 			Retry:   lifecycle.Retry{Base: time.Second, Max: 15 * time.Second},
 			Do:      host.Do(tunnelEnd),
@@ -48,12 +51,22 @@ func tunnelEnd(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle
 	if end.Key == "" {
 		return lifecycle.Outputs{}, nil
 	}
-	return lifecycle.Outputs{
+	out := lifecycle.Outputs{
 		"status.wireguard.key":    api.Str(end.Key),
 		"status.wireguard.port":   api.Int(end.Port),
 		"status.wireguard.device": api.Str(end.Device),
 		"status.wireguard.mtu":    api.Int(end.MTU),
-	}, nil
+	}
+	if end.Proof != "" {
+		out[fieldKeyProof] = api.Str(end.Proof)
+	}
+	return out, nil
+}
+
+// OwnsKey reports whether a machine's WireGuard key is known to be its own: it is a manager, or has proved that.
+func OwnsKey(machine *lifecycle.Object) bool {
+	r := machine.Results["wireguard"]
+	return !r.Untrusted || r.Outputs.Has(fieldKeyProof)
 }
 
 // tunnelMark is the prefix of a machine's tunnel end, its key and port, in "cluster.routes.NAME".

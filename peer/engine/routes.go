@@ -2,6 +2,7 @@ package engine
 
 import (
 	"net/netip"
+	"strconv"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -33,7 +34,7 @@ func (e *router) routed(t *tracked) [4]string {
 	if t.kind.Table.IsMachine {
 		prefix, _ := o.Field("status.prefix")
 		lan, _ := o.Field("status.lan")
-		return [4]string{address, prefix, lan, machine.TunnelOf(o)}
+		return [4]string{address, prefix, lan, machine.TunnelOf(o) + strconv.FormatBool(machine.OwnsKey(o))}
 	}
 	machine, a, ok := podkind.Home(o)
 	if !ok || e.atHome(machine, a) {
