@@ -31,7 +31,7 @@ const catchUpTime = time.Minute
 
 func (s secrets) Get(ctx context.Context, key api.Key, name string) (string, error) {
 	for synced := false; !synced && time.Since(s.started) < catchUpTime && wake.After(ctx, 20*time.Millisecond); {
-		if err := s.d.core.Query(ctx, func(c *peer.Core) { synced = c.Synced() }); err != nil {
+		if err := s.d.core.Query(ctx, func(c *peer.Core) { synced = c.SyncedWithManager() }); err != nil {
 			return "", err
 		}
 	}

@@ -299,10 +299,16 @@ func (w *writes) supported(key api.Key, path string) *api.Error {
 		return nil
 	}
 
-	if old := features.Behind(w.c.Cluster(nil), since); old != "" {
-		return api.Errorf(api.Invalid, "%s: the peer of %s is too old for %s; nothing was changed. Run `peer upgrade`", key, old, path)
+	c := w.c.Cluster(nil)
+	old := features.Behind(c, since)
+	if old == "" {
+		return nil
 	}
-	return nil
+	remedy := "Run `peer upgrade`"
+	if c.Member(old).Untrusted {
+		remedy += fmt.Sprintf(", or `peer machine remove %s` if you don't trust that member's report", old)
+	}
+	return api.Errorf(api.Invalid, "%s: the peer of %s is too old for %s; nothing was changed. %s", key, old, path, remedy)
 }
 
 // settle answers the writes that another machine has on disk, or whose deadline has passed.

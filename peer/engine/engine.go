@@ -178,6 +178,9 @@ func (e *Engine) ensureMachines() {
 	if id, listed := trust.IDOf(e.turn.Self.Name); !listed || id != e.turn.Self.ID || trust.Untrusted(id) || !e.replica.Synced() {
 		return
 	}
+	if trust.Known.HasRanks() && !e.replica.SyncedWithManager() {
+		return
+	}
 
 	machines := []turn.Machine{e.turn.Self}
 	if len(trust.Managers) < len(trust.List) {

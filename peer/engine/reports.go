@@ -84,11 +84,30 @@ func (r *reports) add(m turn.Machine, g crdt.MemberRegister) {
 	}
 
 	maps.DeleteFunc(result.Outputs, func(path, _ string) bool { return !keep(path) })
+	canonicalize(r.kind, result.Outputs)
 	if r.kind.Vet != nil && len(result.Outputs) > 0 && !r.kind.Vet(r.report(m, g.Step, result.Outputs)) {
 		return
 	}
 	result.Untrusted = true
 	r.results[g.Step] = result
+}
+
+// canonicalize gives each value of the kind's own fields its only spelling, since readers compare values as text. It drops a text
+// that is no value. The outputs of custom loops stay as their programs wrote them.
+func canonicalize(kind *registry.Compiled, out lifecycle.Outputs) {
+	for path, text := range out {
+		value, err := api.Canonical(text)
+		if err != nil {
+			delete(out, path)
+			continue
+		}
+		if value == text {
+			continue
+		}
+		if slices.ContainsFunc(kind.Table.Fields, func(f api.Field) bool { return api.Match(f.Path, path) }) {
+			out[path] = value
+		}
+	}
 }
 
 // awaitsOwn reports whether a former host's [lifecycle.Step.Own] outputs still count.

@@ -34,7 +34,7 @@ func (k *compaction) attest(to crdt.MachineID, ranges []crdt.Range) {
 		}
 		for _, s := range r.Segments() {
 			l := k.segments[s]
-			if l == nil || len(l.stubs.Within(r.From, r.To)) == 0 || k.told[to][s] == l.covered.Len() {
+			if l == nil || k.told[to][s] == l.covered.Len() || len(l.stubs.Within(r.From, r.To)) == 0 {
 				continue
 			}
 			if k.told[to] == nil {
@@ -124,61 +124,4 @@ func (k *compaction) agree() {
 	for _, l := range k.segments {
 		l.forced = false
 	}
-}
-
-// receiveLogs handles statements whose signatures were verified.
-func (k *compaction) receiveLogs(from crdt.MachineID, m wire.CompactedLogs) {
-	var said []crdt.Compacted
-	for _, raw := range m.Statements {
-		if st, err := crdt.DecodeCompacted(raw); err == nil && k.c.former.credibleStatement(from, st) {
-			said = append(said, st)
-		}
-	}
-	k.take(said)
-}
-
-// maxHeld bounds the statements that wait for those that they presume. Peers send others again.
-const maxHeld = 1024
-
-// take learns the statements whose presumed entries are covered, by known statements or by those
-// that came along. It holds the rest.
-func (k *compaction) take(said []crdt.Compacted) {
-	all := slices.Concat(k.held, said)
-	told := all
-	for before := -1; before != len(told); {
-		before = len(told)
-		told = slices.DeleteFunc(slices.Clone(told), func(st crdt.Compacted) bool { return !k.founded(st, told) })
-	}
-	k.held = nil
-	for _, st := range all {
-		if k.founded(st, told) {
-			k.learn(st)
-		}
-	}
-	for _, st := range all {
-		known := func(o crdt.Compacted) bool { return o.Segment() == st.Segment() && len(st.Seqs.Minus(o.Seqs)) == 0 }
-		if !k.founded(st, nil) && !slices.ContainsFunc(k.held, known) && len(k.held) < maxHeld {
-			k.held = append(k.held, st)
-		}
-	}
-}
-
-// founded reports whether the known statements, together with more, cover as many entries as st
-// presumes.
-func (k *compaction) founded(st crdt.Compacted, more []crdt.Compacted) bool {
-	for _, p := range st.Presumes {
-		var covered crdt.Seqs
-		if l := k.segments[p.Segment]; l != nil {
-			covered = l.covered
-		}
-		for _, o := range more {
-			if covered.Len() < p.Count && o.Segment() == p.Segment {
-				covered = covered.Union(o.Seqs)
-			}
-		}
-		if covered.Len() < p.Count {
-			return false
-		}
-	}
-	return true
 }

@@ -57,8 +57,11 @@ func (r Reader) SyncedWithManager() bool {
 	return !awaited && r.Synced()
 }
 
-// SyncedWithMost is like Synced, but asks for a majority of the members, this one included.
-func (r Reader) SyncedWithMost() bool { return len(r.c.spread.synced) >= len(r.c.turn.Trust.List)/2 }
+// SyncedWithMost is like SyncedWithManager, but also asks for a majority of the members, this one included.
+func (r Reader) SyncedWithMost() bool {
+	trust := r.c.turn.Trust
+	return len(r.c.spread.synced) >= len(trust.List)/2 && (!trust.Known.HasRanks() || r.SyncedWithManager())
+}
 
 // Count adds counters for tests and diagnosis to figures.
 func (r Reader) Count(figures map[string]int64) {

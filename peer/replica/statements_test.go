@@ -76,3 +76,23 @@ func TestStatementsStaySmall(t *testing.T) {
 		t.Errorf("after a start %d entries are covered, want %d", covered, entries/2)
 	}
 }
+
+// Each statement presumes the next one, and the last presumes an unknown one. A pass over all statements for each link of the
+// chain would outlast any test.
+func TestALongChainOfStatementsWaitsForItsEnd(t *testing.T) {
+	k := newSpread(t, spreadConfig{peers: 1}).peers[0].core.compaction
+	key, chain := testKey("m0").Public().(ed25519.PublicKey), make([]crdt.Compacted, 30_000)
+	for i := range chain {
+		chain[i] = crdt.Compacted{PublicKey: key, Nonce: uint64(i), Seqs: crdt.Seqs{{From: 1, To: 1}}}
+		if i > 0 {
+			chain[i-1].Presumes = []crdt.Presumed{{Segment: chain[i].Segment(), Count: 1}}
+		}
+	}
+
+	if k.take(chain[:len(chain)-1]); len(k.segments) != 0 || len(k.held) != maxHeld {
+		t.Errorf("without the last one, %d statements are learned and %d wait", len(k.segments), len(k.held))
+	}
+	if k.take(chain); len(k.segments) != len(chain) || len(k.held) != 0 {
+		t.Errorf("with it, %d are learned and %d wait", len(k.segments), len(k.held))
+	}
+}

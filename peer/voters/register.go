@@ -19,6 +19,9 @@ const farCounter = 1 << 32
 // memberCounters is how far a machine with the rank member may get ahead of the others. It lasts for ten years of renewals.
 const memberCounters = 1 << 26
 
+// lastMemberCounter is the greatest counter of a member. Managers follow its counters, so it could otherwise reach farCounter in steps.
+const lastMemberCounter = farCounter / 2
+
 // acceptor is one voter's state of one register.
 type acceptor struct {
 	quorum.Acceptor
@@ -115,7 +118,7 @@ func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 		}
 
 		a := cmp.Or(v.registers[m.Key], &acceptor{})
-		if m.Request.Ballot.Counter > a.limit(m.Request.Ballot)-farCounter+memberCounters {
+		if m.Request.Ballot.Counter > min(a.limit(m.Request.Ballot)-farCounter+memberCounters, lastMemberCounter) {
 			v.core.Send(from, a.refusal(m.Key, m.Request))
 			return
 		}

@@ -59,6 +59,10 @@ func (v *Voting) take(a *attempt, from crdt.MachineID, m wire.Answered) {
 	if v.outvoted(from) || a.key == votersKey && m.Reply.OK && !v.credible(a, from, m) {
 		return
 	}
+	// A demoted voter could claim to have accepted a set in which it keeps its seat, and the round would have to complete that one.
+	if a.key == votersKey && m.Reply.Phase == quorum.Prepare && v.trust.Untrusted(from) && managersSuffice(v) {
+		return
+	}
 	if a.round.Take(from, m.Reply) {
 		v.ask(a)
 		return
@@ -66,6 +70,17 @@ func (v *Voting) take(a *attempt, from crdt.MachineID, m wire.Answered) {
 	if a.round.State() != quorum.Asking {
 		v.end(a)
 	}
+}
+
+// managersSuffice reports whether the managers among the voters can form a majority now, as far as this machine knows.
+func managersSuffice(v *Voting) bool {
+	managers := 0
+	for _, m := range v.set.Machines() {
+		if !v.trust.Untrusted(m) && v.core.Reached(m) && v.able(m) {
+			managers++
+		}
+	}
+	return managers >= v.trust.Known.Majority(v.set)
 }
 
 // outvoted reports whether a machine is the removed one of two voters. One vote decides then, so it must be the other's.
