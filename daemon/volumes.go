@@ -52,15 +52,16 @@ func (v *volumePeers) knownVolume(ctx context.Context, key api.Key) volumes.Know
 		default:
 			k.Live = new(volume.Of(seen.Object))
 			k.Home, _ = c.IDOf(k.Live.Claim.Machine)
-			if !c.Trust().IsManager(k.Home) {
+			k.Untrusted = !c.Trust().IsManager(k.Home)
+			if k.Untrusted {
 				k.Images = new(imagesOf(pod.Pods{}.Users(c.Cluster(nil), key)))
 			}
 			for _, id := range c.Trust().Successors() {
 				k.Restores += id.String() + " "
 			}
-			k.Wanted = k.Live.Wants(c.Self().Name)
+			k.Wanted = k.Live.Receives(c.Self().Name)
 			hold, _ := seen.Eval.Step(volume.StepHold)
-			k.Surplus = !k.Wanted && k.Live.Held() && hold.State == lifecycle.StateDone && seen.Eval.Silent == ""
+			k.Surplus = !k.Live.Wants(c.Self().Name) && k.Live.Held() && hold.State == lifecycle.StateDone && seen.Eval.Silent == ""
 		}
 	})
 	if err != nil {

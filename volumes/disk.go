@@ -43,6 +43,9 @@ func (k disk) sized() bool { return k.length("image") > 0 }
 // imageSize returns the size of the image for a volume. XFS needs at least 300 MB.
 func imageSize(size int64) int64 { return (size + size/8 + 320<<20) &^ (1<<20 - 1) }
 
+// sizeOfImage returns a size of a volume for which an image of some length need not grow.
+func sizeOfImage(length int64) int64 { return (length - imageSize(0)) / 9 * 8 }
+
 // run runs a program that sees the mounts of the machine.
 func run(args ...string) error {
 	return linux.InMachineMounts(func() error {

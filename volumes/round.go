@@ -23,6 +23,8 @@ type round struct {
 	Number int64
 	// Used is the space that the data takes, in bytes.
 	Used int64
+	// untrusted means that the sender is a member, so Number and Used may be lies. The receiver sets it.
+	untrusted bool
 }
 
 // Progress describes a round in progress.
@@ -125,15 +127,19 @@ func (s *Store) receive(ctx context.Context, round round, transfer func(to *mirr
 
 // accept prepares the data that a round changes.
 func (n *volumeDir) accept(round round) (d *record.Data, to *mirror.Target, err error) {
-	v, size := round.Volume, round.Volume.Size
-	if size > 0 {
-		size = max(size, round.Used)
-	}
+	v, size := round.Volume, n.sizeFor(round)
 	err = n.update(size, func(r *record.Record) (err error) {
 		if old := r.Find(v.ID, record.Copy, record.Partial); old != nil && n.disk(old).unfit(size) {
+			if size > 0 && round.Used > lent(size) { // no new copy could replace it
+				return errors.New("the data is larger than the volume's size; increase that")
+			}
 			old.Role = record.Aside
 		}
+		before := len(r.Data)
 		d, err = r.Accept(v, round.Number, round.Purpose)
+		if err == nil && round.untrusted && len(r.Data) > before {
+			err = checkAside(r, v)
+		}
 		if err == nil && n.disk(d).failed() {
 			err = n.disk(d).unmount()
 		}
@@ -151,6 +157,10 @@ func (n *volumeDir) accept(round round) (d *record.Data, to *mirror.Target, err 
 	to = n.target(k.data(), v.Claim.Version(v.ID))
 	if size > 0 {
 		to.Room = lent(size)
+	}
+	to.CheckSpace = nil
+	if size == 0 && round.untrusted {
+		to.CheckSpace = k.spaceCheck()
 	}
 	if d.Role == record.Partial && os.Remove(k.at("journal")) == nil {
 		err = fsync.Dir(string(k))

@@ -25,9 +25,11 @@ type Known struct {
 	// Live is the volume that has the name, or nil.
 	Live *volume.State
 	Home crdt.MachineID
+	// Untrusted means that the home is no manager.
+	Untrusted bool
 	// Images is set if the home is no manager. The specs of the volume's pods name these images, which replace the home's list.
 	Images *[]string
-	// Wanted means that this machine should have its data or a copy.
+	// Wanted means that a manager has chosen this machine for a copy, or as the target of a move.
 	Wanted bool
 	// Deleted is the ID of the volume that had the name last, if none has it now.
 	Deleted string

@@ -93,9 +93,12 @@ func (s *Store) call(ctx context.Context, r round, patience time.Duration, send 
 
 // Serve stores a round that a machine sends. abort must end the reading of the stream.
 func (s *Store) Serve(ctx context.Context, from crdt.MachineID, stream *connect.BidiStream[apiv1.Chunk, apiv1.Chunk], abort func()) error {
-	var r round
 	header, err := stream.Receive()
-	if err = cmp.Or(err, json.Unmarshal(header.GetData(), &r)); err == nil {
+	if err != nil {
+		return err
+	}
+	r, err := parseRound(header.GetData())
+	if err == nil {
 		err = s.authorize(ctx, from, &r)
 	}
 	for _, image := range r.Images {
@@ -110,10 +113,24 @@ func (s *Store) Serve(ctx context.Context, from crdt.MachineID, stream *connect.
 		in, out := bytesOf(stream)
 		return cmp.Or(stream.Send(&apiv1.Chunk{}), to.Receive(in, out, abort, journal))
 	})
+	return answerFor(err)
+}
+
+// answerFor returns the error of a round with the code by which the sender recognizes a full disk.
+func answerFor(err error) error {
 	if e, ok := errors.AsType[*lifecycle.Error](err); ok && e.Code == api.DiskFull {
 		return api.Errorf(api.DiskFull, "%w", err)
 	}
 	return err
+}
+
+// parseRound decodes the first chunk of a call.
+func parseRound(header []byte) (r round, err error) {
+	if len(header) > apiv1.ChunkSize {
+		return r, api.Errorf(api.TooLarge, "the announcement of the data has %d bytes, and the limit is %d", len(header), apiv1.ChunkSize)
+	}
+	err = json.Unmarshal(header, &r)
+	return r, err
 }
 
 // lag is how long a receiver waits for the changes that the sender has seen.
@@ -125,7 +142,7 @@ func (s *Store) authorize(ctx context.Context, from crdt.MachineID, r *round) er
 	defer cancel()
 	for {
 		if k := s.Known(ctx, r.Volume.Key); k.Wanted && k.Home == from && k.Live.Version() == r.Volume.Claim.Version(r.Volume.ID) && r.Used <= 1<<50 {
-			r.Volume = k.Live.Volume
+			r.Volume, r.untrusted = k.Live.Volume, k.Untrusted
 			if k.Images != nil && len(r.Images) > 0 {
 				r.Images = *k.Images
 			}

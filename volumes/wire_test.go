@@ -2,15 +2,19 @@ package volumes
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"connectrpc.com/connect"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/host"
 )
 
 func TestARoundEndsIfItsReceiverHangs(t *testing.T) {
@@ -35,6 +39,15 @@ func TestARoundEndsIfItsReceiverHangs(t *testing.T) {
 		})
 		if !errors.Is(err, errStalled) {
 			t.Errorf("%d chunks: %v", chunks, err)
+		}
+	}
+}
+
+func TestALongHeaderIsNotDecoded(t *testing.T) {
+	for pods, valid := range map[int]bool{1000: true, 100_000: false} {
+		header, _ := json.Marshal(round{Send: host.Send{Pods: slices.Repeat([]string{strings.Repeat("x", 32)}, pods)}})
+		if _, err := parseRound(header); (err == nil) != valid {
+			t.Errorf("%d pods: %v", pods, err)
 		}
 	}
 }

@@ -73,7 +73,8 @@ func (p Point) volumes(c *peer.Core) (list []volume.State, fault *api.Error) {
 func (p Point) specs(c *peer.Core) (r Restore, revised []api.Key, fault *api.Error) {
 	var others []api.Key
 	for _, s := range p.Snapshots {
-		others = append(others, users(c, s.Volume)...)
+		all, certain := users(c, s.Volume) // a member's word may halt a workload, but not change its spec
+		r.Halted, others = append(r.Halted, all...), append(others, certain...)
 	}
 
 	for _, key := range c.Keys() {
@@ -102,7 +103,6 @@ func (p Point) specs(c *peer.Core) (r Restore, revised []api.Key, fault *api.Err
 		r.Halted = append(r.Halted, affected(c, key)...)
 	}
 
-	r.Halted = append(r.Halted, others...)
 	slices.SortFunc(r.Halted, api.Key.Compare)
 	r.Halted = slices.Compact(r.Halted)
 	return r, revised, nil

@@ -72,7 +72,8 @@ func VolumesOf(c *peer.Core, p peer.ObjectPlan) (list []volume.State) {
 	workloads := withDependencies(c, slices.Concat(affected(c, p.Outcome.Key), required(c, after)))
 	mounted := pod.Volumes(p.Outcome.Key, after)
 	for _, o := range c.Objects(volumeKind) {
-		used := slices.ContainsFunc(users(c, o.Key), func(user api.Key) bool { return slices.Contains(workloads, user) }) ||
+		_, certain := users(c, o.Key)
+		used := slices.ContainsFunc(certain, func(user api.Key) bool { return slices.Contains(workloads, user) }) ||
 			slices.ContainsFunc(mounted, func(n lifecycle.Need) bool { return n.Key == o.Key })
 		if v := volume.Of(o); used && !o.Deleted && v.Claim.Machine != "" {
 			list = append(list, v)
@@ -129,15 +130,20 @@ func required(c *peer.Core, f api.Fields) (keys []api.Key) {
 	return keys
 }
 
-// users returns the workloads that use a volume. It leaves out pods that have ended, since they would run again after a restore.
-func users(c *peer.Core, key api.Key) (list []api.Key) {
+// users returns the workloads that use a volume, and those of them whose use does not rest on a member's word. It leaves out pods
+// that have ended, since they would run again after a restore.
+func users(c *peer.Core, key api.Key) (all, certain []api.Key) {
 	cluster := c.Cluster(nil)
 	for _, o := range cluster.Users(key) {
-		if !pod.Finished(o, cluster) || !c.Catalog().Table(o.Key.Kind).HasContainers {
-			list = append(list, workloadOf(c, o))
+		if pod.Finished(o, cluster) && c.Catalog().Table(o.Key.Kind).HasContainers {
+			continue
+		}
+		all = append(all, workloadOf(c, o))
+		if !pod.MountIsHearsay(o, key) {
+			certain = append(certain, workloadOf(c, o))
 		}
 	}
-	return list
+	return all, certain
 }
 
 // workloadOf returns the parent of a pod if that is a workload, and otherwise the object itself.

@@ -116,6 +116,11 @@ func (s State) Wants(machine string) bool {
 	return machine == s.Home() || machine == s.Target() || slices.Contains(s.copies("status.copies"), machine) || slices.Contains(s.copies("status.copied"), machine)
 }
 
+// Receives reports whether a machine should accept data from the home. Unlike [State.Wants], it rests only on the choices of managers.
+func (s State) Receives(machine string) bool {
+	return machine == s.Status.String("status.target") || slices.Contains(s.copies("status.copies"), machine)
+}
+
 // copies returns a list of machines from the status, or nil if spec.copies is 0. The status is stale then, since
 // its steps are skipped.
 func (s State) copies(path string) []string {

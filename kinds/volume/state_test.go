@@ -18,3 +18,17 @@ func TestUnsent(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// The home writes status.copied, and may be a member that lies.
+func TestOnlyManagersChooseWhoReceivesData(t *testing.T) {
+	status := api.Fields{"status.target": api.Str("target"), "status.copies": api.List("spare"), "status.copied": api.List("victim")}
+	s := Read(Key("default", "db"), "id", api.Fields{"spec.copies": "1"}, status)
+	for machine, want := range map[string]bool{"target": true, "spare": true, "victim": false} {
+		if s.Receives(machine) != want {
+			t.Errorf("%s should receive data: %v", machine, want)
+		}
+	}
+	if !s.Wants("victim") {
+		t.Error("the newest copy would be deleted before another one is complete")
+	}
+}

@@ -65,7 +65,7 @@ type Source struct {
 
 type sender struct {
 	Source
-	in          *gob.Decoder
+	in          *decoder
 	out         *gob.Encoder
 	seed        uint64
 	done, total int64
@@ -75,21 +75,23 @@ type sender struct {
 // Send sends the differences to a [Target.Receive]. Only the receiver knows whether they were stored.
 func Send(r io.Reader, w io.Writer, from Source) error {
 	buffered := bufio.NewWriterSize(w, segment)
-	s := &sender{Source: from, in: gob.NewDecoder(r), out: gob.NewEncoder(buffered), buf: make([]byte, segment)}
+	s := &sender{Source: from, in: newDecoder(r), out: gob.NewEncoder(buffered), buf: make([]byte, segment)}
 	for i, f := range s.Files {
 		s.Files[i].Holes = findHoles(s.Dir, f)
 	}
-	var want wanted
 	if err := cmp.Or(s.out.Encode(s.Files), buffered.Flush()); err != nil {
 		return err
 	}
-	if err := s.in.Decode(&want); err != nil {
+	want, err := s.in.wanted(len(s.Files))
+	if err != nil {
 		return err
 	}
+	previous := -1
 	for _, i := range want.Files {
-		if i < 0 || i >= len(s.Files) || !s.Files[i].hasContent() {
-			return errors.New("the receiver asks for an unknown file")
+		if i <= previous || i >= len(s.Files) || !s.Files[i].hasContent() {
+			return errors.New("the receiver asks for an unknown file, or out of order")
 		}
+		previous = i
 		s.seed, s.total = want.Seed, s.total+s.Files[i].Size
 		for _, h := range s.Files[i].Holes {
 			s.total -= h.To - h.From
@@ -116,7 +118,8 @@ func (s *sender) file(i int) error {
 		}
 		var theirs []byte
 		data := s.buf[:n]
-		if err = s.in.Decode(&theirs); err == nil && in != nil {
+		theirs, err = s.in.hashes()
+		if err == nil && in != nil {
 			if err = readAt(in, data, at); err == nil {
 				err = s.differences(patch{File: i, At: at, Data: data}, theirs)
 			}
@@ -150,8 +153,12 @@ func (s *sender) differences(p patch, theirs []byte) error {
 // Receive makes the target equal to the source of a [Send], durably. With a journal, it only writes the changes to
 // that file, and [Target.Replay] applies them. It calls abort, which must end the reading, when it fails.
 func (t *Target) Receive(r io.Reader, w io.Writer, abort func(), journal string) error {
-	in := gob.NewDecoder(r)
+	in := newDecoder(r)
 	u, err := t.read(in)
+	if err == nil {
+		u.growth = growth{update: u, check: t.CheckSpace, journaled: journal != "", taken: map[int]int64{}}
+		err = u.growth.addList()
+	}
 	if err == nil && journal == "" {
 		err = u.shape()
 	}
@@ -184,9 +191,9 @@ func (t *Target) Receive(r io.Reader, w io.Writer, abort func(), journal string)
 	return <-reading
 }
 
-func (t *Target) read(in *gob.Decoder) (*update, error) {
-	var files []File
-	if err := in.Decode(&files); err != nil {
+func (t *Target) read(in *decoder) (*update, error) {
+	files, err := in.files(maxFiles())
+	if err != nil {
 		return nil, err
 	}
 	return t.plan(files)
@@ -219,14 +226,27 @@ func (u *update) ask(ctx context.Context, w io.Writer) error {
 }
 
 // patches calls each for the patches of a stream, except the last one.
-func (u *update) patches(in *gob.Decoder, each func(patch) error) error {
-	for buf := make([]byte, 0, segment); ; {
-		p := patch{Data: buf}
-		if err := in.Decode(&p); err != nil || p.End {
+func (u *update) patches(in *decoder, each func(patch) error) error {
+	var file int   // that of the last patch
+	var next int64 // the offset from which that file may still be patched
+	for {
+		p, err := in.patch()
+		if err != nil || p.End {
 			return err
 		}
 		if _, asked := slices.BinarySearch(u.changed, p.File); !asked || p.At < 0 || p.At > u.files[p.File].Size-int64(len(p.Data)) {
 			return errors.New("the sender sent a block that was not asked for")
+		}
+		if p.File < file || (p.File == file && p.At < next) || p.Vanished == (len(p.Data) > 0) {
+			return errors.New("the sender sent a block that is empty or out of order")
+		}
+		file, next = p.File, p.At+int64(len(p.Data))
+		if p.Vanished {
+			file, next = p.File+1, 0
+		}
+
+		if err := u.growth.addPatch(p); err != nil {
+			return err
 		}
 		if err := each(p); err != nil {
 			return err
@@ -235,7 +255,7 @@ func (u *update) patches(in *gob.Decoder, each func(patch) error) error {
 }
 
 // apply writes the patches of a stream to a target that has its shape.
-func (t *Target) apply(u *update, in *gob.Decoder) error {
+func (t *Target) apply(u *update, in *decoder) error {
 	var out *os.File
 	var vanished []string
 	defer func() { out.Close() }()
@@ -266,7 +286,7 @@ func (t *Target) apply(u *update, in *gob.Decoder) error {
 }
 
 // save writes a stream to a journal, durably.
-func (u *update) save(in *gob.Decoder, journal string, room int64) error {
+func (u *update) save(in *decoder, journal string, room int64) error {
 	f, err := os.OpenFile(journal, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -277,7 +297,7 @@ func (u *update) save(in *gob.Decoder, journal string, room int64) error {
 		if f := u.files[p.File]; p.Vanished && !f.Fresh {
 			return fmt.Errorf("%q was replaced or removed during the round", f.Path)
 		}
-		if room -= int64(len(p.Data)); room < 0 {
+		if room -= int64(len(p.Data)) + patchOverhead; room < 0 {
 			return errTooLarge
 		}
 		return out.Encode(p)
@@ -295,7 +315,7 @@ func (t *Target) Replay(journal string) error {
 		return err
 	}
 	defer f.Close()
-	in := gob.NewDecoder(f)
+	in := newDecoder(f)
 	u, err := t.read(in)
 	if err == nil {
 		err = u.shape()

@@ -20,6 +20,9 @@ type Target struct {
 	Dir string
 	// Room limits the content of the files and of a journal, unless it is 0.
 	Room int64
+	// CheckSpace fails unless the disk can spare some more bytes: those for the files, and those that a journal takes for a while.
+	// [Target.Receive] calls it before it takes them. Optional.
+	CheckSpace func(lasting, journal int64) error
 	// stamps holds the source's stamps of the files whose content is here.
 	stamps map[string]Stamp
 }
@@ -30,6 +33,8 @@ type update struct {
 	files   []File
 	old     map[string]File
 	changed []int // indexes of the files whose content may differ
+	// growth is checked while the update is received. Its zero value checks nothing.
+	growth growth
 }
 
 func (u *update) at(f File) string { return filepath.Join(u.dir, f.Path) }
@@ -59,7 +64,7 @@ func check(files []File) error {
 	return nil
 }
 
-var errTooLarge = errors.New("the files don't fit, because files that share blocks take separate space in a copy; increase the volume's size")
+var errTooLarge = errors.New("the files don't fit into the copy, where even shared blocks take separate space; increase the volume's size")
 
 // plan compares the target with a list of files, and changes nothing.
 func (t *Target) plan(files []File) (*update, error) {
