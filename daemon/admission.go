@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/ed25519"
 	"log/slog"
+	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
 )
@@ -17,6 +19,9 @@ type admission struct {
 	log  *slog.Logger
 }
 
+// admissionTime limits the writes of one admission.
+const admissionTime = 30 * time.Second
+
 // redeem admits a newcomer. It returns when the admission is on this disk.
 func (s admission) redeem(ctx context.Context, r identity.Redemption) (identity.JoinReply, error) {
 	if r.Request.Replace {
@@ -26,16 +31,26 @@ func (s admission) redeem(ctx context.Context, r identity.Redemption) (identity.
 		}
 		r.Replace = cut
 	}
-	if err := s.core.Query(ctx, func(c *peer.Core) { r.Labelled = hasLabels(c, r.Request.Name) }); err != nil {
+	repeated := false // an admitted machine may ask again at any time, and under any name
+	err := s.core.Query(ctx, func(c *peer.Core) {
+		r.Labelled = hasLabels(c, r.Request.Name)
+		_, repeated = c.Trust().ByKey(r.Request.PublicKey)
+	})
+	if err != nil {
 		return identity.JoinReply{}, err
 	}
 
+	// A repeated request ends no drain, so the first must do so even if its connection breaks.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), admissionTime)
+	defer cancel()
 	reply, err := s.core.Redeem(ctx, s.key, r)
 	if err != nil {
 		return identity.JoinReply{}, err
 	}
-	s.log.Info("a machine joined", "machine", r.Request.Name)
-	s.beginReady(ctx, r.Request.Name)
+	if !repeated {
+		s.log.Info("a machine joined", "machine", r.Request.Name)
+		s.beginReady(ctx, r.Request.Name, identity.IDOf(r.Request.PublicKey))
+	}
 	return reply, nil
 }
 
@@ -46,13 +61,14 @@ func hasLabels(c *peer.Core, name string) bool {
 }
 
 // beginReady undoes the drain of an earlier machine with this name. A machine that left in good order is still
-// drained, but one that joins is meant to take pods.
-func (s admission) beginReady(ctx context.Context, name string) {
+// drained, but one that joins is meant to take pods. It does nothing unless the newcomer has got that name.
+func (s admission) beginReady(ctx context.Context, name string, newcomer crdt.MachineID) {
 	key := api.Key{Kind: "Machine", Name: name}
 	drained := false
 	err := s.core.Query(ctx, func(c *peer.Core) {
 		seen, known := c.See(key)
-		drained = known && seen.Object.Fields.Has("lifecycle.target")
+		holder, _ := c.IDOf(name)
+		drained = known && holder == newcomer && seen.Object.Fields.Has("lifecycle.target")
 	})
 	if err == nil && drained {
 		var a peer.Answer
