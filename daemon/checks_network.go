@@ -21,6 +21,8 @@ func (n serverNetwork) checkTraffic(ctx context.Context, ports *tlsPorts) ([]*ap
 	_, report := d.follower.Health()
 	found := checks.Requests(d.follower.Sites(), report, d.follower.Directory(), d.home.selfKey().Name)
 	found = append(found, checks.Rejections(report, d.follower.Directory(), ports.round(ctx))...)
+	found = append(found, checks.Refusals(report)...)
+	found = append(found, checks.RouteLimits(report)...)
 	found = append(found, checks.UnknownHosts(d.follower.Sites(), report)...)
 	found = append(found, checks.Lookups(d.names.MissingNames(now))...)
 	found = append(found, checks.IPv4Lookups(d.names.IPv6Names(now))...)

@@ -60,7 +60,7 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 
 	slices.SortStableFunc(changes, func(a, b change) int { return b.at.Compare(a.at) })
 	for _, last := range changes[:min(len(changes), searched)] {
-		if len(list) < maxHints && len(peer.Users(c, last.key)) == 0 {
+		if len(list) < maxHints && len(peer.Users(c, last.key)) == 0 && !usedBy(related, last.key) {
 			list = append(list, finding.Finding{
 				Object: last.key, Code: finding.SourceUnused, Severity: finding.Notice, Since: last.at,
 				Sentence: fmt.Sprintf("%s wrote %s %s ago, but nothing uses it", last.author, last.key, scene.Ago(last.at)),
@@ -69,6 +69,13 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 		}
 	}
 	return list
+}
+
+// usedBy reports whether one of some objects uses a config or a secret. After a rollback, pods may although their parent doesn't.
+func usedBy(objects []engine.Seen, source api.Key) bool {
+	return slices.ContainsFunc(objects, func(s engine.Seen) bool {
+		return s.Kind.Uses != nil && len(s.Kind.Uses(s.Object.Fields, source, func(string) bool { return true })) > 0
+	})
 }
 
 // configuresCluster reports whether a config or secret is one from which all machines take their settings.

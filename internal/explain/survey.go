@@ -16,6 +16,8 @@ type Survey struct {
 
 	// unheard holds the machines that are silent, or whose findings are not available.
 	unheard map[string]bool
+	// members holds the machines with the rank member.
+	members map[string]bool
 	// obscured holds the objects for which a silent machine works, and unchecked those for which an unheard one may, by key.
 	obscured, unchecked map[string]bool
 }
@@ -23,8 +25,10 @@ type Survey struct {
 // NewSurvey returns the survey of some objects.
 func NewSurvey(e *Explainer, all []engine.Seen) Survey {
 	s := Survey{Problems: Problems(e, all), unheard: map[string]bool{}, obscured: map[string]bool{}, unchecked: map[string]bool{}}
+	s.members = map[string]bool{}
 	silent := map[string]bool{}
 	for _, m := range e.core.Members() {
+		s.members[m.Name] = m.Member
 		mute := slices.ContainsFunc(e.observed[machineKey(m.Name)], func(f finding.Finding) bool { return f.Code == finding.ChecksUnavailable })
 		if !m.Reached || mute {
 			s.unheard[m.Name], silent[m.Name] = true, !m.Alive
@@ -54,4 +58,9 @@ func NewSurvey(e *Explainer, all []engine.Seen) Survey {
 // earlier, or "" if it followed from the replicated state. Only a machine that is silent hides those.
 func (s Survey) Hides(object, witness string) bool {
 	return s.obscured[object] || (s.unchecked[object] && s.unheard[witness])
+}
+
+// RestsOnMembers reports whether only machines with the rank member observe a problem. They may have made it up.
+func (s Survey) RestsOnMembers(p Problem) bool {
+	return len(p.Witnesses) > 0 && !slices.ContainsFunc(p.Witnesses, func(machine string) bool { return !s.members[machine] })
 }

@@ -75,6 +75,9 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	if step.Code == api.JobFailed {
 		f.Since = failedAt(o.Results["runs"].Outputs)
 		f.Remedy = finding.Run("Fix the cause; %s shows the output. Then `peer job run "+key+"` starts it again.", "peer logs "+key)
+		if o.Fields.Has("spec.deadline") && lastFailedWithoutExit(o.Results["runs"].Outputs) {
+			f.Remedy.Text += " If it only needs more time, raise spec.deadline first."
+		}
 		return f
 	}
 
@@ -101,6 +104,16 @@ func failedAt(status api.Fields) time.Time {
 		return at
 	}
 	return started
+}
+
+// lastFailedWithoutExit reports whether the last run that has failed did so although none of its pods exited with an error.
+func lastFailedWithoutExit(status api.Fields) bool {
+	for _, r := range slices.Backward(runsIn(status)) {
+		if r.state == Failed {
+			return r.exit == 0
+		}
+	}
+	return false
 }
 
 // lastPods implements [lifecycle.Explainer.Supports].

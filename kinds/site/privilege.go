@@ -16,6 +16,9 @@ func privilege(d *lifecycle.Draft, r lifecycle.Edited) string {
 	if trust := "spec.tls.acme.trust"; r.After.Has(trust) && r.After[trust] != r.Before[trust] {
 		return fmt.Sprintf("%s reads the file %s of the machines", r.Key, r.After.String(trust))
 	}
+	if r.After.Bool(fieldDefault) && !r.Before.Bool(fieldDefault) {
+		return fmt.Sprintf("%s sets tls.default, so its certificate answers for the unknown hosts of all namespaces", r.Key)
+	}
 	if why := dnsPrivilege(r); why != "" {
 		return why
 	}

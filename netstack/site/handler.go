@@ -19,11 +19,12 @@ import (
 
 // handler finds the route of each request.
 type handler struct {
-	table   atomic.Pointer[table]
-	callers atomic.Pointer[callers]
-	cluster netip.Prefix
-	unknown unknownHosts
-	filters *filter.Filters
+	table      atomic.Pointer[table]
+	callers    atomic.Pointer[callers]
+	cluster    netip.Prefix
+	unknown    unknownHosts
+	admissions admissions
+	filters    *filter.Filters
 	// accesses holds the entries of the access log that the peer has not received yet.
 	accesses traffic.AccessLog
 	// leaving makes each answer the last one of its connection.
@@ -116,6 +117,9 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		return h.ask(w, r, v.authentication())
 	}
 	began, passed := h.now(), false
+	if allow := route.Options.Allow; len(allow) > 0 {
+		h.admissions.note(v.key(), from.client, allow.Contains(from.client), began)
+	}
 	pass := func(w http.ResponseWriter, r *http.Request) {
 		passed = true
 		h.serve(w, r, v)
@@ -123,6 +127,9 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 	h.filters.Serve(w, r, route.Options, filter.Visit{Site: s.Name, Client: from.client, Ask: ask}, pass)
 	if !passed {
 		h.outcomes.countRoute(v.key(), isServerError(w.entry.Status) && r.Context().Err() == nil, h.now().Sub(began))
+	}
+	if !passed && r.ContentLength > route.Options.MaxBody && w.entry.Status == http.StatusRequestEntityTooLarge {
+		h.limits.note(v, w.entry.Status, began)
 	}
 }
 

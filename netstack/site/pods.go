@@ -36,6 +36,7 @@ type pods struct {
 	client   forward.Client
 	outcomes outcomes
 	breakers breakers
+	limits   limitHits
 	// requests counts the requests for pods, and failed those that got a status of 500 or more. Failures
 	// stop an upgrade, so failed leaves out those that an invalid request can cause.
 	requests, failed atomic.Int64
@@ -70,6 +71,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	if err != nil {
 		p.log.Debug("could not answer a request", "host", r.Host, "path", r.URL.Path, "error", err)
 		status, reason := refusal(err)
+		p.limits.note(v, status, p.now())
 		forward.Refuse(w, r, "starling: "+reason, status)
 		return
 	}

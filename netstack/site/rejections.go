@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/forward"
 )
 
 // RejectingRoute describes a route whose pods have recently served nothing. They answer with a status of 400 to 499, or redirect
@@ -23,6 +24,8 @@ type RejectingRoute struct {
 	Pod    netip.AddrPort // one of the pods that sent it
 	// Persistent says that the pods have never served a request, and that visitors keep asking for one path. A scanner tries many.
 	Persistent bool
+	// Stripped says that the pods get the path without the route's, and Encrypted that they get TLS.
+	Stripped, Encrypted bool `json:",omitempty"`
 }
 
 // rejections holds the answers of a pod since it last served a request.
@@ -74,6 +77,7 @@ func (o *outcomes) rejecting(sites []Site, endpoints Endpoints, now time.Time) (
 		for _, r := range s.Routes {
 			if f, ok := judgeRejections(o.historiesOf(s, r, endpoints), now); ok {
 				f.Site, f.Path = s.Key, r.Path
+				f.Stripped, f.Encrypted = r.Options != nil && r.Options.Strip != "", r.PodTLS != forward.TLS{}
 				list = append(list, f)
 			}
 		}

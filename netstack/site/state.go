@@ -78,6 +78,10 @@ type Report struct {
 	Failing []FailingRoute `json:",omitempty"`
 	// Rejecting lists the routes whose pods answer, but serve nothing. A process of an earlier release leaves it out.
 	Rejecting []RejectingRoute `json:",omitempty"`
+	// Refusing lists the routes that admit none of their visitors' addresses. A process of an earlier release leaves it out.
+	Refusing []RefusingRoute `json:",omitempty"`
+	// Limited lists the routes that end requests at their own limits. A process of an earlier release leaves it out.
+	Limited []LimitedRoute `json:",omitempty"`
 	// UnknownHosts lists the hosts that visitors keep asking for, and that no site had at the time, sorted.
 	UnknownHosts []string `json:",omitempty"`
 	// Traffic holds the counts of the routes and their pods.

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/routing"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 )
@@ -77,4 +79,40 @@ func TestAPortThatExpectsTLS(t *testing.T) {
 			t.Errorf("with TLS %v: %v", speaks, found)
 		}
 	}
+}
+
+func TestAdviceFitsTheOptionsOfARoute(t *testing.T) {
+	web := api.Key{Kind: "Site", Namespace: "default", Name: "web"}
+	for want, route := range map[string]site.RejectingRoute{
+		"`stripPath: true`":        {Site: web, Path: "/api", Status: 404},
+		"no mount hides its files": {Site: web, Path: "/api", Status: 404, Stripped: true},
+		"`https: {enabled: true}`": {Site: web, Path: "/", Status: 400},
+		"these answers itself":     {Site: web, Path: "/", Status: 400, Encrypted: true},
+	} {
+		report := site.Report{Rejecting: []site.RejectingRoute{route}}
+		got := Rejections(report, service.NewDirectory(), func(netip.AddrPort) bool { return true })
+		if !strings.Contains(got[0].String(), want) {
+			t.Errorf("for %+v: %v, want %s", route, got[0], want)
+		}
+	}
+
+	begin(t, Refusals(site.Report{Refusing: []site.RefusingRoute{{Site: web, Path: "/", Visitor: netip.MustParseAddr("192.0.2.7")}}}),
+		"notice site/web: it has refused all recent requests for /, because `allow` lacks their addresses, such as 192.0.2.7")
+}
+
+func TestAnHtpasswdFileUnderOneNameIsRecognized(t *testing.T) {
+	basic := &routing.Basic{Secret: "users", Users: map[string]string{"auth": "ada:$apr1$salt$" + strings.Repeat("a", 22)}}
+	web := site.Site{Key: api.Key{Kind: "Site", Namespace: "default", Name: "web"}}
+	web.Routes = []site.Route{{Path: "/", Options: &routing.Options{Basic: basic}}}
+	begin(t, unusablePasswords(web), "warning site/web: the value auth of secret/users holds the htpasswd lines of other users")
+}
+
+func TestASiteNamesItsOwnLimits(t *testing.T) {
+	web := api.Key{Kind: "Site", Namespace: "default", Name: "web"}
+	report := site.Report{Limited: []site.LimitedRoute{
+		{Site: web, Path: "/", Status: 413, Limit: 10 << 10}, {Site: web, Path: "/", Status: 504, Limit: int64(3 * time.Second)},
+	}}
+	begin(t, RouteLimits(report),
+		"notice site/web: it keeps refusing requests for / with 413, because their bodies exceed `maxBody` of 10Ki",
+		"notice site/web: it keeps ending requests for / with 504, because its pods take longer than `timeout` of 3s")
 }

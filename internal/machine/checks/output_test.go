@@ -65,6 +65,7 @@ func TestLinesAreClassified(t *testing.T) {
 	for line, want := range map[string]string{
 		"http: Accept error: accept tcp [::]:8080: accept4: too many open files; retrying in 1s": "warning files",
 		"wget: server returned error: HTTP/1.1 401 Unauthorized":                                 "warning credentials",
+		"ResponseError: OOM command not allowed when used memory > 'maxmemory'.":                 "warning maxmemory",
 		"[77] FATAL:  sorry, too many clients already":                                           "warning connections",
 		`{"level":"warn","err":"dial tcp: lookup db: no such host"}`:                             "warning name",
 		"Error: connect ECONNREFUSED 127.0.0.1:5432":                                             "warning refused",
@@ -124,6 +125,13 @@ func TestTracebackIsQuotedByItsLastLine(t *testing.T) {
 	reads(t, newTalker(time.Hour).says(12, "Traceback (most recent call last):", `  File "app.py", line 3`, "KeyError: 'hunter22'"),
 		`notice: pod/web-0: container app keeps reporting an error, at least 10 times: "KeyError: '***'". `+
 			"Read its output with `peer logs pod/web-0 -c app`.")
+}
+
+func TestAnExceptionIsKnownByItsModule(t *testing.T) {
+	const last = "psycopg2.errors.UndefinedColumn: column note does not exist"
+	if got := LastError([]string{"Traceback (most recent call last):", `  File "app.py", line 3`, last}); got != last {
+		t.Errorf("the last error is %q", got)
+	}
 }
 
 func TestLineIsWithheldWithoutAMask(t *testing.T) {

@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"net/netip"
 	"strconv"
+	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/observe"
@@ -31,22 +33,58 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Code, f.Severity = sitekind.RedirectLoop, finding.Warning
 			f.Sentence = fmt.Sprintf("its pods redirect requests for %s to the same URL, so browsers give up", r.Path)
 			f.Remedy = finding.Advise("The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or turn off its redirect.")
-		case r.Status == http.StatusBadRequest && speaksTLS(r.Pod):
-			f.Sentence += fmt.Sprintf("; their port %d expects TLS, and a site sends plain HTTP", r.Pod.Port())
-			f.Remedy = finding.Run("Let the program serve plain HTTP, and name that port with %s.", "peer edit "+r.Site.String())
+		case r.Status == http.StatusBadRequest && !r.Encrypted && speaksTLS(r.Pod):
+			f.Sentence += fmt.Sprintf("; their port %d expects TLS, and the site sends plain HTTP", r.Pod.Port())
+			f.Remedy = finding.Run("Set `https: {enabled: true}` for the route with %s, or name a port with plain HTTP.",
+				"peer edit "+r.Site.String())
 		case r.Status == http.StatusRequestEntityTooLarge:
 			f.Remedy = finding.Advise("The program sends these answers itself. Raise its limit for the size of a request.")
-		case r.Status == http.StatusNotFound && r.Path == "/":
+		case r.Status == http.StatusNotFound && (r.Path == "/" || r.Stripped):
 			f.Remedy = finding.Run("Check that the program has these pages, and that no mount hides its files; %s shows its output.", logs)
 		case r.Status == http.StatusNotFound:
 			f.Sentence += fmt.Sprintf("; they get the path unchanged, with %s at its start", r.Path)
-			f.Remedy = finding.Advise("A site strips no prefix. Make the program serve its pages below %s, or give it a host of its own.", r.Path)
+			f.Remedy = finding.Run("If the program has its pages at /, set `stripPath: true` for the route with %s.", "peer edit "+r.Site.String())
 		}
 
 		wantsLogin := r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
 		noFrontPage := r.Status == http.StatusNotFound && r.Path == "/" // a monitor gets that from many an API
 		if r.Persistent && !wantsLogin && !noFrontPage {
 			f.Severity = finding.Warning
+		}
+		found = append(found, observe.ForDoctor(f))
+	}
+	return found
+}
+
+// Refusals reports the routes that admit none of their visitors. Those may all be strangers, so the findings are notices.
+func Refusals(report site.Report) (found []*apiv1.Finding) {
+	for _, r := range report.Refusing {
+		found = append(found, observe.ForDoctor(finding.Finding{
+			Object: r.Site, Code: sitekind.VisitorsRefused, Severity: finding.Notice,
+			Figures:  map[string]string{"path": r.Path, "visitor": r.Visitor.String()},
+			Sentence: fmt.Sprintf("it has refused all recent requests for %s, because `allow` lacks their addresses, such as %s", r.Path, r.Visitor),
+			Remedy: finding.Run("If they should get in, add their range with %s. If that address is a proxy's, add it to `trustedProxies`.",
+				"peer edit "+r.Site.String()),
+		}))
+	}
+	return found
+}
+
+// RouteLimits reports the routes that end some requests at their own limits. That may be intended, so the findings are notices.
+func RouteLimits(report site.Report) (found []*apiv1.Finding) {
+	for _, r := range report.Limited {
+		edit := "peer edit " + r.Site.String()
+		f := finding.Finding{
+			Object: r.Site, Code: sitekind.RequestsTooLarge, Severity: finding.Notice, Figures: map[string]string{"path": r.Path},
+			Sentence: fmt.Sprintf("it keeps refusing requests for %s with 413, because their bodies exceed `maxBody` of %s",
+				r.Path, api.FormatBytes(r.Limit)),
+			Remedy: finding.Run("If they should pass, raise `maxBody` with %s.", edit),
+		}
+		if r.Status == http.StatusGatewayTimeout {
+			f.Code = sitekind.RequestsTooSlow
+			f.Sentence = fmt.Sprintf("it keeps ending requests for %s with 504, because its pods take longer than `timeout` of %s",
+				r.Path, api.FormatDuration(time.Duration(r.Limit)))
+			f.Remedy = finding.Run("Raise `timeout` with %s, or give the slow paths a route with a longer one.", edit)
 		}
 		found = append(found, observe.ForDoctor(f))
 	}

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/observe"
@@ -54,16 +56,28 @@ func unusablePasswords(s site.Site) (found []*apiv1.Finding) {
 		seen[key.Name] = true
 		for _, user := range slices.Sorted(maps.Keys(users)) {
 			if stored := routing.Stored(user, users[user]); routing.IsHash(stored) && !routing.IsUsableHash(stored) {
-				found = append(found, observe.ForDoctor(finding.Finding{
-					Object: s.Key, Code: sitekind.PasswordUnusable, Severity: finding.Warning,
-					Sentence: fmt.Sprintf("it never admits %s, whose value in %s is a hash that it can't check", user, key),
-					Remedy: finding.Run("Pass the password itself, or a hash of bcrypt with a cost of 14 at most, to %s.",
-						fmt.Sprintf("peer secret set %s %s", key, user)),
-				}))
+				f := unusablePassword(key, user, stored)
+				f.Object = s.Key
+				found = append(found, observe.ForDoctor(f))
 			}
 		}
 	}
 	return found
+}
+
+func unusablePassword(users api.Key, user, stored string) finding.Finding {
+	f := finding.Finding{
+		Code: sitekind.PasswordUnusable, Severity: finding.Warning,
+		Sentence: fmt.Sprintf("it never admits %s, whose value in %s is a hash that it can't check", user, users),
+		Remedy: finding.Run("Pass the password itself, or a hash of bcrypt with a cost of 14 at most, to %s.",
+			fmt.Sprintf("peer secret set %s %s", users, user)),
+	}
+	if strings.Contains(stored, ":") { // the names in it are a part of the secret, and stay out of the finding
+		f.Sentence = fmt.Sprintf("the value %s of %s holds the htpasswd lines of other users, so they can't log in", user, users)
+		f.Remedy = finding.Run("Each user needs a value with the user's name. Pass each line to %s, and remove the old value.",
+			fmt.Sprintf("peer secret set %s USER", users))
+	}
+	return f
 }
 
 func certificate(s site.Site, now time.Time) []finding.Finding {

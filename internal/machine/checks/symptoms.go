@@ -32,9 +32,11 @@ var symptoms = []symptom{
 	},
 	{
 		name: "memory", remedy: editing("Raise {}.resources.memory or the program's own limit with %s, or make it use less."),
-		texts: []string{
-			"cannot allocate memory", "out of memory", "outofmemoryerror", "memoryerror", "allowed memory size of", "oom command not allowed",
-		},
+		texts: []string{"cannot allocate memory", "out of memory", "outofmemoryerror", "memoryerror", "allowed memory size of"},
+	},
+	{
+		name: "maxmemory", remote: true, texts: []string{"oom command not allowed"},
+		remedy: advise("The Redis or Valkey server is full. Raise its maxmemory, give it a maxmemory-policy that evicts keys, or delete keys."),
 	},
 	{name: "address", texts: []string{"address already in use", "address in use", "eaddrinuse"}, remedy: freePort},
 	{
