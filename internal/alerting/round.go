@@ -84,8 +84,8 @@ func (r *round) observe(rules decide.Rules, found survey) {
 
 		words[id] = p
 		look.Problems = append(look.Problems, decide.Problem{
-			ID: id, Severity: p.Severity, Witnesses: p.Witnesses, Hearsay: p.IsReported(), Reserved: r.isOverflow(p),
-			Selected: r.selects(p), Silenced: r.spec.SilencedThrough(p.Object, p.Code, now, p.Affected),
+			ID: id, Severity: p.Severity, Witnesses: p.Witnesses, Hearsay: p.IsReported(), Untrusted: found.RestsOnMembers(p),
+			Reserved: r.isOverflow(p), Selected: r.selects(p), Silenced: r.spec.SilencedThrough(p.Object, p.Code, now, p.Affected),
 		})
 	}
 

@@ -50,6 +50,9 @@ const (
 	maxMerged = 160
 	// maxOfObject limits the entries of one object and one severity, so that a machine that invents problems displaces no others.
 	maxOfObject = 5
+	// maxOfMember limits the entries that rest on the word of one untrusted machine, whatever their objects. Problems that are not
+	// critical may take maxMinorOfMember of them.
+	maxOfMember, maxMinorOfMember = 30, 20
 )
 
 // Includes reports whether a ledger was made with the knowledge of another one.

@@ -29,11 +29,20 @@ func hasRoom(entries []Entry, p Problem) bool {
 		return true
 	case p.Silenced:
 		return len(entries) < MaxEntries
+	case p.Untrusted && !memberHasRoom(entries, p):
+		return false
 	case count(entries, func(e Entry) bool { return !e.Silenced }) >= MaxEntries:
 		return false
 	}
 	minor := count(entries, func(e Entry) bool { return !e.Silenced && e.Severity < finding.Critical })
 	return p.Severity == finding.Critical || minor < maxMinor
+}
+
+// memberHasRoom is like hasRoom, within the share of the untrusted machine that observes a problem.
+func memberHasRoom(entries []Entry, p Problem) bool {
+	own := func(e Entry) bool { return !e.Silenced && e.Witness == p.witness() }
+	minor := count(entries, func(e Entry) bool { return own(e) && e.Severity < finding.Critical })
+	return count(entries, own) < maxOfMember && (p.Severity == finding.Critical || minor < maxMinorOfMember)
 }
 
 // makeRoom drops a silenced entry if there are too many entries for another one.

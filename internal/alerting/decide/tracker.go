@@ -23,6 +23,8 @@ type Problem struct {
 	Witnesses []string
 	// Hearsay says that only untrusted machines claim the problem, and that the object is not theirs. They are the witnesses.
 	Hearsay bool
+	// Untrusted says that all witnesses are untrusted machines, whether or not the object is theirs.
+	Untrusted bool
 	// Selected says that the alert covers the problem. One that it no longer covers is followed to its end if it was sent.
 	Selected bool
 	Silenced bool
