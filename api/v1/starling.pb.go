@@ -1518,7 +1518,7 @@ type LossStatement struct {
 	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                         // absent for an image, an address or a link
 	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                 // names those
 	Parent        string                 `protobuf:"bytes,3,opt,name=parent,proto3" json:"parent,omitempty"`                   // of a pod
-	Fate          string                 `protobuf:"bytes,4,opt,name=fate,proto3" json:"fate,omitempty"`                       // back | waits | nowhere | contested | stops | ends | only there
+	Fate          string                 `protobuf:"bytes,4,opt,name=fate,proto3" json:"fate,omitempty"`                       // back | waits | nowhere | contested | stops | ends | moves | only there
 	AfterMs       int64                  `protobuf:"varint,5,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"` // about when it is back, without pulling images and starting
 	Copy          string                 `protobuf:"bytes,6,opt,name=copy,proto3" json:"copy,omitempty"`                       // the machine with the copy that a volume continues from, by itself or on request
 	LostMs        int64                  `protobuf:"varint,7,opt,name=lost_ms,json=lostMs,proto3" json:"lost_ms,omitempty"`    // the writes that this copy lacks

@@ -52,8 +52,10 @@ func lossRows(statements []*apiv1.LossStatement) (rows [][]string) {
 	return rows
 }
 
-// fateWords has the words of the fates whose names are no verbs.
-var fateWords = map[string]string{"nowhere": "fits nowhere", "contested": "may not come back", "only there": "exists only there"}
+// fateWords has the words of the fates whose names alone would not do.
+var fateWords = map[string]string{
+	"nowhere": "fits nowhere", "contested": "may not come back", "moves": "may move", "only there": "exists only there",
+}
 
 func lossOutcome(st *apiv1.LossStatement) string {
 	text := cmp.Or(fateWords[st.GetFate()], st.GetFate())

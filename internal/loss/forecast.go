@@ -20,11 +20,12 @@ const (
 	Contested Fate = "contested"  // it fits, unless other pods take the room first
 	Stops     Fate = "stops"      // although its machine remains
 	Ends      Fate = "ends"       // it belongs to its machine, and is not meant to move
+	Moves     Fate = "moves"      // with its volumes, although its machine remains
 	OnlyThere Fate = "only there" // no other machine has it, and nothing that moves needs it
 )
 
 // Fails reports whether the fate means that something does not come back, or may not.
-func (f Fate) Fails() bool { return f != Back && f != Ends && f != OnlyThere }
+func (f Fate) Fails() bool { return f != Back && f != Ends && f != Moves && f != OnlyThere }
 
 // Statement is the prediction for one thing.
 type Statement struct {
@@ -92,13 +93,13 @@ func Predict(c *peer.Core, lost []string, facts Facts) Forecast {
 	p := &prediction{facts: facts, remaining: remaining, after: after}
 	p.pods()
 	p.volumes()
+	p.moves()
 	p.place()
 	p.jobs()
 	p.shares()
 	p.addresses()
 	p.links()
-	isDown := down(p.after)
-	f.Statements = slices.DeleteFunc(p.statements, func(s Statement) bool { return isDown[s.Object] })
+	f.Statements = p.withoutMoot()
 	slices.SortStableFunc(f.Statements, func(a, b Statement) int { return a.Object.Compare(b.Object) })
 	return f
 }

@@ -35,13 +35,20 @@ func running(c lifecycle.Cluster) (list []*lifecycle.Object) {
 	return list
 }
 
-// down returns the pods whose containers don't run even now. They may take room, but have nothing to lose.
-func down(c lifecycle.Cluster) map[api.Key]bool {
-	found := map[api.Key]bool{}
-	for _, o := range c.Objects(podKind) {
-		found[o.Key] = o.Results["container"].Phase != lifecycle.PhaseDone
+// withoutMoot removes most statements about pods that don't run even now, although they may take room. Only what would keep such a pod
+// from coming back counts, if it has a machine to lose.
+func (p *prediction) withoutMoot() []Statement {
+	down := map[api.Key]*lifecycle.Object{}
+	for _, o := range p.after.Objects(podKind) {
+		if o.Results["container"].Phase != lifecycle.PhaseDone {
+			down[o.Key] = o
+		}
 	}
-	return found
+
+	return slices.DeleteFunc(p.statements, func(s Statement) bool {
+		o := down[s.Object]
+		return o != nil && (!s.Fate.Fails() || s.Fate == Stops || machineOf(o) == "")
+	})
 }
 
 func about(o *lifecycle.Object, fate Fate, why string) Statement {

@@ -19,6 +19,8 @@ type mover struct {
 	volumes []volume.State
 	heir    string // of the volumes
 	after   time.Duration
+	// isRival is set if it only competes for room, since its machine remains.
+	isRival bool
 	// need, fitting and why are the results of [pod.Room].
 	need    sched.Need
 	fitting []sched.Machine
@@ -66,6 +68,8 @@ func (p *prediction) place() {
 	for _, m := range p.movers {
 		fate, why := Back, ""
 		switch {
+		case m.isRival:
+			continue
 		case len(m.fitting) == 0:
 			fate, why = Nowhere, m.why
 		case m.contested:

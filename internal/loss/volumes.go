@@ -90,3 +90,31 @@ func (p *prediction) waiting(v volume.State, why string, first api.Key) Statemen
 	}
 	return s
 }
+
+// moves names the pods whose volumes may leave a remaining machine. The loss of any machine makes them check whether theirs still fits.
+func (p *prediction) moves() {
+	if p.facts.Copies == nil { // a brief forecast has no time for this
+		return
+	}
+
+	for _, o := range p.after.Objects(volume.Key("", "").Kind) {
+		home := volume.Of(o).Home()
+		if o.Deleted || !slices.Contains(p.remaining, home) || p.isLost(volume.Of(o).Claim.Machine) {
+			continue
+		}
+		if target, _ := volume.Target(p.after, pod.Pods{}, o); target == home {
+			continue
+		}
+
+		rival := &mover{volumes: []volume.State{volume.Of(o)}, isRival: true}
+		for _, user := range (pod.Pods{}).Users(p.after, o.Key) {
+			if !user.Pod.Deleted && !slices.ContainsFunc(p.statements, func(s Statement) bool { return s.Object == user.Pod.Key }) {
+				p.say(about(user.Pod, Moves, "its volumes are due to leave "+home))
+				rival.pods = append(rival.pods, user.Pod)
+			}
+		}
+		if len(rival.pods) > 0 {
+			p.movers = append(p.movers, rival)
+		}
+	}
+}
