@@ -132,6 +132,14 @@ func (c callers) mayWeaken(caller access.Caller, core *peer.Core, edits []peer.E
 	return caller.May(need)
 }
 
+// mayWrite applies both checks of a write to edits, for a call that plans them or prepares for them.
+func (c callers) mayWrite(caller access.Caller, core *peer.Core, edits []peer.Edit) *api.Error {
+	if fault := mayEdit(caller, edits); fault != nil {
+		return fault
+	}
+	return c.mayWeaken(caller, core, edits)
+}
+
 // mayReach is like mayWeaken, for access to a pod's processes or to an object's data.
 func (c callers) mayReach(caller access.Caller, core *peer.Core, key api.Key) *api.Error {
 	return c.mayWeaken(caller, core, []peer.Edit{{Kind: peer.EditPatch, Key: key}})

@@ -44,25 +44,26 @@ func planSnapshots(c *peer.Core, req *apiv1.ApplyRequest, plans []peer.ObjectPla
 	return rollback.NewPlan(c, plans, req.GetSnapshot())
 }
 
-// suggestSnapshots adds a hint to the plan of each workload that gets a new image, if that may change data without a snapshot.
-func suggestSnapshots(ctx context.Context, c *peer.Core, plans []peer.ObjectPlan, taken rollback.Plan, out *apiv1.PlanResponse) {
+// snapshotter takes the snapshots of change sets.
+type snapshotter struct{ s *Server }
+
+// suggest adds a hint to the plan of each workload that gets a new image, if that may change data without a snapshot.
+// A caller who may not take all of these snapshots gets no hint.
+func (t snapshotter) suggest(caller access.Caller, c *peer.Core, plans []peer.ObjectPlan, taken rollback.Plan, out *apiv1.PlanResponse) {
 	for i, p := range plans {
 		var names []string
+		var wanted rollback.Plan
 		for _, key := range taken.AtRisk(c, p) {
-			if access.CallerOf(ctx).Has(access.NeedFor(access.Change, key)) {
-				names = append(names, key.String())
-			}
+			names = append(names, key.String())
+			wanted.Takes = append(wanted.Takes, rollback.Take{Volume: key})
 		}
-		if len(names) > 0 {
+		if len(names) > 0 && t.s.callers.mayWrite(caller, c, wanted.Marks()) == nil {
 			hint := fmt.Sprintf("the new image may change the data in %s; with --snapshot, `peer rollback --with-data` can undo that",
 				finding.List(names))
 			out.Objects[i].Concerns = append(out.Objects[i].Concerns, hint)
 		}
 	}
 }
-
-// snapshotter takes the snapshots of change sets.
-type snapshotter struct{ s *Server }
 
 // write takes the snapshots that edits need. It writes the edits only if all succeed.
 func (t snapshotter) write(ctx context.Context, req *apiv1.ApplyRequest, edits []peer.Edit) (*apiv1.ApplyResponse, error) {
@@ -124,18 +125,18 @@ func (t snapshotter) plan(ctx context.Context, req *apiv1.ApplyRequest, edits []
 		if p = planSnapshots(c, req, plans); fault != nil || len(p.Takes) == 0 {
 			return fault
 		}
-		return cmp.Or(t.s.callers.mayWeaken(caller, c, prepared.Edits), mayMark(caller, c, who, p, prepared.Edits))
+		return cmp.Or(t.s.callers.mayWeaken(caller, c, prepared.Edits), t.mayMark(caller, c, who, p, prepared.Edits))
 	})
 	return p, err
 }
 
 // mayMark fails unless the caller may record the snapshots of a plan beside some edits, and all peers understand that.
-func mayMark(caller access.Caller, c *peer.Core, author string, p rollback.Plan, edits []peer.Edit) *api.Error {
+func (t snapshotter) mayMark(caller access.Caller, c *peer.Core, author string, p rollback.Plan, edits []peer.Edit) *api.Error {
 	if len(p.Takes) == 0 {
 		return nil
 	}
-	if fault := mayEdit(caller, p.Marks()); fault != nil {
-		return fault
+	if fault := t.s.callers.mayWrite(caller, c, p.Marks()); fault != nil {
+		return api.Errorf(api.Forbidden, "can't take the snapshots: %s\nTo go on without them, apply or deploy with --snapshot=false", fault)
 	}
 	_, fault := c.Plan(author, append(p.Marks(), edits...))
 	return fault
@@ -243,13 +244,14 @@ func snapshotsFailed(list []*apiv1.VolumeSnapshot) error {
 	return wire(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), remedy))
 }
 
-// discard deletes the snapshots of a change set that was not written. Those that it misses expire.
+// discard deletes the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the
+// caller may have lost the right to the volumes meanwhile.
 func (t snapshotter) discard(ctx context.Context, list []*apiv1.VolumeSnapshot) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), costWithin)
 	defer cancel()
 	for _, s := range list {
 		if s.GetName() != "" {
-			_, _ = t.s.DiscardData(ctx, &apiv1.VolumeData{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName()})
+			_, _ = discardData(ctx, t.s, &apiv1.VolumeData{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName()})
 		}
 	}
 }

@@ -212,6 +212,9 @@ func changedUser(ctx context.Context, s *Server, name string) (*apiv1.ChangeUser
 		}
 
 		users := c.Trust().Users()
+		if !access.HasAdmin(users, time.Now()) {
+			out.Warnings = append(out.Warnings, "no admin of the cluster is left; only root on a manager can add one, with `peer user add`")
+		}
 		if user, exists := users.ByName(name); exists {
 			out.User, out.Invitation = userTo(ctx, user), login.Invitation(c.Trust().Cluster(), user.Record, addresses).String()
 			return nil

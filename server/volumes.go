@@ -82,6 +82,11 @@ func (s *Server) DiscardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1
 	if err := s.trail.before(ctx, audit.Of("volume discard", keyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
 		return nil, err
 	}
+	return discardData(ctx, s, req)
+}
+
+// discardData deletes data on any machine. It neither checks the caller's rights, nor writes the audit trail.
+func discardData(ctx context.Context, s *Server, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
 		return nil, err
 	} else if other != nil {

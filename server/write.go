@@ -182,8 +182,8 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 			out.Objects = append(out.Objects, planTo(c, p))
 		}
 		out.View, snapshots = view(c), planSnapshots(c, req, plans)
-		suggestSnapshots(ctx, c, plans, snapshots, out)
-		return cmp.Or(fault, mayMark(access.CallerOf(ctx), c, who, snapshots, edits))
+		snapshotter{s}.suggest(access.CallerOf(ctx), c, plans, snapshots, out)
+		return cmp.Or(fault, snapshotter{s}.mayMark(access.CallerOf(ctx), c, who, snapshots, edits))
 	})
 	if err != nil {
 		return nil, err

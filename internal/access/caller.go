@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -93,4 +94,12 @@ func (c Caller) MayChange(old identity.User, change identity.UserChange) *api.Er
 		}
 	}
 	return nil
+}
+
+// HasAdmin reports whether some user or token can still manage the users.
+func HasAdmin(users *identity.Users, now time.Time) bool {
+	return slices.ContainsFunc(users.List(), func(u identity.User) bool {
+		_, manages := Need{Right: Manage}.Holder(u)
+		return manages && len(u.Keys) > 0 && (u.Expires.IsZero() || u.Expires.After(now))
+	})
 }

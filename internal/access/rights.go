@@ -95,7 +95,7 @@ func NeedFor(right Right, key api.Key) Need {
 	case key.Namespace != "":
 		return Need{Right: right, Namespace: key.Namespace}
 	case right == Change && namespace.Of(key) != "":
-		return Need{Right: Privileged, Because: "only the whole cluster's admins set the limits of a namespace"}
+		return Need{Right: Privileged, Because: "the limits of a namespace belong to the whole cluster"}
 	case (right == Read || right == Audit) && namespace.Of(key) != "":
 		return Need{Right: right, Namespace: key.Name}
 	case right == Read: // every user sees the objects outside of namespaces, and lists are filtered
@@ -137,6 +137,9 @@ func (n Need) Refusal(user identity.User, all *identity.Users) *api.Error {
 	}
 	if own := namespacesWith(n.Right, user); n.Namespace != "" && len(own) > 0 {
 		text += ", only in " + strings.Join(own, ", ")
+		if n.Namespace == api.DefaultNamespace { // the command may have named none
+			text += " (choose one with -n)"
+		}
 	}
 
 	if IsPod(user) {
@@ -146,6 +149,9 @@ func (n Need) Refusal(user identity.User, all *identity.Users) *api.Error {
 	remedy := fmt.Sprintf("can grant the missing role: peer user grant %s %s%s", user.Name, role, flag)
 	if user.IsToken() {
 		remedy = fmt.Sprintf("can create a token with the missing role: peer user token NAME --role %s%s", role, flag)
+	}
+	if n.Right == Grant && n.Namespace == AnyNamespace {
+		remedy += ". To add or remove people and their keys, the role is needed without --namespace"
 	}
 	return api.Errorf(api.Forbidden, "%s. %s %s", text, n.granters(all), remedy)
 }
@@ -170,7 +176,7 @@ func (n Need) granters(all *identity.Users) string {
 		}
 	}
 	if len(names) == 0 {
-		return "Root on a machine"
+		return "Root on a manager"
 	}
 	return "An admin (" + strings.Join(names, ", ") + ")"
 }

@@ -141,6 +141,18 @@ func TestEveryObjectOfARequestNeedsTheRight(t *testing.T) {
 	}
 }
 
+func TestARefusalNamesWhatWouldHelp(t *testing.T) {
+	for need, want := range map[Need]string{
+		{Right: Change, Namespace: api.DefaultNamespace}: "only in shop (choose one with -n). Root on a manager can grant",
+		{Right: Change, Namespace: "bank"}:               "only in shop. Root",
+		{Right: Grant, Namespace: AnyNamespace}:          "people and their keys, the role is needed without --namespace",
+	} {
+		if err := userWith("operator/shop").May(need); !strings.Contains(err.Message, want) {
+			t.Errorf("%+v: %s", need, err.Message)
+		}
+	}
+}
+
 func TestAnswersLoseTheObjectsOfOtherNamespaces(t *testing.T) {
 	state := func(namespace string, findings ...*apiv1.Finding) *apiv1.ObjectState {
 		return &apiv1.ObjectState{Object: &apiv1.Object{Key: &apiv1.Key{Namespace: namespace, Name: "x"}}, Findings: findings}

@@ -44,20 +44,24 @@ func Privilege(c *peer.Core, w *Weakened, edits []peer.Edit) string {
 func skips(f api.Fields) bool { return len(f.Strings("lifecycle.skip")) > 0 }
 
 func privilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifecycle.Edited) string {
+	if why := editsSettings(e.Key); why != "" {
+		return why
+	}
+
 	specs := []api.Fields{e.After}
 	if old, exists := d.Cluster.Object(e.Key); exists { // also a deleted one: its containers run until the deletion is done
 		specs = append(specs, old.Fields)
 	}
 	for _, spec := range specs {
-		if weak := pod.Weakened(spec); len(weak) > 0 {
-			return fmt.Sprintf("%s has %s", e.Key, strings.Join(weak, ", "))
+		if held := privilegesOf(e.Key, spec); len(held) > 0 {
+			return fmt.Sprintf("%s has %s", e.Key, strings.Join(held, ", "))
 		}
 	}
 
 	if why := cmp.Or(earlierPrivilege(c, w, d, e.Key), sharedWithPrivileged(c, w, d, e)); why != "" {
 		return why
 	}
-	if why := reachesSettings(d, e); why != "" {
+	if why := cmp.Or(usesLogins(d, e), takesSecretOfPrivileged(c, w, d, e)); why != "" {
 		return why
 	}
 	for _, k := range builtin() {
@@ -71,6 +75,24 @@ func privilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifecycle.Edited
 	return ""
 }
 
+// privilegesOf returns the settings that make a workload privileged: those that weaken the isolation of its containers, and the
+// logins of the whole cluster that they get.
+func privilegesOf(key api.Key, spec api.Fields) []string {
+	list := pod.Weakened(spec)
+	if key.Namespace != api.DefaultNamespace {
+		return list
+	}
+
+	for _, s := range clusterSettings {
+		if logins := secret.Key(api.DefaultNamespace, s.name); len(pod.Effects(spec, logins, anyValue)) > 0 {
+			list = append(list, "the logins of the whole cluster from "+logins.String())
+		}
+	}
+	return list
+}
+
+func anyValue(string) bool { return true }
+
 // earlierPrivilege reports a parent whose spec is harmless, but that has privileged children, or could get some.
 func earlierPrivilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, key api.Key) string {
 	if table := c.Catalog().Table(key.Kind); table.Children == "" && !table.Custom {
@@ -83,7 +105,7 @@ func earlierPrivilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, key api.Key
 		}
 	}
 	if specs := privilegedRevisions(c, key); len(specs) > 0 && d.Live(key) != nil {
-		return fmt.Sprintf("%s has had %s, which counts until it is deleted", key, strings.Join(pod.Weakened(specs[0].Fields), ", "))
+		return fmt.Sprintf("%s has had %s, which counts until it is deleted", key, strings.Join(privilegesOf(key, specs[0].Fields), ", "))
 	}
 	return ""
 }
@@ -92,7 +114,7 @@ func earlierPrivilege(c *peer.Core, w *Weakened, d *lifecycle.Draft, key api.Key
 // earlier revision without a change of its spec.
 func privilegedRevisions(c *peer.Core, key api.Key) (list []*lifecycle.Object) {
 	weakens := func(op crdt.Op) bool {
-		return op.Kind == crdt.OpSet && len(pod.Weakened(api.Fields{op.Path: op.Value})) > 0
+		return op.Kind == crdt.OpSet && len(privilegesOf(key, api.Fields{op.Path: op.Value})) > 0
 	}
 	for _, o := range c.Incarnations(key) {
 		revs := o.Revs()
@@ -102,7 +124,7 @@ func privilegedRevisions(c *peer.Core, key api.Key) (list []*lifecycle.Object) {
 		}
 
 		for _, rev := range revs[first:] {
-			if spec, err := o.SpecAt(rev.Change); err == nil && len(pod.Weakened(spec)) > 0 { // a refused change has no spec
+			if spec, err := o.SpecAt(rev.Change); err == nil && len(privilegesOf(key, spec)) > 0 { // a refused change has no spec
 				list = append(list, &lifecycle.Object{Key: key, Fields: spec})
 			}
 		}
@@ -110,26 +132,24 @@ func privilegedRevisions(c *peer.Core, key api.Key) (list []*lifecycle.Object) {
 	return list
 }
 
-// privilegedIn returns the workloads of a namespace whose isolation is weakened, with children, earlier revisions, and those that
-// are being deleted.
+// privilegedIn returns the privileged workloads of a namespace, with children, earlier revisions, and those that are being deleted.
 func privilegedIn(c *peer.Core, w *Weakened, d *lifecycle.Draft, namespace string) (list []*lifecycle.Object) {
+	examine := func(key api.Key) []*lifecycle.Object { return privilegedSpecs(c, d, key) }
 	for _, k := range builtin() {
-		if k.Table.Children == "" {
-			if k.Table.HasContainers {
-				list = append(list, w.list(c, k.Table.Name, namespace)...)
-			}
-			continue
+		if k.Table.HasContainers || k.Table.Children != "" {
+			list = append(list, w.list(c, k.Table.Name, namespace, examine)...)
 		}
+	}
+	return list
+}
 
-		for _, o := range d.Cluster.Objects(k.Table.Name) {
-			if o.Key.Namespace != namespace {
-				continue
-			}
-			if len(pod.Weakened(o.Fields)) > 0 {
-				list = append(list, o)
-			}
-			list = append(list, privilegedRevisions(c, o.Key)...)
-		}
+// privilegedSpecs returns a workload if it is privileged, and the privileged revisions of one that has children.
+func privilegedSpecs(c *peer.Core, d *lifecycle.Draft, key api.Key) (list []*lifecycle.Object) {
+	if o, exists := d.Cluster.Object(key); exists && len(privilegesOf(key, o.Fields)) > 0 {
+		list = append(list, o)
+	}
+	if kinds.Catalog().Table(key.Kind).Children != "" {
+		list = append(list, privilegedRevisions(c, key)...)
 	}
 	return list
 }
@@ -158,23 +178,67 @@ func sharedWithPrivileged(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifec
 	return ""
 }
 
+// takesSecretOfPrivileged reports a spec that begins to use a secret of a privileged container. It could print the values, which
+// its author may not reveal.
+func takesSecretOfPrivileged(c *peer.Core, w *Weakened, d *lifecycle.Draft, e lifecycle.Edited) string {
+	if !mayUseSecrets(d, e) {
+		return ""
+	}
+
+	checked := map[api.Key]bool{}
+	for _, o := range privilegedIn(c, w, d, e.Key.Namespace) {
+		for _, use := range pod.SecretUses(o.Key.Namespace, o.Fields) {
+			if checked[use.Secret] {
+				continue
+			}
+			checked[use.Secret] = true
+
+			if gets(d, e.Key, e.After, use.Secret) && !gets(d, e.Key, e.Before, use.Secret) {
+				return fmt.Sprintf("the privileged %s uses %s, and %s would get its values", o.Key, use.Secret, e.Key)
+			}
+		}
+	}
+	return ""
+}
+
+// mayUseSecrets is a quick check that spares most edits of workloads the search for privileged ones.
+func mayUseSecrets(d *lifecycle.Draft, e lifecycle.Edited) bool {
+	if table := kinds.Catalog().Table(e.Key.Kind); !table.HasContainers && table.Children == "" {
+		return d.Kinds[e.Key.Kind].Uses != nil
+	}
+	return len(pod.SecretUses(e.Key.Namespace, e.After)) > 0 || len(d.Needs(e.Key, e.After)) > 0
+}
+
 // uses reports whether a spec of a kind uses values of a config or a secret.
 func uses(d *lifecycle.Draft, kind string, spec api.Fields, source api.Key) bool {
 	effects := d.Kinds[kind].Uses
-	return effects != nil && len(effects(spec, source, func(string) bool { return true })) > 0
+	return effects != nil && len(effects(spec, source, anyValue)) > 0
 }
 
-// reachesSettings reports an edit of the cluster's settings, or a spec that would get their logins.
-func reachesSettings(d *lifecycle.Draft, e lifecycle.Edited) string {
+// gets is like uses, and also covers the volumes that the spec declares, whose backups have a secret.
+func gets(d *lifecycle.Draft, key api.Key, spec api.Fields, source api.Key) bool {
+	declares := func(n lifecycle.Need) bool { return uses(d, n.Key.Kind, n.Fields, source) }
+	return uses(d, key.Kind, spec, source) || slices.ContainsFunc(d.Needs(key, spec), declares)
+}
+
+// editsSettings reports an object that holds settings of the cluster.
+func editsSettings(key api.Key) string {
+	for _, s := range clusterSettings {
+		if key.Namespace == api.DefaultNamespace && key.Name == s.name && kinds.Catalog().Table(key.Kind).HoldsValues {
+			return fmt.Sprintf("all machines %s with %s", s.purpose, key)
+		}
+	}
+	return ""
+}
+
+// usesLogins reports a spec of any kind that would get the logins of the cluster's settings.
+func usesLogins(d *lifecycle.Draft, e lifecycle.Edited) string {
 	if e.Key.Namespace != api.DefaultNamespace {
 		return ""
 	}
 
 	for _, s := range clusterSettings {
-		if e.Key.Name == s.name && kinds.Catalog().Table(e.Key.Kind).HoldsValues {
-			return fmt.Sprintf("all machines %s with %s", s.purpose, e.Key)
-		}
-		if logins := secret.Key(api.DefaultNamespace, s.name); uses(d, e.Key.Kind, e.After, logins) {
+		if logins := secret.Key(api.DefaultNamespace, s.name); gets(d, e.Key, e.After, logins) {
 			return fmt.Sprintf("%s uses %s, which has the logins of the whole cluster", e.Key, logins)
 		}
 	}

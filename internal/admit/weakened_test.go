@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -29,21 +30,39 @@ func (c changes) Changes(_ string, since uint64, visit func(api.Key, *lifecycle.
 func TestWeakenedPodsFollowTheFeed(t *testing.T) {
 	weak, plain := api.Fields{"spec.containers.main.security.privileged": "true"}, api.Fields{"spec.containers.main.image": `"web"`}
 	var w Weakened
+	pods := map[string]api.Fields{}
+	var examined []string
+	examine := func(key api.Key) []*lifecycle.Object {
+		examined = append(examined, key.Name)
+		if len(privilegesOf(key, pods[key.Name])) == 0 {
+			return nil
+		}
+		return []*lifecycle.Object{{Key: key}}
+	}
+
 	for i, step := range []struct {
 		changes
-		want []string
+		want     []string
+		examined []string
 	}{
-		{changes{map[string]api.Fields{"a": weak, "b": plain, "c": weak}, true}, []string{"a", "c"}},
-		{changes{}, []string{"a", "c"}},
-		{changes{map[string]api.Fields{"a": plain, "b": weak, "c": nil}, false}, []string{"b"}},
-		{changes{map[string]api.Fields{"d": weak}, true}, []string{"d"}},
+		{changes{map[string]api.Fields{"a": weak, "b": plain, "c": weak}, true}, []string{"a", "c"}, []string{"a", "b", "c"}},
+		{changes{}, []string{"a", "c"}, nil},
+		{changes{map[string]api.Fields{"a": plain, "b": weak, "c": nil}, false}, []string{"b"}, []string{"a", "b"}},
+		{changes{map[string]api.Fields{"d": weak}, true}, []string{"d"}, []string{"d"}},
 	} {
+		maps.Copy(pods, step.pods)
+		examined = nil
+		if other := w.list(step.changes, "Pod", "other", examine); len(other) > 0 || len(examined) > 0 {
+			t.Errorf("step %d: another namespace has %v, after a look at %v", i, other, examined)
+		}
+
 		var got []string
-		for _, o := range w.list(step.changes, "Pod", "shop") {
+		for _, o := range w.list(changes{}, "Pod", "shop", examine) {
 			got = append(got, o.Key.Name)
 		}
-		if !slices.Equal(got, step.want) || len(w.list(changes{}, "Pod", "other")) > 0 {
-			t.Errorf("step %d: got %v, want %v", i, got, step.want)
+		slices.Sort(examined)
+		if !slices.Equal(got, step.want) || !slices.Equal(examined, step.examined) {
+			t.Errorf("step %d: got %v after a look at %v, want %v and %v", i, got, examined, step.want, step.examined)
 		}
 	}
 }

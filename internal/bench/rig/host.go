@@ -10,10 +10,13 @@ import (
 )
 
 // idleHost completes all actions at once, so that only the peer's own work is measured.
-type idleHost struct{ facts host.MachineFacts }
+type idleHost struct {
+	facts   host.MachineFacts
+	volumes host.Volumes // may be nil
+}
 
 func newHost(address string) *idleHost {
-	return &idleHost{host.MachineFacts{
+	return &idleHost{facts: host.MachineFacts{
 		CPU: 1 << 40, Memory: 1 << 60, OS: "bench", Kernel: "1", Architecture: "amd64", Version: "bench", Level: 1, Address: address,
 	}}
 }
@@ -21,8 +24,14 @@ func newHost(address string) *idleHost {
 func (h *idleHost) Images() host.Images         { return images{} }
 func (h *idleHost) Containers() host.Containers { return containers{} }
 func (h *idleHost) Network() host.Network       { return network{} }
-func (h *idleHost) Volumes() host.Volumes       { return &volumetest.Disk{} }
 func (h *idleHost) Facts() host.Facts           { return h }
+
+func (h *idleHost) Volumes() host.Volumes {
+	if h.volumes == nil {
+		return &volumetest.Disk{}
+	}
+	return h.volumes
+}
 
 func (h *idleHost) Probe(context.Context) (host.MachineFacts, error) { return h.facts, nil }
 func (h *idleHost) Runtime(context.Context) (host.RuntimeFacts, error) {

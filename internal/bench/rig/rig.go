@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/host"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
@@ -19,7 +20,7 @@ import (
 	"starling.dev/starling/store"
 )
 
-// Config configures a rig. All fields but Retention are required.
+// Config configures a rig. All fields but Retention and Volumes are required.
 type Config struct {
 	Dir      string
 	Machine  int // the first is 1
@@ -27,6 +28,8 @@ type Config struct {
 	Logger   *slog.Logger
 	// Retention applies to the rig's own log. Optional.
 	Retention replica.Retention
+	// Volumes holds the data of volumes. Without it, no pod can use one.
+	Volumes host.Volumes
 }
 
 func (c Config) validate() error {
@@ -72,9 +75,9 @@ func Open(cfg Config) (*Rig, error) {
 		Ready: make(chan struct{}),
 	}
 	r.verifier.Update(log.Snapshot()) // connections may come before the core is open
-	r.Driver, err = peer.NewDriver(peer.DriverConfig{
-		Open: r.open, Transport: r, Host: newHost(fmt.Sprintf("192.0.2.%d", cfg.Machine)), Verifier: r.verifier, Logger: cfg.Logger,
-	})
+	idle := newHost(fmt.Sprintf("192.0.2.%d", cfg.Machine))
+	idle.volumes = cfg.Volumes
+	r.Driver, err = peer.NewDriver(peer.DriverConfig{Open: r.open, Transport: r, Host: idle, Verifier: r.verifier, Logger: cfg.Logger})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
