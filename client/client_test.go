@@ -148,6 +148,9 @@ func TestEndedPeer(t *testing.T) {
 		if got := AsError(gone); !strings.Contains(got.Error(), "ended before it answered") || !errors.Is(got, gone) {
 			t.Errorf("a peer that went away says %q", got)
 		}
+		if once, twice := AsError(gone), AsError(AsError(gone)); once.Error() != twice.Error() {
+			t.Errorf("converted twice, it says %q", twice)
+		}
 	}
 	if got := AsError(nil); got != nil {
 		t.Errorf("no error becomes %v", got)

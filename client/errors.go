@@ -43,9 +43,15 @@ func (e *NoPeerError) Error() string {
 // Unwrap returns the cause.
 func (e *NoPeerError) Unwrap() error { return e.Err }
 
+// errEnded describes a call whose connection broke. A peer also closes the connections of a user whose rights have changed.
+var errEnded = errors.New("the peer ended before it answered, or your rights have changed; ask again")
+
 // AsError converts an error of a call for people. It returns an *api.Error for an error that the peer returned,
 // and a *NoPeerError if no peer could be reached. It returns other errors unchanged.
 func AsError(err error) error {
+	if errors.Is(err, errEnded) {
+		return err
+	}
 	if none := (*NoPeerError)(nil); errors.As(err, &none) && api.CodeOf(none) != api.Internal {
 		return none.Err // a machine has refused the login
 	}
@@ -69,7 +75,7 @@ func AsError(err error) error {
 	case connect.IsWireError(said):
 		return &api.Error{Code: api.Internal, Message: said.Message(), Cause: err}
 	case said.Code() == connect.CodeUnavailable, errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return fmt.Errorf("the peer ended before it answered; ask again: %w", err)
+		return fmt.Errorf("%w: %w", errEnded, err)
 	case strings.Contains(said.Message(), "incomplete envelope"): // package connect keeps no cause
 		return errors.New("the connection was closed: the peer has stopped, or your rights have changed; run the command again")
 	}

@@ -26,6 +26,8 @@ func Snapshots(list []*apiv1.VolumeSnapshot) string {
 			fmt.Fprintf(&b, "it would fail: %s", s.GetProblem())
 		case took >= slowCopy:
 			fmt.Fprintf(&b, "slow; copying %s takes %s at %s/s, while the pods run", size(s.GetCopied()), Took(took), size(diskSpeed))
+		case s.GetUsed() < 1024:
+			fmt.Fprintf(&b, "%d bytes", s.GetUsed())
 		default:
 			b.WriteString(size(s.GetUsed()))
 		}

@@ -31,7 +31,7 @@ func (s Style) Overview(list []*apiv1.ObjectState) string {
 	}
 	text := s.fit(Table(rows)) + "\n" + summary(len(list), counts)
 	if troubled > 0 {
-		text += fmt.Sprintf("%d of the converged ones with a warning or worse; see `peer why`\n", troubled)
+		text += fmt.Sprintf("%d of the converged ones with a warning or worse; see `peer why OBJ`\n", troubled)
 	}
 	return text
 }

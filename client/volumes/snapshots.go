@@ -39,6 +39,9 @@ func Plan(ctx context.Context, peer *client.Client, req *apiv1.ApplyRequest) (*a
 
 // AwaitRestore waits until the volume continues from the data that a rollback has asked for.
 func (v Volume) AwaitRestore(ctx context.Context) error {
+	say := v.Say
+	v.Say = func(format string, args ...any) { say(v.Key.String()+": "+format, args...) } // a rollback may have several volumes
+
 	s, err := v.await(ctx, volume.StepHold, func(s state) bool {
 		_, pending := s.Restoring()
 		return !pending

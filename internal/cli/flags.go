@@ -33,7 +33,7 @@ func (d duration) Set(s string) (err error) {
 // parseDuration reads a duration as in specs, or whole days, as in 90d.
 func parseDuration(s string) (time.Duration, error) {
 	number, inDays := strings.CutSuffix(s, "d")
-	if days, wrong := strconv.ParseUint(number, 10, 16); inDays && wrong == nil {
+	if days, wrong := strconv.ParseUint(number, 10, 32); inDays && wrong == nil {
 		s = fmt.Sprint(24*days, "h")
 	}
 	return api.ParseDuration(s)

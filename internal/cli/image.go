@@ -130,7 +130,7 @@ func (t *terminal) open(ctx context.Context, file string) (io.ReadCloser, error)
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, fmt.Errorf("read the archive: %w", err)
+		return nil, fmt.Errorf("read the file: %w", err)
 	}
 	return f, nil
 }

@@ -30,7 +30,7 @@ A role is for the whole cluster, unless --namespace limits it.`
 func userCommand(c *cli) *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use: "user", Short: "Manage people and tokens, and their roles",
-		Long: "A user logs in with an SSH key, and needs no account on any machine. Root on a machine stays an admin.\n\n" + rolesHelp,
+		Long: "A user logs in with an SSH key, and needs no account on any machine. Root on a manager stays an admin.\n\n" + rolesHelp,
 	})
 	cmd.AddCommand(userListCommand(c), userAddCommand(c), userTokenCommand(c), userRemoveCommand(c),
 		userRoleCommand(c, "grant", "Give a role to a user"), userRoleCommand(c, "revoke", "Take a role from a user"))
