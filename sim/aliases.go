@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -39,7 +40,7 @@ func (w *World) crowdAliases() (err error) {
 	return err
 }
 
-// crowdedView hides the machines, between which aliases are shared out. The random numbers after that are zero.
+// crowdedView hides the machines, between which aliases are shared out. After that it hides the pod, which prefers some of them.
 type crowdedView struct {
 	lifecycle.View
 	lifecycle.Holders
@@ -52,13 +53,22 @@ func (v *crowdedView) Objects(string) []*lifecycle.Object {
 	return nil
 }
 
-// Random implements [lifecycle.View].
-func (v *crowdedView) Random() uint64 {
+// Cluster implements [lifecycle.View].
+func (v *crowdedView) Cluster() lifecycle.Cluster {
 	if v.choosing {
-		return 0
+		return emptyCluster{v.View.Cluster()}
 	}
-	return v.View.Random()
+	return v.View.Cluster()
 }
+
+// emptyCluster finds no object by its key.
+type emptyCluster struct{ wholeCluster }
+
+// wholeCluster can be embedded, unlike [lifecycle.Cluster], which has a method of its own name.
+type wholeCluster = lifecycle.Cluster
+
+// Object implements [lifecycle.Cluster].
+func (emptyCluster) Object(api.Key) (*lifecycle.Object, bool) { return nil, false }
 
 // aliases checks invariant 8 for aliases: containers run with that of their pod, and no two pods have the same. A pod that fits no
 // machine runs no step, and so can't give up its alias.

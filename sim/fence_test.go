@@ -12,7 +12,8 @@ import (
 )
 
 func TestAVolumeOutlivesAMembersFalseFence(t *testing.T) {
-	for _, fence := range []int64{math.MaxInt64, -1} {
+	const plausible = 1 << 52 // the others are refused
+	for _, fence := range []int64{plausible, math.MaxInt64, -1} {
 		s := scenarioOf(t, Config{Seed: 1, Peers: 4, Duration: time.Minute, Calm: true, Members: true})
 		anchor, member := s.machines[anchorIndex], s.machines[3]
 		if n := len(anchor.core.Trust().Managers()); n != 3 {
@@ -37,13 +38,13 @@ func TestAVolumeOutlivesAMembersFalseFence(t *testing.T) {
 			Object: crdt.Ref(seen.Object.Key), Incarnation: seen.Folded.ID(), Author: "loop:volume", Auth: anchor.core.AuthLog().Heads(),
 			HLC: uint64(anchor.clock().UnixMilli()) << 16, Level: 1, Ops: []crdt.Op{{Kind: crdt.OpResult, Path: "volume:m4", Register: &reg}},
 		}, s.ranks.random)
-		if fence < 0 { // the volume has no home then, as if the member had withdrawn its claim
+		if fence != plausible { // the volume has no home then, as if the member had withdrawn its claim
 			s.runFor(5 * time.Minute)
 			s.request(anchor, volume.Request{Machine: volumeOn(anchor).Status.Strings("status.copied")[0], From: host.FromCopy})
 		}
 		heir := runsOnce("after the failover")
-		if got := volumeOn(anchor).Claim.Fence; got < fence {
-			t.Fatalf("the test's lie has not counted: the fence is %d", got)
+		if got := volumeOn(anchor).Claim.Fence; (got == fence) != (fence == plausible) {
+			t.Fatalf("after the lie %d, the fence is %d", fence, got)
 		}
 
 		next := s.other(heir)

@@ -121,6 +121,9 @@ func (i hostImages) Ensure(_ context.Context, ref string) (string, error) {
 	if ref == specs.ImageMissing {
 		return "", &lifecycle.Error{Code: api.ImageNotFound, Message: fmt.Sprintf("image %s is not on %s, and no registry has it", ref, i.h.m.name)}
 	}
+	if err := i.h.obtain(supplyImage, ref); err != nil {
+		return "", err
+	}
 	i.h.images[ref] = true
 	return cmp.Or(digest, i.h.m.w.digestOf(ref)), nil
 }

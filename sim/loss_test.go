@@ -16,12 +16,14 @@ import (
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"
+	"starling.dev/starling/sim/specs"
 	"starling.dev/starling/volumes/record"
 )
 
-// mixedWorkloads returns random specs that differ in all that decides about their fate.
-func (s scenario) mixedWorkloads() string {
-	r := s.random.volumes
+// mixedWorkloads returns random specs that differ in all that decides about their fate. If scarce is set, they need supplies that
+// may be lost.
+func (s scenario) mixedWorkloads(scarce bool) string {
+	r, needs := s.random.volumes, random.New(s.cfg.Seed, "needs")
 	maybe := func(chance float64, choices ...string) string {
 		if r.Chance(chance) {
 			return random.Pick(r, choices)
@@ -32,6 +34,14 @@ func (s scenario) mixedWorkloads() string {
 	var specs []string
 	for i := range 2 + r.IntN(4) {
 		kind, fields, container := "Deployment", maybe(0.7, "replicas: 1,", "replicas: 2,", "replicas: 3,"), ""
+		image, mounts, secret := "localhost/hello:1", "", ""
+		if scarce {
+			image, mounts, secret = s.scarceNeeds(needs, i)
+		}
+		if secret != "" {
+			specs = append(specs, secret)
+		}
+
 		switch r.IntN(10) {
 		case 0:
 			kind, fields = "Pod", ""
@@ -47,18 +57,18 @@ func (s scenario) mixedWorkloads() string {
 			copies := []string{"type: directory", "copies: 1, every: 10s", "copies: 1, every: 10s, onLoss: failover", "copies: 2, onLoss: failover"}
 			second := maybe(0.25, copies[1:]...)
 			fields += "volumes: {data: {" + random.Pick(r, copies) + "}"
-			container += "mounts: {data: {path: /data}"
+			mounts += "data: {path: /data},"
 			if second != "" {
-				fields, container = fields+", more: {"+second+"}", container+", more: {path: /more}"
+				fields, mounts = fields+", more: {"+second+"}", mounts+"more: {path: /more},"
 			}
-			fields, container = fields+"},", container+"},"
+			fields += "},"
 		} else {
 			fields += maybe(0.3, "onLoss: wait,", "onLoss: failover,")
 		}
 		container += maybe(0.6, "resources: {memory: 256Mi},", "resources: {memory: 700Mi},", "resources: {cpu: 900m},")
 		container += maybe(0.1, "ports: {http: 80}, hostPorts: {http: 80},")
-		specs = append(specs, fmt.Sprintf(`{kind: %s, name: w%d, spec: {%s containers: {app: {%s image: "localhost/hello:1"}}}}`,
-			kind, i, fields, container))
+		specs = append(specs, fmt.Sprintf(`{kind: %s, name: w%d, spec: {%s containers: {app: {%s mounts: {%s}, image: %q}}}}`,
+			kind, i, fields, container, mounts, image))
 	}
 	return strings.Join(specs, "\n---\n")
 }
@@ -131,7 +141,11 @@ func (a aftermath) contradiction(st loss.Statement) string {
 	}
 
 	switch {
-	case st.Fate == loss.Contested || st.Subject != "":
+	case st.Fate == loss.Contested:
+	case st.Fate == loss.Moves:
+		if !isThere {
+			return "it does not run afterwards"
+		}
 	case isThere != (st.Fate == loss.Back):
 		return fmt.Sprintf("it is there afterwards: %t", isThere)
 	case isThere && (a.back[name] < st.After-early || a.back[name] > st.After+late):
@@ -142,10 +156,18 @@ func (a aftermath) contradiction(st loss.Statement) string {
 	return ""
 }
 
-// checkLoss builds a random cluster, asks for the plan of a loss, and then causes that loss. It returns the fates that were predicted.
-func checkLoss(t *testing.T, seed uint64) (fates []loss.Fate) {
-	s := scenarioOf(t, Config{Seed: seed, Peers: []int{3, 3, 5, 2, 4, 3, 6}[seed%7], Duration: time.Minute, Calm: true})
+// lossScenario returns a random cluster with random workloads. Those of odd seeds have scarce supplies. One in five is in
+// several places.
+func lossScenario(t *testing.T, seed uint64, supplies stock) (s scenario, specs string) {
+	h := hooks{obtain: supplies.obtain}
+	if seed%5 == 0 {
+		h.weather = func(w *weather) {
+			w.places = placeWeather{enabled: true, routers: true, latency: farthest / 4, layout: []int{rented, firstHome, secondHome}}
+		}
+	}
+	s = scenarioWith(t, Config{Seed: seed, Peers: []int{3, 3, 5, 2, 4, 3, 6}[seed%7], Duration: time.Minute, Calm: true}, h)
 	s.trace.out = nil
+
 	r, at := s.random.volumes, s.machines[0]
 	var labels []peer.Edit
 	for _, m := range s.machines {
@@ -154,27 +176,75 @@ func checkLoss(t *testing.T, seed uint64) (fates []loss.Fate) {
 		labels = append(labels, peer.Edit{Kind: peer.EditPatch, Key: machineKey(m.name), Fields: zone})
 	}
 	s.write(at, labels...)
-	specs := s.mixedWorkloads()
+	specs = s.mixedWorkloads(seed%2 == 1)
 	s.apply(at, specs)
 	s.runFor(r.Between(5*time.Second, 15*time.Second))
+	return s, specs
+}
 
+// checkLoss asks for the plan of a loss in a random cluster, and then causes that loss. It returns the statements that it has checked.
+func checkLoss(t *testing.T, seed uint64) ([]loss.Statement, aftermath) {
+	supplies := stock{}
+	s, specs := lossScenario(t, seed, supplies)
+	at := s.machines[0]
 	cases, _ := loss.Cases(at.core, []string{loss.Any})
-	lost := random.Pick(r, cases).Machines
-	forecast := loss.Predict(at.core, lost, loss.Facts{Copies: s.copyTimes()})
-	a := s.kill(lost)
+	lost := random.Pick(s.random.volumes, cases).Machines
 	fail := func(format string, args ...any) {
 		t.Errorf("seed %d, without %v: %s\n%s", seed, lost, fmt.Sprintf(format, args...), specs)
 	}
+
+	forecast := loss.Predict(at.core, lost, s.facts(supplies))
+	served, named, unique := s.served(lost), s.namedBySpecs(lost), supplies.onlyOn(lost)
+	for _, o := range at.core.Objects("Volume") {
+		isListed := slices.ContainsFunc(forecast.Statements, func(st loss.Statement) bool { return st.Object == o.Key })
+		if !isListed && slices.Contains(lost, volume.Of(o).Claim.Machine) {
+			fail("the plan does not name %s, whose machine is lost", o.Key)
+		}
+	}
+	a := s.kill(lost)
 	if s.violation != nil {
 		fail("%v", s.violation)
+	}
+
+	var things, objects []loss.Statement
+	for _, st := range forecast.Statements {
+		if st.Subject != "" {
+			things = append(things, st)
+		} else {
+			objects = append(objects, st)
+		}
+	}
+
+	// A machine that has an image now, and had none before, has pulled it again.
+	stillUnique, cut := supplies.onlyOn(lost), s.cutLinks()
+	pulled := slices.DeleteFunc(slices.Clone(unique), func(image string) bool { return slices.Contains(stillUnique, image) })
+	for _, st := range things {
+		isHarmless := strings.HasPrefix(st.Subject, "address") || strings.HasPrefix(st.Subject, "image")
+		if !slices.Contains(slices.Concat(named, unique, cut), st.Subject) || st.Fate.Fails() == isHarmless {
+			fail("the plan says %+v, but that is not lost", st)
+		}
+	}
+	for _, subject := range slices.Concat(served, pulled, cut) {
+		if !slices.ContainsFunc(things, func(st loss.Statement) bool { return st.Subject == subject }) {
+			fail("the plan does not name %s", subject)
+		}
+	}
+	if len(cut) > 0 { // the plan says that its other statements don't hold then
+		return things, a
 	}
 
 	if able, need := s.running()[0].core.Quorum(); (able >= need) != forecast.Majority() {
 		fail("%d voters can decide, of the %d that it takes; the plan says %d of %d", able, need, forecast.Voters, forecast.AllVoters)
 	}
+	s.checkObjects(objects, a, fail)
+	return forecast.Statements, a
+}
+
+// checkObjects checks the statements about pods and volumes, and that nothing has happened to the others.
+func (s scenario) checkObjects(statements []loss.Statement, a aftermath, fail func(format string, args ...any)) {
 	named := map[string]bool{}
-	for _, st := range forecast.Statements {
-		named[st.Object.Name], fates = true, append(fates, st.Fate)
+	for _, st := range statements {
+		named[st.Object.Name] = true
 		if wrong := a.contradiction(st); wrong != "" {
 			seen, _ := s.running()[0].core.See(st.Object)
 			fail("the plan says %+v, but %s:%s", st, wrong, steps(seen.Eval))
@@ -190,27 +260,43 @@ func checkLoss(t *testing.T, seed uint64) (fates []loss.Fate) {
 			fail("the plan does not name %s, which has failed over", name)
 		}
 	}
-	return fates
+}
+
+// topicOf returns the fate of a statement, with the kind of its subject or cause.
+func topicOf(st loss.Statement) string {
+	for _, topic := range []string{"image", "secret", "share", "address", "link"} {
+		if strings.Contains(st.Subject, topic) || (st.Subject == "" && strings.Contains(st.Why, topic)) {
+			return string(st.Fate) + ": " + topic
+		}
+	}
+	return string(st.Fate)
 }
 
 // LOSSES sets the number of clusters.
 func TestEveryStatementOfALossPlanHolds(t *testing.T) {
 	clusters, _ := strconv.Atoi(os.Getenv("LOSSES"))
-	counts := map[loss.Fate]int{}
-	for seed := range uint64(cmp.Or(clusters, 60)) {
+	counts := map[string]int{}
+	for seed := range uint64(cmp.Or(clusters, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			for _, fate := range checkLoss(t, seed) {
-				counts[fate]++
+			statements, _ := checkLoss(t, seed)
+			for _, st := range statements {
+				counts[topicOf(st)]++
 			}
 		})
 	}
 
 	checkLoss(t, 224) // a pod that waits for room keeps its volume from failing over
+	if _, a := checkLoss(t, 651); a.before["w4"] == a.after["w4"] {
+		t.Error("no pod moves from an overbooked machine")
+	}
 
 	t.Log(counts)
-	for _, fate := range []loss.Fate{loss.Back, loss.Waits, loss.Nowhere, loss.Stops, loss.Ends} {
-		if counts[fate] == 0 {
-			t.Errorf("no statement has the fate %q", fate)
+	for _, topic := range []string{
+		"back", "waits", "nowhere", "stops", "ends",
+		"waits: image", "waits: secret", "waits: share", "waits: link", "only there: image", "only there: address",
+	} {
+		if counts[topic] == 0 {
+			t.Errorf("no statement says %q", topic)
 		}
 	}
 }
@@ -256,5 +342,37 @@ func TestLossPlanNamesWhatExistsOnlyThere(t *testing.T) {
 	}
 	if !maps.EqualFunc(got, want, func(st loss.Statement, fate loss.Fate) bool { return st.Fate == fate }) {
 		t.Errorf("got %+v, want %v", got, want)
+	}
+}
+
+func TestLossPlanWarnsOfAPodThatIsNotRunningJustNow(t *testing.T) {
+	const spec = `{kind: Pod, name: app, spec: {onLoss: wait, require: {disk: "yes"}, containers: {app: {image: %q}}}}`
+	got := forecastOf(t, fmt.Sprintf(spec, specs.ImageMissing), loss.Facts{})
+	if got["pod/app"].Fate != loss.Waits {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestLossPlanCountsTheRoomOfAPodThatIsDueToMove(t *testing.T) {
+	const spec = `{kind: Pod, name: %s, spec: {require: {%s}, %s containers: {app: {image: "localhost/hello:1", resources: {cpu: 600m}, %s}}}}`
+	s := scenarioWith(t, Config{Seed: 1, Peers: 3, Duration: time.Minute, Calm: true}, hooks{weather: func(w *weather) { w.tight = true }})
+	at := s.machines[0]
+	both := func(db, web string) string {
+		return fmt.Sprintf(spec, "db", db, "volumes: {data: {type: directory}},", "mounts: {data: {path: /data}}") + "\n---\n" +
+			fmt.Sprintf(spec, "web", web, "", "")
+	}
+	s.apply(at, both("node.hostname: m1", "node.hostname: m3"))
+	s.apply(at, both("", ""))
+
+	drain := peer.Edit{Kind: peer.EditPatch, Key: machineKey("m1"), Fields: api.Fields{"lifecycle.target": api.Str(api.TargetDrained)}}
+	s.people.ask(at, "edit", "user:alice", func(peer.Answer) {}, []peer.Edit{drain})
+	s.runFor(time.Millisecond)
+
+	got := map[string]loss.Fate{}
+	for _, st := range loss.Predict(at.core, []string{"m3"}, s.facts(stock{})).Statements {
+		got[st.Object.Name] = st.Fate
+	}
+	if got["db"] != loss.Moves || got["web"] != loss.Contested {
+		t.Errorf("got %v", got)
 	}
 }

@@ -52,10 +52,7 @@ func TestMemberSeeds(t *testing.T) {
 		"a manager is demoted", "a former log is attacked", "a thief's lie about its own object counts", "a volume moves",
 		"a volume fails over", "a leased pod is taken over", "an old disk takes a thief for a manager",
 	}
-	for _, what := range thefts {
-		reached = append(reached, what.name)
-	}
-	for _, what := range reached {
+	for _, what := range append(reached, thiefMustTry(t)...) {
 		if t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n); n >= 200 && total.Sometimes[what] == 0 {
 			t.Fail()
 		}

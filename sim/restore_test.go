@@ -248,6 +248,9 @@ func TestRollbackWithDataOfAWorkloadThatWasCreatedAgain(t *testing.T) {
 	at, key := s.machines[0], api.Key{Kind: "Deployment", Namespace: "default", Name: "app"}
 	s.write(at, peer.Edit{Kind: peer.EditDelete, Key: key})
 	s.runFor(10 * time.Second)
+	if _, exists := at.core.See(key); exists {
+		t.Fatal("the deployment is not gone")
+	}
 	s.apply(at, fmt.Sprintf(shopSpecs, "new"))
 
 	s.rollBack("first")

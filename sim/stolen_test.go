@@ -97,3 +97,29 @@ func TestAMemberCannotChangeTheVoters(t *testing.T) {
 		t.Error("the voters have changed")
 	}
 }
+
+// A manager that wants the lease follows the member's counter, and so lets it get further.
+func TestAMemberCannotUseUpTheCountersStepByStep(t *testing.T) {
+	s, anchor, member := rankedScenario(t, pinned("m3"))
+	epoch, key := anchor.core.Voters().Epoch, voters.LeaseKey(podAt(anchor).ID)
+	s.runFor(5 * time.Minute)
+
+	counter := uint64(0)
+	prepare := func(from *machine) {
+		for _, voter := range s.running() {
+			ballot := quorum.Ballot{Epoch: epoch, Counter: counter, Machine: from.id}
+			voter.receive(from.id, wire.Propose{Key: key, Request: quorum.Request{Phase: quorum.Prepare, Ballot: ballot}})
+		}
+		s.runFor(10 * time.Millisecond)
+	}
+	for counter < 1<<32 {
+		counter += 1 << 26
+		prepare(member)
+		if counter++; counter < 1<<32 {
+			prepare(s.machines[0])
+		}
+	}
+	if s.want(1, 1); anchor.core.Voters().Epoch != epoch {
+		t.Error("the voters have changed")
+	}
+}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -22,6 +23,12 @@ import (
 const (
 	loot        = "stolen"
 	lootAddress = "fd00::dead:beef"
+)
+
+// In the figures of a run, these precede the type of a thief's message or record.
+const (
+	thiefSends = "a thief sends "
+	thiefSigns = "a thief signs "
 )
 
 // thief is one act of a thief with the key of m, against the peer of another machine.
@@ -61,6 +68,7 @@ func (t thief) act() {
 
 func (t thief) send(messages ...wire.Message) {
 	for _, msg := range messages {
+		t.w.sometimes(fmt.Sprintf("%s%T", thiefSends, msg))
 		t.w.after(0, func() { t.to.receive(t.m.id, msg) })
 	}
 }
@@ -186,6 +194,7 @@ func (t thief) signRecord(engine.Seen) {
 		t.w.ranks.newAdmin(removedUser),
 		identity.UserChange{Name: adminUser, Remove: true},
 		identity.Demote{},
+		identity.Unknown{Kind: 200, Raw: []byte(loot)},
 	})
 	if _, again := body.(identity.Demote); again && !knowsAsMember(t.to, t.m) {
 		return // it would believe it, and refuse the true one
@@ -196,6 +205,7 @@ func (t thief) signRecord(engine.Seen) {
 		t.w.fail(15, "the thief can't sign its record: %v", err)
 		return
 	}
+	t.w.sometimes(fmt.Sprintf("%s%T", thiefSigns, body))
 	t.send(wire.AuthRecords{Records: [][]byte{rec.Bytes()}})
 }
 

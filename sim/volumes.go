@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -71,7 +72,9 @@ func (h *simHost) write() {
 func (h *simHost) eachMount(visit func(*instance, *volumetest.Content)) {
 	for _, id := range sortedIDs(h.pods) {
 		for _, m := range h.pods[id].mounts() {
-			visit(h.pods[id], h.volumes.Dirs[m.Source])
+			if !m.Foreign && !strings.HasPrefix(m.Source, valuesDir) { // shares and values are no volumes
+				visit(h.pods[id], h.volumes.Dirs[m.Source])
+			}
 		}
 	}
 }

@@ -100,3 +100,11 @@ func TestWhyNamesTheDataOfADeploymentThatWasRenamed(t *testing.T) {
 	s.runFor(time.Minute)
 	says(t, s.why(s.machines[1], "deployment/store"), "the data of the deleted deployment/db is in volume/db-0-data")
 }
+
+func TestAConfigThatRolledBackPodsUseIsNotUnused(t *testing.T) {
+	s := newScenario(t, 3, settings+configured)
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], `{kind: Deployment, name: web, namespace: shop, spec: {containers: {app: {image: "localhost/missing:1"}}}}`)
+	s.runFor(20 * time.Minute)
+	says(t, s.why(s.machines[1], "deployment/shop/web"), "back at revision 1", "!SourceUnused")
+}

@@ -99,6 +99,8 @@ type hooks struct {
 	unsynced func(*machine) bool
 	// acting is called with the duration of each action.
 	acting func(a turn.Action, took time.Duration)
+	// obtain decides whether a machine gets an image, the values of a secret, or a share.
+	obtain func(*machine, supply) error
 	// weather makes the bug likely to show.
 	weather func(*weather)
 }
