@@ -36,6 +36,7 @@ func auditShowsWhoDidWhat(t *testing.T, alice, bob *laptop) {
 			when+"user:root@m1 - - change pod/shop/web revision 2",
 			when+"user:bob"+remote+"exec pod/shop/web /bin/hello in container app",
 			when+"user:bob"+remote+"cp pod/shop/web reads app:/etc/hosts",
+			when+"user:bob"+remote+"forward pod/shop/web port 8080",
 			when+"user:bob"+remote+"reveal secret/shop/db password",
 			when+"user:root@m3 - m3 reveal secret/hidden password",
 			when+`user:root@m\d - m\d user add user/alice grants admin.*`,

@@ -18,7 +18,8 @@ import (
 )
 
 // BenchmarkUserWrites compares the median time of a write by an operator, over TLS and with its audit record, with that of root's on
-// the socket. Both write through the same machine of three, in turns, over open connections.
+// the socket. Both write through the same machine of three, in turns, over open connections. The second round has
+// workloads in the namespace, since the check of an operator's rights depends on them.
 func BenchmarkUserWrites(b *testing.B) {
 	c, _ := need(b).another(b, shared.peer, 3)
 	c.boot(b)
@@ -41,12 +42,32 @@ func BenchmarkUserWrites(b *testing.B) {
 		return conn, err
 	}
 
-	const writes = 2000
 	root, user := c.lab.Client(1), client.NewRemote(token.Dial)
+	b.Run("empty", func(b *testing.B) { compareWrites(b, root, user, "first") })
+	addDeployments(b, root, 500)
+	b.Run("beside500Deployments", func(b *testing.B) { compareWrites(b, root, user, "second") })
+}
+
+// addDeployments adds deployments without pods to the operator's namespace.
+func addDeployments(b *testing.B, root apiv1connect.StarlingClient, count int) {
+	for i := range count {
+		edit := &apiv1.Edit{
+			Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: &apiv1.Key{Kind: "Deployment", Namespace: "shop", Name: fmt.Sprint("d", i)},
+			Fields: api.Fields{"spec.replicas": "0", "spec.containers.app.image": api.Str(helloImage)},
+		}
+		if _, err := root.Apply(b.Context(), &apiv1.ApplyRequest{Edits: []*apiv1.Edit{edit}}); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// compareWrites creates configs whose names begin with a prefix, and reports the medians.
+func compareWrites(b *testing.B, root, user apiv1connect.StarlingClient, prefix string) {
+	const writes = 2000
 	var byRoot, byUser []float64
 	for i := range writes {
-		byRoot = append(byRoot, writeConfig(b, root, fmt.Sprint("root-", i)))
-		byUser = append(byUser, writeConfig(b, user, fmt.Sprint("user-", i)))
+		byRoot = append(byRoot, writeConfig(b, root, fmt.Sprint(prefix, "-root-", i)))
+		byUser = append(byUser, writeConfig(b, user, fmt.Sprint(prefix, "-user-", i)))
 	}
 	slices.Sort(byRoot)
 	slices.Sort(byUser)

@@ -72,14 +72,20 @@ func askPostgres(c net.Conn, request string) (value string, err error) {
 	return value, nil
 }
 
-// spec returns a deployment with the given fields of its volume.
-func (e engine) spec(volume string) string {
-	mounts := "data: {path: /data}"
+// programMounts returns the mounts with which a container runs the programs of this computer.
+func programMounts() string {
+	var mounts []string
 	for i, dir := range []string{"/usr", "/bin", "/lib", "/lib64", "/etc/passwd"} {
 		if _, err := os.Stat(dir); err == nil {
-			mounts += fmt.Sprintf(", m%d: {machine: %s, path: %[2]s, readonly: true}", i, dir)
+			mounts = append(mounts, fmt.Sprintf("m%d: {machine: %s, path: %[2]s, readonly: true}", i, dir))
 		}
 	}
+	return strings.Join(mounts, ", ")
+}
+
+// spec returns a deployment with the given fields of its volume.
+func (e engine) spec(volume string) string {
+	mounts := "data: {path: /data}, " + programMounts()
 	return fmt.Sprintf(`{kind: Deployment, name: %s, spec: {stop: {signal: SIGINT}, volumes: {data: {%s}}, containers: {app: {image: %q, user: "65534",
   command: [/bin/sh, -c, %q], ports: {db: %s}, probes: {readiness: {tcp: %[5]s}}, mounts: {%s}}}}}`+"\n", e.name, volume, helloImage, e.script, e.port, mounts)
 }

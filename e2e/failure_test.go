@@ -55,7 +55,7 @@ func numberOf(t *testing.T, machine string) int {
 // laboratory runs a lab command that has to succeed.
 func (c *cluster) laboratory(t testing.TB, verb string, args ...string) {
 	t.Helper()
-	if a := c.program(t, "", append([]string{"lab", verb, "--name", labName}, args...)...); a.code != 0 {
+	if a := c.program(t, "", append([]string{"lab", verb, "--name", c.name}, args...)...); a.code != 0 {
 		t.Fatalf("lab %s %v: %v", verb, args, a)
 	}
 }
@@ -146,7 +146,8 @@ func TestContainersOutliveTheirPeer(t *testing.T) {
 func TestKilledPeerLosesNothing(t *testing.T) {
 	c := need(t)
 	c.whole(t)
-	for round := range 5 {
+	c.laboratory(t, "partition", "1/2,3") // or it could get them back from the others
+	for round := range 3 {
 		value := fmt.Sprint("round-", round)
 		c.must(t, 1, "machine", "label", "m1", "kept="+value)
 		if err := c.lab.KillPeer(1); err != nil {

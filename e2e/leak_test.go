@@ -96,7 +96,7 @@ func (c *cluster) find(values ...string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	found := errors.Join(findInArguments(values), findInFiles(filepath.Dir(filepath.Dir(c.lab.Log(1))), values), findInFiles("/run/containerd", values))
-	for n := 1; n <= machines; n++ {
+	for n := 1; n <= c.lab.Nodes(); n++ {
 		if c.command(ctx, "--socket", c.lab.Socket(n), "get", "machines") != nil {
 			continue
 		}

@@ -39,6 +39,7 @@ const labMemory = "512Mi,512Mi,1Gi"
 type cluster struct {
 	dir  string // directory of the built files
 	peer string // path of the program
+	name string // of the lab
 	lab  *lab.Lab
 }
 
@@ -64,7 +65,7 @@ func runAll(m *testing.M) (code int) {
 		return failed(err)
 	}
 	defer unlock()
-	c := &cluster{dir: dir, peer: filepath.Join(dir, "peer")}
+	c := &cluster{dir: dir, peer: filepath.Join(dir, "peer"), name: labName}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	if err := c.build(ctx); err != nil {
@@ -159,7 +160,7 @@ func (c *cluster) another(t testing.TB, program string, nodes int) (other *clust
 	if err != nil {
 		t.Fatal(err)
 	}
-	other = &cluster{dir: c.dir, peer: c.peer, lab: l}
+	other = &cluster{dir: c.dir, peer: c.peer, name: otherName, lab: l}
 	t.Cleanup(func() {
 		if vaults, _ := filepath.Glob(filepath.Join(dir, "*/data/secrets")); len(vaults) > 0 {
 			other.hides(t, allSecrets()...)

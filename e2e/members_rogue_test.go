@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -169,6 +170,15 @@ func restartRogue(t *testing.T, c *cluster, program, address, key string) {
 	until(t, "m2 has the reports of m4", func() bool { return reportsOfRogue(t, c, 2) != before })
 }
 
+// awaitTunnel waits until the tunnel from machine n to another one works.
+func (c *cluster) awaitTunnel(t *testing.T, n int, to string) {
+	t.Helper()
+	until(t, "the tunnel to "+to+" works", func() bool {
+		got, err := c.lab.Client(n).Tunnels(t.Context(), &apiv1.TunnelsRequest{})
+		return err == nil && slices.ContainsFunc(got.GetTunnels(), func(u *apiv1.Tunnel) bool { return u.GetMachine() == to && u.GetWorks() })
+	})
+}
+
 func memberWritesEverything(t *testing.T, c *cluster, _ string) {
 	program := compileRogue(t)
 	own, manager := c.current(t, 2, "machine/m4"), c.current(t, 2, "machine/m2")
@@ -204,6 +214,7 @@ func memberWritesEverything(t *testing.T, c *cluster, _ string) {
 		{"198.51.100.1", ""},
 		{c.lab.AddressIPv6(2).String(), ""},
 		{manager.status("address"), manager.status("wireguard.key")},
+		{address, c.current(t, 2, "machine/m3").status("wireguard.key")},
 		{address, "not a key"},
 	} {
 		t.Logf("m4 reports the address %q and the key %q", lie[0], lie[1])
@@ -213,6 +224,7 @@ func memberWritesEverything(t *testing.T, c *cluster, _ string) {
 			c.awaitReady(t, n, "machine/"+lab.Name(n))
 		}
 		c.awaitEdgeAnswers(t)
+		c.awaitTunnel(t, 2, "m3")
 	}
 
 	refuses(t, c.ask(t, 2, "", "get", "pod/planted"), "does not exist")

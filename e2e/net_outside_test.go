@@ -44,14 +44,20 @@ func TestAllowLimitsConnectionsToTheOutside(t *testing.T) {
 	}
 
 	check(t, c.lab.KillPeer(1))
-	check(t, c.lab.Start(t.Context(), 1))
+	started := make(chan error, 1) // the only result
+	go func() { started <- c.lab.Start(t.Context(), 1) }()
 	until(t, "the new peer refuses the connections", func() bool {
+		hasStarted := len(started) > 0
+		if connect(masked, onlyIPv4) == nil {
+			t.Error("the masked pod gets through while its peer starts")
+		}
 		err := connect(translated, onlyIPv4)
 		if err == nil {
-			t.Fatal("the pod gets through while its peer starts")
+			t.Error("the translated pod gets through while its peer starts")
 		}
-		return errors.Is(err, syscall.ECONNREFUSED)
+		return hasStarted && errors.Is(err, syscall.ECONNREFUSED)
 	})
+	check(t, <-started)
 
 	c.apply(t, 1, "alice", fmt.Sprintf(allow+"  ports: {sink: {port: %d}}\n", "server", "198.51.100.0/24", server.tcp))
 	until(t, "a second Allow opens the port", func() bool { return all(nil) })

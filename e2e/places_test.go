@@ -72,6 +72,10 @@ func TestTwoHomesAndRentedMachines(t *testing.T) {
 	})
 	t.Run("the carrier dies", func(t *testing.T) {
 		carrier := c.carrierOf(t, pods[0].status("machine"))
+		if plan := c.ask(t, oneHome, "", "plan", "--lose", lab.Name(carrier)); strings.Contains(plan.out, "the link") || plan.out == "" {
+			t.Errorf("the other rented machine can carry the link: %v", plan)
+		}
+		says(t, c.ask(t, oneHome, "", "plan", "--lose", "m1,m2").out, "the link between m3 and m4", "no other machine can carry it")
 		check(t, c.lab.Kill(t.Context(), carrier))
 		c.awaitTraffic(t, pods, rented+inCloud-carrier)
 		c.awaitSaid(t, oneHome, "m3 reaches m4 only through "+lab.Name(rented+inCloud-carrier), "why", "machine/m3")

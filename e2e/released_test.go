@@ -89,7 +89,7 @@ func bootReleased(t *testing.T, release string) *cluster {
 
 	l, err := lab.Open(lab.Config{Name: name, Nodes: 1, Program: shared.peer})
 	check(t, err)
-	c := &cluster{dir: shared.dir, peer: shared.peer, lab: l}
+	c := &cluster{dir: shared.dir, peer: shared.peer, name: name, lab: l}
 	t.Cleanup(func() {
 		if t.Failed() {
 			c.printLogs()

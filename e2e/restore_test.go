@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,17 +9,10 @@ import (
 
 // migrator returns a deployment that runs SQL in the database pg when it starts, and then a shell command.
 func migrator(sql, then string) string {
-	var mounts []string
-	for i, dir := range []string{"/usr", "/bin", "/lib", "/lib64", "/etc/passwd"} {
-		if _, err := os.Stat(dir); err == nil {
-			mounts = append(mounts, fmt.Sprintf("m%d: {machine: %s, path: %[2]s, readonly: true}", i, dir))
-		}
-	}
-
 	script := fmt.Sprintf("until /usr/lib/postgresql/*/bin/psql -h pg postgres -c '%s'; do sleep 0.2; done; %s", sql, then)
 	return fmt.Sprintf(`{kind: Deployment, name: shop, spec: {replicas: 2, dependsOn: [deployment/pg], stop: {grace: 3s},
   containers: {app: {image: %q, user: "65534", command: [/bin/sh, -c, %q], mounts: {%s},
-    probes: {readiness: {exec: [/usr/bin/test, -e, /dev/shm/ready]}}}}}}`+"\n", helloImage, script, strings.Join(mounts, ", "))
+    probes: {readiness: {exec: [/usr/bin/test, -e, /dev/shm/ready]}}}}}}`+"\n", helloImage, script, programMounts())
 }
 
 // A new version drops a column of a real database, and fails. One command brings back the old version with the old rows, although

@@ -47,7 +47,7 @@ kind: Pod
 name: app
 spec:
   onLoss: wait
-  require: {side: minority}
+  require: {node.hostname: m3}
   containers:
     app:
       image: localhost/hello:1
@@ -61,7 +61,6 @@ spec:
 func TestSecretReachesItsContainerOnly(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/app", "secret/db")
-	c.labelSides(t)
 	c.whole(t)
 	says(t, c.apply(t, 1, "alice", withSecret).String(), "secret/db created", "held by")
 	reveal := func() string { return strings.TrimSpace(c.must(t, 2, "secret", "reveal", "db", "password")) }
@@ -96,10 +95,13 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 		t.Error("the value was not rotated")
 	}
 	c.must(t, 1, "rollback", "secret/db")
-	gets(first)
+	before := gets(first).number("containers.app.pid")
 	c.laboratory(t, "kill", "3")
 	c.laboratory(t, "start", "3")
-	pid := gets(first).number("containers.app.pid")
+	pid, memory := gets(first).number("containers.app.pid"), string(datadir.Of(c.lab.Namespace(3)))
+	if pid == before || findInFiles(memory, forms) == nil {
+		t.Fatal("the pod did not get its value again on m3")
+	}
 
 	refuses(t, c.ask(t, 1, "half a certificate", "secret", "set", "db", "pem"), "a certificate and its key")
 	c.must(t, 1, "secret", "unset", "db", "user")
@@ -114,7 +116,7 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 	c.laboratory(t, "start", "2")
 	until(t, "all have erased it", func() bool { return c.ask(t, 1, "", "secret", "check", "db").code == 0 })
 	c.awaitGone(t, 3, "app")
-	if err := errors.Join(c.find(forms...), findInFiles(string(datadir.Of(c.lab.Namespace(3))), forms)); err != nil {
+	if err := errors.Join(c.find(forms...), findInFiles(memory, forms)); err != nil {
 		t.Error(err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(lab.DataDir, labName, "*/data/secrets/default_db_*")); len(left) > 0 {
@@ -162,7 +164,8 @@ func TestChangedConfigRollsOut(t *testing.T) {
 func TestOutputOfPodWithSecretStaysOutOfItsStatus(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/app", "secret/db")
-	c.apply(t, 1, "alice", strings.NewReplacer("  require: {side: minority}\n", "", `user: "1000"`, "args: [--nonsense]").Replace(withSecret))
+	failing := strings.NewReplacer("  require: {node.hostname: m3}\n", "", `user: "1000"`, "args: [--nonsense]")
+	c.apply(t, 1, "alice", failing.Replace(withSecret))
 	var why string
 	until(t, "the container has failed", func() bool {
 		why = c.must(t, 1, "why", "app")

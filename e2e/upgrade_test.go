@@ -91,7 +91,8 @@ func previousProgram(t *testing.T) string {
 }
 
 // Five machines of the latest release are upgraded while requests go to a site and a service. No request fails, and
-// no container restarts, also when a version is broken. The release's program gives all commands.
+// no container restarts, also when a version is broken. The release's program gives all commands, until the cluster gets
+// its first user, who begins another upgrade.
 func TestUpgradeUnderLoad(t *testing.T) {
 	needCores(t)
 	previous := previousProgram(t)
@@ -145,21 +146,34 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		t.Error("m1 runs another program after a restart")
 	}
 	c.awaitSample(t)
-	c.addFirstUser(t)
+	c.addFirstUser(t).upgrades(t, releaseOf(t, key, "dev", readFile(t, shared.peer)))
 	if after := c.processes(t); len(before) != 10 || !maps.Equal(before, after) {
 		t.Errorf("the containers were %v, and are %v", before, after)
 	}
 }
 
-// addFirstUser turns users on, and waits until all machines have that.
-func (c *cluster) addFirstUser(t *testing.T) {
+// addFirstUser turns users on, and waits until all machines have that. It returns the user's laptop.
+func (c *cluster) addFirstUser(t *testing.T) *laptop {
 	t.Helper()
 	c.peer = shared.peer // the previous release has no such command
-	key := c.laptop(t, "ed25519").publicKey()
+	alice := c.laptop(t, "ed25519")
+	key := alice.publicKey()
 	until(t, "all machines are up, and accept users", func() bool { return c.ask(t, 3, "", "user", "add", "alice", "--key", key).code == 0 })
 	for n := 1; n <= c.lab.Nodes(); n++ {
 		until(t, "the machine knows the user", func() bool { return strings.Contains(c.ask(t, n, "", "user", "ls").out, "alice") })
 	}
+	return alice
+}
+
+// upgrades logs an admin in at m1, and upgrades that machine and another one to the version dev. The login and the trail outlast that.
+func (l *laptop) upgrades(t *testing.T, release string) {
+	t.Helper()
+	l.c.plugInLaptops(t)
+	l.works(t, "", "login "+l.c.lab.Address(1).String(), "logged in as alice")
+	l.works(t, "", "upgrade "+release+" --only=m1,m2 --check=1s")
+	hasLines(t, l.works(t, "", "upgrade status").out, "m1 dev .*done.*", "m2 dev .*done.*", "m3 next .*")
+	l.works(t, "", "history --audit", "user add", "user:alice", "machine/m1")
+	says(t, l.c.must(t, 2, "user", "ls"), "alice")
 }
 
 // A pod's query gets no refusal while the peer is down. So its resolver repeats the query, and doesn't fail.

@@ -57,6 +57,9 @@ func (l *laptop) with(token string) *laptop {
 	return &laptop{c: l.c, home: l.home, env: []string{"PEER_TOKEN=" + token}}
 }
 
+// within runs a function in the network of the laptops.
+func (l *laptop) within(f func() error) error { return l.c.lab.Within(l.c.lab.Nodes()+1, f) }
+
 func (l *laptop) command(ctx context.Context, line string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, l.c.peer, strings.Fields(line)...)
 	cmd.Env = append(append(os.Environ(), "HOME="+l.home, "XDG_CONFIG_HOME=", "SSH_AUTH_SOCK="), l.env...)
@@ -69,7 +72,7 @@ func (l *laptop) run(t *testing.T, input, line string) (a answer) {
 	defer cancel()
 	cmd := l.command(ctx, line)
 	cmd.Stdin = strings.NewReader(input)
-	check(t, l.c.lab.Within(l.c.lab.Nodes()+1, func() error { a = finish(t, cmd); return nil }))
+	check(t, l.within(func() error { a = finish(t, cmd); return nil }))
 	return a
 }
 
@@ -105,8 +108,10 @@ func shopPod(name, container string) string {
 	return fmt.Sprintf(spec, name, helloImage, container)
 }
 
+// The laptops reach the machines through one port only.
 func TestUsers(t *testing.T) {
 	c := withUsers(t, 3)
+	c.closeOtherPorts(t)
 	alice := c.laptop(t, "ed25519")
 	first := c.lab.Address(1).String()
 	refuses(t, alice.run(t, "", "login "+first), "the cluster has no users")
@@ -135,6 +140,8 @@ func TestUsers(t *testing.T) {
 	t.Run("an operator deploys", func(t *testing.T) { operatorDeploys(t, alice) })
 	t.Run("the admin of a namespace", func(t *testing.T) { adminOfANamespace(t, alice) })
 	t.Run("the audit trail", func(t *testing.T) { auditShowsWhoDidWhat(t, alice, bob) })
+	t.Run("getting started", func(t *testing.T) { gettingStarted(t, alice) })
+	t.Run("the rest of the guide", func(t *testing.T) { usersGuide(t, alice, bob) })
 	t.Run("a quota is full", func(t *testing.T) { quotaIsFull(t, alice, bob) })
 	t.Run("rights end", func(t *testing.T) { rightsEnd(t, alice, bob) })
 
@@ -142,9 +149,17 @@ func TestUsers(t *testing.T) {
 	refuses(t, alice.run(t, "", "get pods"), "belongs to no user")
 	alice.with(added.out).works(t, "", "user add alice --role admin --key "+alice.publicKey())
 
-	c.laboratory(t, "kill", "1", "--peer", "--name", otherName)
+	replacement := c.laptop(t, "ed25519")
+	replacement.works(t, "", loginLine(t, c.ask(t, 1, "", "user", "add", "alice", "--key", replacement.publicKey(), "--role", "admin")))
+	replacement.works(t, "", "user remove recovery")
+	until(t, "the recovery key is refused", func() bool {
+		return strings.Contains(alice.with(added.out).run(t, "", "user ls").err, "the token was removed")
+	})
+
+	c.laboratory(t, "kill", "1", "--peer")
 	alice.works(t, "", "login", "logged in as alice")
 	alice.works(t, "", "machine ls", "m1", "*")
+	alice.works(t, "", "user revoke alice admin", "no admin of the cluster is left")
 }
 
 func operatorWorks(t *testing.T, alice, bob *laptop) {
@@ -154,6 +169,7 @@ func operatorWorks(t *testing.T, alice, bob *laptop) {
 	}
 	bob.works(t, "", "exec pod/shop/web -- /bin/hello --get http://[::1]:8080/", "hello from web")
 	bob.works(t, "", "cp pod/shop/web:/etc/hosts "+filepath.Join(t.TempDir(), "hosts"))
+	says(t, bob.forward(t, "pod/shop/web"), "hello from web")
 	bob.works(t, "", "secret generate shop/db password")
 	bob.works(t, "", "secret reveal shop/db password")
 	bob.works(t, strings.Repeat("x", secret.MaxValue), "secret set shop/large file")
@@ -303,7 +319,7 @@ func quotaIsFull(t *testing.T, alice, bob *laptop) {
 	alice.works(t, fmt.Sprintf(limits, "shop")+fmt.Sprintf(limits, "bank"), "apply -f -")
 	refuses(t, bob.run(t, shopPod("more", "args: [x]"), "apply -f -"), "namespace/shop: the quota for pods is 1", "nothing was changed")
 	refuses(t, bob.run(t, "", "get pod/shop/more"), "does not exist")
-	refuses(t, bob.run(t, "", "delete namespace/shop"), "only the whole cluster's admins")
+	refuses(t, bob.run(t, "", "delete namespace/shop"), "belong to the whole cluster")
 
 	bob.works(t, "", "why namespace/shop", " of 1")
 	refuses(t, bob.run(t, "", "why namespace/bank"), "bob may not read")
@@ -313,14 +329,16 @@ func quotaIsFull(t *testing.T, alice, bob *laptop) {
 }
 
 func rightsEnd(t *testing.T, alice, bob *laptop) {
-	brief := bob.with(alice.works(t, "", "user token brief --role viewer --ttl 1s").out)
+	brief := bob.with(alice.works(t, "", "user token brief --role operator --ttl 1s").out)
 	until(t, "the token expires", func() bool { return strings.Contains(brief.run(t, "", "get pods").err, "the token brief expired") })
+	refuses(t, brief.run(t, "{kind: Config, name: late, spec: {values: {a: b}}}", "apply -f -"), "the token brief expired")
+	refuses(t, alice.run(t, "", "get config/late"), "does not exist")
 	refuses(t, bob.with(brief.env[0][len("PEER_TOKEN="):60]).run(t, "", "get pods"), "$PEER_TOKEN", "mistyped or incomplete")
 
 	var out safeBuffer
 	follow := bob.command(t.Context(), "events --follow")
 	follow.Stdout = &out
-	check(t, bob.c.lab.Within(bob.c.lab.Nodes()+1, follow.Start))
+	check(t, bob.within(follow.Start))
 	ended := make(chan error, 1)
 	go func() { ended <- follow.Wait() }()
 	until(t, "events arrive", func() bool { return out.String() != "" })

@@ -54,7 +54,7 @@ func workloadCauses() []cause {
 			says: `: runs: pod/\S+ exited with code 7; see .peer logs pod/`, todo: "peer job run",
 		}, {
 			name: "job past its deadline", kind: "job", spec: having("deadline: 1s, " + app("")),
-			says: `: runs: it did not finish within its deadline of 1s`, todo: "peer job run",
+			says: `: runs: it did not finish within its deadline of 1s`, todo: "raise spec.deadline",
 		}, {
 			name: "job still running", kind: "job", spec: having(app("")), verdict: "progressing",
 			says: `: runs: 0 of 1 pods have succeeded; its run rev1 has lasted .*, and has no deadline`, todo: "peer job cancel",
