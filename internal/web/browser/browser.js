@@ -31,6 +31,7 @@ export function useBrowser() {
     page.on("console", (message) => /Content Security Policy/.test(message.text()) && faults.push(message.text()));
     page.on("request", (request) => !request.url().startsWith(new URL(link).origin) && faults.push(`a request for ${request.url()}`));
     t.after(async () => {
+      if (t.passed === false) t.diagnostic(`the page shows: ${await page.locator("body").innerText()}`);
       await screenshot(page, `after ${t.name}`);
       await context.close();
       assert.deepEqual(faults, []);

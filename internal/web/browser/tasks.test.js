@@ -174,6 +174,26 @@ test("a command with quotes runs in a terminal, and ends with its tab", async (t
   await inDatabase(page, "while grep -qs '770[7]' /proc/[0-9]*/cmdline; do sleep 1; done; echo $((6 * 7)) ended", "42 ended");
 });
 
+test("a terminal that loads slowly does not take the focus from the command", async (t) => {
+  const page = await open(t);
+  const requested = new Promise((resolve) => page.route("**/xterm.js", resolve));
+  await page.getByRole("link", { name: "db", exact: true }).click();
+  await page.getByRole("link", { name: "Terminal" }).click();
+  const command = page.getByRole("textbox", { name: "Command" });
+  await command.fill("echo it");
+
+  await (await requested).continue();
+  await page.locator(".xterm-rows").getByText("#").waitFor();
+  await page.keyboard.type(" runs");
+  assert.equal(await command.inputValue(), "echo it runs");
+
+  await command.fill("sh -c 'echo ready; read a; echo $((a * 7))'");
+  await command.press("Enter");
+  await page.locator(".xterm-rows").getByText("ready").waitFor();
+  await page.keyboard.type("6\n");
+  await page.locator(".xterm-rows").getByText("42").waitFor();
+});
+
 test("an edit overwrites nothing that its plan did not show", async (t) => {
   const pages = [await open(t), await open(t)];
   for (const [i, page] of pages.entries()) {

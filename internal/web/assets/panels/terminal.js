@@ -15,9 +15,9 @@ import { EmptyOnceLoaded, Failed } from "../parts/notes.js";
  * Runs a command in a terminal within an element, and returns the function that ends it.
  * @param {HTMLElement} element
  * @param {Start} start
- * @param {{onEnd: (failure?: Error) => void, onLeave: () => void}} events
+ * @param {{mayFocus: () => boolean, onEnd: (failure?: Error) => void, onLeave: () => void}} events
  */
-async function attach(element, start, { onEnd, onLeave }) {
+async function attach(element, start, { mayFocus, onEnd, onLeave }) {
   const [{ Terminal }, { FitAddon }] = await Promise.all([import("@xterm/xterm"), import("@xterm/addon-fit")]);
   const fontFamily = getComputedStyle(element).getPropertyValue("--mono");
   const terminal = new Terminal({ fontFamily, fontSize: 13, minimumContrastRatio: 4.5, theme: { background: "#101218" } });
@@ -25,7 +25,7 @@ async function attach(element, start, { onEnd, onLeave }) {
   terminal.loadAddon(fit);
   terminal.open(element);
   fit.fit();
-  terminal.focus();
+  if (mayFocus()) terminal.focus();
 
   /** @param {{stdout: string, stderr: string, exited: boolean, exitCode: number}} out */
   const show = (out) => {
@@ -87,11 +87,15 @@ function Session({ of, pods }) {
   const [failure, setFailure] = useState(/** @type {Error | undefined} */ (undefined));
   const screen = useRef(/** @type {HTMLElement | null} */ (null));
   const button = useRef(/** @type {HTMLElement | null} */ (null));
+  const askedFrom = useRef(/** @type {Element | null} */ (null));
+
+  // While the terminal loads, a person may go on to a field. The rest of their text must not reach the shell.
+  const mayFocus = () => document.activeElement === askedFrom.current || !document.activeElement?.matches("input, select");
 
   useEffect(() => {
     setFailure(undefined);
     if (!wanted || !screen.current) return;
-    const attached = attach(screen.current, start, { onEnd: setFailure, onLeave: () => button.current?.focus() });
+    const attached = attach(screen.current, start, { mayFocus, onEnd: setFailure, onLeave: () => button.current?.focus() });
     return () => void attached.then((end) => end());
   }, [start]);
 
@@ -99,6 +103,7 @@ function Session({ of, pods }) {
   const connect = (event) => {
     event.preventDefault();
     const { Pod, Container, command } = event.target.elements;
+    askedFrom.current = document.activeElement;
     setWanted(true);
     setStart(startOf(Pod.value, Container.value, command.value));
   };
