@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/peer"
 )
 
@@ -75,6 +76,12 @@ func TestWhyNamesAnEditThatUndidAnother(t *testing.T) {
 	}
 	s.runFor(time.Minute)
 	a, _ := s.machines[1].explainer().Why(keyOf(t, "deployment/shop/web"))
+	says(t, a.LastEdit, "which undid an earlier change")
+
+	again := peer.Edit{Kind: peer.EditPatch, Key: keyOf(t, "config/shop/c"), Fields: api.Fields{"spec.values.mode": api.Str("new")}}
+	s.people.ask(s.machines[0], "edit", "user:bob", func(peer.Answer) {}, []peer.Edit{again})
+	s.runFor(time.Minute)
+	a, _ = s.machines[1].explainer().Why(keyOf(t, "deployment/shop/web"))
 	says(t, a.LastEdit, "which undid the change of user:alice")
 }
 

@@ -93,3 +93,19 @@ func TestALinkThatWorksIsNamedOnlyForItsMachine(t *testing.T) {
 	says(t, s.why(at, "machine/"+at.name, carried), carried.Sentence)
 	says(t, s.why(at, "deployment/web", carried), "!"+carried.Sentence)
 }
+
+func TestAClientLearnsOfTheFirewallOnItsServersMachine(t *testing.T) {
+	s := newScenario(t, 3, caller)
+	s.runFor(time.Minute)
+	firewall := finding.Finding{
+		Object: keyOf(t, "machine/m2"), Machine: "m2", Code: finding.MachineCheck, Severity: finding.Warning, Sentence: "a rule drops UDP",
+	}
+	unanswered := finding.Finding{
+		Object: keyOf(t, "pod/app"), Machine: "m1", Code: pod.ConnectionsUnanswered, Severity: finding.Warning, Sentence: "no answer",
+		Figures: map[string]string{finding.FigureUnreached: "m3"},
+	}
+
+	says(t, s.why(s.machines[1], "pod/app", firewall, unanswered), "no answer", "!drops UDP")
+	unanswered.Figures[finding.FigureUnreached] = "m2 m3"
+	says(t, s.why(s.machines[1], "pod/app", firewall, unanswered), "notice MachineCheck: a rule drops UDP")
+}

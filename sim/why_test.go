@@ -154,6 +154,8 @@ func TestWhyOfMistakesWithConfigs(t *testing.T) {
 			[]string{"notice ReferenceInFile", "the file app.ini of config/c refers to secret/db"}},
 		"a config of another namespace": {`{kind: Config, name: app, namespace: shop, spec: {values: {a: b}}}` + "\n---\n" + configured, "pod/p",
 			[]string{"config/shop/app is in another namespace"}},
+		"a misspelt value": {`{kind: Config, name: app, spec: {values: {A: b}, files: {c.ini: d}}}` + "\n---\n" + configured, "pod/p",
+			[]string{`has no value "a"; it has A and c.ini`}},
 		"a misspelt config": {`{kind: Config, name: apps, spec: {values: {a: b}}}` + "\n---\n" + configured, "pod/p",
 			[]string{"the nearest name that exists is apps"}},
 	})

@@ -70,7 +70,9 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	}
 
 	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
-	if other := undone(of.Folded.Revs(), last); other != "" {
+	if other := undone(of.Folded.Revs(), last); other == last.author {
+		sentence += ", which undid an earlier change"
+	} else if other != "" {
 		sentence += ", which undid the change of " + other
 	}
 	return fmt.Sprintf("%s; see `peer history %s --diff`", sentence, last.key)

@@ -41,7 +41,7 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 			told[rest] = told[rest] || f.Sentence != ""
 		}
 	}
-	list = slices.Concat(list, e.ofSupports(s), e.ofMachine(s))
+	list = slices.Concat(list, e.ofSupports(s), e.ofMachine(s), ofUnreached(e.observed, list))
 
 	list = finding.Rank(slices.DeleteFunc(list, func(f finding.Finding) bool { return told[f.Sentence] }))
 	e.found[key] = slices.Clip(list[:min(len(list), maxFindings)])
@@ -191,6 +191,22 @@ func (e *Explainer) ofMachine(s engine.Seen) (list []finding.Finding) {
 			if f.Figures[finding.FigureAffected] == "" {
 				f.Severity = max(f.Severity-1, least)
 				list = append(list, f)
+			}
+		}
+	}
+	return list
+}
+
+// ofUnreached returns the failed checks of the machines that some findings' connections don't reach. They are notices, since a check may
+// concern other packets.
+func ofUnreached(observed map[api.Key][]finding.Finding, findings []finding.Finding) (list []finding.Finding) {
+	for _, effect := range findings {
+		for machine := range strings.FieldsSeq(effect.Figures[finding.FigureUnreached]) {
+			for _, f := range observed[machineKey(machine)] {
+				if f.Code == finding.MachineCheck && f.Severity >= finding.Warning {
+					f.Severity = finding.Notice
+					list = append(list, f)
+				}
 			}
 		}
 	}

@@ -111,10 +111,20 @@ func deriveTrouble(c lifecycle.ChildState, v lifecycle.Cluster, at string, f api
 		line, output, ok := strings.Cut(s.Message, pod.LastLines)
 		line = fmt.Sprintf("%s: %.300s", c.Object.Key, line)
 		if ok { // the logs go with the pod
-			line += pod.LastLines + strings.ToValidUTF8(output[max(len(output)-1000, 0):], "")
+			line += pod.LastLines + endOf(output)
 		}
 		f[at+".trouble"], f[at+".crashes"] = api.Str(line), api.Bool(s.Step == "container" && s.Result.Failures >= crashes)
 	}
+}
+
+// endOf returns the end of some lines of output. It begins with a newline, and with a whole line if one fits.
+func endOf(output string) string {
+	const most = 1000
+	end := strings.ToValidUTF8(output[max(len(output)-most, 0):], "")
+	if _, whole, ok := strings.Cut(end, "\n"); ok {
+		end = whole
+	}
+	return "\n" + end
 }
 
 // young reports whether a pod is ready only because it has no probe, and has started a moment ago.

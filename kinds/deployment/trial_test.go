@@ -1,6 +1,7 @@
 package deployment
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -29,5 +30,14 @@ func TestASecondFailingPodDoesNotProlongATrial(t *testing.T) {
 	fail("0", defaultPatience/2)
 	if trial := fail("0", defaultPatience); !trial.Has("failure") {
 		t.Errorf("the trial goes on: %v", trial)
+	}
+}
+
+func TestLongOutputIsCutBetweenLines(t *testing.T) {
+	long := strings.Repeat("x", 1000)
+	for output, want := range map[string]string{"\na\nb": "\na\nb", "\n" + long + "\nlast": "\nlast", "\ny" + long: "\n" + long} {
+		if got := endOf(output); got != want {
+			t.Errorf("the end of %q is %q", output, got)
+		}
 	}
 }

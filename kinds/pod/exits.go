@@ -153,6 +153,7 @@ func afterEarlierAttempts(s *lifecycle.Scene, o *lifecycle.Object, f finding.Fin
 	code, message := s.LastFailure(o.Key, "container")
 	if code == api.LivenessFailed || code == api.ContainerExited { // status.restarts may still be 0
 		f.Sentence, f.Remedy = f.Sentence+"; an earlier attempt has failed: "+message, afterCrash(o, code)
+		f = withHidingMount(o, message, f)
 	}
 	return f
 }

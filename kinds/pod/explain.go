@@ -68,7 +68,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Sentence = fmt.Sprintf("%s: %s", o.Key, step.Message)
 		f.Remedy = finding.Run("%s shows its output, and `peer restart "+o.Key.String()+"` runs it again.",
 			fmt.Sprintf("peer logs %s -c %s", o.Key, name))
-		return f
+		return withHidingMount(o, step.Message, f)
 	}
 
 	switch step.Code {
@@ -82,6 +82,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Remedy = allowMachines(s.Cluster, o)
 	case api.ContainerExited, api.LivenessFailed:
 		f.Remedy = afterCrash(o, step.Code)
+		f = withHidingMount(o, step.Message, f)
 	case api.StepFailed:
 		if step.Step != "container" {
 			break
@@ -89,6 +90,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Remedy = finding.Run("If the message names a user, a program or a path, correct it in the image, or in the spec with %s. "+
 			"A mounted script must be listed in the mount's executable. Otherwise run `peer doctor` on the pod's machine.",
 			"peer edit "+Owner(o))
+		f = withHidingMount(o, step.Message, f)
 	case api.ReadinessFailed:
 		f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
 	case api.VolumesElsewhere:
@@ -101,6 +103,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 			f.Remedy = finding.Run("That job runs only when a person starts it, with %s.", "peer job run "+f.Because.String())
 		}
 	case api.ValueMissing:
+		f = withPresentValues(s, o, f)
 		f.Because = firstMissing(s, sources(o))
 	case api.VolumeMissing:
 		f.Because = firstMissing(s, volumeKeys(o))

@@ -67,7 +67,11 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		return append(clauses, "it has no address, so its name gives those of the pods, and clients must use the pods' own ports")
 	}
 	for _, p := range spec.Ports {
-		ports = append(ports, fmt.Sprintf("%d/%s", p.Port, p.Protocol))
+		text := fmt.Sprintf("%d/%s", p.Port, p.Protocol)
+		if p.Target != 0 && p.Target != p.Port {
+			text += fmt.Sprintf(" (to port %d)", p.Target)
+		}
+		ports = append(ports, text)
 	}
 	if len(ports) > 0 {
 		clauses = append(clauses, "its address accepts "+finding.List(ports))

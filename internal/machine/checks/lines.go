@@ -24,6 +24,8 @@ type failureLine struct {
 	routine bool
 	// grave says that it has a level above error, so that it counts even if it occurs once.
 	grave bool
+	// heading says that it only begins the report of an error, whose text follows.
+	heading bool
 	// shape is the same for lines that differ only in times, numbers and IDs.
 	shape string
 }
@@ -107,7 +109,7 @@ func classify(text string) (l failureLine, failed bool) {
 	default:
 		failed, l.grave = true, slices.Contains(strings.Split(graveLevels, "|"), name) && !oneSession.MatchString(text)
 	}
-	l.shape = shapeOf(lower)
+	l.shape, l.heading = shapeOf(lower), strings.HasPrefix(text, "Traceback (")
 	return l, failed || l.symptom != nil
 }
 

@@ -116,3 +116,18 @@ func TestASiteNamesItsOwnLimits(t *testing.T) {
 		"notice site/web: it keeps refusing requests for / with 413, because their bodies exceed `maxBody` of 10Ki",
 		"notice site/web: it keeps ending requests for / with 504, because its pods take longer than `timeout` of 3s")
 }
+
+func TestRejectionsNameThePortOfAPodThatHasSeveral(t *testing.T) {
+	at, directory := netip.MustParseAddrPort("[fd00::1]:9113"), service.NewDirectory()
+	report := site.Report{Rejecting: []site.RejectingRoute{{Site: api.Key{Kind: "Site", Name: "web"}, Path: "/", Status: 404, Pod: at}}}
+	for want, ports := range map[string]map[string]uint16{
+		"404 Not Found": {"metrics": 9113},
+		"; the requests go to port metrics (9113), and not to http (8080)": {"metrics": 9113, "http": 8080},
+		"; the requests go to port 9113, and not to http (8080)":           {"http": 8080},
+	} {
+		directory.Update(service.Change{Pods: []service.Pod{{Key: api.Key{Kind: "Pod", Name: "web-0"}, Address: at.Addr(), Ports: ports}}})
+		if got := Rejections(report, directory, nil)[0].GetRule(); !strings.HasSuffix(got, want) {
+			t.Errorf("with the ports %v: %s", ports, got)
+		}
+	}
+}

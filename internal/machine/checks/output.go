@@ -180,8 +180,11 @@ func (l *log) standing(s *series) int {
 	return s.count
 }
 
-// rank is the position of the symptom in the table. Series without one come last.
+// rank is the position of the symptom in the table. Series without one follow, and mere headings come last.
 func (s *series) rank() int {
+	if s.heading {
+		return len(symptoms) + 1
+	}
 	for i := range symptoms {
 		if s.symptom == &symptoms[i] {
 			return i
@@ -222,7 +225,7 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 	} else if s.stopped(now) {
 		verb = "has lately reported"
 	}
-	if m, ok := c.Setup.MountOf(fileIn(s.text)); ok && m.Type == pod.MountValues && s.grave && s.symptom == nil {
+	if m, ok := c.Setup.MountOf(finding.FileIn(s.text)); ok && m.Type == pod.MountValues && s.grave && s.symptom == nil {
 		f.Remedy = finding.Advise("The line names a file of %s. A program that rejects a changed file keeps its old settings, and fails "+
 			"at its next start. Correct the file, or undo its change with `peer rollback`.", m.Field)
 	}

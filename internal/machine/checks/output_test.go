@@ -298,3 +298,11 @@ func TestFailedLookupsNameThePodsOwnNameServers(t *testing.T) {
 		t.Errorf("got %v", found)
 	}
 }
+
+func TestChainedExceptionsAreNotQuotedByTheirHeading(t *testing.T) {
+	const heading = "Traceback (most recent call last):"
+	found := newTalker(time.Hour).says(5, heading, "KeyError: 'cart'", heading, "ValueError: no cart")
+	if len(found) != 1 || !strings.Contains(found[0].GetRule(), "ValueError: no cart") {
+		t.Errorf("got %v", found)
+	}
+}

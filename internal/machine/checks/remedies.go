@@ -2,7 +2,6 @@ package checks
 
 import (
 	"fmt"
-	"path"
 	"regexp"
 	"strings"
 
@@ -24,23 +23,10 @@ func editing(text string) remedy {
 	return func(c Container, _ string) finding.Remedy { return c.edit(text) }
 }
 
-var (
-	// absolutePath has a group for a path that is no part of a URL or a date.
-	absolutePath = regexp.MustCompile(`(?:^|[\s"'=(\[‘])(/[\w.@+-][\w.@+/-]*)`)
-	loopback     = regexp.MustCompile(`localhost|127\.0\.0\.1|\[::1\]`)
-)
-
-// fileIn returns the last absolute path in a line, or "". An earlier one is often that of the program.
-func fileIn(line string) string {
-	all := absolutePath.FindAllStringSubmatch(line, -1)
-	if len(all) == 0 {
-		return ""
-	}
-	return path.Clean(all[len(all)-1][1])
-}
+var loopback = regexp.MustCompile(`localhost|127\.0\.0\.1|\[::1\]`)
 
 func makeWritable(c Container, line string) finding.Remedy {
-	file := fileIn(line)
+	file := finding.FileIn(line)
 	m, mounted := c.Setup.MountOf(file)
 	switch {
 	case mounted && m.Type == pod.MountValues:
@@ -67,7 +53,7 @@ func makeWritable(c Container, line string) finding.Remedy {
 }
 
 func makeSpace(c Container, line string) finding.Remedy {
-	file := fileIn(line)
+	file := finding.FileIn(line)
 	m, mounted := c.Setup.MountOf(file)
 	switch {
 	case mounted && m.Type == pod.MountTmpfs:
@@ -87,7 +73,7 @@ func makeSpace(c Container, line string) finding.Remedy {
 var socketCall = regexp.MustCompile(`\b(?:connect|sendto|sendmsg|recvfrom|dial (?:tcp|udp)|nslookup)\b`)
 
 func grantAccess(c Container, line string) finding.Remedy {
-	if fileIn(line) == "" && socketCall.MatchString(line) {
+	if finding.FileIn(line) == "" && socketCall.MatchString(line) {
 		return finding.Advise("An Allow or a firewall prohibits these packets. Permit them, or correct the address.")
 	}
 	return c.edit("Correct the owner and the mode of the file, or change {}.user with %s.")

@@ -2,6 +2,7 @@ package checks
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -93,16 +94,17 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 		machines := self
 		if o := owners(directory)(failing.Pods[0].Addr()); o.Pod != nil && o.Pod.Machine != self {
 			machines, f.Figures["podMachine"] = o.Pod.Machine+", where the pod runs, and on "+self, o.Pod.Machine
+			f.Figures[finding.FigureUnreached] = o.Pod.Machine
 		}
 		f.Remedy = finding.Run("Packets are lost on the way. Run %s on "+machines+".", "peer doctor")
 	default:
 		f.Code, reason = sitekind.ConnectionsFail, fmt.Sprintf("connections to port %d are closed without an answer", port)
 		f.Remedy = finding.Run("See with %s whether the program crashes, or expects TLS or another protocol on that port.", logs)
 	}
-	if failing.Cause == site.CauseServerError || failing.Cause == site.CauseUnreachable {
+	if slices.Contains([]site.Cause{site.CauseServerError, site.CauseUnreachable, site.CauseRefused, site.CauseClosed}, failing.Cause) {
 		f.Figures[finding.FigureVague], f.Figures[finding.FigureBehind] = "true", backendNames(r)
 	}
-	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason)
+	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason) + amongPorts(directory, failing.Pods[0])
 	return f
 }
 
@@ -136,4 +138,25 @@ func podAt(directory *service.Directory, at netip.AddrPort) (name, logs string) 
 		return o.Pod.Key.String(), "peer logs " + o.Pod.Key.String()
 	}
 	return "the pod at " + at.Addr().String(), "peer logs"
+}
+
+// amongPorts returns a clause that names the port of a pod which gets the requests, or "" if the pod has no other.
+func amongPorts(directory *service.Directory, at netip.AddrPort) string {
+	o := owners(directory)(at.Addr())
+	if o.Pod == nil {
+		return ""
+	}
+
+	used, others := strconv.Itoa(int(at.Port())), []string(nil)
+	for _, name := range slices.Sorted(maps.Keys(o.Pod.Ports)) {
+		if text := fmt.Sprintf("%s (%d)", name, o.Pod.Ports[name]); o.Pod.Ports[name] == at.Port() {
+			used = text
+		} else {
+			others = append(others, text)
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; the requests go to port %s, and not to %s", used, finding.List(others))
 }

@@ -102,7 +102,7 @@ var symptoms = []symptom{
 		name: "timeout", remote: true,
 		texts: []string{
 			"connection timed out", "connect timed out", "operation timed out", "download timed out", "etimedout", "i/o timeout",
-			"nc: timed out", "timeout was reached",
+			"nc: timed out", "timeout was reached", "timeout connecting to", "failed: timeout expired",
 		},
 		remedy: correcting("Check that the server is up, that an Allow permits the connection, and the address %s."),
 	},

@@ -2,9 +2,13 @@ package checks
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
@@ -62,7 +66,11 @@ func (u *Unanswered) Check(containers []Container) (found []*apiv1.Finding) {
 		pods[c.ID] = h
 		h.note(c.Dialing, u.Now())
 		if h.to.IsValid() && h.count-h.calm >= minRepeats {
-			found = append(found, c.report(h.finding(c, serverAt(u.Directory, h.to))))
+			f := h.finding(c, serverAt(u.Directory, h.to))
+			if machines := otherMachinesAt(u.Directory, c.Pod, h.to.Addr()); len(machines) > 0 {
+				f.Figures[finding.FigureUnreached] = strings.Join(machines, " ")
+			}
+			found = append(found, c.report(f))
 		}
 	}
 	u.pods = pods
@@ -94,4 +102,23 @@ func (h *dialHistory) finding(c Container, server string) finding.Finding {
 		Sentence: fmt.Sprintf("is in a pod whose connections to %s get no answer", server),
 		Remedy:   correcting("Check that the server is up, that no firewall drops the packets, and the address %s.")(c, h.to.String()),
 	}
+}
+
+// otherMachinesAt returns some machines of the pods behind an address, sorted, without that of the client.
+func otherMachinesAt(directory *service.Directory, client api.Key, address netip.Addr) []string {
+	machines := map[string]bool{}
+	switch o := owners(directory)(address); {
+	case o.Pod != nil:
+		machines[o.Pod.Machine] = true
+	case o.Service != nil:
+		for _, e := range o.Service.Endpoints {
+			if p, ok := directory.Pod(api.Key{Kind: client.Kind, Namespace: o.Service.Namespace, Name: e.Pod}); ok {
+				machines[p.Machine] = true
+			}
+		}
+	}
+
+	own, _ := directory.Pod(client)
+	delete(machines, own.Machine)
+	return slices.Sorted(maps.Keys(machines))[:min(len(machines), maxSilent)]
 }

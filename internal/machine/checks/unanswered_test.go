@@ -2,9 +2,11 @@ package checks
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/netstack/service"
 )
@@ -39,4 +41,23 @@ func TestConnectionsWithoutAnAnswer(t *testing.T) {
 	reads(t, after(50, 0))
 	reads(t, after(1, 1)) // a new series
 	reads(t, after(100, maxSilent+1))
+}
+
+func TestUnansweredConnectionsNameOtherMachinesOnly(t *testing.T) {
+	pod := func(name, address, machine string) service.Pod {
+		key := api.Key{Kind: "Pod", Namespace: "shop", Name: name}
+		return service.Pod{Key: key, Address: netip.MustParseAddr(address), Machine: machine, Serving: true, Labels: map[string]string{"a": "b"}}
+	}
+	client, address := pod("web", "fd00::1", "m1"), netip.MustParseAddr("fd00::9")
+	directory := service.NewDirectory()
+	directory.Update(service.Change{
+		Pods:     []service.Pod{client, pod("db-0", "fd00::2", "m1"), pod("db-1", "fd00::3", "m2")},
+		Services: []service.Spec{{Key: api.Key{Kind: "Service", Namespace: "shop", Name: "db"}, Address: address, Select: client.Labels}},
+	})
+
+	for to, want := range map[string][]string{"fd00::2": nil, "fd00::3": {"m2"}, "fd00::9": {"m2"}, "192.0.2.7": nil} {
+		if got := otherMachinesAt(directory, client.Key, netip.MustParseAddr(to)); !slices.Equal(got, want) {
+			t.Errorf("%s is on %v, want %v", to, got, want)
+		}
+	}
 }

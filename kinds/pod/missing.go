@@ -1,0 +1,65 @@
+package pod
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file explains files and values that a pod needs, and that are not there.
+
+// missingFile has the words with which runtimes, shells and interpreters report a missing file, in lower case.
+var missingFile = []string{"no such file", "cannot find module", "unable to access jarfile"}
+
+// withHidingMount completes the finding of a container that has failed, if its message names a missing file below a mount.
+func withHidingMount(o *lifecycle.Object, message string, f finding.Finding) finding.Finding {
+	for line := range strings.Lines(message) {
+		if m, ok := mountAbove(o, missingFileIn(line)); ok {
+			f.Remedy.Text = fmt.Sprintf("The missing file is below %s. If the image has it, that mount hides it. %s", m.Field, f.Remedy.Text)
+			break
+		}
+	}
+	return f
+}
+
+// missingFileIn returns the file that a line reports as missing, or "". A shell says "not found" of commands too, after its script's path.
+func missingFileIn(line string) string {
+	file, lower := finding.FileIn(line), strings.ToLower(line)
+	contains := func(words string) bool { return strings.Contains(lower, words) }
+	if strings.Contains(line, file+": not found") || slices.ContainsFunc(missingFile, contains) {
+		return file
+	}
+	return ""
+}
+
+// mountAbove returns the mount of one of a pod's containers that is above a file.
+func mountAbove(o *lifecycle.Object, file string) (m Mount, ok bool) {
+	for _, container := range o.Fields.Keys("spec.containers") {
+		if m, ok := SetupOf(o, container).MountOf(file); ok && m.Path != file {
+			return m, true
+		}
+	}
+	return Mount{}, false
+}
+
+// withPresentValues completes the finding of a pod that uses a value which its config or secret lacks.
+func withPresentValues(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
+	for _, container := range o.Fields.Keys("spec.containers") {
+		for _, u := range usesOf(o.Fields, container) {
+			source, exists := s.Cluster.Object(u.key(o.Key.Namespace))
+			if !exists || source.Deleted {
+				return f // the step's message is about this one
+			}
+			if names := slices.Sorted(maps.Keys(config.Entries(source.Fields))); u.name != "" && len(names) > 0 && !slices.Contains(names, u.name) {
+				f.Sentence += "; it has " + finding.List(names)
+				return f
+			}
+		}
+	}
+	return f
+}
