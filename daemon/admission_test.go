@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"log/slog"
@@ -46,7 +47,7 @@ func newDoor(t *testing.T) door {
 }
 
 // join redeems the token under a name, always with the same key.
-func (d door) join(name string) {
+func (d door) join(ctx context.Context, name string) {
 	d.t.Helper()
 	key, sponsor := rig.KeyOf("newcomer"), d.key.Public().(ed25519.PublicKey)
 	hello, err := d.core.Hello(sponsor)
@@ -57,7 +58,7 @@ func (d door) join(name string) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	if _, err := d.redeem(d.t.Context(), identity.Redemption{Request: request, PeerKey: request.PublicKey}); err != nil {
+	if _, err := d.redeem(ctx, identity.Redemption{Request: request, PeerKey: request.PublicKey}); err != nil {
 		d.t.Fatal(err)
 	}
 }
@@ -87,14 +88,34 @@ func (d door) isDrained(name string) (drained bool) {
 func TestOnlyTheFirstRedemptionEndsADrain(t *testing.T) {
 	d := newDoor(t)
 	d.drain("m2")
-	if d.join("m2"); d.isDrained("m2") {
+	if d.join(t.Context(), "m2"); d.isDrained("m2") {
 		t.Error("a machine that has joined is drained")
 	}
 
 	for _, name := range []string{"m1", "m2"} {
 		d.drain(name)
-		if d.join(name); !d.isDrained(name) {
+		if d.join(t.Context(), name); !d.isDrained(name) {
 			t.Errorf("a repeated request under the name %s has ended its drain", name)
 		}
+	}
+}
+
+// onWrite is a writer that calls a function.
+type onWrite func()
+
+func (f onWrite) Write(p []byte) (int, error) {
+	f()
+	return len(p), nil
+}
+
+func TestAnAdmissionEndsADrainAlthoughItsConnectionBreaks(t *testing.T) {
+	d := newDoor(t)
+	connection, breaks := context.WithCancel(t.Context())
+	defer breaks()
+	d.log = slog.New(slog.NewTextHandler(onWrite(breaks), nil)) // it logs between the admission and the end of the drain
+
+	d.drain("m2")
+	if d.join(connection, "m2"); connection.Err() == nil || d.isDrained("m2") {
+		t.Errorf("the machine is still drained, or its connection did not break (%v)", connection.Err())
 	}
 }
