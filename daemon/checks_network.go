@@ -19,8 +19,9 @@ import (
 func (n serverNetwork) checkTraffic(ctx context.Context, ports *tlsPorts) ([]*apiv1.Finding, error) {
 	d, now := n.d, time.Now()
 	_, report := d.follower.Health()
-	found := checks.Requests(d.follower.Sites(), report, d.follower.Directory(), d.home.selfKey().Name)
-	found = append(found, checks.Rejections(report, d.follower.Directory(), ports.round(ctx))...)
+	speaksTLS := ports.round(ctx)
+	found := checks.Requests(d.follower.Sites(), report, d.follower.Directory(), d.home.selfKey().Name, speaksTLS)
+	found = append(found, checks.Rejections(report, d.follower.Directory(), speaksTLS)...)
 	found = append(found, checks.Refusals(report)...)
 	found = append(found, checks.RouteLimits(report)...)
 	found = append(found, checks.UnknownHosts(d.follower.Sites(), report)...)

@@ -71,6 +71,8 @@ type Scene struct {
 	Author func(key api.Key, path string) string
 	// LastFailure returns the latest failure of a step that the peer still remembers. The code is "" if there is none.
 	LastFailure func(key api.Key, step string) (code, message string)
+	// Relapses returns the failures of a step that have ended a success, as far as the peer remembers them, the oldest first.
+	Relapses func(key api.Key, step string) []Relapse
 	// Observed returns the machines' findings about an object. It must not be modified.
 	Observed func(api.Key) []finding.Finding
 	// Labelled returns the pods of a namespace, by each of their labels as a pair such as app=web. It must not be modified.
@@ -83,6 +85,12 @@ type Scene struct {
 	Parse func(string) (api.Key, error)
 	// Votes returns how many of the voters have recently found a machine silent.
 	Votes func(machine string) (silent, of int)
+}
+
+// Relapse is a failure of a step whose previous result was a success.
+type Relapse struct {
+	Done, Failed  time.Time
+	Code, Message string
 }
 
 // Fresh reports whether a machine has just observed a finding, as it does for `peer why`.

@@ -37,10 +37,16 @@ const listOfWords = "`command` is a list of words, and no shell splits them: wri
 // unsplitCommand matches the error of runc about such a program.
 var unsplitCommand = regexp.MustCompile(`exec: "(?:[^"\\]|\\.)* (?:[^"\\]|\\.)*": (?s:.*)(?:no such file or directory|file not found)`)
 
-// withAdvice completes the runtime's reason why a container can't start, if its command is a whole line.
+// notExecutable matches the error of runc about a program whose mode forbids its execution.
+var notExecutable = regexp.MustCompile(`exec: "(?:[^"\\]|\\.)*": permission denied`)
+
+// withAdvice completes the runtime's reason why a container can't start, if its command is a whole line or is not executable.
 func withAdvice(reason string) string {
-	if unsplitCommand.MatchString(reason) {
+	switch {
+	case unsplitCommand.MatchString(reason):
 		return reason + "; " + listOfWords
+	case notExecutable.MatchString(reason):
+		return reason + "; the container's user may not execute that file, so it may need `chmod +x`"
 	}
 	return reason
 }

@@ -71,6 +71,12 @@ func TestFlawIsNotBlamedIfTheProgramRan(t *testing.T) {
 	}
 }
 
+func TestAProgramThatIsNotExecutable(t *testing.T) {
+	if got := startFailure(record{}, errors.New(`exec: "/opt/start.sh": permission denied`)); !strings.Contains(got.Error(), "chmod +x") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestCommandWrittenAsOneString(t *testing.T) {
 	for reason, want := range map[string]bool{
 		`exec: "httpd -h /www": stat httpd -h /www: no such file or directory`: true,

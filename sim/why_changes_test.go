@@ -28,7 +28,11 @@ func TestWhyNamesTheLastEditOfWhatAnObjectUses(t *testing.T) {
 
 	s.apply(s.machines[0], strings.Replace(settings, "old", "new", 1))
 	s.runFor(time.Minute)
-	says(t, lastEdit(), "changed spec.values.mode of config/shop/c 1m", "peer history config/shop/c --diff")
+	says(t, lastEdit(), "changed spec.values.mode of config/shop/c 1m", `from "old" to "new"`, "peer history config/shop/c --diff")
+
+	s.apply(s.machines[0], strings.Replace(settings, "old", `"postgres://ada:hunter2@db"`, 1))
+	s.runFor(time.Minute)
+	says(t, lastEdit(), "changed spec.values.mode", "!hunter2")
 }
 
 func TestWhyFindsAChangeThatWentToTheDefaultNamespace(t *testing.T) {
@@ -46,6 +50,7 @@ func TestWhyFindsAChangeThatWentToTheDefaultNamespace(t *testing.T) {
 func TestWhyDescribesWhatAnObjectDoes(t *testing.T) {
 	const more = `{kind: Deployment, name: db, spec: {replicas: 2, ` + mounting + "}}\n---\n" +
 		`{kind: Job, name: nightly, spec: {schedule: "0 2 * * *", ` + plain + "}}\n---\n" +
+		`{kind: Pod, name: idle, spec: {containers: {app: {image: "localhost/hello:1", command: [sleep, infinity]}}}}` + "\n---\n" +
 		"{kind: Config, name: unused, spec: {values: {a: b}}}\n---\n" +
 		`{kind: Site, name: split, spec: {hosts: [a.test], to: "web:http", routes: {api: {path: /api, to: "web:http"}}}}` + "\n---\n"
 	s := newScenario(t, 3, web+webService+waiting+settings+more+configured)
@@ -53,7 +58,8 @@ func TestWhyDescribesWhatAnObjectDoes(t *testing.T) {
 
 	for object, want := range map[string][]string{
 		"deployment/web": {"it runs localhost/hello:1 on m", "it has no volume"},
-		"deployment/db":  {"!no volume"},
+		"deployment/db":  {"!no volume", "!command"},
+		"pod/idle":       {`its command is "sleep infinity"`},
 		"service/front":  {"it leads to deployment/web", "clients must use the pods' own ports"},
 		"site/split":     {"it serves a.test by HTTP, without TLS; / goes to web:http; /api goes to web:http"},
 		"job/nightly":    {"it has not run yet", "in the time zone UTC, so the next run is on", "02:00 UTC"},

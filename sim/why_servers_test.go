@@ -191,3 +191,19 @@ func TestWhyOfAClientThatFailedBehindAnAllow(t *testing.T) {
 	says(t, s.why(s.machines[1], "pod/app"), "!NotAllowed")
 	says(t, s.why(s.machines[1], "pod/app", lookedUp(t, "web.default", "")), "has looked up deployment/web, but no Allow lets it")
 }
+
+func TestWhyOfAFailingClientNamesTheLastEditOfItsServer(t *testing.T) {
+	s := newScenario(t, 3, web+caller)
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], strings.Replace(web, "labels:", "replicas: 2, labels:", 1))
+	s.runFor(time.Minute)
+	lastEdit := func(observed ...finding.Finding) string {
+		at := s.machines[1]
+		a, _ := explain.New(at.core, explain.Input{Now: at.clock(), Observed: observed}).Why(keyOf(t, "pod/app"))
+		return a.LastEdit
+	}
+
+	needs := lookedUp(t, "web.default", "")
+	says(t, lastEdit(needs), "!deployment/web")
+	says(t, lastEdit(needs, complaint(t, "no such table")), "changed spec.replicas of deployment/web", "from nothing to 2")
+}

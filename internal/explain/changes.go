@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -70,6 +71,9 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	}
 
 	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
+	if len(last.fields) == 1 && !of.Kind.Table.Sealed {
+		sentence += fromAndTo(last.fields[0], writesOf(of.Folded.Revs(), last.fields[0]))
+	}
 	if other := undone(of.Folded.Revs(), last); other == last.author {
 		sentence += ", which undid an earlier change"
 	} else if other != "" {
@@ -78,21 +82,42 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	return fmt.Sprintf("%s; see `peer history %s --diff`", sentence, last.key)
 }
 
+// write is a value that a field got. It is "" for a field that was removed or missing.
+type write struct{ value, author string }
+
+// writesOf returns the values that a field has had, the oldest first.
+func writesOf(revs []crdt.Rev, field string) (writes []write) {
+	for _, r := range revs {
+		i := slices.IndexFunc(r.Ops, func(op crdt.Op) bool { return op.Path == field })
+		switch {
+		case i >= 0 && r.Refused == "":
+			writes = append(writes, write{r.Ops[i].Value, r.Author})
+		case len(r.Parents) == 0: // it was created without the field
+			writes = append(writes, write{})
+		}
+	}
+	return writes
+}
+
+// fromAndTo returns a clause with the last two values of a field, or "" if they are long or may show a credential.
+func fromAndTo(field string, writes []write) string {
+	const longest = 160
+	n := len(writes)
+	if n < 2 {
+		return ""
+	}
+
+	clause := fmt.Sprintf(", from %s to %s", cmp.Or(writes[n-2].value, "nothing"), cmp.Or(writes[n-1].value, "nothing"))
+	if len(clause) > longest || finding.MayShowCredential(field+clause) {
+		return ""
+	}
+	return clause
+}
+
 // undone returns the author whose change of a field the last change has undone, or "".
 func undone(revs []crdt.Rev, last change) string {
-	type write struct{ value, author string }
 	for _, field := range last.fields {
-		var writes []write
-		for _, r := range revs {
-			i := slices.IndexFunc(r.Ops, func(op crdt.Op) bool { return op.Path == field })
-			switch {
-			case i >= 0 && r.Refused == "":
-				writes = append(writes, write{r.Ops[i].Value, r.Author})
-			case len(r.Parents) == 0: // it was created without the field
-				writes = append(writes, write{})
-			}
-		}
-
+		writes := writesOf(revs, field)
 		if n := len(writes); n >= 3 && writes[n-1].value == writes[n-3].value {
 			return writes[n-2].author
 		}
@@ -125,7 +150,7 @@ func (e *Explainer) strayTwin(s engine.Seen) []finding.Finding {
 	}}
 }
 
-// related returns an object and those that do its work, the nearest first.
+// related returns an object, those that do its work, and the servers that their errors may concern, the nearest first.
 func (e *Explainer) related(key api.Key) (list []engine.Seen) {
 	visited := map[api.Key]bool{}
 	for todo := []api.Key{key}; len(todo) > 0; todo = todo[1:] {
@@ -138,6 +163,13 @@ func (e *Explainer) related(key api.Key) (list []engine.Seen) {
 		list = append(list, s)
 		for _, group := range e.supports(s) {
 			todo = append(todo, group.Keys...)
+		}
+		if s.Kind.Table.HasContainers {
+			for _, f := range affecting(e, s) {
+				if f.Figures[finding.FigureInvolved] != "" {
+					todo = append(todo, f.Because)
+				}
+			}
 		}
 	}
 	return list

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"starling.dev/starling/api"
@@ -74,11 +73,12 @@ func New(c *peer.Core, in Input) *Explainer {
 		}
 	}
 
+	past := failuresOf(c)
 	e.scene = &lifecycle.Scene{
 		Cluster: c.Cluster(nil), Now: in.Now, Self: c.Self().Name,
 		In: e.in, Edited: e.edited, Votes: c.Votes, Parse: kinds.Catalog().KeyFromString,
 		Labelled: e.labelled, Observed: func(key api.Key) []finding.Finding { return e.observed[key] },
-		Once: once[[]finding.Finding](), Memo: once[any](), LastFailure: lastFailures(c),
+		Once: once[[]finding.Finding](), Memo: once[any](), LastFailure: past.lastFailure, Relapses: past.relapses,
 		See: func(key api.Key) (lifecycle.Subject, bool) {
 			s, ok := e.see(key)
 			return subject(s), ok
@@ -99,28 +99,6 @@ func once[V any]() func(any, func() V) V {
 			known[key] = compute()
 		}
 		return known[key]
-	}
-}
-
-// lastFailures returns a [lifecycle.Scene.LastFailure]. A step's register forgets a failure, but the latest results may have it.
-func lastFailures(c *peer.Core) func(api.Key, string) (code, message string) {
-	type step struct {
-		key  api.Key
-		name string
-	}
-	all := sync.OnceValue(func() map[step]crdt.Register {
-		failures := map[step]crdt.Register{}
-		results, _ := c.Events(0)
-		for _, r := range results {
-			if r.Register.Code != "" {
-				failures[step{r.Key, r.Step}] = r.Register
-			}
-		}
-		return failures
-	})
-	return func(key api.Key, name string) (code, message string) {
-		r := all()[step{key, name}]
-		return r.Code, r.Message
 	}
 }
 

@@ -54,9 +54,7 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 	if compute := s.Kind.Explainer.Findings; compute != nil {
 		list = compute(e.scene, subject(s))
 	}
-	for _, affects := range e.affects {
-		list = append(list, affects(e.scene, subject(s))...)
-	}
+	list = append(list, affecting(e, s)...)
 
 	for _, f := range slices.Concat(e.observed[key], e.observed[api.Key{Kind: key.Kind}]) {
 		// A report can be older than a stop or a move, and only an object's own machine knows about it.
@@ -71,6 +69,14 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 		list = append(list, ofVoters(e)...)
 	}
 	return slices.Concat(list, conflictFindings(s), e.strayTwin(s))
+}
+
+// affecting returns the findings that other kinds have about an object.
+func affecting(e *Explainer, s engine.Seen) (list []finding.Finding) {
+	for _, affects := range e.affects {
+		list = append(list, affects(e.scene, subject(s))...)
+	}
+	return list
 }
 
 // hasStarted reports whether an object's containers were started, and are not to stop. They need not be ready.

@@ -137,6 +137,9 @@ const FigureVague = "vague"
 // cause may lie with any object that works for the finding's object.
 const FigureBehind = "behind"
 
+// FigureInvolved marks a suspicion of an object that keeps writing errors. `why` then also looks at the suspect's edits and hints.
+const FigureInvolved = "involved"
+
 // FigureAdvice is "true" for a finding of `doctor` that names no problem, and so does not count for its exit code.
 const FigureAdvice = "advice"
 

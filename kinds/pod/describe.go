@@ -24,6 +24,7 @@ func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (cl
 
 	where := finding.List(distinct(machines))
 	clauses = append(clauses, fmt.Sprintf("it runs %s on %s", finding.List(distinct(images)), where))
+	clauses = append(clauses, commandOf(pods[0])...)
 	if len(spec.Keys("spec.volumes")) > 0 && len(pods) > 1 {
 		clauses = append(clauses, fmt.Sprintf("each of its %d pods has volumes of its own, so they share no data", len(pods)))
 	} else if !HasVolumes(spec) {
@@ -34,6 +35,21 @@ func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (cl
 		clauses = append(clauses, fmt.Sprintf("its host port %d is open only on %s", ports[0].Host, where))
 	}
 	return append(clauses, LastLineOf(s, pods)...)
+}
+
+// commandOf returns a clause with the command that the spec gives a pod's only container, or nil if that is missing or long.
+func commandOf(o *lifecycle.Object) []string {
+	const longest = 80
+	names := o.Fields.Keys("spec.containers")
+	if len(names) != 1 {
+		return nil
+	}
+
+	s := SetupOf(o, names[0])
+	if !s.HasCommand || len(s.CommandLine) > longest || finding.MayShowCredential(s.CommandLine) {
+		return nil
+	}
+	return []string{fmt.Sprintf("its command is %q", s.CommandLine)}
 }
 
 // LastLineOf returns a clause that quotes the latest line of some pods, or nil.

@@ -188,7 +188,7 @@ func afterProbe(o *lifecycle.Object, probe, logs string) finding.Remedy {
 		if p.HTTP != "" {
 			text += " If it answers with 404, correct the probe's path."
 		}
-		text += " If it answers slowly, raise the probe's timeout."
+		text += " If it answers slowly, raise the probe's timeout, or give it more workers or replicas."
 		hasStartup := slices.ContainsFunc(all, func(p Probe) bool { return p.Name == ProbeStartup })
 		if probe == ProbeLiveness && p.Period > 0 && !hasStartup {
 			limit := time.Duration(p.StartFailures()) * p.Period

@@ -107,6 +107,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Because = firstMissing(s, sources(o))
 	case api.VolumeMissing:
 		f.Because = firstMissing(s, volumeKeys(o))
+		f = withSimilarVolumes(s, f)
 	case api.ImageNotFound:
 		f = withSilentHolders(s, o, f)
 	}

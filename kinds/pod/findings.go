@@ -30,6 +30,7 @@ const (
 	nameHidden        = "NameHidden"
 	noPortExposed     = "NoPortExposed"
 	oldSpecServes     = "OldSpecServes"
+	readinessLost     = "ReadinessLost"
 	requirementDown   = "RequirementDown"
 	serverSilent      = "ServerSilent"
 	restarted         = "Restarted"
@@ -45,6 +46,7 @@ var findingDocs = []finding.Doc{
 	{Code: api.OverDiskLimit, Means: "The container of a job was killed, because its files took more space than its limit."},
 	{Code: PortClosed, Means: "Nothing listens on a declared port of a ready pod. It is critical if that holds for all its ports."},
 	{Code: PortUnreachable, Means: "The program listens on a port, but only on the loopback address, or only for IPv4."},
+	{Code: readinessLost, Means: "A ready pod has failed its readiness probe in the last 10 minutes. It is a warning from the third time."},
 	{Code: requirementDown, Means: "The pod runs, but an object in its dependsOn is stopped, deleted or not up."},
 	{Code: serverSilent, Means: "The pod's connections fail while another workload of its namespace has a pod on a silent machine."},
 	{Code: TagMoved, Means: "A localhost tag was given to another image after the pod had got its image."},
@@ -80,7 +82,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		list = append(list, lingering(s, o)...)
 	}
 	if of.Works() && o.Results["container"].Outputs.Bool("status.running") {
-		list = slices.Concat(list, restarts(s, o), requirementsDown(s, o), staleValues(s, o), silentServers(s, o))
+		list = slices.Concat(list, restarts(s, o), lostReadiness(s, o), requirementsDown(s, o), staleValues(s, o), silentServers(s, o))
 	}
 	return list
 }
@@ -147,6 +149,36 @@ func restarts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	}
 	if count >= manyRestarts && s.Now.Sub(f.Since) < stableAfter {
 		f.Severity, f.Continues = finding.Warning, cmp.Or(code, api.ContainerExited)
+	}
+	return []finding.Finding{f}
+}
+
+// lostReadiness describes a ready pod whose containers have lately failed their readiness probes, after they had passed them.
+func lostReadiness(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	ready := o.Results[api.TargetReady]
+	if ready.Phase != lifecycle.PhaseDone || s.Now.Sub(ready.Finished) >= stableAfter {
+		return nil
+	}
+
+	started := o.Results["container"].Finished
+	lapses := slices.DeleteFunc(slices.Clone(s.Relapses(o.Key, api.TargetReady)), func(r lifecycle.Relapse) bool {
+		return r.Code != api.ReadinessFailed || r.Done.Before(started) || s.Now.Sub(r.Failed) >= stableAfter
+	})
+	if len(lapses) == 0 {
+		return nil
+	}
+
+	last, times := lapses[len(lapses)-1], ""
+	if len(lapses) > 1 {
+		times = fmt.Sprintf(" %d times, last", len(lapses))
+	}
+	f := finding.Finding{
+		Code: readinessLost, Severity: finding.Notice, Since: lapses[0].Failed, Figures: map[string]string{"times": strconv.Itoa(len(lapses))},
+		Sentence: fmt.Sprintf("%s is ready again, but stopped being so%s %s ago: %s", o.Key, times, s.Ago(last.Failed), last.Message),
+		Remedy:   finding.Advise("If requests keep it from answering the probe, it is overloaded: give it more workers, CPU or replicas."),
+	}
+	if len(lapses) >= manyRestarts {
+		f.Severity, f.Continues = finding.Warning, api.ReadinessFailed
 	}
 	return []finding.Finding{f}
 }

@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// This file explains files and values that a pod needs, and that are not there.
+// This file explains files, values and volumes that a pod needs, and that are not there.
 
 // missingFile has the words with which runtimes, shells and interpreters report a missing file, in lower case.
 var missingFile = []string{"no such file", "cannot find module", "unable to access jarfile"}
@@ -60,6 +60,21 @@ func withPresentValues(s *lifecycle.Scene, o *lifecycle.Object, f finding.Findin
 				return f
 			}
 		}
+	}
+	return f
+}
+
+// withSimilarVolumes completes the finding of a pod whose volume f.Because is missing. A new one would be empty, and the data may be in
+// a volume whose name has a prefix or a suffix more or less.
+func withSimilarVolumes(s *lifecycle.Scene, f finding.Finding) finding.Finding {
+	var similar []string
+	for _, v := range s.In(f.Because.Kind, f.Because.Namespace) {
+		if strings.Contains(v.Key.Name, f.Because.Name) || strings.Contains(f.Because.Name, v.Key.Name) {
+			similar = append(similar, v.Key.String())
+		}
+	}
+	if len(similar) > 0 {
+		f.Remedy.Text = fmt.Sprintf("If the data is in %s, correct the name in the mount. %s", finding.List(similar), f.Remedy.Text)
 	}
 	return f
 }

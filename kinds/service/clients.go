@@ -116,6 +116,7 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 	complains := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool {
 		return f.Severity >= finding.Warning && slices.Contains(strings.Split(unreached, ","), f.Figures[finding.FigureCause])
 	})
+	ongoing := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool { return f.Figures[pod.FigureOngoing] != "" })
 
 	for _, sv := range serversOf(s, o) {
 		seen, _ := s.See(sv.key)
@@ -130,6 +131,9 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 		}
 		if sv.down {
 			f.Figures[finding.FigureExplains] = unreached
+		}
+		if ongoing {
+			f.Figures[finding.FigureInvolved] = "true"
 		}
 		if sv.down && sv.exists {
 			f.Sentence += ", which is down"

@@ -3,7 +3,6 @@ package checks
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"time"
 
@@ -101,14 +100,11 @@ func Crash(c Container, lines []string) []*apiv1.Finding {
 	return nil
 }
 
-// credential matches a line that may show a generated password or token. The masks know only the cluster's secrets.
-var credential = regexp.MustCompile(`(?i)passw|pwd|token|secret|key|://\S+@`)
-
 // LastLines reports the last line of each container's output, as the latest [Output.Check] has read it.
 func (o *Output) LastLines(containers []Container) (found []*apiv1.Finding) {
 	for _, c := range containers {
 		l := o.logs[c.ID]
-		if l == nil || l.written.IsZero() || credential.MatchString(l.latest) {
+		if l == nil || l.written.IsZero() || finding.MayShowCredential(l.latest) {
 			continue
 		}
 

@@ -75,7 +75,7 @@ func TestAPortThatExpectsTLS(t *testing.T) {
 	report := site.Report{Rejecting: []site.RejectingRoute{{Path: "/", Status: 400, Pod: netip.MustParseAddrPort("[fd00::1]:8443")}}}
 	for _, speaks := range []bool{true, false} {
 		found := Rejections(report, service.NewDirectory(), func(netip.AddrPort) bool { return speaks })
-		if strings.Contains(found[0].GetRule(), "their port 8443 expects TLS") != speaks {
+		if strings.Contains(found[0].GetRule(), "port 8443 expects TLS") != speaks {
 			t.Errorf("with TLS %v: %v", speaks, found)
 		}
 	}

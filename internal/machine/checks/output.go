@@ -68,6 +68,8 @@ type series struct {
 	text string
 	// seen is the time of the last line with its shape.
 	seen time.Time
+	// introduces says that a traceback has followed one of its lines. That ends with the error itself.
+	introduces bool
 	// newest is the last line, not masked.
 	newest string
 	// quote is text as findings show it, or "" if it has not been masked.
@@ -92,10 +94,14 @@ func (o *Output) Check(containers []Container) (found []*apiv1.Finding) {
 
 func (l *log) add(at time.Time, text string) {
 	text = plainLine(text)
+	previous := l.latest
 	l.latest, l.written = text, at
 	line, failed := classify(text)
 	if !failed {
 		return
+	}
+	if n := len(l.series); line.heading && n > 0 && l.series[n-1].newest == previous && !unlevelled().MatchString(previous) {
+		l.series[n-1].introduces = true
 	}
 
 	l.expire(at)
@@ -180,15 +186,18 @@ func (l *log) standing(s *series) int {
 	return s.count
 }
 
-// rank is the position of the symptom in the table. Series without one follow, and mere headings come last.
+// rank is the position of the symptom in the table. Series without one follow, and last those that lead to an exception.
 func (s *series) rank() int {
-	if s.heading {
-		return len(symptoms) + 1
-	}
 	for i := range symptoms {
 		if s.symptom == &symptoms[i] {
 			return i
 		}
+	}
+	switch {
+	case s.heading:
+		return len(symptoms) + 2
+	case s.introduces:
+		return len(symptoms) + 1
 	}
 	return len(symptoms)
 }

@@ -66,6 +66,9 @@ func TestLinesAreClassified(t *testing.T) {
 		"http: Accept error: accept tcp [::]:8080: accept4: too many open files; retrying in 1s": "warning files",
 		"wget: server returned error: HTTP/1.1 401 Unauthorized":                                 "warning credentials",
 		"ResponseError: OOM command not allowed when used memory > 'maxmemory'.":                 "warning maxmemory",
+		"[WARNING] Worker with pid 173 was terminated due to signal 7":                           "warning bus",
+		"[alert] 1#1: worker process 29 exited on signal 11":                                     "warning crash",
+		"[WARNING] Worker with pid 173 was terminated due to signal 15":                          "",
 		"[77] FATAL:  sorry, too many clients already":                                           "warning connections",
 		`{"level":"warn","err":"dial tcp: lookup db: no such host"}`:                             "warning name",
 		"Error: connect ECONNREFUSED 127.0.0.1:5432":                                             "warning refused",
@@ -299,10 +302,15 @@ func TestFailedLookupsNameThePodsOwnNameServers(t *testing.T) {
 	}
 }
 
-func TestChainedExceptionsAreNotQuotedByTheirHeading(t *testing.T) {
+func TestATracebackIsQuotedByItsException(t *testing.T) {
 	const heading = "Traceback (most recent call last):"
-	found := newTalker(time.Hour).says(5, heading, "KeyError: 'cart'", heading, "ValueError: no cart")
-	if len(found) != 1 || !strings.Contains(found[0].GetRule(), "ValueError: no cart") {
-		t.Errorf("got %v", found)
+	const request, exception = "ERROR in app: Exception on / [GET]", "ValueError: no cart"
+	for _, lines := range [][]string{
+		{heading, "KeyError: 'cart'", "", heading, exception},
+		{request, heading, "  File app.py", exception, request, heading},
+	} {
+		if found := newTalker(time.Hour).says(5, lines...); len(found) != 1 || !strings.Contains(found[0].GetRule(), exception) {
+			t.Errorf("of %q, it says %v", lines, found)
+		}
 	}
 }

@@ -34,9 +34,7 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Sentence = fmt.Sprintf("its pods redirect requests for %s to the same URL, so browsers give up", r.Path)
 			f.Remedy = finding.Advise("The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or turn off its redirect.")
 		case r.Status == http.StatusBadRequest && !r.Encrypted && speaksTLS(r.Pod):
-			f.Sentence += fmt.Sprintf("; their port %d expects TLS, and the site sends plain HTTP", r.Pod.Port())
-			f.Remedy = finding.Run("Set `https: {enabled: true}` for the route with %s, or name a port with plain HTTP.",
-				"peer edit "+r.Site.String())
+			f = expectingTLS(f, r.Pod)
 		case r.Status == http.StatusRequestEntityTooLarge:
 			f.Remedy = finding.Advise("The program sends these answers itself. Raise its limit for the size of a request.")
 		case r.Status == http.StatusNotFound && (r.Path == "/" || r.Stripped):

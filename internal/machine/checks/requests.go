@@ -17,8 +17,10 @@ import (
 )
 
 // Requests reports the routes whose pods fail the requests that the machine self passes to them. A finding is critical if nearly all
-// requests fail on every route of its site.
-func Requests(sites []site.Site, report site.Report, directory *service.Directory, self string) (found []*apiv1.Finding) {
+// requests fail on every route of its site. speaksTLS tries a handshake with a pod.
+func Requests(
+	sites []site.Site, report site.Report, directory *service.Directory, self string, speaksTLS func(netip.AddrPort) bool,
+) (found []*apiv1.Finding) {
 	for _, s := range sites {
 		var list []finding.Finding
 		down := 0
@@ -27,8 +29,14 @@ func Requests(sites []site.Site, report site.Report, directory *service.Director
 			if i < 0 {
 				continue
 			}
-			list = append(list, routeFinding(r, report.Failing[i], directory, self))
-			if isOutage(report.Failing[i]) {
+			failing := report.Failing[i]
+			f := routeFinding(r, failing, directory, self)
+			mayWantTLS := !r.PodTLS.On && (failing.Cause == site.CauseClosed || failing.Cause == site.CauseProtocol)
+			if mayWantTLS && speaksTLS(failing.Pods[0]) {
+				f = expectingTLS(f, failing.Pods[0])
+			}
+			list = append(list, f)
+			if isOutage(failing) {
 				down++
 			}
 		}
@@ -105,6 +113,15 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 		f.Figures[finding.FigureVague], f.Figures[finding.FigureBehind] = "true", backendNames(r)
 	}
 	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason) + amongPorts(directory, failing.Pods[0])
+	return f
+}
+
+// expectingTLS completes the finding of a site that sends plain HTTP to a port that speaks TLS.
+func expectingTLS(f finding.Finding, at netip.AddrPort) finding.Finding {
+	f.Sentence += fmt.Sprintf("; port %d expects TLS, and the site sends plain HTTP", at.Port())
+	f.Remedy = finding.Run("Set `https: {enabled: true}` for the route with %s, or name a port with plain HTTP.",
+		"peer edit "+f.Object.String())
+	delete(f.Figures, finding.FigureVague)
 	return f
 }
 

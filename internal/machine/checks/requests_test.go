@@ -22,6 +22,7 @@ func TestWordsForFailingRequests(t *testing.T) {
 	}})
 	s := site.Site{Key: api.Key{Kind: "Site", Namespace: "shop", Name: "web"}}
 	s.Routes = []site.Route{{Path: "/", HTTP2: true, Timeout: time.Second}}
+	plain := func(netip.AddrPort) bool { return false }
 
 	for cause, want := range map[site.Cause][2]string{
 		site.CauseTimeout:     {"no answer begins within the timeout of 1s", "raise spec.timeout of the site"},
@@ -41,15 +42,21 @@ func TestWordsForFailingRequests(t *testing.T) {
 		}
 		for n, severity := range severities {
 			failing := site.FailingRoute{Site: s.Key, Path: "/", Cause: cause, Pods: []netip.AddrPort{at}, Requests: n[1], Failed: n[0]}
-			f := observe.Decode(Requests([]site.Site{s}, site.Report{Failing: []site.FailingRoute{failing}}, directory, "m1")[0])
+			f := observe.Decode(Requests([]site.Site{s}, site.Report{Failing: []site.FailingRoute{failing}}, directory, "m1", plain)[0])
 			got := fmt.Sprintf("%s: %s", f.Severity, f.Sentence)
 			if got != severity+": site/shop/web: requests for / fail at pod/shop/web-0: "+want[0] || !strings.Contains(f.Remedy.Text, want[1]) {
 				t.Errorf("%s: %s\nto do: %s", cause, got, f.Remedy.Text)
 			}
 		}
 	}
-	if found := Requests([]site.Site{s}, site.Report{Requests: 9, Errors: 9}, directory, "m1"); len(found) > 0 {
+	if found := Requests([]site.Site{s}, site.Report{Requests: 9, Errors: 9}, directory, "m1", plain); len(found) > 0 {
 		t.Errorf("the report of an earlier release gives %v", found)
+	}
+
+	closed := site.Report{Failing: []site.FailingRoute{{Site: s.Key, Path: "/", Cause: site.CauseClosed, Pods: []netip.AddrPort{at}}}}
+	found := Requests([]site.Site{s}, closed, directory, "m1", func(netip.AddrPort) bool { return true })
+	if !strings.Contains(found[0].GetRule(), "port 8080 expects TLS") || !strings.Contains(found[0].GetRemedy(), "https: {enabled: true}") {
+		t.Errorf("a port with TLS gives %v", found)
 	}
 }
 

@@ -38,6 +38,14 @@ var symptoms = []symptom{
 		name: "maxmemory", remote: true, texts: []string{"oom command not allowed"},
 		remedy: advise("The Redis or Valkey server is full. Raise its maxmemory, give it a maxmemory-policy that evicts keys, or delete keys."),
 	},
+	{
+		name: "bus", texts: []string{"bus error", "sigbus", "to signal 7", "by signal 7", "on signal 7"},
+		remedy: editing("A bus error mostly means that " + sharedMemory + " is too small. Add a larger tmpfs there to {}.mounts with %s."),
+	},
+	{
+		name: "crash", texts: []string{"sigsegv", "core dumped", "to signal 11", "by signal 11", "on signal 11"},
+		remedy: advise("A process has crashed. Check that its libraries and modules fit each other, or go back to an earlier image."),
+	},
 	{name: "address", texts: []string{"address already in use", "address in use", "eaddrinuse"}, remedy: freePort},
 	{
 		name: "certificate", remote: true,

@@ -16,3 +16,8 @@ func FileIn(line string) string {
 	}
 	return path.Clean(all[len(all)-1][1])
 }
+
+var credential = regexp.MustCompile(`(?i)passw|pwd|token|secret|key|://\S+@`)
+
+// MayShowCredential reports whether a text may have a password or a token. The masks know only the cluster's secrets.
+func MayShowCredential(text string) bool { return credential.MatchString(text) }

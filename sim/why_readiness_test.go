@@ -1,0 +1,31 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/peer/engine"
+)
+
+func TestWhyNamesAReadinessThatComesAndGoes(t *testing.T) {
+	s := newScenario(t, 3, `{kind: Pod, name: p, spec: {containers: {app: {image: "localhost/hello:1", probes: {readiness: {tcp: 80}}}}}}`)
+	at := s.hosts()[0]
+	probes := func(passes ...bool) string {
+		for _, ready := range passes {
+			o := podAt(at)
+			report := pod.Report{Ready: ready, Code: api.ReadinessFailed, Message: "no answer within 1s"}
+			health := pod.Health{Generation: pod.Generation(o.Status(), "app"), Report: report}
+			at.post(engine.Probed{Key: o.Key, ID: o.ID, Container: "app", Health: health})
+			s.runFor(20 * time.Second)
+		}
+		return s.why(s.machines[1], "pod/p")
+	}
+
+	says(t, probes(false, true), "converged", "!ReadinessLost") // it only started slowly
+	says(t, probes(false, true), "notice ReadinessLost", "no answer within 1s", "overloaded")
+	says(t, probes(false, true, false, true), "warning ReadinessLost", "3 times")
+	s.runFor(10 * time.Minute)
+	says(t, probes(), "converged", "!ReadinessLost")
+}
