@@ -20,7 +20,10 @@ func (t *tlsPorts) round(ctx context.Context) func(netip.AddrPort) bool {
 	before := t.known
 	t.known = map[netip.AddrPort]bool{}
 	return func(at netip.AddrPort) bool {
-		speaks, tried := before[at]
+		speaks, tried := t.known[at]
+		if !tried {
+			speaks, tried = before[at]
+		}
 		if !tried {
 			speaks = speaksTLS(ctx, at)
 		}

@@ -89,6 +89,8 @@ type Scene struct {
 
 // Relapse is a failure of a step whose previous result was a success.
 type Relapse struct {
+	// Machine has written both results. Any machine can write them, whether or not the object is placed on it.
+	Machine       string
 	Done, Failed  time.Time
 	Code, Message string
 }

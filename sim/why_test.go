@@ -156,8 +156,9 @@ func TestWhyOfMistakesWithConfigs(t *testing.T) {
 			[]string{"config/shop/app is in another namespace"}},
 		"a misspelt value": {`{kind: Config, name: app, spec: {values: {A: b}, files: {c.ini: d}}}` + "\n---\n" + configured, "pod/p",
 			[]string{`has no value "a"; it has A and c.ini`}},
-		"a volume with a longer name": {"{kind: Volume, name: shop-uploads, spec: {}}\n---\n" +
-			`{kind: Pod, name: p, spec: {containers: {app: {image: "localhost/hello:1", mounts: {u: {path: /u, volume: uploads}}}}}}`, "pod/p",
+		"a volume with a longer name": {
+			"{kind: Volume, name: shop-uploads, spec: {}}\n---\n{kind: Volume, name: load, spec: {}}\n---\n" +
+				`{kind: Pod, name: p, spec: {containers: {app: {image: "localhost/hello:1", mounts: {u: {path: /u, volume: uploads}}}}}}`, "pod/p",
 			[]string{"If the data is in volume/shop-uploads, correct the name"}},
 		"a misspelt config": {`{kind: Config, name: apps, spec: {values: {a: b}}}` + "\n---\n" + configured, "pod/p",
 			[]string{"the nearest name that exists is apps"}},

@@ -72,7 +72,7 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 
 	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
 	if len(last.fields) == 1 && !of.Kind.Table.Sealed {
-		sentence += fromAndTo(last.fields[0], writesOf(of.Folded.Revs(), last.fields[0]))
+		sentence += fromAndTo(of.Folded.Revs(), last)
 	}
 	if other := undone(of.Folded.Revs(), last); other == last.author {
 		sentence += ", which undid an earlier change"
@@ -99,11 +99,13 @@ func writesOf(revs []crdt.Rev, field string) (writes []write) {
 	return writes
 }
 
-// fromAndTo returns a clause with the last two values of a field, or "" if they are long or may show a credential.
-func fromAndTo(field string, writes []write) string {
+// fromAndTo returns a clause with the values of a change's first field, or "" if they are long or may show a credential.
+func fromAndTo(revs []crdt.Rev, last change) string {
 	const longest = 160
+	field := last.fields[0]
+	writes := writesOf(revs, field)
 	n := len(writes)
-	if n < 2 {
+	if n < 2 || writes[n-1].author != last.author {
 		return ""
 	}
 
@@ -150,7 +152,7 @@ func (e *Explainer) strayTwin(s engine.Seen) []finding.Finding {
 	}}
 }
 
-// related returns an object, those that do its work, and the servers that their errors may concern, the nearest first.
+// related returns an object and those that do its work, the nearest first.
 func (e *Explainer) related(key api.Key) (list []engine.Seen) {
 	visited := map[api.Key]bool{}
 	for todo := []api.Key{key}; len(todo) > 0; todo = todo[1:] {
@@ -164,10 +166,26 @@ func (e *Explainer) related(key api.Key) (list []engine.Seen) {
 		for _, group := range e.supports(s) {
 			todo = append(todo, group.Keys...)
 		}
-		if s.Kind.Table.HasContainers {
-			for _, f := range affecting(e, s) {
-				if f.Figures[finding.FigureInvolved] != "" {
-					todo = append(todo, f.Because)
+	}
+	return list
+}
+
+// involved is like [Explainer.related], and adds the servers that the errors of those objects may concern, with what works for them.
+func involved(e *Explainer, key api.Key) []engine.Seen {
+	list := e.related(key)
+	known := map[api.Key]bool{}
+	for _, s := range list {
+		known[s.Object.Key] = true
+	}
+
+	for _, client := range list[:min(len(list), maxRelated)] {
+		for _, f := range affecting(e, client) {
+			if f.Figures[finding.FigureInvolved] == "" || known[f.Because] {
+				continue
+			}
+			for _, s := range e.related(f.Because) {
+				if !known[s.Object.Key] {
+					list, known[s.Object.Key] = append(list, s), true
 				}
 			}
 		}

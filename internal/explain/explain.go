@@ -166,7 +166,8 @@ type Answer struct {
 	Findings []finding.Finding
 	// Description summarizes the object, if its steps are done. It may be "".
 	Description string
-	// LastEdit describes a person's latest edit of the object, or of one that does its work, in the last day. It may be "".
+	// LastEdit describes a person's latest edit in the last day: of the object, of one that does its work, or of a server that their
+	// errors may concern. It may be "".
 	LastEdit string
 }
 
@@ -177,7 +178,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 		return Answer{}, false
 	}
 
-	related := e.related(key)
+	related := involved(e, key)
 	related = related[:min(len(related), maxRelated)]
 	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), LastEdit: lastEdit(e.scene, related)}
 	a.Findings = slices.Concat(e.Findings(key), observedHints(e.scene, related), unusedSources(e.core, e.scene, related))

@@ -26,23 +26,28 @@ type failures struct {
 // failuresOf reads the results when they are first needed.
 func failuresOf(c *peer.Core) pastFailures {
 	return sync.OnceValue(func() map[stepOf]failures {
-		all, done := map[stepOf]failures{}, map[stepOf]int64{} // done has the end of each step's last result, if that is a success
+		type writer struct {
+			step    stepOf
+			machine string
+		}
+		all, done := map[stepOf]failures{}, map[writer]int64{} // done has the end of a writer's last result, if that is a success
 		results, _ := c.Events(0)
 		for _, h := range results {
 			step, r := stepOf{h.Key, h.Step}, h.Register
+			by := writer{step, h.Machine}
 			if r.Code != "" {
 				f := all[step]
 				f.last = r
-				if at, ok := done[step]; ok {
+				if at, ok := done[by]; ok {
 					f.relapses = append(f.relapses, lifecycle.Relapse{
-						Done: time.UnixMilli(at), Failed: time.UnixMilli(r.Finished), Code: r.Code, Message: r.Message,
+						Machine: h.Machine, Done: time.UnixMilli(at), Failed: time.UnixMilli(r.Finished), Code: r.Code, Message: r.Message,
 					})
 				}
 				all[step] = f
 			}
 
-			if delete(done, step); r.Phase == crdt.PhaseDone {
-				done[step] = r.Finished
+			if delete(done, by); r.Phase == crdt.PhaseDone {
+				done[by] = r.Finished
 			}
 		}
 		return all

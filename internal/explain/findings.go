@@ -209,7 +209,7 @@ func ofUnreached(observed map[api.Key][]finding.Finding, findings []finding.Find
 	for _, effect := range findings {
 		for machine := range strings.FieldsSeq(effect.Figures[finding.FigureUnreached]) {
 			for _, f := range observed[machineKey(machine)] {
-				if f.Code == finding.MachineCheck && f.Severity >= finding.Warning {
+				if f.Code == finding.MachineCheck && f.Severity >= finding.Warning && f.Figures[finding.FigureAdvice] == "" {
 					f.Severity = finding.Notice
 					list = append(list, f)
 				}
@@ -222,8 +222,15 @@ func ofUnreached(observed map[api.Key][]finding.Finding, findings []finding.Find
 // Machines returns the machines whose observations concern an object, sorted. all is true if every machine's do.
 func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
 	machines := map[string]bool{}
-	for _, s := range e.related(key) {
+	for _, s := range involved(e, key) {
 		all = all || s.Kind.Explainer.Everywhere
+		for _, f := range e.observed[s.Object.Key] {
+			for machine := range strings.FieldsSeq(f.Figures[finding.FigureUnreached]) {
+				if _, exists := e.see(machineKey(machine)); exists {
+					machines[machine] = true
+				}
+			}
+		}
 		if s.Eval.Silent != "" {
 			machines[e.scene.Self], machines[s.Eval.Silent] = true, true
 		} else if machine := s.Kind.MachineOf(s.Object); machine != "" {

@@ -17,7 +17,7 @@ func FileIn(line string) string {
 	return path.Clean(all[len(all)-1][1])
 }
 
-var credential = regexp.MustCompile(`(?i)passw|pwd|token|secret|key|://\S+@`)
+var credential = regexp.MustCompile(`(?i)pass(?:[^ei]|$)|pwd|token|secret|key|auth|credential|hook|\S:\S+@|://\S+@|\s-p\S`)
 
 // MayShowCredential reports whether a text may have a password or a token. The masks know only the cluster's secrets.
 func MayShowCredential(text string) bool { return credential.MatchString(text) }

@@ -46,7 +46,7 @@ var findingDocs = []finding.Doc{
 	{Code: api.OverDiskLimit, Means: "The container of a job was killed, because its files took more space than its limit."},
 	{Code: PortClosed, Means: "Nothing listens on a declared port of a ready pod. It is critical if that holds for all its ports."},
 	{Code: PortUnreachable, Means: "The program listens on a port, but only on the loopback address, or only for IPv4."},
-	{Code: readinessLost, Means: "A ready pod has failed its readiness probe in the last 10 minutes. It is a warning from the third time."},
+	{Code: readinessLost, Means: "A ready pod was unready within 10 minutes. The third time is a warning, and alerts as `ReadinessFailed`."},
 	{Code: requirementDown, Means: "The pod runs, but an object in its dependsOn is stopped, deleted or not up."},
 	{Code: serverSilent, Means: "The pod's connections fail while another workload of its namespace has a pod on a silent machine."},
 	{Code: TagMoved, Means: "A localhost tag was given to another image after the pod had got its image."},
@@ -162,7 +162,7 @@ func lostReadiness(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 
 	started := o.Results["container"].Finished
 	lapses := slices.DeleteFunc(slices.Clone(s.Relapses(o.Key, api.TargetReady)), func(r lifecycle.Relapse) bool {
-		return r.Code != api.ReadinessFailed || r.Done.Before(started) || s.Now.Sub(r.Failed) >= stableAfter
+		return r.Machine != ready.Executor || r.Code != api.ReadinessFailed || r.Done.Before(started) || s.Now.Sub(r.Failed) >= stableAfter
 	})
 	if len(lapses) == 0 {
 		return nil
@@ -174,7 +174,7 @@ func lostReadiness(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	}
 	f := finding.Finding{
 		Code: readinessLost, Severity: finding.Notice, Since: lapses[0].Failed, Figures: map[string]string{"times": strconv.Itoa(len(lapses))},
-		Sentence: fmt.Sprintf("%s is ready again, but stopped being so%s %s ago: %s", o.Key, times, s.Ago(last.Failed), last.Message),
+		Sentence: fmt.Sprintf("%s is ready again, but lost its readiness%s %s ago: %s", o.Key, times, s.Ago(last.Failed), last.Message),
 		Remedy:   finding.Advise("If requests keep it from answering the probe, it is overloaded: give it more workers, CPU or replicas."),
 	}
 	if len(lapses) >= manyRestarts {

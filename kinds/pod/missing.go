@@ -65,11 +65,11 @@ func withPresentValues(s *lifecycle.Scene, o *lifecycle.Object, f finding.Findin
 }
 
 // withSimilarVolumes completes the finding of a pod whose volume f.Because is missing. A new one would be empty, and the data may be in
-// a volume whose name has a prefix or a suffix more or less.
+// a volume whose name has a word more or less.
 func withSimilarVolumes(s *lifecycle.Scene, f finding.Finding) finding.Finding {
 	var similar []string
 	for _, v := range s.In(f.Because.Kind, f.Because.Namespace) {
-		if strings.Contains(v.Key.Name, f.Because.Name) || strings.Contains(f.Because.Name, v.Key.Name) {
+		if has, wanted := "-"+v.Key.Name+"-", "-"+f.Because.Name+"-"; strings.Contains(has, wanted) || strings.Contains(wanted, has) {
 			similar = append(similar, v.Key.String())
 		}
 	}

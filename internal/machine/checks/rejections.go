@@ -43,7 +43,9 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Sentence += fmt.Sprintf("; they get the path unchanged, with %s at its start", r.Path)
 			f.Remedy = finding.Run("If the program has its pages at /, set `stripPath: true` for the route with %s.", "peer edit "+r.Site.String())
 		}
-		f.Sentence += amongPorts(directory, r.Pod)
+		if r.Status == http.StatusBadRequest || r.Status == http.StatusNotFound {
+			f.Sentence += amongPorts(directory, r.Pod)
+		}
 
 		wantsLogin := r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
 		noFrontPage := r.Status == http.StatusNotFound && r.Path == "/" // a monitor gets that from many an API

@@ -109,10 +109,13 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 		f.Code, reason = sitekind.ConnectionsFail, fmt.Sprintf("connections to port %d are closed without an answer", port)
 		f.Remedy = finding.Run("See with %s whether the program crashes, or expects TLS or another protocol on that port.", logs)
 	}
-	if slices.Contains([]site.Cause{site.CauseServerError, site.CauseUnreachable, site.CauseRefused, site.CauseClosed}, failing.Cause) {
+	if failing.Cause == site.CauseServerError || failing.Cause == site.CauseUnreachable {
 		f.Figures[finding.FigureVague], f.Figures[finding.FigureBehind] = "true", backendNames(r)
 	}
-	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason) + amongPorts(directory, failing.Pods[0])
+	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason)
+	if failing.Cause == site.CauseRefused || failing.Cause == site.CauseClosed || failing.Cause == site.CauseProtocol {
+		f.Sentence += amongPorts(directory, failing.Pods[0])
+	}
 	return f
 }
 
@@ -121,7 +124,6 @@ func expectingTLS(f finding.Finding, at netip.AddrPort) finding.Finding {
 	f.Sentence += fmt.Sprintf("; port %d expects TLS, and the site sends plain HTTP", at.Port())
 	f.Remedy = finding.Run("Set `https: {enabled: true}` for the route with %s, or name a port with plain HTTP.",
 		"peer edit "+f.Object.String())
-	delete(f.Figures, finding.FigureVague)
 	return f
 }
 

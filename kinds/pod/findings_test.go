@@ -1,0 +1,25 @@
+package pod
+
+import (
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/lifecycle"
+)
+
+// A member can write results about any object, and the peer remembers them although they don't count.
+func TestOnlyAPodsMachineCanReportItsLostReadiness(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	o := &lifecycle.Object{Results: map[string]lifecycle.Result{
+		api.TargetReady: {Phase: lifecycle.PhaseDone, Executor: "m1", Finished: now},
+	}}
+	for machine, want := range map[string]int{"m1": 1, "m2": 0} {
+		s := &lifecycle.Scene{Now: now, Relapses: func(api.Key, string) []lifecycle.Relapse {
+			return []lifecycle.Relapse{{Machine: machine, Done: now, Failed: now, Code: api.ReadinessFailed}}
+		}}
+		if got := lostReadiness(s, o); len(got) != want {
+			t.Errorf("on the word of %s: %v", machine, got)
+		}
+	}
+}
