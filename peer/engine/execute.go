@@ -63,7 +63,8 @@ func (e *runner) run(t *tracked, snap *lifecycle.Object, run lifecycle.Run, v *v
 	case run.Step.Manage != nil:
 		e.supervisor.manage(t, run, v)
 	case run.Undo && run.Step.Lasting && !snap.Deleted:
-		e.recorder.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads, Outputs: snap.Results[run.Step.Name].Outputs})
+		kept := e.recorder.carried(t, snap.Results[run.Step.Name])
+		e.recorder.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads, Outputs: kept})
 	case run.Undo && run.Step.Undo == nil: // it made nothing outside, so only its outputs are dropped
 		e.recorder.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads})
 	case run.Step.Decide != nil:
@@ -150,7 +151,7 @@ func (e *runner) startReport(t *tracked) time.Time {
 			continue // it only checks what it made before
 		}
 		e.recorder.write(t, a.step, crdt.Register{
-			Phase: crdt.PhaseStarted, Reads: a.reads, Outputs: old.Outputs, Started: a.started.UnixMilli(),
+			Phase: crdt.PhaseStarted, Reads: a.reads, Outputs: e.recorder.carried(t, old), Started: a.started.UnixMilli(),
 			Failures: failuresBefore(a.step, old, a.reads),
 		})
 	}

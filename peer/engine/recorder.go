@@ -44,7 +44,7 @@ func (e *recorder) outcome(t *tracked, step *lifecycle.Step, reads [32]byte, out
 		delete(t.tries, step.Name)
 		return crdt.Register{Phase: crdt.PhaseStarted, Reads: reads, Outputs: out, Message: pending.Message, RetryAt: e.patientUntil(pending)}
 	}
-	reg := crdt.Register{Phase: crdt.PhaseFailed, Reads: reads, Outputs: old.Outputs, Failures: failuresBefore(step, old, reads) + 1}
+	reg := crdt.Register{Phase: crdt.PhaseFailed, Reads: reads, Outputs: e.carried(t, old), Failures: failuresBefore(step, old, reads) + 1}
 	reg.Code, reg.Message = api.StepFailed, err.Error()
 	var known *lifecycle.Error
 	wait := false
@@ -64,6 +64,15 @@ func (e *recorder) outcome(t *tracked, step *lifecycle.Step, reads [32]byte, out
 	}
 	reg.RetryAt = e.turn.Now.Add(delayAfter(step, err, int(reg.Failures), e.turn.Random.Uint64())).UnixMilli()
 	return reg
+}
+
+// carried returns the outputs that this machine's next result keeps of the current one. If the object has moved to a member, that one's
+// outputs are left out, or they would count as this machine's word.
+func (e *recorder) carried(t *tracked, current lifecycle.Result) lifecycle.Outputs {
+	if host := t.machine(); current.Untrusted && current.Executor == host && host != e.turn.Self.Name {
+		return nil
+	}
+	return current.Outputs
 }
 
 // backoff returns the step's delay, reduced by up to a fifth at random.
