@@ -139,3 +139,24 @@ func TestSweepWakesPodsThatMovedAway(t *testing.T) {
 		t.Error("nobody undoes the pod here")
 	}
 }
+
+// A pod is deleted and created again before its machine has evaluated the deletion.
+func TestAReplacedPodKeepsNoReservation(t *testing.T) {
+	e := alone(t)
+	first := e.apply(t, web)
+	e.reconciler.evaluate(first)
+	e.runner.hold(first)
+	id := first.snap().ID
+
+	o, _ := e.replica.State().Object(first.ref)
+	e.Record(crdt.Change{
+		Object: first.ref, Incarnation: o.ID(), Parents: o.Heads(), Author: "user:alice", Ops: []crdt.Op{{Kind: crdt.OpDelete}},
+	})
+	second := e.apply(t, web)
+	if _, held := e.held.byID[id]; !held || second.snap().ID == id {
+		t.Fatal("the test has not replaced a pod with a reservation")
+	}
+	if e.reconciler.evaluate(second); len(e.held.byID) > 0 {
+		t.Errorf("the machine holds %v", e.held.byID)
+	}
+}

@@ -37,6 +37,7 @@ func (e *reconciler) evaluate(t *tracked) {
 	e.loader.seen(t)
 	t.left = false
 	e.runner.undoOtherIncarnations(t)
+	releaseOtherIncarnations(e.runner, t)
 	e.supervisor.reap(t)
 	e.supervisor.settleDeclarations(t)
 	if t.life == 0 {

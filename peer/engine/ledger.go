@@ -85,6 +85,23 @@ func (e *runner) release(t *tracked) {
 	e.strike(t.snap().ID)
 }
 
+// releaseOtherIncarnations deletes the reservations of the incarnations that have lost a name while nothing of them was here. Otherwise,
+// their last undo does that.
+func releaseOtherIncarnations(e *runner, t *tracked) {
+	if t.tidied || t.kind.Reserve == nil {
+		return
+	}
+	if t.tidied = true; len(e.held.byID) == 0 {
+		return
+	}
+
+	for _, o := range e.table.replica.State().Incarnations(t.ref) {
+		if id := ShortID(o); lifeOf(o) != t.life && !e.effects.any(id) {
+			e.strike(id)
+		}
+	}
+}
+
 func (e *runner) strike(id string) {
 	if _, ok := e.held.byID[id]; !ok {
 		return

@@ -59,6 +59,7 @@ type tracked struct {
 	verdict   lifecycle.State // of the last evaluation; "" if this peer has not evaluated it
 	gone      bool            // deleted, and all its steps undone
 	left      bool            // at the last evaluation nothing of it concerned this peer
+	tidied    bool            // the reservations of its other incarnations were checked since this one got the name
 	executor  string          // as of era
 	era       uint64
 	topics    []string
