@@ -59,6 +59,18 @@ func TestMemberSeeds(t *testing.T) {
 	}
 }
 
+// In this seed, a manager's undo fails after the pod has moved to a thief, which has reported false outputs of that step.
+func TestAFailedUndoKeepsNoOutputsOfAMember(t *testing.T) {
+	_, err := Run(withMembers(10965))
+	report(t, err)
+}
+
+// In this seed, machines hold more than the specs show: for a replaced pod, and for old containers that wait for an image.
+func TestAPodThatAMachineKeepsRefusingComesToRest(t *testing.T) {
+	_, err := Run(withMembers(7450))
+	report(t, err)
+}
+
 // rankedScenario is a calm cluster of the managers m1 and m2, and the member m3.
 func rankedScenario(t *testing.T, specs string) (s scenario, anchor, member *machine) {
 	s = scenarioOf(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true, Members: true})

@@ -54,7 +54,9 @@ func admit(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	}
 	if short != "" {
 		r := refusal{rev: in.Rev, at: v.Now(), reason: "refused: " + short, listener: listener}
-		refusals[api.Join("status", "refusals", in.Machine)] = api.Str(r.String())
+		if !stillStands(v, in, r) {
+			refusals[api.Join("status", "refusals", in.Machine)] = api.Str(r.String())
+		}
 		return nil, &lifecycle.Error{Code: api.Refused, Message: in.Machine + " " + r.reason, Wait: true, Outputs: refusals}
 	}
 	delete(refusals, api.Join("status", "refusals", in.Machine))
@@ -66,6 +68,16 @@ func admit(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		out[admittedApart] = in.Fields[fieldApart]
 	}
 	return out, nil
+}
+
+// stillStands reports whether this machine has lately given the same refusal, and no other machine has decided since.
+func stillStands(v lifecycle.View, in lifecycle.Inputs, r refusal) bool {
+	old, ok := parseRefusal(in.Previous.String(api.Join("status", "refusals", in.Machine)))
+	if !ok || old.rev != r.rev || old.reason != r.reason || r.at.Sub(old.at).Abs() >= renewAfter {
+		return false
+	}
+	o, known := peek(v, in.Key)
+	return known && o.Results["admit"].Executor == in.Machine
 }
 
 // currentRefusals returns the refusals of other machines for this revision, so that no machine is
@@ -84,6 +96,14 @@ func currentRefusals(in lifecycle.Inputs) lifecycle.Outputs {
 // time the view that led to the refusal catches up. A refusal from further in the future comes from
 // a clock that was ahead, and does not count.
 const refusalTTL = 10 * time.Second
+
+// A machine can hold more than the specs show for a long time, as for old containers that wait for a new image. It keeps checking a pod
+// that stays on it, and withdraws its refusal when there is room. So that refusal can last longer.
+const (
+	// renewAfter exceeds the longest wait of a scheduler with too much feedback. Otherwise that would never come to rest.
+	renewAfter  = 90 * time.Second
+	standingTTL = 2 * renewAfter
+)
 
 // refusal is the refusal of one machine, as stored in status.refusals.
 type refusal struct {

@@ -154,7 +154,8 @@ func TestScheduleHeedsRefusals(t *testing.T) {
 		want string
 	}{
 		{"now", 3, time.Second, "b"},
-		{"after its time", 3, refusalTTL, "a"},
+		{"when the scheduler has had to wait", 3, time.Minute, "b"},
+		{"after its time", 3, standingTTL, "a"},
 		{"by a clock that was ahead", 3, -time.Hour, "a"},
 		{"in the next rev", 4, time.Second, "a"},
 	} {
@@ -165,6 +166,15 @@ func TestScheduleHeedsRefusals(t *testing.T) {
 		if out, err := schedule(c, in); err != nil || out.String("status.machine") != tt.want {
 			t.Errorf("%s: placed by %v (%v), want %s", tt.name, out, err, tt.want)
 		}
+	}
+}
+
+func TestAPodMaySoonReturnToAMachineThatRefusedIt(t *testing.T) {
+	said := api.Str(refusal{rev: 3, at: kindtest.Start, reason: "refused: memory"}.String())
+	c, in := kindtest.NewCluster(), kindtest.Inputs(api.Fields{"status.refusals.a": said, "status.refusals.b": said})
+	c.Time, in.Previous["status.machine"] = kindtest.Start.Add(refusalTTL), `"a"`
+	if out, err := schedule(c, in); err != nil || out.String("status.machine") != "b" {
+		t.Errorf("placed by %v (%v)", out, err)
 	}
 }
 

@@ -140,7 +140,11 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 	}
 	for _, m := range in.Fields.Keys("status.refusals") {
 		r, ok := parseRefusal(in.Fields.String(api.Child("status.refusals", m)))
-		if ok && r.rev == in.Rev && v.Now().Sub(r.at).Abs() < refusalTTL && !portFreed(v, m, r, need.Ports) {
+		ttl := refusalTTL
+		if m == need.Previous {
+			ttl = standingTTL
+		}
+		if ok && r.rev == in.Rev && v.Now().Sub(r.at).Abs() < ttl && !portFreed(v, m, r, need.Ports) {
 			need.Refused[m] = r.reason
 		}
 	}
