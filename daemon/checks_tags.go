@@ -55,7 +55,8 @@ func (t *tagCheck) compare(ctx context.Context) (found []*apiv1.Finding, err err
 				Object: u.pod, Code: pod.TagMoved, Severity: finding.Notice, Since: now.resolved,
 				Figures:  map[string]string{"image": u.tag, "runs": u.digest, "latest": now.digest},
 				Sentence: fmt.Sprintf("%s was loaded or pushed again, and the pod still runs the earlier image", u.tag),
-				Remedy:   finding.Run("To run the new one, use %s.", "peer restart "+u.owner),
+				Remedy: finding.Run("If the new one works, %s moves all pods to it. A pod that was restarted since runs it already.",
+					"peer restart "+u.owner),
 			}))
 		}
 	}

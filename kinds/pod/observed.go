@@ -17,6 +17,7 @@ const (
 	ConnectionsUnanswered = "ConnectionsUnanswered"
 	ContainerSuspended    = "ContainerSuspended"
 	CPUThrottled          = "CPUThrottled"
+	DatabaseShared        = "DatabaseShared"
 	DatabaseWithoutVolume = "DatabaseWithoutVolume"
 	ErrorsInOutput        = "ErrorsInOutput"
 	FileNotOpened         = "FileNotOpened"
@@ -49,6 +50,7 @@ var containerDocs = []finding.Doc{
 	{Code: ConnectionsUnanswered, Means: "A pod keeps repeating the first packets of TCP connections. It ends a minute after the last one."},
 	{Code: ContainerSuspended, Means: "A container is frozen, or a signal has stopped its main process."},
 	{Code: CPUThrottled, Means: "A container was throttled at its CPU limit: a notice from 25 % of a minute, a warning from 75 %."},
+	{Code: DatabaseShared, Means: "Several pods of a deployment can write to one data directory of PostgreSQL, MySQL or MongoDB."},
 	{Code: DatabaseWithoutVolume, Means: "A container that keeps running has written a database's file outside of its mounts."},
 	{Code: ErrorsInOutput, Means: "A container wrote an error 3 times, or a fatal one. A known `cause` is a warning. It lasts 5 minutes."},
 	{Code: FileNotOpened, Means: "No program has opened a mounted file of a config or secret. Only `why` shows that, for a day."},

@@ -73,3 +73,49 @@ func isDatabase(name string) bool {
 	hasEnding := slices.ContainsFunc(databaseEndings, func(ending string) bool { return strings.HasSuffix(name, ending) })
 	return hasEnding || slices.Contains(databaseNames, name)
 }
+
+// sharedDatabase reports replicas that run on one database's files. PostgreSQL's lock does not work between containers, so both start.
+func sharedDatabase(dir string, entries []file, mounts []mount) []mountFinding {
+	i := slices.IndexFunc(mounts, func(m mount) bool {
+		return !m.of.Batch && slices.ContainsFunc(mounts, func(other mount) bool {
+			return other.of.Owner == m.of.Owner && other.of.Name == m.of.Name && other.of.Pod != m.of.Pod
+		})
+	})
+	if i < 0 || countDatabases(dir, entries) != 1 { // several may be one for each pod
+		return nil
+	}
+
+	m := mounts[i]
+	return []mountFinding{{finding.Finding{
+		Code: pod.DatabaseShared, Severity: finding.Warning, Figures: map[string]string{"volume": m.Volume.String()},
+		Sentence: fmt.Sprintf("shares the database in %s with another pod of %s; two servers on the same files corrupt them",
+			m.Volume, m.of.Owner),
+		Remedy: finding.Run("If they are its servers, run %s at once, and check the data. If they only read, set readonly in the mount.",
+			"peer scale "+m.of.Owner+" 1"),
+	}, m.of}}
+}
+
+// countDatabases counts the data directories of database servers: a volume's own directory, and those at its top.
+func countDatabases(dir string, entries []file) (n int) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return 0
+	}
+	defer root.Close()
+
+	isData := func(dir string) bool {
+		return slices.ContainsFunc(databaseNames, func(name string) bool {
+			_, err := root.Lstat(path.Join(dir, name))
+			return err == nil
+		})
+	}
+	if isData(".") {
+		return 1
+	}
+	for _, e := range entries {
+		if e.mode.IsDir() && isData(e.name) {
+			n++
+		}
+	}
+	return n
+}

@@ -57,6 +57,7 @@ func inspectMounts(dir string, mounts []mount) (list []mountFinding) {
 	for _, f := range outOfInodes(mounts[0], inodesOf(dir)) {
 		list = append(list, mountFinding{f, mounts[0].of})
 	}
+	list = append(list, sharedDatabase(dir, entries, mounts)...)
 	for _, m := range mounts {
 		p, err := m.of.Program()
 		if err != nil {

@@ -176,6 +176,7 @@ func TestRemedyNamesTheFieldThatCausesTheError(t *testing.T) {
 		"write /data/upper: no space left on device":              "the volume of mounts.data",
 		"could not resize shared memory: No space left on device": "tmpfs with the path /dev/shm",
 		"dial tcp 127.0.0.1:5432: connection refused":             "localhost is the pod itself",
+		"ERROR:  permission denied for table orders":              "with GRANT",
 		"password authentication failed":                          "DB_PASSWORD has the value pw of secret/db",
 	} {
 		k := newTalker(time.Hour)
@@ -312,6 +313,23 @@ func TestATracebackIsQuotedByItsException(t *testing.T) {
 	} {
 		if found := newTalker(time.Hour).says(5, lines...); len(found) != 1 || !strings.Contains(found[0].GetRule(), exception) {
 			t.Errorf("of %q, it says %v", lines, found)
+		}
+	}
+}
+
+func TestRemediesThatDependOnTheSpec(t *testing.T) {
+	url := pod.Variable{Text: "postgres://shop:@db/shop", Sources: []string{"the value pw of secret/db"}}
+	for want, tt := range map[string]struct {
+		line  string
+		setup pod.Setup
+	}{
+		"DATABASE_URL has the value pw": {"password authentication failed", pod.Setup{Env: map[string]pod.Variable{"DATABASE_URL": url}}},
+		"remove network from spec.host": {"Temporary failure in name resolution", pod.Setup{HostNetwork: true}},
+	} {
+		k := newTalker(time.Hour)
+		k.Setup = tt.setup
+		if got := k.says(3, tt.line)[0].GetRemedy(); !strings.Contains(got, want) {
+			t.Errorf("%q: got %q", tt.line, got)
 		}
 	}
 }

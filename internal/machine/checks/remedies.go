@@ -82,7 +82,7 @@ func grantAccess(c Container, line string) finding.Remedy {
 func checkCredentials(c Container, _ string) finding.Remedy {
 	const check = "Check that client and server have the same credentials, and that these have the needed rights."
 	for _, name := range c.variables() {
-		if v := c.Setup.Env[name]; len(v.Sources) > 0 && pod.IsSecretName(name) {
+		if v := c.Setup.Env[name]; len(v.Sources) > 0 && (pod.IsSecretName(name) || strings.Contains(v.Text, ":@")) { // as in a URL
 			return finding.Advise("%s Its variable %s has %s.", check, name, v.Sources[0])
 		}
 	}
@@ -90,6 +90,10 @@ func checkCredentials(c Container, _ string) finding.Remedy {
 }
 
 func resolveName(c Container, line string) finding.Remedy {
+	if c.Setup.HostNetwork {
+		return c.edit("In its machine's network, a pod finds no names of the cluster. If it needs one, remove network from spec.host with %s.")
+	}
+
 	r := correcting("Correct the name %s. A name of another namespace is NAME.NAMESPACE.")(c, line)
 	if own := c.Setup.Nameservers; len(own) > 0 {
 		r.Text = fmt.Sprintf("Check that the servers in spec.network.nameservers (%s) answer. If they do, %s",

@@ -79,6 +79,14 @@ var symptoms = []symptom{
 		remedy: checkCredentials,
 	},
 	{
+		name: "grant", remote: true,
+		texts: []string{
+			"permission denied for table", "permission denied for relation", "permission denied for schema", "permission denied for sequence",
+			"permission denied for database", "permission denied for function", "permission denied for view", "command denied to user",
+		},
+		remedy: advise("The database's user lacks a privilege. Give it with GRANT, or connect as another user."),
+	},
+	{
 		name: "privilege", texts: []string{"operation not permitted", "eperm:"},
 		remedy: editing("Add the capability that it needs to {}.security.add, or change {}.user, with %s."),
 	},

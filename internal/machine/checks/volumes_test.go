@@ -2,9 +2,11 @@ package checks
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -150,4 +152,33 @@ func TestEmptyVolumeBesideDataInTheLayer(t *testing.T) {
 
 	writeSparse(t, data+"/rows", 1)
 	reads(t, checkVolumes(t, c, volumes, b.Container))
+}
+
+func TestReplicasOnOneDatabase(t *testing.T) {
+	first, second, backup := newBox(time.Hour).Container, newBox(time.Hour).Container, newBox(time.Hour).Container
+	second.Pod.Name, backup.Pod.Name, backup.Owner = "web-1", "backup-0", "job/backup"
+	for name, tt := range map[string]struct {
+		files []string
+		other Container
+		want  bool
+	}{
+		"at the top":        {[]string{"PG_VERSION"}, second, true},
+		"in a directory":    {[]string{"pgdata/PG_VERSION"}, second, true},
+		"one for each":      {[]string{"0/PG_VERSION", "1/PG_VERSION"}, second, false},
+		"uploads":           {[]string{"a/b.png"}, second, false},
+		"beside its backup": {[]string{"PG_VERSION"}, backup, false},
+	} {
+		dir := t.TempDir()
+		for _, file := range tt.files {
+			file = filepath.Join(dir, file)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, nil, 0o644)); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		found := inspectMounts(dir, []mount{{dataMount, first}, {dataMount, tt.other}})
+		if slices.ContainsFunc(found, func(f mountFinding) bool { return f.Code == pod.DatabaseShared }) != tt.want {
+			t.Errorf("%s: got %v", name, found)
+		}
+	}
 }
