@@ -128,3 +128,20 @@ func TestAMembersFalseMountSelectsNoSpecAndNoVolume(t *testing.T) {
 		t.Errorf("an update of pod/other takes a snapshot of %s", list[0].Key)
 	}
 }
+
+func TestAMemberCanNotNameTheLastFailureOfAnotherPod(t *testing.T) {
+	s, anchor, member := rankedScenario(t, pinned("m1"))
+	for _, in := range s.hosts()[0].host.pods {
+		s.hosts()[0].host.exit(in, in.containers["app"], 1)
+	}
+	s.want(1, 2)
+
+	seen, _ := anchor.core.See(podAt(anchor).Key)
+	reg := crdt.Register{Attempt: 9, Phase: crdt.PhaseFailed, Executor: member.id, Code: api.OutOfMemory, Message: "forged"}
+	s.ranks.stolen[member] = true
+	th := thief{w: s.World, m: member, to: anchor, random: s.ranks.random}
+	result := crdt.Op{Kind: crdt.OpResult, Path: "container", Register: &reg}
+	member.slip(anchor, th.change(seen, api.LoopAuthor+pod.LoopContainer, result), th.random)
+	s.runFor(time.Second)
+	says(t, s.why(anchor, "pod/app"), "Restarted", "exited with code 1", "!forged")
+}

@@ -23,8 +23,8 @@ type failures struct {
 	relapses []lifecycle.Relapse
 }
 
-// failuresOf reads the results when they are first needed.
-func failuresOf(c *peer.Core) pastFailures {
+// failuresOf reads the results when they are first needed. counts reports whether a machine's word about an object counts.
+func failuresOf(c *peer.Core, counts func(key api.Key, machine string) bool) pastFailures {
 	return sync.OnceValue(func() map[stepOf]failures {
 		type writer struct {
 			step    stepOf
@@ -34,6 +34,10 @@ func failuresOf(c *peer.Core) pastFailures {
 		results, _ := c.Events(0)
 		for _, h := range results {
 			step, r := stepOf{h.Key, h.Step}, h.Register
+			if r.Code != "" && !counts(h.Key, h.Machine) {
+				continue
+			}
+
 			by := writer{step, h.Machine}
 			if r.Code != "" {
 				f := all[step]

@@ -91,7 +91,8 @@ func checkCredentials(c Container, _ string) finding.Remedy {
 
 func resolveName(c Container, line string) finding.Remedy {
 	if c.Setup.HostNetwork {
-		return c.edit("In its machine's network, a pod finds no names of the cluster. If it needs one, remove network from spec.host with %s.")
+		return correcting("In its machine's network, a pod finds no names of the cluster. If it needs one, remove network from spec.host. "+
+			"Otherwise correct the name %s.")(c, line)
 	}
 
 	r := correcting("Correct the name %s. A name of another namespace is NAME.NAMESPACE.")(c, line)

@@ -39,7 +39,10 @@ var symptoms = []symptom{
 		remedy: advise("The Redis or Valkey server is full. Raise its maxmemory, give it a maxmemory-policy that evicts keys, or delete keys."),
 	},
 	{
-		name: "bus", texts: []string{"bus error (core", ": bus error", "sigbus", "to signal 7", "by signal 7", "on signal 7"},
+		name: "bus",
+		texts: []string{
+			" bus error  ", "bus error (core", ": bus error", "unexpected bus error", "sigbus", "to signal 7", "by signal 7", "on signal 7",
+		},
 		remedy: editing("A bus error mostly means that " + sharedMemory + " is too small. Add a larger tmpfs there to {}.mounts with %s."),
 	},
 	{
