@@ -30,6 +30,7 @@ func keepUp(v *evaluator, n *node, s *StepState) {
 	case n.step.Reserves && r.Phase == PhaseDone && !v.adopts(n, r): // its reservation stands, even if the machine's capacity differs
 		v.upheld.add(n.at)
 		return
+	case n.step.Reserves && r.Phase == PhaseFailed: // more capacity may end its refusal
 	case r.Reads != v.hash(n) && !onlyReports:
 		return
 	}

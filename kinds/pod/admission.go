@@ -70,14 +70,14 @@ func admit(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	return out, nil
 }
 
-// stillStands reports whether this machine has lately given the same refusal, and no other machine has decided since.
+// stillStands reports whether this machine has lately given the same refusal, and the scheduler is still held up by it.
 func stillStands(v lifecycle.View, in lifecycle.Inputs, r refusal) bool {
 	old, ok := parseRefusal(in.Previous.String(api.Join("status", "refusals", in.Machine)))
 	if !ok || old.rev != r.rev || old.reason != r.reason || r.at.Sub(old.at).Abs() >= renewAfter {
 		return false
 	}
 	o, known := peek(v, in.Key)
-	return known && o.Results["admit"].Executor == in.Machine
+	return known && o.Results["admit"].Executor == in.Machine && o.Results["schedule"].Phase == lifecycle.PhaseFailed
 }
 
 // currentRefusals returns the refusals of other machines for this revision, so that no machine is
@@ -97,11 +97,12 @@ func currentRefusals(in lifecycle.Inputs) lifecycle.Outputs {
 // a clock that was ahead, and does not count.
 const refusalTTL = 10 * time.Second
 
-// A machine can hold more than the specs show for a long time, as for old containers that wait for a new image. It keeps checking a pod
-// that stays on it, and withdraws its refusal when there is room. So that refusal can last longer.
+// A machine can hold more than the specs show for a long time, as for old containers that wait for a new image.
 const (
-	// renewAfter exceeds the longest wait of a scheduler with too much feedback. Otherwise that would never come to rest.
-	renewAfter  = 90 * time.Second
+	// renewAfter is how long a machine does not repeat a refusal. Each repetition makes the scheduler decide again, and frequent ones
+	// make it wait for up to a minute.
+	renewAfter = 90 * time.Second
+	// standingTTL replaces refusalTTL for a machine that withdraws its refusal by itself; see keepsChecking.
 	standingTTL = 2 * renewAfter
 )
 

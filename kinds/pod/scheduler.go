@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -141,7 +142,7 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 	for _, m := range in.Fields.Keys("status.refusals") {
 		r, ok := parseRefusal(in.Fields.String(api.Child("status.refusals", m)))
 		ttl := refusalTTL
-		if m == need.Previous {
+		if m == need.Previous && keepsChecking(v, in, m) {
 			ttl = standingTTL
 		}
 		if ok && r.rev == in.Rev && v.Now().Sub(r.at).Abs() < ttl && !portFreed(v, m, r, need.Ports) {
@@ -153,6 +154,14 @@ func needOf(v lifecycle.View, in lifecycle.Inputs) sched.Need {
 		need.Previous = ""
 	}
 	return need
+}
+
+// keepsChecking reports whether the machine that a pod stays on will withdraw its refusal when it has room, although the pod has no place.
+func keepsChecking(v lifecycle.View, in lifecycle.Inputs, machine string) bool {
+	pod, isPod := peek(v, in.Key)
+	m, isMachine := v.Cluster().Object(api.Key{Kind: "Machine", Name: machine})
+	return isPod && isMachine && hasItsVolumes(in) && pod.Results["admit"].Executor == machine &&
+		!features.Lacks(m.Select("status.version", features.Field), features.Traffic) // some earlier releases don't
 }
 
 // candidates describes every machine of the cluster, as seen from here. It skips machines that were

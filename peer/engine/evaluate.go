@@ -191,6 +191,9 @@ func (e *reconciler) nextTry(t *tracked) time.Time {
 	var next time.Time
 	for _, s := range e.eval.Steps {
 		try := t.tries[s.Step]
+		if s.State == lifecycle.StateWaiting && try != nil && try.woken && try.next.After(e.turn.Now) {
+			next = turn.Earliest(next, try.next) // a step that keeps an object up counts as waiting; see [lifecycle.Step.Stays]
+		}
 		if s.State != lifecycle.StateBlocked || s.Result.Phase != lifecycle.PhaseFailed || try == nil || s.Machine != e.turn.Self.Name {
 			continue
 		}

@@ -88,10 +88,11 @@ func (e *runner) release(t *tracked) {
 // releaseOtherIncarnations deletes the reservations of the incarnations that have lost a name while nothing of them was here. Otherwise,
 // their last undo does that.
 func releaseOtherIncarnations(e *runner, t *tracked) {
-	if t.tidied || t.kind.Reserve == nil {
+	if t.othersReleased || t.kind.Reserve == nil {
 		return
 	}
-	if t.tidied = true; len(e.held.byID) == 0 {
+	t.othersReleased = true
+	if len(e.held.byID) == 0 {
 		return
 	}
 

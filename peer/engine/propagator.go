@@ -69,7 +69,7 @@ func (e *propagator) refresh(t *tracked) {
 		if before != 0 {
 			e.reused[t.ref] = true
 		}
-		t.tries, t.queued, t.feedback, t.tidied = nil, nil, nil, false
+		t.tries, t.queued, t.feedback, t.othersReleased = nil, nil, nil, false
 	}
 	e.table.feed.changed(t)
 	e.table.lists[t.ref.Kind] = nil

@@ -59,24 +59,27 @@ type tracked struct {
 	verdict   lifecycle.State // of the last evaluation; "" if this peer has not evaluated it
 	gone      bool            // deleted, and all its steps undone
 	left      bool            // at the last evaluation nothing of it concerned this peer
-	tidied    bool            // the reservations of its other incarnations were checked since this one got the name
-	executor  string          // as of era
-	era       uint64
-	topics    []string
-	needs     []string // its topics in table.users
-	unique    string   // its value in table.holders
-	asks      []string // machines about which it needs the voters' answers
-	kin       string   // its topic in table.kin
-	placed    string
-	reserved  lifecycle.Reservation
-	running   map[string]*action
-	tries     map[string]*try
-	wake      time.Duration        // its last entry in the wakeQueue, or 0
-	looked    map[string]time.Time // when periodic steps last ran here
-	adopted   map[string]result    // results of acting steps that were checked since the start
-	queued    map[string]time.Time
-	parent    string          // key of its parent, as in table.children
-	again     map[string]bool // steps that must decide once more
+
+	// othersReleased says that the reservations of the name's other incarnations were checked since this one got it.
+	othersReleased bool
+
+	executor string // as of era
+	era      uint64
+	topics   []string
+	needs    []string // its topics in table.users
+	unique   string   // its value in table.holders
+	asks     []string // machines about which it needs the voters' answers
+	kin      string   // its topic in table.kin
+	placed   string
+	reserved lifecycle.Reservation
+	running  map[string]*action
+	tries    map[string]*try
+	wake     time.Duration        // its last entry in the wakeQueue, or 0
+	looked   map[string]time.Time // when periodic steps last ran here
+	adopted  map[string]result    // results of acting steps that were checked since the start
+	queued   map[string]time.Time
+	parent   string          // key of its parent, as in table.children
+	again    map[string]bool // steps that must decide once more
 	// disclaimed holds the undone steps that were recorded in incarnations without the name.
 	disclaimed map[string]disclaimed
 	// feedback limits how often later steps make an earlier one run again.
