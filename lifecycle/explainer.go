@@ -89,7 +89,7 @@ type Scene struct {
 
 // Relapse is a failure of a step whose previous result was a success.
 type Relapse struct {
-	// Machine has written both results. Any machine can write them, whether or not the object is placed on it.
+	// Machine has written both results. The object may have left it since.
 	Machine       string
 	Done, Failed  time.Time
 	Code, Message string

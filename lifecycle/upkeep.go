@@ -11,7 +11,8 @@ func noteStay(v *evaluator, n *node, s *StepState) {
 }
 
 // keepUp runs a waiting step again if it only waits for such a placement, and has run on the machine with the same reads. So it
-// restores what was there, and applies no edit. Its state still says that it waits.
+// restores what was there, and applies no edit. Only a reservation that was refused is tried with other reads, too. The step's state
+// still says that it waits.
 func keepUp(v *evaluator, n *node, s *StepState) {
 	if v.upheld == 0 || !restsOnUpheld(v, n) {
 		return

@@ -144,4 +144,9 @@ func TestAMemberCanNotNameTheLastFailureOfAnotherPod(t *testing.T) {
 	member.slip(anchor, th.change(seen, api.LoopAuthor+pod.LoopContainer, result), th.random)
 	s.runFor(time.Second)
 	says(t, s.why(anchor, "pod/app"), "Restarted", "exited with code 1", "!forged")
+
+	member.cutPower()
+	s.removeAt(anchor, member, func() { member.gone, member.removed = true, true; s.check.damaged(member); s.net.changed() })
+	s.runFor(time.Second)
+	says(t, s.why(anchor, "pod/app"), "Restarted", "!forged")
 }

@@ -73,13 +73,7 @@ func New(c *peer.Core, in Input) *Explainer {
 		}
 	}
 
-	past := failuresOf(c, func(key api.Key, machine string) bool { // a member can write results about any object
-		if !e.scene.Cluster.Member(machine).Untrusted {
-			return true
-		}
-		s, ok := e.see(key)
-		return ok && s.Kind.MachineOf(s.Object) == machine
-	})
+	past := pastResultsOf(e)
 	e.scene = &lifecycle.Scene{
 		Cluster: c.Cluster(nil), Now: in.Now, Self: c.Self().Name,
 		In: e.in, Edited: e.edited, Votes: c.Votes, Parse: kinds.Catalog().KeyFromString,

@@ -1,70 +1,73 @@
 package explain
 
 import (
+	"slices"
 	"sync"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/peer"
 )
 
-// pastFailures returns the failures among a peer's latest results, by step. A step's register forgets them.
-type pastFailures func() map[stepOf]failures
-
-type stepOf struct {
-	key  api.Key
-	name string
+// pastResult is a result of a step, with the name of the machine that wrote it.
+type pastResult struct {
+	crdt.Register
+	machine string
 }
 
-type failures struct {
-	last     crdt.Register
-	relapses []lifecycle.Relapse
-}
+// pastResults returns the results of a step that are among a peer's latest, the oldest first. A step's register forgets its failures.
+type pastResults func(key api.Key, step string) []pastResult
 
-// failuresOf reads the results when they are first needed. counts reports whether a machine's word about an object counts.
-func failuresOf(c *peer.Core, counts func(key api.Key, machine string) bool) pastFailures {
-	return sync.OnceValue(func() map[stepOf]failures {
-		type writer struct {
-			step    stepOf
-			machine string
-		}
-		all, done := map[stepOf]failures{}, map[writer]int64{} // done has the end of a writer's last result, if that is a success
-		results, _ := c.Events(0)
+// pastResultsOf reads the results when they are first needed. A member can write results about any object, so its word counts only
+// while it has the object.
+func pastResultsOf(e *Explainer) pastResults {
+	type stepOf struct {
+		key  api.Key
+		name string
+	}
+	all := sync.OnceValue(func() map[stepOf][]pastResult {
+		byStep := map[stepOf][]pastResult{}
+		results, _ := e.core.Events(0)
 		for _, h := range results {
-			step, r := stepOf{h.Key, h.Step}, h.Register
-			if r.Code != "" && !counts(h.Key, h.Machine) {
-				continue
-			}
-
-			by := writer{step, h.Machine}
-			if r.Code != "" {
-				f := all[step]
-				f.last = r
-				if at, ok := done[by]; ok {
-					f.relapses = append(f.relapses, lifecycle.Relapse{
-						Machine: h.Machine, Done: time.UnixMilli(at), Failed: time.UnixMilli(r.Finished), Code: r.Code, Message: r.Message,
-					})
-				}
-				all[step] = f
-			}
-
-			if delete(done, by); r.Phase == crdt.PhaseDone {
-				done[by] = r.Finished
-			}
+			step := stepOf{h.Key, h.Step}
+			byStep[step] = append(byStep[step], pastResult{h.Register, h.Machine})
 		}
-		return all
+		return byStep
 	})
+
+	return func(key api.Key, step string) []pastResult {
+		host := ""
+		if s, ok := e.see(key); ok {
+			host = s.Kind.MachineOf(s.Object)
+		}
+		return slices.DeleteFunc(slices.Clone(all()[stepOf{key, step}]), func(r pastResult) bool {
+			isHost := host != "" && e.core.NameOf(r.Executor) == host
+			return !isHost && e.core.Trust().ByMember(crdt.Place{Machine: r.Executor})
+		})
+	}
 }
 
 // lastFailure is a [lifecycle.Scene.LastFailure].
-func (p pastFailures) lastFailure(key api.Key, name string) (code, message string) {
-	r := p()[stepOf{key, name}].last
-	return r.Code, r.Message
+func (p pastResults) lastFailure(key api.Key, step string) (code, message string) {
+	for _, r := range slices.Backward(p(key, step)) {
+		if r.Code != "" {
+			return r.Code, r.Message
+		}
+	}
+	return "", ""
 }
 
 // relapses is a [lifecycle.Scene.Relapses].
-func (p pastFailures) relapses(key api.Key, name string) []lifecycle.Relapse {
-	return p()[stepOf{key, name}].relapses
+func (p pastResults) relapses(key api.Key, step string) (list []lifecycle.Relapse) {
+	previous := map[crdt.MachineID]crdt.Register{}
+	for _, r := range p(key, step) {
+		if before := previous[r.Executor]; before.Phase == crdt.PhaseDone && r.Code != "" {
+			list = append(list, lifecycle.Relapse{
+				Machine: r.machine, Done: time.UnixMilli(before.Finished), Failed: time.UnixMilli(r.Finished), Code: r.Code, Message: r.Message,
+			})
+		}
+		previous[r.Executor] = r.Register
+	}
+	return list
 }

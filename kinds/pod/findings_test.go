@@ -8,7 +8,6 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// A member can write results about any object, and the peer remembers them although they don't count.
 func TestOnlyAPodsMachineCanReportItsLostReadiness(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	o := &lifecycle.Object{Results: map[string]lifecycle.Result{
