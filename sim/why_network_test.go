@@ -108,4 +108,10 @@ func TestAClientLearnsOfTheFirewallOnItsServersMachine(t *testing.T) {
 	says(t, s.why(s.machines[1], "pod/app", firewall, unanswered), "no answer", "!drops UDP")
 	unanswered.Figures[finding.FigureUnreached] = "m2 m3"
 	says(t, s.why(s.machines[1], "pod/app", firewall, unanswered), "notice MachineCheck: a rule drops UDP")
+
+	s.apply(s.machines[0], strings.Replace(web, "labels:", "require: {node.hostname: m2}, labels:", 1))
+	needs, impatient := lookedUp(t, "web.default", ""), complaint(t, "timed out")
+	says(t, s.why(s.machines[1], "pod/app", firewall, needs, impatient), "!drops UDP")
+	impatient.Severity, impatient.Figures[finding.FigureCause] = finding.Warning, "timeout"
+	says(t, s.why(s.machines[1], "pod/app", firewall, needs, impatient), "drops UDP")
 }

@@ -192,7 +192,7 @@ func TestWhyOfAClientThatFailedBehindAnAllow(t *testing.T) {
 	says(t, s.why(s.machines[1], "pod/app", lookedUp(t, "web.default", "")), "has looked up deployment/web, but no Allow lets it")
 }
 
-func TestWhyOfAFailingClientNamesTheLastEditOfItsServer(t *testing.T) {
+func TestWhyOfAFailingClientLooksAtItsServer(t *testing.T) {
 	s := newScenario(t, 3, web+caller)
 	s.runFor(time.Minute)
 	s.apply(s.machines[0], strings.Replace(web, "labels:", "replicas: 2, labels:", 1))
@@ -206,4 +206,12 @@ func TestWhyOfAFailingClientNamesTheLastEditOfItsServer(t *testing.T) {
 	needs := lookedUp(t, "web.default", "")
 	says(t, lastEdit(needs), "!deployment/web")
 	says(t, lastEdit(needs, complaint(t, "no such table")), "changed spec.replicas of deployment/web", "from nothing to 2")
+
+	server := s.machines[1].core.List("Pod")[1]
+	loses := finding.Finding{
+		Object: server.Object.Key, Machine: server.Kind.MachineOf(server.Object), Code: pod.DatabaseWithoutVolume, Severity: finding.Notice,
+		Sentence: "its database has no volume",
+	}
+	says(t, s.why(s.machines[1], "pod/app", needs, loses), "!no volume")
+	says(t, s.why(s.machines[1], "pod/app", needs, loses, complaint(t, "no such table")), "its database has no volume")
 }

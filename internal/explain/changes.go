@@ -170,15 +170,14 @@ func (e *Explainer) related(key api.Key) (list []engine.Seen) {
 	return list
 }
 
-// involved is like [Explainer.related], and adds the servers that the errors of those objects may concern, with what works for them.
-func involved(e *Explainer, key api.Key) []engine.Seen {
-	list := e.related(key)
+// involved returns the other servers that the errors of some objects may concern, with the objects that do their work.
+func involved(e *Explainer, clients []engine.Seen) (list []engine.Seen) {
 	known := map[api.Key]bool{}
-	for _, s := range list {
+	for _, s := range clients {
 		known[s.Object.Key] = true
 	}
 
-	for _, client := range list[:min(len(list), maxRelated)] {
+	for _, client := range clients[:min(len(clients), maxRelated)] {
 		for _, f := range affecting(e, client) {
 			if f.Figures[finding.FigureInvolved] == "" || known[f.Because] {
 				continue

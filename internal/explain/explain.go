@@ -178,10 +178,13 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 		return Answer{}, false
 	}
 
-	related := involved(e, key)
+	related := e.related(key)
+	servers := involved(e, related)
+	related = slices.Concat(related, servers)
 	related = related[:min(len(related), maxRelated)]
 	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), LastEdit: lastEdit(e.scene, related)}
 	a.Findings = slices.Concat(e.Findings(key), observedHints(e.scene, related), unusedSources(e.core, e.scene, related))
+	a.Findings = append(a.Findings, noticesOf(e.scene, servers, a.Findings)...)
 	blocks := slices.IndexFunc(a.Findings, func(f finding.Finding) bool { return f.Blocks && f.Object == key })
 	switch {
 	case e.unsaved != nil && (len(a.Chain) > 0 || key == machineKey(e.scene.Self)):

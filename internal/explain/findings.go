@@ -33,7 +33,8 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 
 	var list []finding.Finding
 	told := map[string]bool{} // the sentences that continue another one
-	for _, f := range limitReported(key, e.own(s)) {
+	own := limitReported(key, e.own(s))
+	for _, f := range own {
 		f.Object = cmp.Or(f.Object, key)
 		whole, rest := e.continued(f, maxDepth)
 		if whole.Sentence != "" && (rest != "" || !f.Suspects) {
@@ -41,7 +42,7 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 			told[rest] = told[rest] || f.Sentence != ""
 		}
 	}
-	list = slices.Concat(list, e.ofSupports(s), e.ofMachine(s), ofUnreached(e.observed, list))
+	list = slices.Concat(list, e.ofSupports(s), e.ofMachine(s), ofUnreached(e.observed, own))
 
 	list = finding.Rank(slices.DeleteFunc(list, func(f finding.Finding) bool { return told[f.Sentence] }))
 	e.found[key] = slices.Clip(list[:min(len(list), maxFindings)])
@@ -222,7 +223,8 @@ func ofUnreached(observed map[api.Key][]finding.Finding, findings []finding.Find
 // Machines returns the machines whose observations concern an object, sorted. all is true if every machine's do.
 func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
 	machines := map[string]bool{}
-	for _, s := range involved(e, key) {
+	related := e.related(key)
+	for _, s := range slices.Concat(related, involved(e, related)) {
 		all = all || s.Kind.Explainer.Everywhere
 		for _, f := range e.observed[s.Object.Key] {
 			for machine := range strings.FieldsSeq(f.Figures[finding.FigureUnreached]) {

@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -35,6 +36,22 @@ func observedHints(scene *lifecycle.Scene, related []engine.Seen) (list []findin
 		}
 	}
 	return list
+}
+
+// noticesOf returns some of the machines' notices about servers, without those that are already told. A client's findings have only
+// the warnings.
+func noticesOf(scene *lifecycle.Scene, servers []engine.Seen, told []finding.Finding) (list []finding.Finding) {
+	for _, s := range servers {
+		for _, f := range scene.Observed(s.Object.Key) {
+			tells := func(other finding.Finding) bool { return strings.Contains(other.Sentence, f.Sentence) }
+			alike := func(other finding.Finding) bool { return other.Code == f.Code }
+			isOwn := f.Machine == s.Kind.MachineOf(s.Object) && f.Figures[finding.FigureEvidence] == ""
+			if isOwn && f.Severity == finding.Notice && !slices.ContainsFunc(told, tells) && !slices.ContainsFunc(list, alike) {
+				list = append(list, f)
+			}
+		}
+	}
+	return list[:min(len(list), maxHints)]
 }
 
 // unusedSources reports the configs and secrets beside some objects that a person has just written, and that nothing uses.

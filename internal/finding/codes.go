@@ -27,7 +27,7 @@ const FigureAffected = "affected"
 // FigureOtherEnd is a figure of a machine's finding about a path: the machine at its other end, which has the problem too.
 const FigureOtherEnd = "otherEnd"
 
-// FigureUnreached is a figure of a finding about connections that get no answer: the other machines that they go to, separated by spaces.
+// FigureUnreached is a figure of a finding about connections that get no answer: the machines that they go to, separated by spaces.
 const FigureUnreached = "unreached"
 
 // FigureCheck is the figure of a [MachineCheck] that names the check.

@@ -19,29 +19,36 @@ var missingFile = []string{"no such file", "cannot find module", "unable to acce
 // withHidingMount completes the finding of a container that has failed, if its message names a missing file below a mount.
 func withHidingMount(o *lifecycle.Object, message string, f finding.Finding) finding.Finding {
 	for line := range strings.Lines(message) {
-		if m, ok := mountAbove(o, missingFileIn(line)); ok {
-			f.Remedy.Text = fmt.Sprintf("The missing file is below %s. If the image has it, that mount hides it. %s", m.Field, f.Remedy.Text)
+		if m, ok := mountAbove(o, missingFilesIn(line)); ok {
+			f.Remedy.Text = fmt.Sprintf("If the image has the missing file, %s may hide it. %s", m.Field, f.Remedy.Text)
 			break
 		}
 	}
 	return f
 }
 
-// missingFileIn returns the file that a line reports as missing, or "". A shell says "not found" of commands too, after its script's path.
-func missingFileIn(line string) string {
+// missingFilesIn returns the paths that a file may have which a line reports as missing. A shell says "not found" of commands too, after
+// its script's path.
+func missingFilesIn(line string) []string {
+	if strings.Contains(line, "executable file not found in $PATH") {
+		return []string{"/usr/local/bin/*", "/usr/local/sbin/*", "/usr/bin/*", "/usr/sbin/*", "/bin/*", "/sbin/*"}
+	}
+
 	file, lower := finding.FileIn(line), strings.ToLower(line)
 	contains := func(words string) bool { return strings.Contains(lower, words) }
 	if strings.Contains(line, file+": not found") || slices.ContainsFunc(missingFile, contains) {
-		return file
+		return []string{file}
 	}
-	return ""
+	return nil
 }
 
-// mountAbove returns the mount of one of a pod's containers that is above a file.
-func mountAbove(o *lifecycle.Object, file string) (m Mount, ok bool) {
-	for _, container := range o.Fields.Keys("spec.containers") {
-		if m, ok := SetupOf(o, container).MountOf(file); ok && m.Path != file {
-			return m, true
+// mountAbove returns a mount of a pod's containers that is above one of some files.
+func mountAbove(o *lifecycle.Object, files []string) (m Mount, ok bool) {
+	for _, file := range files {
+		for _, container := range o.Fields.Keys("spec.containers") {
+			if m, ok := SetupOf(o, container).MountOf(file); ok && m.Path != file {
+				return m, true
+			}
 		}
 	}
 	return Mount{}, false

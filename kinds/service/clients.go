@@ -49,6 +49,8 @@ type server struct {
 	key          api.Key
 	exists, down bool
 	pods         map[api.Key]bool
+	// machines names some of the machines of its pods.
+	machines []string
 	// recent says that the pod has looked it up in the last minutes.
 	recent bool
 }
@@ -99,10 +101,14 @@ func named(s *lifecycle.Scene, full string) []server {
 }
 
 func serverOf(s *lifecycle.Scene, spec service.Spec) server {
+	const most = 3 // machines
 	pods := backend.Of(s, spec)
 	sv := server{key: spec.Key, exists: true, down: len(pods.Serving(s)) == 0, pods: map[api.Key]bool{}}
 	for _, o := range pods {
 		sv.pods[o.Key] = true
+		if m := o.Select("status.machine").String("status.machine"); m != "" && len(sv.machines) < most && !slices.Contains(sv.machines, m) {
+			sv.machines = append(sv.machines, m)
+		}
 	}
 	return sv
 }
@@ -115,6 +121,9 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 	o := of.Object
 	complains := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool {
 		return f.Severity >= finding.Warning && slices.Contains(strings.Split(unreached, ","), f.Figures[finding.FigureCause])
+	})
+	timesOut := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool {
+		return f.Severity >= finding.Warning && f.Figures[finding.FigureCause] == finding.ExplainsTimeouts
 	})
 	ongoing := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool { return f.Figures[pod.FigureOngoing] != "" })
 
@@ -131,6 +140,9 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 		}
 		if sv.down {
 			f.Figures[finding.FigureExplains] = unreached
+		}
+		if timesOut {
+			f.Figures[finding.FigureUnreached] = strings.Join(sv.machines, " ")
 		}
 		if ongoing {
 			f.Figures[finding.FigureInvolved] = "true"

@@ -14,6 +14,8 @@ const (
 	lineBytes = 1024
 	// shapeWords is the number of words by which lines are told apart.
 	shapeWords = 8
+	// sourceOfRaise begins the line of a traceback that shows the code which raises an exception. The exception itself follows.
+	sourceOfRaise = "    raise "
 )
 
 // failureLine is a line of output that tells of a failure.
@@ -96,7 +98,7 @@ func classify(text string) (l failureLine, failed bool) {
 	} else if !slices.ContainsFunc(errorHints, contains) {
 		return l, false
 	}
-	if accessLog.MatchString(text) {
+	if accessLog.MatchString(text) || strings.HasPrefix(text, sourceOfRaise) {
 		return l, false
 	}
 

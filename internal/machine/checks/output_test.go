@@ -70,6 +70,7 @@ func TestLinesAreClassified(t *testing.T) {
 		"[alert] 1#1: worker process 29 exited on signal 11":                                     "warning crash",
 		"[WARNING] Worker with pid 173 was terminated due to signal 15":                          "",
 		"Modbus Error: Connection refused":                                                       "warning refused",
+		`    raise TimeoutError("Timeout connecting to server")`:                                 "",
 		"[77] FATAL:  sorry, too many clients already":                                           "warning connections",
 		`{"level":"warn","err":"dial tcp: lookup db: no such host"}`:                             "warning name",
 		"Error: connect ECONNREFUSED 127.0.0.1:5432":                                             "warning refused",

@@ -43,8 +43,9 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Sentence += fmt.Sprintf("; they get the path unchanged, with %s at its start", r.Path)
 			f.Remedy = finding.Run("If the program has its pages at /, set `stripPath: true` for the route with %s.", "peer edit "+r.Site.String())
 		}
-		if r.Status == http.StatusBadRequest || r.Status == http.StatusNotFound {
-			f.Sentence += amongPorts(directory, r.Pod)
+		if ports := amongPorts(directory, r.Pod); ports != "" && (r.Status == http.StatusBadRequest || r.Status == http.StatusNotFound) {
+			f.Sentence += ports
+			f.Remedy.Text += " If the port is wrong, correct it in the site, or in the target of its service."
 		}
 
 		wantsLogin := r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden
