@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/allow"
 	"starling.dev/starling/kinds/pod"
@@ -114,4 +117,11 @@ func TestAClientLearnsOfTheFirewallOnItsServersMachine(t *testing.T) {
 	says(t, s.why(s.machines[1], "pod/app", firewall, needs, impatient), "!drops UDP")
 	impatient.Severity, impatient.Figures[finding.FigureCause] = finding.Warning, "timeout"
 	says(t, s.why(s.machines[1], "pod/app", firewall, needs, impatient), "drops UDP")
+
+	at, hidden := s.machines[1], func(key api.Key) bool { return key.Name != "app" && key.Kind != "Machine" }
+	in := explain.Input{Now: at.clock(), Observed: []finding.Finding{firewall, needs, impatient}, Hidden: hidden}
+	says(t, fmt.Sprint(explain.New(at.core, in).Findings(needs.Object)), "timed out", "!drops UDP")
+
+	s.apply(at, webService)
+	says(t, s.why(at, "pod/app", firewall, lookedUp(t, "front.default web.default", ""), impatient), "!drops UDP")
 }

@@ -42,7 +42,7 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 			told[rest] = told[rest] || f.Sentence != ""
 		}
 	}
-	list = slices.Concat(list, e.ofSupports(s), e.ofMachine(s), ofUnreached(e.observed, own))
+	list = slices.Concat(list, e.ofSupports(s), e.ofMachine(s), ofUnreached(e, own))
 
 	list = finding.Rank(slices.DeleteFunc(list, func(f finding.Finding) bool { return told[f.Sentence] }))
 	e.found[key] = slices.Clip(list[:min(len(list), maxFindings)])
@@ -204,16 +204,25 @@ func (e *Explainer) ofMachine(s engine.Seen) (list []finding.Finding) {
 	return list
 }
 
-// ofUnreached returns the failed checks of the machines that some findings' connections don't reach. They are notices, since a check may
-// concern other packets.
-func ofUnreached(observed map[api.Key][]finding.Finding, findings []finding.Finding) (list []finding.Finding) {
-	for _, effect := range findings {
-		for machine := range strings.FieldsSeq(effect.Figures[finding.FigureUnreached]) {
-			for _, f := range observed[machineKey(machine)] {
-				if f.Code == finding.MachineCheck && f.Severity >= finding.Warning && f.Figures[finding.FigureAdvice] == "" {
-					f.Severity = finding.Notice
-					list = append(list, f)
-				}
+// ofUnreached returns some failed checks of the machines that some findings' connections don't reach. They are notices, since a check
+// may concern other packets.
+func ofUnreached(e *Explainer, findings []finding.Finding) (list []finding.Finding) {
+	machines := map[string]bool{}
+	for _, f := range findings {
+		if f.Because.Name == "" || !e.hidden(f.Because) { // the reader may not know where that runs
+			for machine := range strings.FieldsSeq(f.Figures[finding.FigureUnreached]) {
+				machines[machine] = true
+			}
+		}
+	}
+
+	for _, machine := range slices.Sorted(maps.Keys(machines)) {
+		taken := 0
+		for _, f := range e.observed[machineKey(machine)] {
+			if taken < maxHints && f.Code == finding.MachineCheck && f.Severity >= finding.Warning && f.Figures[finding.FigureAdvice] == "" {
+				f.Severity = finding.Notice
+				list = append(list, f)
+				taken++
 			}
 		}
 	}

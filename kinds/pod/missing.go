@@ -19,7 +19,7 @@ var missingFile = []string{"no such file", "cannot find module", "unable to acce
 // withHidingMount completes the finding of a container that has failed, if its message names a missing file below a mount.
 func withHidingMount(o *lifecycle.Object, message string, f finding.Finding) finding.Finding {
 	for line := range strings.Lines(message) {
-		if m, ok := mountAbove(o, missingFilesIn(line)); ok {
+		if m, ok := mountAbove(o, missingFilesIn(o, line)); ok {
 			f.Remedy.Text = fmt.Sprintf("If the image has the missing file, %s may hide it. %s", m.Field, f.Remedy.Text)
 			break
 		}
@@ -29,8 +29,8 @@ func withHidingMount(o *lifecycle.Object, message string, f finding.Finding) fin
 
 // missingFilesIn returns the paths that a file may have which a line reports as missing. A shell says "not found" of commands too, after
 // its script's path.
-func missingFilesIn(line string) []string {
-	if strings.Contains(line, "executable file not found in $PATH") {
+func missingFilesIn(o *lifecycle.Object, line string) []string {
+	if strings.Contains(line, "executable file not found in $PATH") && len(o.Fields.Keys("spec.containers")) == 1 {
 		return []string{"/usr/local/bin/*", "/usr/local/sbin/*", "/usr/bin/*", "/usr/sbin/*", "/bin/*", "/sbin/*"}
 	}
 

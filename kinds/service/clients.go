@@ -122,12 +122,10 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 	complains := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool {
 		return f.Severity >= finding.Warning && slices.Contains(strings.Split(unreached, ","), f.Figures[finding.FigureCause])
 	})
-	timesOut := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool {
-		return f.Severity >= finding.Warning && f.Figures[finding.FigureCause] == finding.ExplainsTimeouts
-	})
 	ongoing := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool { return f.Figures[pod.FigureOngoing] != "" })
 
-	for _, sv := range serversOf(s, o) {
+	servers := serversOf(s, o)
+	for _, sv := range servers {
 		seen, _ := s.See(sv.key)
 		rolling := !sv.down && seen.Eval.Verdict == lifecycle.Progressing
 		if rolling || (of.Works() && slices.Contains(pod.Dependencies(s, o.Fields), sv.key)) {
@@ -141,7 +139,7 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 		if sv.down {
 			f.Figures[finding.FigureExplains] = unreached
 		}
-		if timesOut {
+		if slices.ContainsFunc(errorsOf(s, o), func(e finding.Finding) bool { return isTimeout(e) && mayConcern(e, sv, servers) }) {
 			f.Figures[finding.FigureUnreached] = strings.Join(sv.machines, " ")
 		}
 		if ongoing {
@@ -171,7 +169,7 @@ func errorsOfClients(s *lifecycle.Scene) (list []finding.Finding) {
 		servers := slices.DeleteFunc(serversOf(s, o), func(sv server) bool { return !sv.exists })
 		for _, sv := range servers {
 			said := func(f finding.Finding) bool { return f.Object == sv.key && f.Figures["client"] == pod.Owner(o) }
-			if (len(servers) > 1 && !strings.Contains(strings.ToLower(line), sv.key.Name)) || slices.ContainsFunc(list, said) {
+			if !mayConcern(errs[0], sv, servers) || slices.ContainsFunc(list, said) {
 				continue
 			}
 			list = append(list, finding.Finding{
@@ -183,6 +181,16 @@ func errorsOfClients(s *lifecycle.Scene) (list []finding.Finding) {
 		}
 	}
 	return list
+}
+
+// mayConcern reports whether a client's error may be about one of its servers: the line names that, or no other exists.
+func mayConcern(e finding.Finding, sv server, all []server) bool {
+	hasOthers := slices.ContainsFunc(all, func(other server) bool { return other.exists && other.key != sv.key })
+	return !hasOthers || strings.Contains(strings.ToLower(e.Figures["line"]), sv.key.Name)
+}
+
+func isTimeout(e finding.Finding) bool {
+	return e.Severity >= finding.Warning && e.Figures[finding.FigureCause] == finding.ExplainsTimeouts
 }
 
 func errorsOf(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
