@@ -168,4 +168,5 @@ func (r *ranks) removeStolen() {
 			w.net.changed()
 		}
 	}
+	w.forget() // only they may have had an admission
 }

@@ -71,6 +71,14 @@ func TestAPodThatAMachineKeepsRefusingComesToRest(t *testing.T) {
 	report(t, err)
 }
 
+// In this seed, a manager loses a newcomer's admission with its disk, and only a thief has it too.
+func TestAnAdmissionIsLostWithTheThieves(t *testing.T) {
+	r, err := Run(withMembers(15730))
+	if report(t, err); r.Figures.Sometimes["an admission is lost with its disks"] == 0 {
+		t.Error("the seed has changed its course")
+	}
+}
+
 // rankedScenario is a calm cluster of the managers m1 and m2, and the member m3.
 func rankedScenario(t *testing.T, specs string) (s scenario, anchor, member *machine) {
 	s = scenarioOf(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true, Members: true})
