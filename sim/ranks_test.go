@@ -79,6 +79,14 @@ func TestAnAdmissionIsLostWithTheThieves(t *testing.T) {
 	}
 }
 
+// In this seed, both voters are demoted at the same time.
+func TestAManagerTakesASeatIfOnlyMembersVote(t *testing.T) {
+	r, err := Run(withMembers(18794))
+	if report(t, err); r.Figures.Sometimes["a manager is demoted"] < 2 {
+		t.Error("the seed has changed its course")
+	}
+}
+
 // rankedScenario is a calm cluster of the managers m1 and m2, and the member m3.
 func rankedScenario(t *testing.T, specs string) (s scenario, anchor, member *machine) {
 	s = scenarioOf(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true, Members: true})

@@ -119,7 +119,7 @@ func (v *Voting) Settle() {
 	v.enter()
 	v.offer()
 	v.restore()
-	if !v.stale || v.clock.Now.Before(v.nextLook) || !v.votes(v.set.Epoch) || v.attempts[votersKey] != nil {
+	if !v.stale || v.clock.Now.Before(v.nextLook) || !mayPropose(v) || v.attempts[votersKey] != nil {
 		return
 	}
 	v.stale = false
@@ -133,6 +133,22 @@ func (v *Voting) Settle() {
 	if next.set.Epoch > 0 {
 		v.propose(next)
 	}
+}
+
+// mayPropose reports whether this machine may propose the next voters.
+func mayPropose(v *Voting) bool {
+	if v.Lists(v.self) || !stepsIn(v, v.self) {
+		return v.votes(v.set.Epoch)
+	}
+	able, need := v.Quorum()
+	return v.key != nil && able >= need
+}
+
+// stepsIn reports whether a machine may propose without a seat, because it is a manager and no voter is. Voters that are demoted at
+// the same time each count on the other, and members propose nothing.
+func stepsIn(v *Voting, m crdt.MachineID) bool {
+	isManager := func(s identity.Seat) bool { return v.trust.Known.IsManager(s.Machine) }
+	return !slices.ContainsFunc(v.set.Seats, isManager) && v.trust.Known.IsManager(m)
 }
 
 // again schedules another attempt.
@@ -193,6 +209,9 @@ func (v *Voting) receiveCandidate(from crdt.MachineID, m wire.Candidate) {
 // taken effect, this proves that it has. While there is room,
 // the earliest admitted manager gets a seat, as far as the zones allow. An empty set means that an answer is pending.
 func (v *Voting) due() (next proposal, due bool) {
+	if !v.Lists(v.self) && len(v.set.Seats) < identity.MaxVoters { // see stepsIn
+		return proposal{set: v.set.With(v.Seat()), candidate: identity.SignSeat(v.key, v.trust.Cluster(), v.id, v.token)}, true
+	}
 	for _, s := range v.set.Seats {
 		if !v.trust.Known.IsManager(s.Machine) && len(v.set.Seats) > 1 {
 			return proposal{set: v.set.Without(s.Machine)}, true

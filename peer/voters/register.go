@@ -97,13 +97,13 @@ func (v *Voting) worn() bool {
 }
 
 // receivePropose answers as a voter. Its promise is durable before the answer leaves. Only voters
-// may propose the next voters.
+// may propose the next voters, as long as one of them is a manager.
 func (v *Voting) receivePropose(from crdt.MachineID, m wire.Propose) {
 	if m.Request.Ballot.Epoch != v.set.Epoch {
 		v.offerLog(from)
 		return
 	}
-	if m.Request.Ballot.Machine != from || m.Key == votersKey && !v.Lists(from) {
+	if m.Request.Ballot.Machine != from || m.Key == votersKey && !v.Lists(from) && !stepsIn(v, from) {
 		return
 	}
 	if v.trust.Untrusted(from) {

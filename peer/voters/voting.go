@@ -296,7 +296,7 @@ func (v *Voting) NextWake() time.Time {
 	for _, a := range v.attempts {
 		next = turn.Earliest(next, a.again, a.until)
 	}
-	if v.stale && v.attempts[votersKey] == nil && v.votes(v.set.Epoch) {
+	if v.stale && v.attempts[votersKey] == nil && mayPropose(v) {
 		next = turn.Earliest(next, v.nextLook)
 	}
 	if v.Lists(v.self) && !v.votes(v.set.Epoch) {
