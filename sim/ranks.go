@@ -160,6 +160,7 @@ func knowsAsMember(m, o *machine) bool {
 // removeStolen follows the documentation: a person removes the stolen machines.
 func (r *ranks) removeStolen() {
 	w := r.w
+	before := len(w.members())
 	for _, m := range w.machines {
 		if r.stolen[m] && !m.gone {
 			m.gone, m.removed = true, true
@@ -168,5 +169,7 @@ func (r *ranks) removeStolen() {
 			w.net.changed()
 		}
 	}
-	w.forget() // only they may have had an admission
+	if len(w.members()) < before {
+		w.forget() // only they may have had an admission
+	}
 }

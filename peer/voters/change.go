@@ -14,7 +14,7 @@ import (
 )
 
 // This file changes the voter set, one seat at a time, by a majority of the voters. Every voter may
-// propose a change that is due. They take turns to avoid conflicts.
+// propose a change that is due. They take turns to avoid conflicts. See stepsIn for the only other proposers.
 
 // votersKey is the register that holds the next voter set.
 const votersKey = "voters"
@@ -137,17 +137,17 @@ func (v *Voting) Settle() {
 
 // mayPropose reports whether this machine may propose the next voters.
 func mayPropose(v *Voting) bool {
-	if v.Lists(v.self) || !stepsIn(v, v.self) {
+	if v.seated() || !stepsIn(v, v.self) {
 		return v.votes(v.set.Epoch)
 	}
 	able, need := v.Quorum()
-	return v.key != nil && able >= need
+	return v.key != nil && v.resetAt.IsZero() && able >= need // the votes of members void no reset
 }
 
-// stepsIn reports whether a machine may propose without a seat, because it is a manager and no voter is. Voters that are demoted at
-// the same time each count on the other, and members propose nothing.
+// stepsIn reports whether a machine may propose without a seat, because it is a manager and no other voter is. Voters that are
+// demoted at the same time each count on the other, and members propose nothing.
 func stepsIn(v *Voting, m crdt.MachineID) bool {
-	isManager := func(s identity.Seat) bool { return v.trust.Known.IsManager(s.Machine) }
+	isManager := func(s identity.Seat) bool { return s.Machine != m && v.trust.Known.IsManager(s.Machine) }
 	return !slices.ContainsFunc(v.set.Seats, isManager) && v.trust.Known.IsManager(m)
 }
 
@@ -209,13 +209,11 @@ func (v *Voting) receiveCandidate(from crdt.MachineID, m wire.Candidate) {
 // taken effect, this proves that it has. While there is room,
 // the earliest admitted manager gets a seat, as far as the zones allow. An empty set means that an answer is pending.
 func (v *Voting) due() (next proposal, due bool) {
-	if !v.Lists(v.self) && len(v.set.Seats) < identity.MaxVoters { // see stepsIn
+	if !v.seated() && (v.Lists(v.self) || len(v.set.Seats) < identity.MaxVoters) { // see stepsIn
 		return proposal{set: v.set.With(v.Seat()), candidate: identity.SignSeat(v.key, v.trust.Cluster(), v.id, v.token)}, true
 	}
-	for _, s := range v.set.Seats {
-		if !v.trust.Known.IsManager(s.Machine) && len(v.set.Seats) > 1 {
-			return proposal{set: v.set.Without(s.Machine)}, true
-		}
+	if m, found := nextExpelled(v); found && len(v.set.Seats) > 1 {
+		return proposal{set: v.set.Without(m)}, true
 	}
 	for _, s := range v.set.Seats {
 		if v.lost(s) {
@@ -230,6 +228,16 @@ func (v *Voting) due() (next proposal, due bool) {
 		return v.newcomer(candidates), true
 	}
 	return seating.resignation()
+}
+
+// nextExpelled returns a voter that is no manager. One that can't vote goes first, since the majority may need the others.
+func nextExpelled(v *Voting) (m crdt.MachineID, found bool) {
+	others := slices.DeleteFunc(v.set.Machines(), v.trust.Known.IsManager)
+	if len(others) == 0 {
+		return m, false
+	}
+	absent := slices.IndexFunc(others, func(m crdt.MachineID) bool { return !v.core.Reached(m) || !v.able(m) })
+	return others[max(absent, 0)], true
 }
 
 // lost reports whether a voter has lost the token of its seat.
