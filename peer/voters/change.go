@@ -212,8 +212,8 @@ func (v *Voting) due() (next proposal, due bool) {
 	if !v.seated() && (v.Lists(v.self) || len(v.set.Seats) < identity.MaxVoters) { // see stepsIn
 		return proposal{set: v.set.With(v.Seat()), candidate: identity.SignSeat(v.key, v.trust.Cluster(), v.id, v.token)}, true
 	}
-	if m, found := nextExpelled(v); found && len(v.set.Seats) > 1 {
-		return proposal{set: v.set.Without(m)}, true
+	if others := slices.DeleteFunc(v.set.Machines(), v.trust.Known.IsManager); len(others) > 0 && len(v.set.Seats) > 1 {
+		return expulsion(v, others), true
 	}
 	for _, s := range v.set.Seats {
 		if v.lost(s) {
@@ -230,14 +230,14 @@ func (v *Voting) due() (next proposal, due bool) {
 	return seating.resignation()
 }
 
-// nextExpelled returns a voter that is no manager. One that can't vote goes first, since the majority may need the others.
-func nextExpelled(v *Voting) (m crdt.MachineID, found bool) {
-	others := slices.DeleteFunc(v.set.Machines(), v.trust.Known.IsManager)
-	if len(others) == 0 {
-		return m, false
+// expulsion returns the set without one of some voters. One that can't vote goes first, since the majority may need the others. An empty
+// set means that this machine reaches too few to tell, as after its start.
+func expulsion(v *Voting, voters []crdt.MachineID) proposal {
+	if able, need := v.Quorum(); len(voters) > 1 && able < need {
+		return proposal{}
 	}
-	absent := slices.IndexFunc(others, func(m crdt.MachineID) bool { return !v.core.Reached(m) || !v.able(m) })
-	return others[max(absent, 0)], true
+	absent := slices.IndexFunc(voters, func(m crdt.MachineID) bool { return !v.core.Reached(m) || !v.able(m) })
+	return proposal{set: v.set.Without(voters[max(absent, 0)])}
 }
 
 // lost reports whether a voter has lost the token of its seat.
