@@ -38,8 +38,8 @@ func observedHints(scene *lifecycle.Scene, related []engine.Seen) (list []findin
 	return list
 }
 
-// noticesOf returns some of the machines' notices about the pods of servers, without those that are already told. A client's findings have only
-// the warnings.
+// noticesOf returns some of the machines' notices about the pods of servers, without those that are already told. A client's
+// findings have only the warnings.
 func noticesOf(scene *lifecycle.Scene, servers []engine.Seen, told []finding.Finding) (list []finding.Finding) {
 	for _, s := range servers {
 		if len(list) >= maxHints || !hasStarted(s) { // a report can be older than a stop
