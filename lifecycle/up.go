@@ -74,6 +74,12 @@ func (v *evaluator) holds(n *node, r *Result) bool {
 	return n.step.Where != OnMachine || r.Executor == v.env.Machine || v.env.Removed(v.env.Machine) && v.env.Removed(r.Executor)
 }
 
+// isFinal reports whether a step can never run again, because the object has ended on a machine that was removed.
+func isFinal(v *evaluator, n *node) bool {
+	_, ended := v.o.Field(FieldEnded)
+	return ended && n.step.Where == OnMachine && v.env.Removed(v.env.Machine)
+}
+
 // runsHere judges a step that this peer is running. It cancels the step if its reads are no longer
 // current, or if the goal no longer needs it here.
 func (v *evaluator) runsHere(n *node, s *StepState) bool {
@@ -191,7 +197,7 @@ func (v *evaluator) judge(n *node, s *StepState) {
 		return
 	}
 	r, reads := &s.Result, v.hash(n)
-	current := r.Reads == reads
+	current := r.Reads == reads || isFinal(v, n)
 	s.Dirty = r.Phase == PhaseDone && !current
 	switch {
 	case v.again(n):

@@ -156,10 +156,12 @@ func TestAJobOfARemovedMemberStaysFinished(t *testing.T) {
 	s.runFor(10 * time.Second)
 
 	member.cutPower()
+	s.write(anchor, peer.Edit{Kind: peer.EditPatch, Key: machineKey("m3"), Fields: api.Fields{"spec.reserve.memory": api.Str("1Mi")}})
 	s.removeAt(anchor, member, func() { member.gone, member.removed = true, true; s.check.damaged(member); s.net.changed() })
 	if s.want(0, 1); !podAt(anchor).Status().Has("status.containers.app.exit") {
 		t.Errorf("the pod has lost its exit code: %v", podAt(anchor).Status())
 	}
+	says(t, s.why(anchor, "pod/app"), "!admit") // its reads have changed, but no machine is left to run it
 }
 
 func TestAMemberWithoutManagersKeepsItsPods(t *testing.T) {
