@@ -74,10 +74,10 @@ func (v *evaluator) holds(n *node, r *Result) bool {
 	return n.step.Where != OnMachine || r.Executor == v.env.Machine || v.env.Removed(v.env.Machine) && v.env.Removed(r.Executor)
 }
 
-// isFinal reports whether a step can never run again, because the object has ended on a machine that was removed.
+// isFinal reports whether a step's reservation no longer matters, because the object has ended on a machine that was removed.
 func isFinal(v *evaluator, n *node) bool {
 	_, ended := v.o.Field(FieldEnded)
-	return ended && n.step.Where == OnMachine && v.env.Removed(v.env.Machine)
+	return ended && n.step.Reserves && v.env.Removed(v.env.Machine)
 }
 
 // runsHere judges a step that this peer is running. It cancels the step if its reads are no longer
