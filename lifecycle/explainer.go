@@ -71,7 +71,7 @@ type Scene struct {
 	Author func(key api.Key, path string) string
 	// LastFailure returns the latest failure of a step that the peer still remembers. The code is "" if there is none.
 	LastFailure func(key api.Key, step string) (code, message string)
-	// Relapses returns the failures of a step that have ended a success, as far as the peer remembers them, the oldest first.
+	// Relapses returns the relapses of a step that the peer still remembers, the oldest first. It may be nil.
 	Relapses func(key api.Key, step string) []Relapse
 	// Observed returns the machines' findings about an object. It must not be modified.
 	Observed func(api.Key) []finding.Finding

@@ -156,7 +156,7 @@ func restarts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 // lostReadiness describes a ready pod whose containers have lately failed their readiness probes, after they had passed them.
 func lostReadiness(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	ready := o.Results[api.TargetReady]
-	if ready.Phase != lifecycle.PhaseDone || s.Now.Sub(ready.Finished) >= stableAfter {
+	if s.Relapses == nil || ready.Phase != lifecycle.PhaseDone || s.Now.Sub(ready.Finished) >= stableAfter {
 		return nil
 	}
 
