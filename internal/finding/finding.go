@@ -137,7 +137,7 @@ const FigureVague = "vague"
 // cause may lie with any object that works for the finding's object.
 const FigureBehind = "behind"
 
-// FigureInvolved marks the suspicion of a server by a client that keeps writing errors. `why` then shows the server's edits and hints.
+// FigureInvolved marks a client's finding about a server while the client writes errors. `why` then shows the server's edits and hints.
 const FigureInvolved = "involved"
 
 // FigureAdvice is "true" for a finding of `doctor` that names no problem, and so does not count for its exit code.

@@ -46,7 +46,7 @@ var findingDocs = []finding.Doc{
 	{Code: api.OverDiskLimit, Means: "The container of a job was killed, because its files took more space than its limit."},
 	{Code: PortClosed, Means: "Nothing listens on a declared port of a ready pod. It is critical if that holds for all its ports."},
 	{Code: PortUnreachable, Means: "The program listens on a port, but only on the loopback address, or only for IPv4."},
-	{Code: readinessLost, Means: "A ready pod was unready in the last 10 minutes. Three times warn, and alert as `ReadinessFailed`."},
+	{Code: readinessLost, Means: "A pod lost its readiness in the last 10 minutes. From 3 times on, it alerts as `ReadinessFailed`."},
 	{Code: requirementDown, Means: "The pod runs, but an object in its dependsOn is stopped, deleted or not up."},
 	{Code: serverSilent, Means: "The pod's connections fail while another workload of its namespace has a pod on a silent machine."},
 	{Code: TagMoved, Means: "A localhost tag was given to another image after the pod had got its image."},

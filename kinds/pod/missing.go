@@ -27,8 +27,8 @@ func withHidingMount(o *lifecycle.Object, message string, f finding.Finding) fin
 	return f
 }
 
-// missingFilesIn returns the paths that a file may have which a line reports as missing. A shell says "not found" of commands too, after
-// its script's path.
+// missingFilesIn returns the possible paths of a file that a line reports as missing. "not found" counts only right after a path,
+// since a shell also says it of commands.
 func missingFilesIn(o *lifecycle.Object, line string) []string {
 	if strings.Contains(line, "executable file not found in $PATH") && len(o.Fields.Keys("spec.containers")) == 1 {
 		return []string{"/usr/local/bin/*", "/usr/local/sbin/*", "/usr/bin/*", "/usr/sbin/*", "/bin/*", "/sbin/*"}
@@ -72,7 +72,7 @@ func withPresentValues(s *lifecycle.Scene, o *lifecycle.Object, f finding.Findin
 }
 
 // withSimilarVolumes completes the finding of a pod whose volume f.Because is missing. A new one would be empty, and the data may be in
-// a volume whose name has a word more or less.
+// a volume with a similar name, such as shop-uploads for uploads.
 func withSimilarVolumes(s *lifecycle.Scene, f finding.Finding) finding.Finding {
 	var similar []string
 	for _, v := range s.In(f.Because.Kind, f.Because.Namespace) {

@@ -85,8 +85,8 @@ func (e *runner) release(t *tracked) {
 	e.strike(t.snap().ID)
 }
 
-// releaseOtherIncarnations deletes the reservations of the incarnations that have lost a name while nothing of them was here. Otherwise,
-// their last undo does that.
+// releaseOtherIncarnations deletes the reservations of a name's other incarnations that have nothing to undo here. For the rest, the
+// last undo does that.
 func releaseOtherIncarnations(e *runner, t *tracked) {
 	if t.othersReleased || t.kind.Reserve == nil {
 		return

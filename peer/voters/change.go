@@ -141,7 +141,7 @@ func mayPropose(v *Voting) bool {
 		return v.votes(v.set.Epoch)
 	}
 	able, need := v.Quorum()
-	return v.key != nil && v.resetAt.IsZero() && able >= need // the votes of members void no reset
+	return v.key != nil && v.resetAt.IsZero() && able >= need // members can't override a reset
 }
 
 // stepsIn reports whether a machine may propose without a seat, because it is a manager and no other voter is. Voters that are

@@ -68,7 +68,7 @@ type series struct {
 	text string
 	// seen is the time of the last line with its shape.
 	seen time.Time
-	// introduces says that a traceback has followed one of its lines. That ends with the error itself.
+	// introduces says that a traceback has followed one of its lines. The last line of that traceback says more.
 	introduces bool
 	// newest is the last line, not masked.
 	newest string
