@@ -23,7 +23,9 @@ const (
 	CertificateExpired  = "CertificateExpired"
 	CertificateExpiring = "CertificateExpiring"
 	CertificateWrong    = "CertificateWrong"
+	RequestsThrottled   = "RequestsThrottled"
 	SitesNotServed      = "SitesNotServed"
+	UpgradesFail        = "UpgradesFail"
 )
 
 const (
@@ -47,6 +49,8 @@ func explainer() lifecycle.Explainer {
 			{Code: routeDown, Means: "No pod behind a route is ready. It is critical if that holds for all routes."},
 			{Code: routeShadowed, Means: "A route has the path of an earlier one, or of the site itself, so it gets no requests."},
 			{Code: SitesNotServed, Means: "A machine can't serve sites: another program has port 80 or 443, or a firewall drops the requests."},
+			{Code: RequestsThrottled, Means: "The pods of a route answer more than half of its recent requests with 429."},
+			{Code: UpgradesFail, Means: "The pods of a route have answered 5 requests for a WebSocket without 101, and have never accepted one."},
 		}, requestDocs, needDocs, nameDocs),
 		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
 	}

@@ -76,6 +76,8 @@ type history struct {
 	answered bool // whether the pod has ever answered in the route's protocol
 
 	rejections rejections
+	throttling throttling
+	upgrades   upgrades
 	counts     traffic.Counts
 }
 
@@ -87,6 +89,8 @@ type outcomes struct {
 	latest map[target]*routeHistory
 	// routes holds the counts of whole routes. samples removes those that no longer exist.
 	routes map[routeKey]*traffic.Counts
+	// declined is when a pod last answered with 429, or declined a WebSocket.
+	declined time.Time
 }
 
 // record notes the outcome of a request. The cause of a success is "".

@@ -51,7 +51,15 @@ func (o *outcomes) recordAnswer(t target, r *http.Request, answer *http.Response
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.routeHistoryLocked(t.allPods()).compare(t.pod, r, answer, now)
-	h := &o.historyLocked(t).rejections
+
+	pod := o.historyLocked(t)
+	pod.throttling.note(answer.StatusCode, now)
+	pod.upgrades.note(r, answer.StatusCode, now)
+	if answer.StatusCode == http.StatusTooManyRequests || pod.upgrades.last.at.Equal(now) {
+		o.declined = now
+	}
+
+	h := &pod.rejections
 	if !rejected {
 		h.served = now
 		return

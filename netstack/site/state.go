@@ -78,6 +78,8 @@ type Report struct {
 	Failing []FailingRoute `json:",omitempty"`
 	// Rejecting lists the routes whose pods answer, but serve nothing. A process of an earlier release leaves it out.
 	Rejecting []RejectingRoute `json:",omitempty"`
+	// Declining lists the routes whose pods throttle most requests, or accept no WebSocket. A process of an earlier release leaves it out.
+	Declining []DecliningRoute `json:",omitempty"`
 	// Disagreeing lists the routes whose pods answer the same request differently. A process of an earlier release leaves it out.
 	Disagreeing []DisagreeingRoute `json:",omitempty"`
 	// Refusing lists the routes that admit none of their visitors' addresses. A process of an earlier release leaves it out.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -16,10 +17,15 @@ import (
 	"starling.dev/starling/netstack/site"
 )
 
-// Rejections reports the routes whose pods answer, but serve nothing. Scanners cause that on a healthy site without other visitors,
-// so most such findings are notices. speaksTLS tries a handshake with a pod.
+// Rejections reports the routes whose pods answer, but serve little or nothing. Scanners cause that on a healthy site without other
+// visitors, so most such findings are notices. speaksTLS tries a handshake with a pod.
 func Rejections(report site.Report, directory *service.Directory, speaksTLS func(netip.AddrPort) bool) (found []*apiv1.Finding) {
+	declining := slices.Clone(report.Declining)
 	for _, r := range report.Rejecting {
+		same := func(d site.DecliningRoute) bool { return d.Site == r.Site && d.Path == r.Path && d.Status == r.Status }
+		reason := slices.IndexFunc(report.Declining, same)
+		declining = slices.DeleteFunc(declining, same)
+
 		_, logs := podAt(directory, r.Pod)
 		f := finding.Finding{
 			Object: r.Site, Code: sitekind.RequestsRejected, Severity: finding.Notice,
@@ -35,6 +41,9 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Remedy = finding.Advise("The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or turn off its redirect.")
 		case r.Status == http.StatusBadRequest && !r.Encrypted && speaksTLS(r.Pod):
 			f = expectingTLS(f, r.Pod)
+		case reason >= 0 && r.Status != http.StatusNotFound: // with 404 for all requests, the path is the likelier cause
+			precise := declined(report.Declining[reason], directory)
+			f.Sentence, f.Remedy, f.Figures[finding.FigureDoubt] = precise.Sentence, precise.Remedy, "true"
 		case r.Status == http.StatusRequestEntityTooLarge:
 			f.Remedy = finding.Advise("The program sends these answers itself. Raise its limit for the size of a request.")
 		case r.Status == http.StatusNotFound && (r.Path == "/" || r.Stripped):
@@ -58,7 +67,35 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 		}
 		found = append(found, observe.ForDoctor(f))
 	}
+
+	for _, r := range declining {
+		found = append(found, observe.ForDoctor(declined(r, directory)))
+	}
 	return found
+}
+
+// declined describes a route that throttles requests, or accepts no WebSocket. One visitor can cause either, so it is a notice.
+func declined(r site.DecliningRoute, directory *service.Directory) finding.Finding {
+	_, logs := podAt(directory, r.Pod)
+	f := finding.Finding{
+		Object: r.Site, Code: sitekind.UpgradesFail, Severity: finding.Notice,
+		Figures:  map[string]string{"path": r.Path, "status": strconv.Itoa(r.Status), finding.FigureDoubt: "true"},
+		Sentence: fmt.Sprintf("its pods accept no WebSocket for %s: they answer %d %s, and not 101", r.Path, r.Status, http.StatusText(r.Status)),
+		Remedy: finding.Run("A proxy in the pods must use HTTP/1.1, and pass on the headers Upgrade and Connection. "+
+			"Without one, see with %s whether the program serves WebSockets at that path.", logs),
+	}
+
+	switch {
+	case r.Status == http.StatusTooManyRequests:
+		f.Code = sitekind.RequestsThrottled
+		f.Sentence = fmt.Sprintf("its pods answer most recent requests for %s with 429 Too Many Requests", r.Path)
+		f.Remedy = finding.Run("If the program's rate limit is by address, it takes all visitors for one: make it read X-Forwarded-For. "+
+			"Otherwise raise the limit, or see with %s who exceeds it.", "peer logs "+r.Site.String())
+	case r.HTTP2:
+		f.Remedy = finding.Run("HTTP/2 has no upgrades. Give the WebSocket's path a route with protocol http1, with %s.",
+			"peer edit "+r.Site.String())
+	}
+	return f
 }
 
 // Refusals reports the routes that admit none of their visitors. Those may all be strangers, so the findings are notices.
