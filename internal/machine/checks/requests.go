@@ -107,9 +107,9 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 		f.Remedy = finding.Run("Packets are lost on the way. Run %s on "+machines+".", "peer doctor")
 	default:
 		f.Code, reason = sitekind.ConnectionsFail, fmt.Sprintf("connections to port %d are closed without an answer", port)
-		f.Remedy = finding.Run("See with %s whether the program crashes, or expects TLS or another protocol on that port.", logs)
+		f.Remedy = finding.Run("See with %s whether the program crashes, ends its workers, or serves no HTTP on that port.", logs)
 	}
-	if failing.Cause == site.CauseServerError || failing.Cause == site.CauseUnreachable {
+	if failing.Cause == site.CauseServerError || failing.Cause == site.CauseUnreachable || failing.Cause == site.CauseClosed {
 		f.Figures[finding.FigureVague], f.Figures[finding.FigureBehind] = "true", backendNames(r)
 	}
 	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason)
@@ -121,6 +121,7 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 
 // expectingTLS completes the finding of a site that sends plain HTTP to a port that speaks TLS.
 func expectingTLS(f finding.Finding, at netip.AddrPort) finding.Finding {
+	delete(f.Figures, finding.FigureVague)
 	f.Sentence += fmt.Sprintf("; port %d expects TLS, and the site sends plain HTTP", at.Port())
 	f.Remedy = finding.Run("Set `https: {enabled: true}` for the route with %s, or name a port with plain HTTP.",
 		"peer edit "+f.Object.String())

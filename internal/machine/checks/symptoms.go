@@ -53,6 +53,10 @@ var symptoms = []symptom{
 		name: "crash", texts: []string{"sigsegv", "core dumped", "to signal 11", "by signal 11", "on signal 11"},
 		remedy: advise("A process has crashed. Check that its libraries and modules fit each other, or go back to an earlier image."),
 	},
+	{
+		name: "worker", texts: []string{"worker timeout (pid", "harakiri on worker"},
+		remedy: correcting("The program kills workers that exceed its own timeout. Find out what delays them, or raise that timeout %s."),
+	},
 	{name: "address", texts: []string{"address already in use", "address in use", "eaddrinuse", "connection in use:"}, remedy: freePort},
 	{
 		name: "certificate", remote: true,
