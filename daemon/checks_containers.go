@@ -31,7 +31,7 @@ type containerChecks struct{ d *Daemon }
 // limits checks the kernel's counters of containers, and those of their connections.
 func (k containerChecks) limits() observe.Check {
 	limits := &checks.Limits{Now: time.Now, Sleep: time.Sleep}
-	unanswered := &checks.Unanswered{Now: time.Now}
+	unanswered := &checks.Unanswered{Now: time.Now, Subnets: k.subnets}
 	return observe.Check{Name: "the limits of containers", Every: 30 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
 		containers, err := k.running(ctx)
 		if err != nil {
@@ -130,7 +130,7 @@ func (k containerChecks) containersOf(ctx context.Context, o *lifecycle.Object) 
 				program, err := r.Program()
 				return checks.Program(program), err
 			},
-			LayerDir: r.LayerDir, Setup: pod.SetupOf(o, name), Output: k.outputOf(r), Mask: masked,
+			LayerDir: r.LayerDir, Setup: pod.SetupOf(o, name), Output: k.outputOf(r), Mask: masked, WorkDir: spec.String(wants + ".workdir"),
 		}
 		if !woke.IsZero() { // to the checks, each wake is a new run
 			c.ID, c.Started, c.Output = fmt.Sprint(c.ID, " ", r.PID), woke, outputSince(woke, c.Output)

@@ -22,7 +22,7 @@ import (
 const (
 	quotedLines   = 5
 	quotedRunes   = 300 // of each line
-	searchedLines = 50  // for an error, if it has exited with 0
+	searchedLines = 50  // for an error
 )
 
 // endedContainer is a container that has exited with an error and is not restarted, or that has completed a job's work.
@@ -87,15 +87,14 @@ func (k containerChecks) ended(ctx context.Context) ([]endedContainer, error) {
 
 // describeEnd returns the sentence of a container's finding, or "". read is false if a later look may find more.
 func (k containerChecks) describeEnd(ctx context.Context, c endedContainer) (sentence string, read bool) {
+	lines, err := k.lastLines(ctx, c, searchedLines)
 	if c.failed {
-		lines, _ := k.lastLines(ctx, c, quotedLines)
 		if len(lines) == 0 {
 			return "", false
 		}
-		return fmt.Sprintf("container %s has failed%s\n%s", c.name, pod.LastLines, strings.Join(lines, "\n")), true
+		return fmt.Sprintf("container %s has failed%s\n%s", c.name, pod.LastLines, strings.Join(checks.Excerpt(lines, quotedLines), "\n")), true
 	}
 
-	lines, err := k.lastLines(ctx, c, searchedLines)
 	if line := checks.LastError(lines); line != "" {
 		return fmt.Sprintf("container %s exited with 0, but wrote an error: %q", c.name, line), true
 	}
@@ -137,6 +136,7 @@ func (k containerChecks) crashes(ctx context.Context) (found []*apiv1.Finding, e
 				ended := endedContainer{pod: o.Key, podID: o.ID, name: name, confidential: pod.Confidential(o.Fields, result.Outputs)}
 				outputs[ended] = checks.Container{
 					Pod: o.Key, Owner: pod.Owner(o), Name: name, Setup: pod.SetupOf(o, name), Mounts: pod.WritableVolumes(o.Key, o.Fields, name),
+					WorkDir: o.Fields.String(api.Child("spec.containers", name) + ".workdir"),
 				}
 			}
 		}

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"net"
+	"net/netip"
 	"path/filepath"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/internal/machine/checks"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
 
@@ -83,6 +86,31 @@ func (n serverNetwork) checkEstablished(context.Context) ([]*apiv1.Finding, erro
 		connections, _ := linux.ConnectionsIn(fd) // a kernel may lack the module tcp_diag
 		return connections
 	}), nil
+}
+
+// subnets implements [checks.Unanswered.Subnets]. After an error it returns fewer, and the finding only lacks a detail.
+func (k containerChecks) subnets() (list []checks.Subnet) {
+	cluster := k.d.home.log.Cluster()
+	uplink, err := k.d.network.Uplink()
+	if err != nil {
+		return nil
+	}
+
+	links, _ := net.Interfaces()
+	for _, l := range links {
+		if l.Flags&net.FlagUp == 0 || l.Flags&net.FlagLoopback != 0 || l.Name == netstack.TranslatorLink {
+			continue
+		}
+
+		addresses, _ := l.Addrs()
+		for _, a := range addresses {
+			p, err := netip.ParsePrefix(a.String())
+			if err == nil && p.Addr().IsGlobalUnicast() && !netstack.ClusterPrefix(cluster[:]).Contains(p.Addr()) {
+				list = append(list, checks.Subnet{Address: p, Link: l.Name, Uplink: l.Name == uplink})
+			}
+		}
+	}
+	return list
 }
 
 // ping implements [server.Config.Ping].

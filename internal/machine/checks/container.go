@@ -37,6 +37,8 @@ type Container struct {
 	LayerDir func() string
 
 	Setup pod.Setup
+	// WorkDir is the field workdir of its spec, or "".
+	WorkDir string
 	// Output calls each for the recent lines after a mark, and returns the next mark.
 	Output func(after LogMark, each func(at time.Time, text string)) LogMark
 	// Mask removes the values of secrets from a line. It returns false if the line must be withheld.

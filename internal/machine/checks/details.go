@@ -80,14 +80,15 @@ func overridden(m mount) []finding.Finding {
 // stillEmpty reports an empty volume whose container has written nothing elsewhere either.
 func stillEmpty(m mount) []finding.Finding {
 	return []finding.Finding{{
-		Code: pod.VolumeUnused, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+		Code: pod.VolumeUnused, Severity: finding.Notice,
+		Figures:  map[string]string{finding.FigureEvidence: finding.ForWhy, finding.FigureAdvice: "true", "path": m.Path},
 		Sentence: fmt.Sprintf("has written nothing to %s at %q so far", m.Volume, m.Path),
 		Remedy:   finding.Advise("If it should have, check that the program saves its data at all, and to that directory."),
 	}}
 }
 
-// Crash explains the last lines of a container that keeps exiting, if they have a known symptom or ask for a variable. The lines must
-// be masked. c needs no functions.
+// Crash explains the last lines of a container that keeps exiting, if they have a known symptom or miss a variable or a file.
+// The lines must be masked. c needs no functions.
 func Crash(c Container, lines []string) []*apiv1.Finding {
 	for _, text := range slices.Backward(lines) {
 		f := finding.Finding{
@@ -97,6 +98,8 @@ func Crash(c Container, lines []string) []*apiv1.Finding {
 			f.Sentence, f.Remedy = fmt.Sprintf("has written an error like %q", line.symptom.texts[0]), line.symptom.remedy(c, text)
 		} else if remedy, ok := missingVariable(c, plainLine(text)); ok {
 			f.Sentence, f.Remedy = "seems to miss a variable", remedy
+		} else if remedy, ok := missingInWorkDir(c, plainLine(text)); ok {
+			f.Sentence, f.Remedy = "seems to miss a file in its working directory", remedy
 		} else {
 			continue
 		}

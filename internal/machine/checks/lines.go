@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/lazy"
 )
 
@@ -30,6 +31,8 @@ type failureLine struct {
 	grave bool
 	// heading says that it only begins the report of an error, whose text follows.
 	heading bool
+	// namesServer says that its symptom involves another program, and that it has that one's address.
+	namesServer bool
 	// shape is the same for lines that differ only in times, numbers and IDs.
 	shape string
 }
@@ -114,7 +117,25 @@ func classify(text string) (l failureLine, failed bool) {
 		failed, l.grave = true, slices.Contains(strings.Split(graveLevels, "|"), name) && !oneSession.MatchString(text)
 	}
 	l.shape, l.heading = shapeOf(lower), strings.HasPrefix(text, "Traceback (")
+	l.namesServer = l.symptom != nil && l.symptom.remote && serverIn(text) != ""
 	return l, failed || l.symptom != nil
+}
+
+// hostAndPort matches the usual ways to name a server, and sourceLine the places in code that look like one.
+var (
+	hostAndPort = lazy.Regexp(`host='[\w.:-]{1,80}', port=\d{1,5}|[\w.:"()-]{1,80},? port \d{2,5}\b` +
+		`|(?:\b\d{1,3}(?:\.\d{1,3}){3}|\[[[:xdigit:]:]{2,39}\]|\b[a-z][\w.-]{0,80}):\d{2,5}\b`)
+	sourceLine = lazy.Regexp(`(?:\.(?:go|py|js|ts|rb|rs|php|java|c|cc|cpp)|^pid|^line|^errno|^code):\d+$`)
+)
+
+// serverIn returns the first host and port in a line, or "". A line that may show a credential has none, so that it is never preferred.
+func serverIn(text string) string {
+	for _, server := range hostAndPort().FindAllString(text, -1) {
+		if !sourceLine().MatchString(server) && !finding.MayShowCredential(text) {
+			return server
+		}
+	}
+	return ""
 }
 
 // LastError returns the last of some lines of output that tells of a failure and is more than a warning, or "".
@@ -126,6 +147,31 @@ func LastError(lines []string) string {
 		}
 	}
 	return ""
+}
+
+// Excerpt returns the last count lines of some output, after the last errors that precede them. A line "..." stands for each gap.
+func Excerpt(lines []string, count int) []string {
+	const mostErrors = 2
+	first := max(len(lines)-count, 0) // the index of the first line that is shown
+	shown, shapes := slices.Clone(lines[first:]), map[string]bool{}
+	for _, text := range shown {
+		shapes[shapeOf(plainLine(text))] = true
+	}
+
+	for i, added := first-1, 0; i >= 0 && added < mostErrors; i-- {
+		text := LastError(lines[i : i+1])
+		if line, _ := classify(text); text == "" || line.heading || shapes[shapeOf(text)] {
+			continue
+		}
+
+		if i+1 < first {
+			shown = slices.Insert(shown, 0, "...")
+		}
+		shown = slices.Insert(shown, 0, text)
+		first, shapes[shapeOf(text)] = i, true
+		added++
+	}
+	return shown
 }
 
 // levelOf returns the first level that a line names, in lower case, or "".

@@ -26,6 +26,8 @@ const (
 	// requote is how long a quoted line must be absent before another line of its series replaces it.
 	requote = 10 * time.Second
 
+	// chainLines is how many lines of a series one error may have, as a chain of exceptions does.
+	chainLines = 8
 	// maxSeries bounds the series without a symptom of one container, and maxReported its findings.
 	maxSeries   = 32
 	maxReported = 2
@@ -71,8 +73,9 @@ type series struct {
 	first, last time.Time
 	// text is the quoted line, not masked. It changes rarely, since each change is sent to all machines.
 	text string
-	// seen is the time of the last line with its shape.
-	seen time.Time
+	// seen is the time of the last line with its shape, and seenCount the count before that line.
+	seen      time.Time
+	seenCount int
 	// introduces says that a traceback has followed one of its lines. The last line of that traceback says more.
 	introduces bool
 	// newest is the last line, not masked.
@@ -127,14 +130,23 @@ func (l *log) add(at time.Time, text string) {
 	}
 	l.series = append(l.series, s)
 
-	if s.count == 0 || (line.shape != s.shape && at.Sub(s.seen) > requote) {
+	if s.count == 0 || s.prefers(line, at) {
 		s.failureLine, s.text, s.quote = line, strings.Clone(text), ""
 	}
 	if line.shape == s.shape {
-		s.seen = at
+		s.seen, s.seenCount = at, s.count
 	}
 	s.count++
 	s.last, s.newest = at, text
+}
+
+// prefers reports whether a line should replace the quoted one. Of the lines of one error, the best is one that names the server.
+func (s *series) prefers(line failureLine, at time.Time) bool {
+	gone := line.shape != s.shape && at.Sub(s.seen) > requote
+	if line.namesServer == s.namesServer {
+		return gone
+	}
+	return line.namesServer || (gone && s.count-s.seenCount > chainLines)
 }
 
 func (l *log) expire(now time.Time) {
@@ -262,6 +274,9 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 	if s.quote == "" {
 		s.quote = quoted(c, s.text)
 	}
+	if remedy, ok := missingInWorkDir(c, s.text); ok && s.symptom == nil {
+		f.Remedy = remedy
+	}
 	if remedy, ok := missingVariable(c, s.quote); ok && s.symptom == nil {
 		f.Remedy = remedy
 	}
@@ -321,7 +336,12 @@ func quoted(c Container, line string) string {
 	runes := []rune(query.ReplaceAllString(strings.TrimSpace(masked), "?..."))
 	if len(runes) > quoteRunes { // the cause is mostly at the end
 		head, tail := string(runes[:quoteRunes/3]), string(runes[len(runes)-quoteRunes*2/3:])
-		return cutWord.ReplaceAllString(head, "") + " ... " + wordsEnd.ReplaceAllString(tail, "")
+		head, tail = cutWord.ReplaceAllString(head, ""), wordsEnd.ReplaceAllString(tail, "")
+		if server := serverIn(string(runes)); !strings.Contains(head, server) && !strings.Contains(tail, server) {
+			before, _, _ := strings.Cut(string(runes), server)
+			head = head[:min(len(head), len(before))] + " ... " + server
+		}
+		return head + " ... " + tail
 	}
 	return string(runes)
 }

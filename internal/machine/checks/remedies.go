@@ -126,6 +126,10 @@ func reachServer(c Container, line string) finding.Remedy {
 	if c.Setup.HostNetwork {
 		return correcting("Check that the server is ready, and its address and port %s.")(c, line)
 	}
+	if name := c.extraHostIn(line); slices.Contains(c.Setup.ExtraHosts[name], "machine") {
+		return finding.Advise("The name %s leads to the pod's machine. Check there with `ss -ltn` that the server runs, and listens on "+
+			"all addresses. Pods can't reach one that listens only on loopback.", name)
+	}
 	if loopback.MatchString(line) {
 		return correcting(itself+"%s.")(c, line)
 	}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"starling.dev/starling/api"
@@ -36,8 +37,17 @@ type Dialing interface {
 type Unanswered struct {
 	Now       func() time.Time
 	Directory *service.Directory
+	// Subnets returns those of the machine, without the cluster's. It is called only for a finding, and may be nil.
+	Subnets func() []Subnet
 
 	pods map[string]*dialHistory // by the ID of the container that stands for the pod
+}
+
+// Subnet is an address of one of the machine's links, with the length of its prefix.
+type Subnet struct {
+	Address netip.Prefix
+	Link    string
+	Uplink  bool
 }
 
 // dialHistory is what earlier looks have seen of a pod's connections.
@@ -53,7 +63,7 @@ type dialHistory struct {
 
 // Check returns the findings of the containers' pods, and forgets all others.
 func (u *Unanswered) Check(containers []Container) (found []*apiv1.Finding) {
-	pods := map[string]*dialHistory{}
+	pods, subnets := map[string]*dialHistory{}, sync.OnceValue(u.Subnets)
 	for _, c := range containers {
 		if c.Dialing == nil {
 			continue
@@ -69,6 +79,9 @@ func (u *Unanswered) Check(containers []Container) (found []*apiv1.Finding) {
 			f := h.finding(c, serverAt(owners(u.Directory), h.to))
 			if machines := otherMachinesAt(u.Directory, c.Pod, h.to.Addr()); len(machines) > 0 {
 				f.Figures[finding.FigureUnreached] = strings.Join(machines, " ")
+			}
+			if o := owners(u.Directory)(h.to.Addr()); o.Pod == nil && o.Service == nil && u.Subnets != nil {
+				f = withOverlap(f, h.to.Addr(), subnets())
 			}
 			found = append(found, c.report(f))
 		}
@@ -102,6 +115,27 @@ func (h *dialHistory) finding(c Container, server string) finding.Finding {
 		Sentence: fmt.Sprintf("is in a pod whose connections to %s get no answer", server),
 		Remedy:   correcting("Check that the server is up, that no firewall drops the packets, and the address %s.")(c, h.to.String()),
 	}
+}
+
+// withOverlap names the link whose subnet keeps the packets for an address from the uplink, as a leftover bridge does.
+func withOverlap(f finding.Finding, to netip.Addr, subnets []Subnet) finding.Finding {
+	var narrowest Subnet
+	for _, s := range subnets {
+		if s.Address.Addr() == to {
+			return f // the server is the machine itself
+		}
+		if s.Address.Contains(to) && s.Address.Bits() > narrowest.Address.Bits() {
+			narrowest = s
+		}
+	}
+	if narrowest.Link == "" || narrowest.Uplink {
+		return f
+	}
+
+	f.Figures["link"] = narrowest.Link
+	f.Sentence += fmt.Sprintf("; that address is in the subnet %s of its machine's link %s", narrowest.Address.Masked(), narrowest.Link)
+	f.Remedy.Text = "If the server is not on that link, remove the link or give it another subnet. " + f.Remedy.Text
+	return f
 }
 
 // otherMachinesAt returns some machines of the pods behind an address, sorted, without that of the client.

@@ -61,3 +61,19 @@ func TestUnansweredConnectionsNameOtherMachinesOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestUnansweredConnectionsNameAnOverlappingLink(t *testing.T) {
+	subnets := []Subnet{{netip.MustParsePrefix("172.18.0.1/16"), "br0", false}, {netip.MustParsePrefix("172.18.5.1/24"), "eth0", true}}
+	for to, want := range map[string]string{"172.18.0.10:80": "br0", "172.18.5.10:80": "", "172.18.0.1:80": "", "192.0.2.7:80": ""} {
+		b, dialing := newBox(time.Hour), &fakeDialing{waiting: []netip.AddrPort{netip.MustParseAddrPort(to)}}
+		b.Dialing = dialing
+		check := Unanswered{Now: func() time.Time { return b.now }, Directory: service.NewDirectory()}
+		check.Subnets = func() []Subnet { return subnets }
+		reads(t, check.Check([]Container{b.Container}))
+
+		dialing.repeated = minRepeats
+		if f := check.Check([]Container{b.Container})[0]; f.GetFigures()["link"] != want {
+			t.Errorf("%s: got %v, want the link %q", to, f, want)
+		}
+	}
+}
