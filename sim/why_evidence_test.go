@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -98,4 +99,34 @@ func TestASiteWhoseRequestsAreRejectedIsNotJustReady(t *testing.T) {
 		Figures: map[string]string{finding.FigureDoubt: "true"},
 	}
 	says(t, s.why(s.machines[1], "site/shop", rejected), "site/shop is ready, but recent requests to it have failed")
+}
+
+func TestAnEmptyVolumeIsNotNamedBesideACause(t *testing.T) {
+	s := newScenario(t, 3, web+caller)
+	s.runFor(time.Minute)
+	at, needs := s.machines[1], lookedUp(t, "web.default", "")
+	empty := atServer(at, finding.Finding{
+		Code: pod.VolumeUnused, Severity: finding.Notice, Sentence: "it has written nothing",
+		Figures: map[string]string{finding.FigureEvidence: finding.ForWhy, finding.FigureAdvice: "true", "path": "/data"},
+	})
+
+	says(t, s.why(at, "deployment/web", empty), "written nothing")
+	says(t, s.why(at, "pod/app", needs, empty, complaint(t, "protected mode")), "!written nothing")
+	says(t, s.why(at, "pod/app", needs, empty, complaint(t, "/data/index is missing")), "written nothing")
+}
+
+func TestWhyQuotesOnlyTheLatestOfRunsThatFailAlike(t *testing.T) {
+	s := newScenario(t, 3, `{kind: Job, name: j, spec: {schedule: "* * * * *", containers: {app: {image: "localhost/crash:1"}}}}`)
+	s.runFor(3*time.Minute + 50*time.Second)
+	at := s.machines[1]
+
+	var quotes []finding.Finding
+	for _, o := range at.core.Objects("Pod") {
+		quotes = append(quotes, finding.Finding{
+			Object: o.Key, Machine: o.Status().String("status.machine"), Code: pod.LastOutput, Severity: finding.Notice,
+			Figures: map[string]string{"container": "app"}, Sentence: fmt.Sprintf("%s: error %d", o.Key, len(quotes)),
+		})
+	}
+	quotes[0].Sentence += " of another kind"
+	says(t, s.why(at, "job/j", quotes...), "another kind", "!error 1", "error 2")
 }

@@ -186,7 +186,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	related = related[:min(len(related), maxRelated)]
 	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), LastEdit: lastEdit(e.scene, related)}
 	own := e.Findings(key)
-	a.Findings = slices.Concat(own, observedHints(e.scene, related), busyMachines(e.scene, related, own))
+	a.Findings = slices.Concat(own, observedHints(e.scene, related, own), busyMachines(e.scene, related, own))
 	if len(own) > 0 || len(a.Chain) > 0 {
 		a.Findings = append(a.Findings, failedJobs(e, related)...)
 	}

@@ -159,7 +159,7 @@ func (e *Explainer) ofSupports(s engine.Seen) (list []finding.Finding) {
 			}
 		}
 	}
-	return list
+	return withoutRepeats(e, list)
 }
 
 func (e *Explainer) supports(s engine.Seen) []lifecycle.Support {

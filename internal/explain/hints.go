@@ -21,7 +21,8 @@ import (
 const maxHints = 2
 
 // observedHints returns the machines' fresh hints about some objects. Siblings have the same ones, so one pod stands for its parent.
-func observedHints(scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
+// known holds the findings so far.
+func observedHints(scene *lifecycle.Scene, related []engine.Seen, known []finding.Finding) (list []finding.Finding) {
 	const most = 2 * maxHints // they are of several kinds
 	told := map[string]bool{}
 	for _, s := range related {
@@ -32,12 +33,23 @@ func observedHints(scene *lifecycle.Scene, related []engine.Seen) (list []findin
 
 		for _, f := range scene.Observed(s.Object.Key) {
 			same := func(other finding.Finding) bool { return other.Sentence == f.Sentence }
-			if isHint(scene, f) && len(list) < most && !slices.ContainsFunc(list, same) {
+			if isHint(scene, f) && !isNoise(f, known) && len(list) < most && !slices.ContainsFunc(list, same) {
 				list, told[parent] = append(list, f), true
 			}
 		}
 	}
 	return list
+}
+
+// isNoise reports whether a hint names no problem while another finding names a cause, and none mentions the hint's path.
+func isNoise(hint finding.Finding, known []finding.Finding) bool {
+	isCause := func(f finding.Finding) bool {
+		isSymptom := f.Figures[finding.FigureVague] != "" || f.Figures[finding.FigureDoubt] != ""
+		return f.Figures["line"] != "" || (f.Severity >= finding.Warning && !isSymptom)
+	}
+	path := hint.Figures["path"]
+	mentions := func(f finding.Finding) bool { return path != "" && strings.Contains(f.Sentence, path) }
+	return hint.Figures[finding.FigureAdvice] != "" && slices.ContainsFunc(known, isCause) && !slices.ContainsFunc(known, mentions)
 }
 
 func isHint(scene *lifecycle.Scene, f finding.Finding) bool {
