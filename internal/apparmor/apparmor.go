@@ -1,18 +1,21 @@
-// Package apparmor loads the AppArmor profile of containers into the kernel.
-//
-// The profile is containerd's default, which is also Docker's. A machine that can't load it runs its containers without it.
 package apparmor
 
 import (
+	"fmt"
 	"log/slog"
+	"os"
+	"os/exec"
+	"strings"
 	"sync"
 
-	"github.com/containerd/containerd/v2/contrib/apparmor"
 	kernel "github.com/containerd/containerd/v2/pkg/apparmor"
 )
 
 // Name is the profile's name in the kernel.
 const Name = "starling-default"
+
+// parser is the program that [kernel.HostSupports] looks for.
+const parser = "/sbin/apparmor_parser"
 
 // Load loads the profile, unless the kernel has it already or the machine lacks AppArmor. Loading takes CAP_MAC_ADMIN.
 // A Loader needs no capability to find the profile afterwards.
@@ -20,7 +23,21 @@ func Load() error {
 	if !kernel.HostSupports() {
 		return nil
 	}
-	return apparmor.LoadDefaultProfile(Name)
+
+	loaded, err := os.ReadFile("/sys/kernel/security/apparmor/profiles")
+	if err != nil {
+		return fmt.Errorf("list the AppArmor profiles: %w", err)
+	}
+	if strings.Contains("\n"+string(loaded), "\n"+Name+" ") {
+		return nil
+	}
+
+	cmd := exec.Command(parser, "--replace", "--skip-cache")
+	cmd.Stdin = strings.NewReader(source(rules()))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("load the AppArmor profile %s: %w: %s", Name, err, strings.TrimSpace(string(out)))
+	}
+	return nil
 }
 
 // Loader keeps the profile loaded. Its methods may be called concurrently.
