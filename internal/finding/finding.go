@@ -152,7 +152,7 @@ const FigureInvolved = "involved"
 // FigureDoubt marks a notice that may mean that its object does not serve. `why` then doesn't call that just ready.
 const FigureDoubt = "doubt"
 
-// FigureAdvice is "true" for a finding of `doctor` that names no problem, and so does not count for its exit code.
+// FigureAdvice is "true" for a finding that names no problem. It does not count for the exit code of `doctor`, and `why` may leave it out.
 const FigureAdvice = "advice"
 
 // The values of [FigureExplains].
