@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -182,15 +183,16 @@ func (s *Server) Handler() http.Handler {
 // rights can be checked, so none is compressed, and only those who may change something can send large ones.
 func UserHandler(s *Server) http.Handler {
 	gate, plain := peopleGate(s, access.User), connect.WithCompression("gzip", nil, nil)
-	small := peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxReadersRequest))
-	large := peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxWritersRequest))
+	// Each takes 200 kB, and most machines get no such request.
+	small := sync.OnceValue(func() http.Handler { return peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxReadersRequest)) })
+	large := sync.OnceValue(func() http.Handler { return peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxWritersRequest)) })
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		caller, err := gate.Identify(r.Context())
 		if err == nil && caller.Has(access.Need{Right: access.Change, Namespace: access.AnyNamespace}) {
-			large.ServeHTTP(w, r)
+			large().ServeHTTP(w, r)
 		} else {
-			small.ServeHTTP(w, r)
+			small().ServeHTTP(w, r)
 		}
 	})
 }
