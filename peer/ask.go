@@ -108,23 +108,33 @@ func (d *Driver) request(ctx context.Context, event func(id uint64) Event) (Answ
 	id := d.lastID
 	d.waiting[id] = ch
 	d.mu.Unlock()
-	ctx, cancel := d.unlessStalled(ctx)
-	defer cancel()
-	d.Post(ctx, requested{event(id), id})
+
+	answering, _ := d.stalls.current()
+	select {
+	case d.events <- requested{event(id), id}:
+	case <-answering.Done():
+	case <-ctx.Done():
+	}
+
 	select {
 	case a := <-ch:
 		return a, nil
 	case <-d.ended:
 		return Answer{}, api.Errorf(api.Internal, "%w", errStopping)
+	case <-answering.Done():
+		d.abandon(id)
+		return Answer{}, api.Errorf(api.DiskFailed, "%w; the change may still take effect", ErrStalled)
 	case <-ctx.Done():
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		delete(d.waiting, id)
-		if errors.Is(context.Cause(ctx), ErrStalled) {
-			return Answer{}, api.Errorf(api.DiskFailed, "%w; the change may still take effect", ErrStalled)
-		}
+		d.abandon(id)
 		return Answer{}, api.Errorf(api.TimedOut, "no answer in time; the change may still take effect: %w", ctx.Err())
 	}
+}
+
+// abandon stops waiting for the answer to a request.
+func (d *Driver) abandon(id uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.waiting, id)
 }
 
 func (d *Driver) answer(answers []Answer) {
@@ -146,10 +156,9 @@ func (d *Driver) Version() uint64 { return d.version.Load() }
 // may keep only immutable snapshots. It does not run after Query has returned. Query fails once Run
 // has returned.
 func (d *Driver) Query(ctx context.Context, do func(*Core)) error {
+	answering := context.Background()
 	if ctx.Value(impatientKey{}) != nil {
-		var cancel context.CancelFunc
-		ctx, cancel = d.unlessStalled(ctx)
-		defer cancel()
+		answering, _ = d.stalls.current()
 	}
 
 	var begun atomic.Bool
@@ -162,20 +171,27 @@ func (d *Driver) Query(ctx context.Context, do func(*Core)) error {
 	case d.events <- q:
 	case <-d.ended:
 		return errStopping
+	case <-answering.Done():
+		return context.Cause(answering)
 	case <-ctx.Done():
-		return whyEnded(ctx)
+		return ctx.Err()
 	}
+
+	var gaveUp error
 	select {
 	case err := <-q.done:
 		return err
 	case <-d.ended:
 		return errStopping
+	case <-answering.Done():
+		gaveUp = context.Cause(answering)
 	case <-ctx.Done():
-		if begun.CompareAndSwap(false, true) {
-			return whyEnded(ctx)
-		}
-		return <-q.done
+		gaveUp = ctx.Err()
 	}
+	if begun.CompareAndSwap(false, true) {
+		return gaveUp
+	}
+	return <-q.done
 }
 
 // Hello returns the greeting for a newcomer, which proves that this machine is a member.

@@ -28,7 +28,7 @@ type MemberInfo struct {
 
 // Members returns the machines of the cluster, sorted by name.
 func (c *Core) Members() []MemberInfo {
-	var list []MemberInfo
+	list := make([]MemberInfo, 0, len(c.turn.Trust.List))
 	for _, m := range c.turn.Trust.List {
 		r := c.turn.Members.Get(m.ID, c.turn.Now)
 		info := MemberInfo{

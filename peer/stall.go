@@ -54,25 +54,6 @@ func Impatient(ctx context.Context) context.Context {
 	return context.WithValue(ctx, impatientKey{}, true)
 }
 
-// unlessStalled returns a context that also ends when the disk stalls. Its cause then wraps [ErrStalled].
-func (d *Driver) unlessStalled(ctx context.Context) (context.Context, context.CancelFunc) {
-	answering, _ := d.stalls.current()
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(answering, func() { cancel(context.Cause(answering)) })
-	return ctx, func() {
-		stop()
-		cancel(nil)
-	}
-}
-
-// whyEnded returns the error of a context from unlessStalled.
-func whyEnded(ctx context.Context) error {
-	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
-		return cause
-	}
-	return ctx.Err()
-}
-
 // Down returns why the core does not run: its disk refuses writes, or has stalled. It returns nil if the core runs.
 // A core that is down neither votes nor renews leases.
 func (d *Driver) Down() error {

@@ -31,14 +31,16 @@ func (s *Server) discard(ctx context.Context, items []vault.Item) {
 
 // confirm waits until the other machines have followed a change of secrets, and says in the answer which have not.
 func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
-	ctx, cancel := context.WithTimeout(ctx, confirmTime+time.Second)
-	defer cancel()
+	deadline := time.Now().Add(confirmTime + time.Second)
 	for _, o := range out.GetOutcomes() {
 		key := keyOf(o.GetKey())
 		if !admit.Sealed(key) || o.GetResult() == "unchanged" {
 			continue
 		}
-		got, err := checkSecret(ctx, s, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "deleted")
+
+		limited, cancel := context.WithDeadline(ctx, deadline)
+		got, err := checkSecret(limited, s, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "deleted")
+		cancel()
 		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "deleted" {
 			out.HeldBy = ""
 		}

@@ -21,7 +21,11 @@ func warn(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 	if weak := Weakened(r.Given); len(weak) > 0 {
 		list = append(list, fmt.Sprintf("%s is less isolated from its machine: %s", r.Key, strings.Join(weak, ", ")))
 	}
-	return slices.Concat(list, foreignRequirements(d, r), changedMounts(r), changedPasswords(r), rotatedPasswords(d, r))
+	list = append(list, foreignRequirements(d, r)...)
+	if r.Before == nil {
+		return list
+	}
+	return slices.Concat(list, changedMounts(r), changedPasswords(r), rotatedPasswords(d, r))
 }
 
 // sibling returns the object in the user's own namespace that a requirement without a namespace may have meant. key is what the

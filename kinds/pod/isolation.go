@@ -254,8 +254,10 @@ func Weakened(f api.Fields) (list []string) {
 		"ulimits.rtprio",
 	}
 	for _, at := range f.Paths() {
+		below, ofContainer := strings.CutPrefix(at, "spec.containers.")
+		_, field, _ := api.Cut(below)
 		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) || (at == FieldAccess && hasClusterAccess(f)) ||
-			slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
+			(ofContainer && slices.ContainsFunc(patterns, func(p string) bool { return api.Match(p, field) }))
 		if weak && f[at] != "false" && f[at] != "[]" {
 			list = append(list, at+": "+f[at])
 		}
