@@ -129,23 +129,13 @@ func (w *swarm) prompt(m Member) bool {
 	return !w.late[m]
 }
 
-// newest returns the latest version of the image that a member has. For a tag, only trusted members count. A digest has
-// only one version, so a few members are asked first. Far ones are left for later, or they would hide a near holder.
+// newest returns the latest version of the image that a member has. For a tag, only trusted members count.
 func (w *swarm) newest(ctx context.Context, patient bool) (v version, found bool) {
+	whom := w.members
 	if w.ref.digest == "" {
-		return w.newestAmong(ctx, trusted(w.members), patient)
+		whom = trusted(whom)
 	}
 
-	if waves := w.waves(); len(waves) > 1 {
-		v, found = w.newestAmong(ctx, slices.DeleteFunc(waves[0], isFar), false)
-	}
-	if found {
-		return v, true
-	}
-	return w.newestAmong(ctx, w.members, patient)
-}
-
-func (w *swarm) newestAmong(ctx context.Context, whom []Member, patient bool) (v version, found bool) {
 	list := ask(ctx, w, whom, patient, func(ctx context.Context, m Member) (v version, err error) {
 		answer, err := m.call(ctx, http.MethodGet, w.ref, "/manifests/"+w.ref.suffix(), 0)
 		if err != nil {
