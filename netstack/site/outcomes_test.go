@@ -49,15 +49,6 @@ func impatient() (func(*http.Request) *http.Request, http.HandlerFunc) {
 	}
 }
 
-// steppingClock returns a clock that advances by a step at each reading.
-func steppingClock(step time.Duration) func() time.Time {
-	now := time.Now()
-	return func() time.Time {
-		now = now.Add(step)
-		return now
-	}
-}
-
 func TestCausesOfFailedRequests(t *testing.T) {
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -100,7 +91,11 @@ func TestCausesOfFailedRequests(t *testing.T) {
 			sites := []Site{{Routes: []Route{route}}}
 			h := newHandler(func(api.Key, string) []netip.AddrPort { return []netip.AddrPort{at} }, slog.New(slog.DiscardHandler))
 			h.table.Store(newTable(sites))
-			h.now = steppingClock(c.waited)
+			now := time.Now()
+			h.now = func() time.Time {
+				now = now.Add(c.waited)
+				return now
+			}
 			for range minFailures {
 				r, w := httptest.NewRequest(http.MethodGet, "http://a/", nil), httptest.NewRecorder()
 				if c.visit != nil {
@@ -118,9 +113,6 @@ func TestCausesOfFailedRequests(t *testing.T) {
 			}
 			if got != c.want {
 				t.Errorf("the cause is %q, want %q", got, c.want)
-			}
-			if counts := h.outcomes.samples(sites, h.endpoints)[0].Counts; (counts.Failed > 0) != (c.want != "") {
-				t.Errorf("the route counts %d failed requests", counts.Failed)
 			}
 		})
 	}

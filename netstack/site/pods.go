@@ -66,10 +66,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	if failed {
 		p.failed.Add(1)
 	}
-
-	waited := p.now().Sub(began)
-	unanswered := err != nil && (!byVisitor(r, err) || abandoned(r, err, waited))
-	p.outcomes.countRoute(v.key(), failed || unanswered, waited)
+	p.outcomes.countRoute(v.key(), failed || (err != nil && !byVisitor(r, err)), p.now().Sub(began))
 
 	if err != nil {
 		p.log.Debug("could not answer a request", "host", r.Host, "path", r.URL.Path, "error", err)
