@@ -230,8 +230,9 @@ func (d *dial) calledBack(ctx context.Context, frames *conn, usual bool) (net.Co
 
 // carried connects through the carrier that offers itself first.
 func (d *dial) carried(ctx context.Context) (net.Conn, error) {
+	// A search makes each neighbour ping the machine. Only a dial that limits the direct way can't put it off: it detects failures.
 	deadline := time.Now().Add(usualWayFirst)
-	if d.yieldToDirect(ctx, deadline) != nil { // a search makes each neighbour ping the machine
+	if d.directWithin == 0 && d.yieldToDirect(ctx, deadline) != nil {
 		return nil, errNoCarrier
 	}
 
