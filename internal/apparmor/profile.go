@@ -18,9 +18,12 @@ var hidden = []string{
 func rules() []string {
 	list := []string{
 		"capability", "file", "network", "umount", "deny mount",
-		"ptrace peer=" + Name,
-		"signal send peer=" + Name,
+		"deny network alg", "deny network vsock", // seccomp can't see the family in the socketcall of a 32-bit program
 		"signal receive", // the runtime may have any profile, and a sender's own profile decides whether it may send
+	}
+
+	for _, label := range []string{Name, Name + "//&unconfined"} { // some kernels stack the profile on the runtime's label
+		list = append(list, "ptrace peer="+label, "signal send peer="+label)
 	}
 
 	for _, path := range hidden {
