@@ -50,7 +50,7 @@ func explainer() lifecycle.Explainer {
 			{Code: routeShadowed, Means: "A route has the path of an earlier one, or of the site itself, so it gets no requests."},
 			{Code: SitesNotServed, Means: "A machine can't serve sites: another program has port 80 or 443, or a firewall drops the requests."},
 			{Code: RequestsThrottled, Means: "The pods of a route answer more than half of its recent requests with 429."},
-			{Code: UpgradesFail, Means: "The pods of a route have answered 5 requests for a WebSocket without 101, and have never accepted one."},
+			{Code: UpgradesFail, Means: "The pods of a route have declined 5 requests for a WebSocket from one machine, and accepted none."},
 		}, requestDocs, needDocs, nameDocs),
 		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
 	}

@@ -150,6 +150,7 @@ func LastError(lines []string) string {
 }
 
 // Excerpt returns the last count lines of some output, after the last errors that precede them. A line "..." stands for each gap.
+// It adds no error that may show a credential.
 func Excerpt(lines []string, count int) []string {
 	const mostErrors = 2
 	first := max(len(lines)-count, 0) // the index of the first line that is shown
@@ -160,7 +161,7 @@ func Excerpt(lines []string, count int) []string {
 
 	for i, added := first-1, 0; i >= 0 && added < mostErrors; i-- {
 		text := LastError(lines[i : i+1])
-		if line, _ := classify(text); text == "" || line.heading || shapes[shapeOf(text)] {
+		if line, _ := classify(text); text == "" || line.heading || shapes[shapeOf(text)] || finding.MayShowCredential(text) {
 			continue
 		}
 

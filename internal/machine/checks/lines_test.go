@@ -9,11 +9,12 @@ import (
 func TestAnExcerptHasTheErrorsBeforeTheLastLines(t *testing.T) {
 	for output, want := range map[string]string{
 		"a":                             "a",
+		"ERROR at pg://u:pw@db|b|c":     "b|c",
 		"a|b|c":                         "b|c",
 		"ERROR no table|b|c":            "ERROR no table|b|c",
 		"ERROR try 1|ERROR try 2|c":     "ERROR try 2|c",
 		"ERROR at /x?t=s|a|b|FATAL end": "ERROR at /x?...|...|b|FATAL end",
-		"Traceback (|KeyError: x|a|b|c": "KeyError: x|...|b|c",
+		"Traceback (|EOFError: x|a|b|c": "EOFError: x|...|b|c",
 	} {
 		if got := strings.Join(Excerpt(strings.Split(output, "|"), 2), "|"); got != want {
 			t.Errorf("%s: got %s, want %s", output, got, want)

@@ -24,7 +24,6 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 	for _, r := range report.Rejecting {
 		same := func(d site.DecliningRoute) bool { return d.Site == r.Site && d.Path == r.Path && d.Status == r.Status }
 		reason := slices.IndexFunc(report.Declining, same)
-		declining = slices.DeleteFunc(declining, same)
 
 		_, logs := podAt(directory, r.Pod)
 		f := finding.Finding{
@@ -41,7 +40,8 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Remedy = finding.Advise("The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or turn off its redirect.")
 		case r.Status == http.StatusBadRequest && !r.Encrypted && speaksTLS(r.Pod):
 			f = expectingTLS(f, r.Pod)
-		case reason >= 0 && r.Status != http.StatusNotFound: // with 404 for all requests, the path is the likelier cause
+		case reason >= 0 && (r.Status == http.StatusTooManyRequests || r.Status == http.StatusUpgradeRequired): // others have more causes
+			declining = slices.DeleteFunc(declining, same)
 			precise := declined(report.Declining[reason], directory)
 			f.Sentence, f.Remedy, f.Figures[finding.FigureDoubt] = precise.Sentence, precise.Remedy, "true"
 		case r.Status == http.StatusRequestEntityTooLarge:
@@ -80,7 +80,7 @@ func declined(r site.DecliningRoute, directory *service.Directory) finding.Findi
 	f := finding.Finding{
 		Object: r.Site, Code: sitekind.UpgradesFail, Severity: finding.Notice,
 		Figures:  map[string]string{"path": r.Path, "status": strconv.Itoa(r.Status), finding.FigureDoubt: "true"},
-		Sentence: fmt.Sprintf("its pods accept no WebSocket for %s: they answer %d %s, and not 101", r.Path, r.Status, http.StatusText(r.Status)),
+		Sentence: fmt.Sprintf("its pods decline WebSockets for %s: they answer %d %s, and not 101", r.Path, r.Status, http.StatusText(r.Status)),
 		Remedy: finding.Run("A proxy in the pods must use HTTP/1.1, and pass on the headers Upgrade and Connection. "+
 			"Without one, see with %s whether the program serves WebSockets at that path.", logs),
 	}
@@ -92,7 +92,7 @@ func declined(r site.DecliningRoute, directory *service.Directory) finding.Findi
 		f.Remedy = finding.Run("If the program's rate limit is by address, it takes all visitors for one: make it read X-Forwarded-For. "+
 			"Otherwise raise the limit, or see with %s who exceeds it.", "peer logs "+r.Site.String())
 	case r.HTTP2:
-		f.Remedy = finding.Run("HTTP/2 has no upgrades. Give the WebSocket's path a route with protocol http1, with %s.",
+		f.Remedy = finding.Run("There are no upgrades in HTTP/2. Give the WebSocket's path a route with protocol http1, with %s.",
 			"peer edit "+r.Site.String())
 	}
 	return f

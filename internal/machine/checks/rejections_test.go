@@ -14,8 +14,8 @@ import (
 func TestADecliningRouteGetsOneFindingWithItsReason(t *testing.T) {
 	for want, route := range map[string]site.DecliningRoute{
 		"X-Forwarded-For":        {Status: 429},
-		"Upgrade and Connection": {Status: 400},
-		"protocol http1":         {Status: 400, HTTP2: true},
+		"Upgrade and Connection": {Status: 426},
+		"protocol http1":         {Status: 426, HTTP2: true},
 	} {
 		for _, rejecting := range [][]site.RejectingRoute{nil, {{Status: route.Status}}} {
 			report := site.Report{Declining: []site.DecliningRoute{route}, Rejecting: rejecting}
@@ -24,5 +24,13 @@ func TestADecliningRouteGetsOneFindingWithItsReason(t *testing.T) {
 				t.Errorf("got %v, want %q", found, want)
 			}
 		}
+	}
+}
+
+func TestADeclinedWebSocketDoesNotExplainEveryBadRequest(t *testing.T) {
+	report := site.Report{Declining: []site.DecliningRoute{{Status: 400}}, Rejecting: []site.RejectingRoute{{Status: 400}}}
+	found := Rejections(report, service.NewDirectory(), func(netip.AddrPort) bool { return false })
+	if len(found) != 2 || !strings.Contains(found[0].GetRemedy(), "the site's host") || !strings.Contains(found[1].GetRemedy(), "Upgrade") {
+		t.Errorf("got %v", found)
 	}
 }

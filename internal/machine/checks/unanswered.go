@@ -134,7 +134,7 @@ func withOverlap(f finding.Finding, to netip.Addr, subnets []Subnet) finding.Fin
 
 	f.Figures["link"] = narrowest.Link
 	f.Sentence += fmt.Sprintf("; that address is in the subnet %s of its machine's link %s", narrowest.Address.Masked(), narrowest.Link)
-	f.Remedy.Text = "If the server is not on that link, remove the link or give it another subnet. " + f.Remedy.Text
+	f.Remedy.Text += " If that link is a leftover and the server is elsewhere, the link's subnet hides it."
 	return f
 }
 
