@@ -22,6 +22,9 @@ const maxMessages = 32 << 10
 // retryLine matches restic's report of a request that it repeats, and captures the cause.
 var retryLine = regexp.MustCompile(`returned error, retrying after \S+ (.*)`)
 
+// stackFrame matches a function and its place in the source, as restic prints them after an unexpected error.
+var stackFrame = regexp.MustCompile(`(?m)^\S+\n\t?\S+\.(?:go|s):\d+\n`)
+
 // messages sorts the lines of restic's standard error as they arrive. There may be one for each file of a backup.
 type messages struct {
 	// onRetry is called with the number of retries so far. Optional.
@@ -125,4 +128,6 @@ func (m *messages) gone(item string) bool {
 }
 
 // summary returns what restic has said about a failure.
-func (m *messages) summary() string { return cmp.Or(m.other.String(), m.retried, m.firstUnreadable) }
+func (m *messages) summary() string {
+	return cmp.Or(stackFrame.ReplaceAllString(m.other.String(), ""), m.retried, m.firstUnreadable)
+}

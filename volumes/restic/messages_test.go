@@ -131,3 +131,13 @@ func TestABackupWithUnreadableFilesFails(t *testing.T) {
 		}
 	}
 }
+
+func TestAStackTraceIsLeftOut(t *testing.T) {
+	const cause = "open /nas/locks/a7: operation not permitted\n"
+	var said messages
+	fmt.Fprint(&said, cause, "github.com/restic/restic/internal/backend/local.(*Local).Save\n",
+		"\tgithub.com/restic/restic/internal/backend/local/local.go:153\nruntime.goexit\n\truntime/asm_amd64.s:1594\nunable to lock\n")
+	if got := said.summary(); got != cause+"unable to lock\n" {
+		t.Errorf("got %q", got)
+	}
+}
