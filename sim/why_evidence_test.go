@@ -128,5 +128,8 @@ func TestWhyQuotesOnlyTheLatestOfRunsThatFailAlike(t *testing.T) {
 		})
 	}
 	quotes[0].Sentence += " of another kind"
-	says(t, s.why(at, "job/j", quotes...), "another kind", "!error 1", "error 2")
+	answer := s.why(at, "job/j", quotes...)
+	says(t, answer, "another kind", "!error 1", "error 2")
+	beforeOldest, _, _ := strings.Cut(answer, "another kind")
+	says(t, beforeOldest, "error 2")
 }

@@ -1,6 +1,8 @@
 package explain
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +13,7 @@ import (
 )
 
 // withoutRepeats keeps only the latest of the notices about a workload's ended containers that differ only in times, numbers and IDs.
-// Each kept run of a job has one.
+// Each kept run of a job has one. The latest run comes first.
 func withoutRepeats(e *Explainer, list []finding.Finding) (kept []finding.Finding) {
 	type entry struct {
 		index int // in kept
@@ -30,7 +32,15 @@ func withoutRepeats(e *Explainer, list []finding.Finding) (kept []finding.Findin
 			kept[earlier.index] = f
 		}
 	}
-	return kept
+
+	delete(latest, "") // the other findings keep their places
+	places := slices.SortedFunc(maps.Values(latest), func(a, b entry) int { return cmp.Compare(a.index, b.index) })
+	byAge := slices.SortedStableFunc(slices.Values(places), func(a, b entry) int { return b.ended.Compare(a.ended) })
+	sorted := slices.Clone(kept)
+	for i, place := range places {
+		sorted[place.index] = kept[byAge[i].index]
+	}
+	return sorted
 }
 
 // gistOf returns the part of a notice about an ended container that other runs share, and when that ended. It is "" for other findings.
