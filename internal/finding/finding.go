@@ -152,6 +152,9 @@ const FigureInvolved = "involved"
 // FigureDoubt marks a notice that may mean that its object does not serve. `why` then doesn't call that just ready.
 const FigureDoubt = "doubt"
 
+// FigureAside is "true" for a finding that is the cause of no other one. It follows those that are equally bad.
+const FigureAside = "aside"
+
 // FigureAdvice is "true" for a finding that names no problem. It does not count for the exit code of `doctor`, and `why` may leave it out.
 const FigureAdvice = "advice"
 
@@ -202,7 +205,9 @@ func (f Finding) LikelyCause(beside, behind []Finding) (Finding, bool) {
 // Rank sorts the worst findings first, and keeps the order of equally bad ones. Among those, a reason moves before the error that it
 // explains. Of findings with the same sentence, as when several machines observe the same, only the first stays.
 func Rank(list []Finding) []Finding {
-	slices.SortStableFunc(list, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
+	slices.SortStableFunc(list, func(a, b Finding) int {
+		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.Figures[FigureAside], b.Figures[FigureAside]))
+	})
 
 	said := map[string]bool{}
 	list = slices.DeleteFunc(list, func(f Finding) bool {

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/machine/observe"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/netstack/site"
@@ -29,7 +30,7 @@ func UnknownHosts(sites []site.Site, report site.Report) (found []*apiv1.Finding
 
 			found = append(found, observe.ForDoctor(finding.Finding{
 				Object: s.Key, Code: sitekind.HostUnknown, Severity: finding.Notice,
-				Figures:  map[string]string{"host": asked, "nearest": s.Hosts[i]},
+				Figures:  map[string]string{"host": asked, "nearest": s.Hosts[i], finding.FigureAside: "true"},
 				Sentence: fmt.Sprintf("visitors ask for %s, which no site has; this one has %s", asked, s.Hosts[i]),
 				Remedy:   finding.Run("If the site should serve that host, correct or extend spec.hosts with %s.", "peer edit "+s.Key.String()),
 			}))
@@ -38,6 +39,9 @@ func UnknownHosts(sites []site.Site, report site.Report) (found []*apiv1.Finding
 	}
 	return found
 }
+
+// number matches the part by which the hosts of a series differ, such as shop1 and shop2. That is no misspelling.
+var number = lazy.Regexp(`\d+`)
 
 // resembles reports whether two hosts differ only by www or a wildcard at the start, or by a misspelling of one label.
 func resembles(asked, host string) bool {
@@ -54,7 +58,7 @@ func resembles(asked, host string) bool {
 		if a[i] == b[i] || b[i] == "*" {
 			continue
 		}
-		if api.Nearest(a[i], b[i:i+1]) == "" {
+		if api.Nearest(a[i], b[i:i+1]) == "" || number().ReplaceAllString(a[i], "0") == number().ReplaceAllString(b[i], "0") {
 			return false
 		}
 		different++
