@@ -135,7 +135,7 @@ func (k containerChecks) containersOf(ctx context.Context, o *lifecycle.Object) 
 		if !woke.IsZero() { // to the checks, each wake is a new run
 			c.ID, c.Started, c.Output = fmt.Sprint(c.ID, " ", r.PID), woke, outputSince(woke, c.Output)
 		}
-		c.Values = k.valuesOf(c.Setup.Data)
+		c.Values, c.OpenedFiles = k.valuesOf(c.Setup.Data), k.openedFilesOf(c.Setup.Data)
 		if !sandboxed {
 			c.Inside = inside{r}
 		}

@@ -147,6 +147,7 @@ func (k containerChecks) crashes(ctx context.Context) (found []*apiv1.Finding, e
 
 	for ended, c := range outputs {
 		lines, _ := k.lastLines(ctx, ended, quotedLines) // it may have written nothing
+		c.OpenedFiles = k.openedFilesOf(c.Setup.Data)
 		found = append(found, checks.Crash(c, lines)...)
 	}
 	slices.SortFunc(found, func(a, b *apiv1.Finding) int { return strings.Compare(a.What+a.Rule, b.What+b.Rule) })

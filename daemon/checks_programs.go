@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -48,7 +50,7 @@ func (k containerChecks) details(output *checks.Output) observe.Check {
 		files := k.d.data.Unopened()
 		unopened := func(c checks.Container, m pod.Mount) []string { return files(c.Setup.Data, m.Name) }
 		crashes, err := k.crashes(ctx)
-		return slices.Concat(crashes, output.Complaints(containers), checks.Databases(containers),
+		return slices.Concat(crashes, checks.FileLocks(containers, checks.CgroupOf), output.Complaints(containers), checks.Databases(containers),
 			checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers)), err
 	}}
 }
@@ -125,6 +127,26 @@ func (k containerChecks) valuesOf(id host.DataID) func() map[string]string {
 			values[name] = value
 		}
 		return values
+	}
+}
+
+// openedFilesOf implements [checks.Container.OpenedFiles]. Reading any other file would make it count as opened.
+func (k containerChecks) openedFilesOf(id host.DataID) func(pod.Mount) map[string]string {
+	const mostFiles, mostBytes = 64, 4096
+	return func(m pod.Mount) map[string]string {
+		files, unopened := map[string]string{}, k.d.data.Unopened()(id, m.Name)
+		dir := os.DirFS(k.d.data.MountDir(id, m.Name))
+		_ = fs.WalkDir(dir, ".", func(name string, e fs.DirEntry, err error) error { // the pod may be gone
+			if err != nil || len(files) == mostFiles {
+				return fs.SkipAll
+			}
+			if info, err := e.Info(); err == nil && info.Mode().IsRegular() && info.Size() <= mostBytes && !slices.Contains(unopened, name) {
+				content, _ := fs.ReadFile(dir, name)
+				files[name] = string(content)
+			}
+			return nil
+		})
+		return files
 	}
 }
 

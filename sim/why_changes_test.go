@@ -121,3 +121,24 @@ func TestAConfigThatRolledBackPodsUseIsNotUnused(t *testing.T) {
 	s.runFor(20 * time.Minute)
 	says(t, s.why(s.machines[1], "deployment/shop/web"), "back at revision 1", "!SourceUnused")
 }
+
+func TestWhyNamesAStoppedWorkloadBesideOneWithProblems(t *testing.T) {
+	const others = `{kind: Deployment, name: broken, spec: {containers: {app: {image: "localhost/missing:1"}}}}` + "\n---\n" +
+		"{kind: Deployment, name: spare, spec: {replicas: 0, " + plain + "}}\n---\n{kind: Deployment, name: worker, spec: {" + plain + "}}"
+
+	for remedy, fields := range map[string]api.Fields{
+		"peer scale deployment/worker 1": {"spec.replicas": api.Int(0)},
+		"peer start deployment/worker":   {"lifecycle.target": api.Str(api.TargetStopped)},
+	} {
+		s := newScenario(t, 3, web+others)
+		at := s.machines[1]
+		s.runFor(time.Minute)
+		s.write(at, peer.Edit{Kind: peer.EditPatch, Key: keyOf(t, "deployment/worker"), Fields: fields})
+		s.runFor(time.Minute)
+
+		says(t, s.why(at, "deployment/broken"), "notice StoppedBeside: user:alice", remedy, "!spare", "!pod/worker")
+		for _, other := range []string{"deployment/web", "deployment/worker", "deployment/spare"} {
+			says(t, s.why(at, other), "!StoppedBeside")
+		}
+	}
+}

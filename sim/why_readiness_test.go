@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer/engine"
 )
@@ -28,4 +29,24 @@ func TestWhyNamesAReadinessThatComesAndGoes(t *testing.T) {
 	says(t, probes(false, true, false, true), "warning ReadinessLost", "3 times")
 	s.runFor(10 * time.Minute)
 	says(t, probes(), "converged", "!ReadinessLost")
+}
+
+func TestWhyNamesTheLockThatKeepsAPodFromListening(t *testing.T) {
+	s := newScenario(t, 3, `{kind: Pod, name: p, spec: {containers: {app: {image: "localhost/hello:1", `+
+		`probes: {readiness: {http: ":80/"}}}}}}`)
+	at := s.hosts()[0]
+	o := podAt(at)
+	report := pod.Report{Code: api.ReadinessFailed, Message: "connect: connection refused"}
+	health := pod.Health{Generation: pod.Generation(o.Status(), "app"), Report: report}
+	at.post(engine.Probed{Key: o.Key, ID: o.ID, Container: "app", Health: health})
+	s.runFor(20 * time.Second)
+	says(t, s.why(at, "pod/p"), "Nothing listens", "!404", "!slowly")
+
+	lock := finding.Finding{
+		Object: o.Key, Machine: o.Status().String("status.machine"), Observed: at.clock(), Code: pod.AwaitsLock, Severity: finding.Notice,
+		Figures: map[string]string{finding.FigureEvidence: finding.ForWhy}, Sentence: "it waits for a lock", Remedy: finding.Advise("Free it."),
+	}
+	says(t, s.why(at, "pod/p", lock), "; it waits for a lock. Free it.")
+	s.runFor(2 * time.Minute)
+	says(t, s.why(at, "pod/p", lock), "!a lock")
 }

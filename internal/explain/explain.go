@@ -190,6 +190,9 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	if len(own) > 0 || len(a.Chain) > 0 {
 		a.Findings = append(a.Findings, failedJobs(e, related)...)
 	}
+	if len(a.Chain) > 0 || slices.ContainsFunc(own, isTrouble) {
+		a.Findings = append(a.Findings, stoppedWorkloads(e, related, a.Chain)...)
+	}
 	a.Findings = append(a.Findings, findingsOfServers(e, servers, a.Findings)...)
 	a.Findings = slices.Concat(a.Findings, unusedSources(e.core, e.scene, related), noticesOf(e.scene, servers, a.Findings))
 	a.Findings = append(a.Findings, evidenceFor(e.scene, related, a.Findings)...)

@@ -15,6 +15,7 @@ const (
 	PeerMute          = "PeerMute"
 	PeerStopped       = "PeerStopped"
 	SourceUnused      = "SourceUnused"
+	StoppedBeside     = "StoppedBeside"
 	TunnelCarried     = "TunnelCarried"
 	TunnelFailed      = "TunnelFailed"
 	VotersInOneZone   = "VotersInOneZone"
@@ -55,6 +56,7 @@ func General() []Doc {
 		{PeerMute, "A silent machine answers a ping, but no connection to its peer's port. Only `why` looks for that."},
 		{PeerStopped, "A machine is silent because it was shut down, or its peer was stopped. Only those that were connected then know it."},
 		{SourceUnused, "A person wrote a config or secret of the namespace in the last hour, and nothing uses it. Only `why` shows that."},
+		{StoppedBeside, "A person stopped a workload beside one with problems, or scaled it to 0, in the last 24 hours. Only `why` shows that."},
 		{TunnelCarried, "WireGuard's packets travel through a connection, usually by way of a third machine. Only `why` shows that."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},
 		{VotersInOneZone, "One zone has at least half of the voters, so the others have no majority without it."},

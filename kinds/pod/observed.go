@@ -14,6 +14,7 @@ const (
 	AcceptQueueFull       = "AcceptQueueFull"
 	AddressStale          = "AddressStale"
 	AwaitsAnswer          = "AwaitsAnswer"
+	AwaitsLock            = "AwaitsLock"
 	ConnectionsHeld       = "ConnectionsHeld"
 	ConnectionsUnanswered = "ConnectionsUnanswered"
 	ContainerSuspended    = "ContainerSuspended"
@@ -52,6 +53,7 @@ var containerDocs = []finding.Doc{
 	{Code: AcceptQueueFull, Means: "A program did not accept connections fast enough, so some were dropped. It ends 5 minutes later."},
 	{Code: AddressStale, Means: "A variable, an argument or an error has an address of the cluster's range that no pod or service has."},
 	{Code: AwaitsAnswer, Means: "A pod awaits a server's answer: for 5 seconds if it seems to hang, or 50 ms if its site is slow."},
+	{Code: AwaitsLock, Means: "A container waits for a file lock of another pod or of a program of the machine. Only `why` shows that."},
 	{Code: ConnectionsHeld, Means: "The clients of a server that is out of connections, or owes an answer. Only `why` shows them."},
 	{Code: ConnectionsUnanswered, Means: "A pod keeps repeating the first packets of TCP connections. It ends a minute after the last one."},
 	{Code: ContainerSuspended, Means: "A container is frozen, or a signal has stopped its main process."},
@@ -90,6 +92,18 @@ func AwaitedNow(s *lifecycle.Scene, key api.Key) []finding.Finding {
 		}
 	}
 	return nil
+}
+
+// afterReadiness gives a failing readiness probe its remedy. It adds the file lock that the pod is waiting for, if there is one.
+func afterReadiness(s *lifecycle.Scene, o *lifecycle.Object, message string, f finding.Finding) finding.Finding {
+	f.Remedy = afterProbe(o, ProbeReadiness, message, "peer logs "+o.Key.String())
+	for _, lock := range s.Observed(o.Key) {
+		if lock.Code == AwaitsLock && lock.Machine == f.Machine && s.Fresh(lock) {
+			f.Sentence, f.Remedy = f.Sentence+"; "+lock.Sentence, lock.Remedy
+			break
+		}
+	}
+	return f
 }
 
 // seemsToHang reports whether a pod has not become ready, or has fallen silent in the middle of its work.

@@ -53,6 +53,8 @@ type Mount struct {
 	Type       MountType
 	// Source is the path on the machine, if the type is MountMachine.
 	Source string
+	// Secret says that its files come from a secret.
+	Secret bool
 	// ReadOnly is the value of its field readonly.
 	ReadOnly bool
 }
@@ -84,7 +86,7 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 		field := api.Child(at+".mounts", name)
 		s.Mounts = append(s.Mounts, Mount{
 			Field: field, Path: path.Clean(f.String(field + ".path")), Type: mountType(f, field), Name: name, File: f.String(field + ".file"),
-			Source: f.String(field + ".machine"), ReadOnly: f.Bool(field + ".readonly"),
+			Source: f.String(field + ".machine"), ReadOnly: f.Bool(field + ".readonly"), Secret: f.Has(field + ".secret"),
 		})
 	}
 	for name, text := range f.Map(at + ".env") {

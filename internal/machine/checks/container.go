@@ -45,6 +45,8 @@ type Container struct {
 	Mask func(line string) (string, bool)
 	// Values returns the variables that refer to configs and secrets, with their values.
 	Values func() map[string]string
+	// OpenedFiles returns the small files of a mounted secret that a program has opened, by relative name. It may be nil.
+	OpenedFiles func(pod.Mount) map[string]string
 	// Inside is nil if a sandbox hides the container's processes and mounts.
 	Inside Inside
 	// Overflows counts the connections that found a full accept queue in its pod. At most one container of a pod has it.

@@ -19,6 +19,8 @@ import (
 const (
 	// maxAwaited bounds the servers that one finding names.
 	maxAwaited = 3
+	// manyConnections is the number from which one client's connections are more than an ordinary pool.
+	manyConnections = 20
 	// A pod that has waited for longWait may hang. After briefWait, it is slow.
 	longWait  = 5 * time.Second
 	briefWait = 50 * time.Millisecond
@@ -89,12 +91,17 @@ func heldConnections(owner func(netip.Addr) service.Owner, clients map[netip.Add
 	for _, name := range slices.SortedFunc(maps.Keys(counts), largerFirst) {
 		shares = append(shares, fmt.Sprintf("%d from %s", counts[name], name))
 	}
+
+	var remedy finding.Remedy
+	if slices.Max(slices.Collect(maps.Values(counts))) >= manyConnections {
+		remedy = finding.Advise("If a client leaks connections or holds a lock, restart it and correct its program.")
+	}
 	return []finding.Finding{{
 		Code: pod.ConnectionsHeld, Sentence: "its open connections are " + finding.List(shares),
 		Figures: map[string]string{
 			finding.FigureEvidence: "true", finding.FigureExplains: finding.ExplainsCrowding + "," + finding.ExplainsWaits,
 		},
-		Remedy: finding.Advise("If a client leaks connections or holds a lock, restart it and correct its program."),
+		Remedy: remedy,
 	}}
 }
 

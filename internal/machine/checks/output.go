@@ -61,6 +61,8 @@ type log struct {
 	// complaint is the last line that complains, not masked, and complained its time.
 	complaint  string
 	complained time.Time
+	// inFrame says that the last line belongs to a frame of Python's traceback, which shows source code and no error.
+	inFrame bool
 	// reported says that the last look has found an error that goes on.
 	reported bool
 }
@@ -106,6 +108,11 @@ func (l *log) add(at time.Time, text string) {
 	text = plainLine(text)
 	previous := l.latest
 	l.latest, l.written = text, at
+	l.inFrame = strings.HasPrefix(text, `  File "`) || (l.inFrame && strings.HasPrefix(text, "    "))
+	if l.inFrame {
+		return
+	}
+
 	if isComplaint(text) {
 		l.complaint, l.complained = text, at
 	}
@@ -250,9 +257,13 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 		Code: pod.ErrorsInOutput, Severity: s.severity(c, now), Since: s.first, Remedy: readLogs(c),
 		Figures: map[string]string{"count": fmt.Sprint(s.count)},
 	}
-	what := "an error"
+	noun, warns := "an error", strings.HasPrefix(levelOf(s.text), "w")
+	if warns {
+		noun = "a warning"
+	}
+	what := noun
 	if s.symptom != nil {
-		what = fmt.Sprintf("an error like %q", s.symptom.texts[0])
+		what = fmt.Sprintf("%s like %q", noun, s.symptom.texts[0])
 		f.Figures[finding.FigureCause], f.Remedy = s.symptom.name, s.symptom.remedy(c, s.text)
 	}
 
@@ -280,12 +291,12 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 	if remedy, ok := missingVariable(c, s.quote); ok && s.symptom == nil {
 		f.Remedy = remedy
 	}
-	if s.stopped(now) && s.last.Sub(c.Started) < remoteStart && strings.HasPrefix(levelOf(s.text), "w") {
+	if s.stopped(now) && s.last.Sub(c.Started) < remoteStart && warns {
 		f.Remedy = finding.Remedy{} // the program has only warned at its start, and runs on
 	}
 	if s.quote != "" {
 		f.Figures["line"] = s.quote
-		f.Sentence = fmt.Sprintf("%s an error%s: %q", verb, times, s.quote)
+		f.Sentence = fmt.Sprintf("%s %s%s: %q", verb, noun, times, s.quote)
 	} else {
 		f.Sentence = fmt.Sprintf("%s %s%s; the line is not quoted, as it may contain a secret", verb, what, times)
 	}

@@ -2,6 +2,7 @@ package checks
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -93,12 +94,51 @@ func grantAccess(c Container, line string) finding.Remedy {
 
 func checkCredentials(c Container, _ string) finding.Remedy {
 	const check = "Check that client and server have the same credentials, and that these have the needed rights."
+	if file, oddity := secretWithBreak(c); file != "" {
+		return finding.Advise("The secret in %q %s. Unless the program strips that, set the value again without it. %s", file, oddity, check)
+	}
+
 	for _, name := range c.variables() {
 		if v := c.Setup.Env[name]; len(v.Sources) > 0 && (pod.IsSecretName(name) || strings.Contains(v.Text, ":@")) { // as in a URL
 			return finding.Advise("%s Its variable %s has %s.", check, name, v.Sources[0])
 		}
 	}
 	return finding.Advise(check)
+}
+
+// secretWithBreak returns the path of a mounted secret that is one line with a break at its end, and describes that break.
+// Most programs strip it, so it matters only after a refused login.
+func secretWithBreak(c Container) (file, oddity string) {
+	for _, m := range c.Setup.Mounts {
+		if !m.Secret || m.Type != pod.MountValues || c.OpenedFiles == nil {
+			continue
+		}
+
+		files := c.OpenedFiles(m)
+		for _, name := range slices.Sorted(maps.Keys(files)) {
+			if paths, oddity := pathsIn(m, []string{name}), strayBreak(files[name]); len(paths) > 0 && oddity != "" {
+				return paths[0], oddity
+			}
+		}
+	}
+	return "", ""
+}
+
+// findLocalAddress is the remedy for EADDRNOTAVAIL, whose meaning depends on the call.
+func findLocalAddress(c Container, line string) finding.Remedy {
+	const (
+		reuse  = "it has probably used up its local ports. Make the program reuse its connections, as with a pool or keep-alive."
+		listen = "The pod lacks the address that the program binds to. Let it listen on all addresses, %s."
+	)
+	switch lower := strings.ToLower(line); {
+	case strings.Contains(lower, "bind") || strings.Contains(lower, "listen"):
+		return correcting(listen)(c, line)
+	case !strings.Contains(lower, "connect"):
+		return finding.Advise("If it fails to listen, the pod lacks that address. If it fails to connect, " + reuse)
+	case loopback.MatchString(line) && !c.Setup.HostNetwork:
+		return finding.Advise("In a pod, localhost is the pod itself. If the server runs there, " + reuse)
+	}
+	return finding.Advise("If the pod has an address of the server's IP version, " + reuse)
 }
 
 func resolveName(c Container, line string) finding.Remedy {

@@ -58,6 +58,35 @@ var symptoms = []symptom{
 		remedy: correcting("The program kills workers that exceed its own timeout. Find out what delays them, or raise that timeout %s."),
 	},
 	{name: "address", texts: []string{"address already in use", "address in use", "eaddrinuse", "connection in use:"}, remedy: freePort},
+	{name: "source", texts: []string{"cannot assign requested address", "address not available", "eaddrnotavail"}, remedy: findLocalAddress},
+	{
+		name: "roots",
+		texts: []string{
+			"could not find a suitable tls ca certificate bundle", "error setting certificate verify locations", "error setting certificate file",
+			"problem with the ssl ca cert", "failed to load system roots", "trustanchors parameter must be non-empty",
+		},
+		remedy: editing("The program can't read its CA bundle. Install ca-certificates in the image, or add a bundle to {}.mounts with %s."),
+	},
+	{
+		name: "timezone", texts: []string{"no time zone found with key", "unknown time zone ", "tzinfo::datasourcenotfound"},
+		remedy: advise("If the zone's name is right, the image lacks time zone data. Install tzdata in it."),
+	},
+	{
+		name: "corrupt",
+		texts: []string{
+			"database disk image is malformed", "file is not a database", "invalid page in block", "is marked as crashed",
+			"database page corruption", "bad file format reading the append only file",
+		},
+		remedy: advise("A file of the database seems damaged. Stop its writers and keep a copy. Then restore a backup, or repair the file."),
+	},
+	{
+		name: "charset", texts: []string{"incorrect string value"},
+		remedy: advise("The text does not fit the column's character set. Use utf8mb4 for the table and for the connection."),
+	},
+	{
+		name: "deadlock", texts: []string{"deadlock detected", "deadlock found when trying to get lock", "chosen as the deadlock victim"},
+		remedy: advise("Transactions wait for each other's locks. Make the program take them in the same order, and retry after this error."),
+	},
 	{
 		name: "certificate", remote: true,
 		texts: []string{
