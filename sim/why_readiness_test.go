@@ -40,7 +40,7 @@ func TestWhyNamesTheLockThatKeepsAPodFromListening(t *testing.T) {
 	health := pod.Health{Generation: pod.Generation(o.Status(), "app"), Report: report}
 	at.post(engine.Probed{Key: o.Key, ID: o.ID, Container: "app", Health: health})
 	s.runFor(20 * time.Second)
-	says(t, s.why(at, "pod/p"), "Nothing listens", "!404", "!slowly")
+	says(t, s.why(at, "pod/p"), "still starting or uses another port", "!a lock")
 
 	lock := finding.Finding{
 		Object: o.Key, Machine: o.Status().String("status.machine"), Observed: at.clock(), Code: pod.AwaitsLock, Severity: finding.Notice,

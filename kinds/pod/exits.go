@@ -95,7 +95,7 @@ func hiddenFailure(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	f := finding.Finding{
 		Code: downAndWaits, Severity: finding.Critical, Since: step.Result.Finished,
 		Sentence: fmt.Sprintf("%s is down: %s", o.Key, step.Result.Message),
-		Remedy:   afterCrash(o, api.ContainerExited, ""),
+		Remedy:   afterCrash(o, api.ContainerExited),
 	}
 	if changed := changedStep(of); changed != "" {
 		text := fmt.Sprintf("Its step %s has a change to apply, so it starts again only after the step %s. ", changed, trouble.Step) +
@@ -131,7 +131,7 @@ func changedStep(of lifecycle.Subject) string {
 }
 
 // afterCrash returns the remedy for a container that has ended, or was killed by a probe, and is started again.
-func afterCrash(o *lifecycle.Object, code, message string) finding.Remedy {
+func afterCrash(o *lifecycle.Object, code string) finding.Remedy {
 	logs := fmt.Sprintf("peer logs %s --previous", o.Key)
 	name := mostRestarted(o)
 	if name != "" && len(o.Fields.Keys("spec.containers")) > 1 {
@@ -145,14 +145,14 @@ func afterCrash(o *lifecycle.Object, code, message string) finding.Remedy {
 		return r
 	}
 
-	return afterProbe(o, ProbeLiveness, message, logs)
+	return afterProbe(o, ProbeLiveness, logs)
 }
 
 // afterEarlierAttempts adds to the wait for a pod's probes why its container has ended before. That is likely to happen again.
 func afterEarlierAttempts(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
 	code, message := s.LastFailure(o.Key, "container")
 	if code == api.LivenessFailed || code == api.ContainerExited { // status.restarts may still be 0
-		f.Sentence, f.Remedy = f.Sentence+"; an earlier attempt has failed: "+message, afterCrash(o, code, message)
+		f.Sentence, f.Remedy = f.Sentence+"; an earlier attempt has failed: "+message, afterCrash(o, code)
 		f = withHidingMount(o, message, f)
 	}
 	return f
@@ -170,8 +170,7 @@ func restrictions(spec api.Fields, container string) (list []string) {
 }
 
 // afterProbe returns the remedy for a failing probe. It suits the first container that has such a probe.
-func afterProbe(o *lifecycle.Object, probe, message, logs string) finding.Remedy {
-	failure, _, _ := strings.Cut(message, "\n") // the program's output may follow
+func afterProbe(o *lifecycle.Object, probe, logs string) finding.Remedy {
 	text := "Read the container's output with %s"
 	for _, name := range o.Fields.Keys("spec.containers") {
 		all := Probes(o.Fields, name)
@@ -181,7 +180,15 @@ func afterProbe(o *lifecycle.Object, probe, message, logs string) finding.Remedy
 		}
 
 		p := all[i]
-		text += probeAdvice(p, failure)
+		if p.HTTP == "" && p.TCP == 0 && p.GRPC == 0 {
+			text += ", and try the probe's command with `peer exec`. The image must contain its program."
+		} else {
+			text += ", and try the probe's port with `peer forward`. If that is refused, the program is still starting or uses another port."
+		}
+		if p.HTTP != "" {
+			text += " If it answers with 404, correct the probe's path."
+		}
+		text += " If it answers slowly, raise the probe's timeout, or give it more workers or replicas."
 		hasStartup := slices.ContainsFunc(all, func(p Probe) bool { return p.Name == ProbeStartup })
 		if probe == ProbeLiveness && p.Period > 0 && !hasStartup {
 			limit := time.Duration(p.StartFailures()) * p.Period
@@ -190,20 +197,6 @@ func afterProbe(o *lifecycle.Object, probe, message, logs string) finding.Remedy
 		return finding.Run(text, logs)
 	}
 	return finding.Run(text+".", logs)
-}
-
-// probeAdvice continues the advice to read a container's output with the causes that fit a probe's failure.
-func probeAdvice(p Probe, failure string) string {
-	const ifSlow = " If it answers slowly, raise the probe's timeout, or give it more workers or replicas."
-	switch {
-	case p.HTTP == "" && p.TCP == 0 && p.GRPC == 0:
-		return ", and try the probe's command with `peer exec`. The image must contain its program." + ifSlow
-	case strings.Contains(failure, "connect: connection refused"):
-		return ", and try the probe's port with `peer forward`. Nothing listens there: the program is still starting, or uses another port."
-	case p.HTTP != "":
-		return ", and try the probe's port with `peer forward`. If it answers with 404, correct the probe's path." + ifSlow
-	}
-	return ", and try the probe's port with `peer forward`." + ifSlow
 }
 
 // slowStop is how long the replacement of containers may take before the old ones are the likely cause.

@@ -81,7 +81,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	case api.NoMachineAllowed:
 		f.Remedy = allowMachines(s.Cluster, o)
 	case api.ContainerExited, api.LivenessFailed:
-		f.Remedy = afterCrash(o, step.Code, step.Message)
+		f.Remedy = afterCrash(o, step.Code)
 		f = withHidingMount(o, step.Message, f)
 	case api.OutOfMemory:
 		f.Remedy.Text += memoryLimits(o.Fields)
@@ -94,7 +94,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 			"peer edit "+Owner(o))
 		f = withHidingMount(o, step.Message, f)
 	case api.ReadinessFailed:
-		f = afterReadiness(s, o, step.Message, f)
+		f = afterReadiness(s, o, f)
 	case api.VolumesElsewhere:
 		f.Remedy = besideVolumes(s, o, f.Remedy)
 	case api.ObjectMissing, api.ObjectNotUp:

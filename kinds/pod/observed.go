@@ -95,8 +95,8 @@ func AwaitedNow(s *lifecycle.Scene, key api.Key) []finding.Finding {
 }
 
 // afterReadiness gives a failing readiness probe its remedy. It adds the file lock that the pod is waiting for, if there is one.
-func afterReadiness(s *lifecycle.Scene, o *lifecycle.Object, message string, f finding.Finding) finding.Finding {
-	f.Remedy = afterProbe(o, ProbeReadiness, message, "peer logs "+o.Key.String())
+func afterReadiness(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
+	f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
 	for _, lock := range s.Observed(o.Key) {
 		if lock.Code == AwaitsLock && lock.Machine == f.Machine && s.Fresh(lock) {
 			f.Sentence, f.Remedy = f.Sentence+"; "+lock.Sentence, lock.Remedy

@@ -149,6 +149,9 @@ func LastError(lines []string) string {
 	return ""
 }
 
+// errorNames matches the names of common errors that only sound like a credential.
+var errorNames = lazy.Regexp(`KeyError|duplicate key value|foreign key|Unexpected token|password authentication failed`)
+
 // Excerpt returns the last count lines of some output, after the last errors that precede them. A line "..." stands for each gap.
 // It adds no error that may show a credential.
 func Excerpt(lines []string, count int) []string {
@@ -161,7 +164,10 @@ func Excerpt(lines []string, count int) []string {
 
 	for i, added := first-1, 0; i >= 0 && added < mostErrors; i-- {
 		text := LastError(lines[i : i+1])
-		if line, _ := classify(text); text == "" || line.heading || shapes[shapeOf(text)] || finding.MayShowCredential(text) {
+		if line, _ := classify(text); text == "" || line.heading || shapes[shapeOf(text)] {
+			continue
+		}
+		if finding.MayShowCredential(errorNames().ReplaceAllString(text, "")) {
 			continue
 		}
 

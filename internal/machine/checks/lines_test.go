@@ -14,7 +14,7 @@ func TestAnExcerptHasTheErrorsBeforeTheLastLines(t *testing.T) {
 		"ERROR no table|b|c":            "ERROR no table|b|c",
 		"ERROR try 1|ERROR try 2|c":     "ERROR try 2|c",
 		"ERROR at /x?t=s|a|b|FATAL end": "ERROR at /x?...|...|b|FATAL end",
-		"Traceback (|EOFError: x|a|b|c": "EOFError: x|...|b|c",
+		"Traceback (|KeyError: x|a|b|c": "KeyError: x|...|b|c",
 	} {
 		if got := strings.Join(Excerpt(strings.Split(output, "|"), 2), "|"); got != want {
 			t.Errorf("%s: got %s, want %s", output, got, want)

@@ -98,11 +98,14 @@ func (w lockWait) describe(c, holder Container, pid int) finding.Finding {
 	}
 
 	who := holder.Pod.String()
-	switch holder.Owner {
-	case "":
+	switch {
+	case holder.Owner == "":
 		who = fmt.Sprintf("process %d of its machine", pid)
 		f.Remedy = finding.Advise("Unless it should wait, end that process, or use another file. `ps -fp %d` on the machine shows it.", pid)
-	case c.Owner:
+	case holder.Pod.Namespace != c.Pod.Namespace: // its name may be hidden from the reader
+		who = fmt.Sprintf("a pod of another namespace (process %d of the machine)", pid)
+		f.Remedy = finding.Advise("Unless it should wait, give each pod its own files.")
+	case holder.Owner == c.Owner:
 		f.Remedy = c.edit("Unless it should wait, give each pod its own files, or run one pod at a time, with %s. " +
 			"A rollout stops the old pod first with spec.surge: 0 and spec.unavailable: 1.")
 	default:

@@ -50,6 +50,9 @@ func TestAWaitForAFileLockNamesItsHolder(t *testing.T) {
 	mentions(t, FileLocks([]Container{old.Container, next.Container}, strconv.Itoa), waits+"pod/old-0 holds", "spec.surge")
 	mentions(t, FileLocks([]Container{next.Container}, strconv.Itoa), fmt.Sprintf("%sprocess %d of its machine holds", waits, os.Getpid()))
 
+	old.Pod.Namespace = "other"
+	mentions(t, FileLocks([]Container{old.Container, next.Container}, strconv.Itoa), waits+"a pod of another namespace")
+
 	old.Pod = next.Pod // workers that take turns
 	reads(t, FileLocks([]Container{old.Container, next.Container}, strconv.Itoa))
 }

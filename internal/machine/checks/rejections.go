@@ -24,6 +24,7 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 	for _, r := range report.Rejecting {
 		same := func(d site.DecliningRoute) bool { return d.Site == r.Site && d.Path == r.Path && d.Status == r.Status }
 		reason := slices.IndexFunc(report.Declining, same)
+		explained := r.Status != http.StatusBadRequest // 400 may be for the host, or for a lost upgrade
 
 		_, logs := podAt(directory, r.Pod)
 		f := finding.Finding{
@@ -39,9 +40,8 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Sentence = fmt.Sprintf("its pods redirect requests for %s to the same URL, so browsers give up", r.Path)
 			f.Remedy = finding.Advise("The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or turn off its redirect.")
 		case r.Status == http.StatusBadRequest && !r.Encrypted && speaksTLS(r.Pod):
-			f = expectingTLS(f, r.Pod)
+			f, explained = expectingTLS(f, r.Pod), true
 		case reason >= 0 && (r.Status == http.StatusTooManyRequests || r.Status == http.StatusUpgradeRequired): // others have more causes
-			declining = slices.DeleteFunc(declining, same)
 			precise := declined(report.Declining[reason], directory)
 			f.Sentence, f.Remedy, f.Figures[finding.FigureDoubt] = precise.Sentence, precise.Remedy, "true"
 		case r.Status == http.StatusRequestEntityTooLarge:
@@ -66,6 +66,10 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Severity = finding.Warning
 		}
 		found = append(found, observe.ForDoctor(f))
+
+		if explained {
+			declining = slices.DeleteFunc(declining, same)
+		}
 	}
 
 	for _, r := range declining {

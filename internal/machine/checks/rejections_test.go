@@ -33,4 +33,8 @@ func TestADeclinedWebSocketDoesNotExplainEveryBadRequest(t *testing.T) {
 	if len(found) != 2 || !strings.Contains(found[0].GetRemedy(), "the site's host") || !strings.Contains(found[1].GetRemedy(), "Upgrade") {
 		t.Errorf("got %v", found)
 	}
+
+	if found := Rejections(report, service.NewDirectory(), func(netip.AddrPort) bool { return true }); len(found) != 1 {
+		t.Errorf("for a pod that expects TLS, got %v", found)
+	}
 }

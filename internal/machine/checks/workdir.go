@@ -12,7 +12,7 @@ import (
 var (
 	// missingFile has a group for the path in each of the usual errors about a file that does not exist.
 	missingFile = lazy.Regexp(`(?i)no such file or directory(?::|, \w+) ['"]([^'"]+)|cannot find module '(/[^']*)` +
-		`|(?:['"]([^'"\s]+)['"]|(?:^|[:"]\s*|\b(?:open|l?stat|exec) )([\w@+-]*[./][\w.@+/-]*)): (?:\[Errno 2\] )?no such file` +
+		`|(?:['"]([^'"\s]+)['"]|(?:^|[:"]\s*|\b(?:open|l?stat|exec|mkdir|chdir) )([\w@+-]*[./][\w.@+/-]*)): (?:\[Errno 2\] )?no such file` +
 		`|(\S*/\S+): not found$` +
 		`|(?:could not open input file:|unable to access jarfile) (\S+)|cannot open (\S+): no such file`)
 	// missingModule has a group for the top package of a module that Python does not find.
