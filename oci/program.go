@@ -55,17 +55,21 @@ func (c Running) Programs() (names []string) {
 }
 
 // firstChild returns the child of a process that has the lowest number, or 0. The reaper's other children are orphans, which are younger.
-func firstChild(pid int) (first int) {
+func firstChild(pid int) int {
+	all := children(pid)
+	if len(all) == 0 {
+		return 0
+	}
+	return int(slices.Min(all))
+}
+
+func children(pid int) (all []uint32) {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, file := range threads {
 		text, _ := os.ReadFile(file) // a thread that has ended has no children
-		for _, child := range parseIDs(string(text)) {
-			if first == 0 || int(child) < first {
-				first = int(child)
-			}
-		}
+		all = append(all, parseIDs(string(text))...)
 	}
-	return first
+	return all
 }
 
 // parseProgram parses /proc/PID/status.

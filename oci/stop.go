@@ -164,6 +164,9 @@ func (r *Runtime) remove(ctx context.Context, rec record) error {
 	if err != nil && !errdefs.IsNotFound(err) {
 		return fmt.Errorf("remove container %s: %w", rec.ID, err)
 	}
+	if rec.Started.IsZero() {
+		endAbandonedShims(ctx, r, func(container string) bool { return container == rec.ID })
+	}
 	r.board.forget(rec.ID)
 	r.resumed.Delete(rec.ID)
 	return nil

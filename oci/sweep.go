@@ -37,7 +37,7 @@ func (r *Runtime) Reservations(ctx context.Context) (map[string]lifecycle.Reserv
 }
 
 // Sweep removes the containers, snapshots, cgroups and directories of all pods for which
-// keep returns false, including those left by an earlier run.
+// keep returns false, including those left by an earlier run. It also ends shims that have no container.
 func (r *Runtime) Sweep(ctx context.Context, keep func(podID string) bool) error {
 	all, err := r.allRecords(r.in(ctx))
 	if err != nil {
@@ -61,6 +61,8 @@ func (r *Runtime) Sweep(ctx context.Context, keep func(podID string) bool) error
 			errs = append(errs, fmt.Errorf("remove what is left of pod %s: %w", shortID(id), err))
 		}
 	}
+
+	endAbandonedShims(r.in(ctx), r, func(string) bool { return true })
 	return errors.Join(errs...)
 }
 

@@ -1,0 +1,55 @@
+package oci
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// abandonShim starts a shim as containerd does, gives it no task, and returns its process.
+func abandonShim(f *fixture, id string) uint32 {
+	f.t.Helper()
+	start := exec.CommandContext(f.ctx, runcShim, "-namespace", f.cfg.Namespace, "-id", id, "-address", f.cfg.Socket, "start")
+	start.Dir = f.t.TempDir()
+	for _, name := range []string{"config.json", "log"} {
+		if err := os.WriteFile(filepath.Join(start.Dir, name), []byte("{}"), 0o600); err != nil {
+			f.t.Fatal(err)
+		}
+	}
+	address, err := start.CombinedOutput()
+	if err != nil {
+		f.t.Fatalf("start a shim: %v: %s", err, address)
+	}
+	f.t.Cleanup(func() { _ = os.Remove(strings.TrimPrefix(string(address), "unix://")) })
+
+	return parseIDs(run(f.t, "pgrep", "-f", "--", "-id "+id+" -address "+f.cfg.Socket))[0]
+}
+
+func TestAbandonedShimsAreEnded(t *testing.T) {
+	f, neighbour := newFixture(t), newBareFixture(t)
+	f.ensure(server())
+	working := findShims(f.cfg)
+	foreign := abandonShim(neighbour, "foreign-app-1")
+
+	abandoned := abandonShim(f, "cancelled-app-1")
+	if err := f.discard(record{ID: "cancelled-app-1"}); err != nil {
+		t.Fatal(err)
+	}
+	awaitEnd(t, abandoned)
+
+	abandoned = abandonShim(f, "forgotten-app-1")
+	if err := f.Sweep(f.ctx, func(string) bool { return true }); err != nil {
+		t.Fatal(err)
+	}
+	awaitEnd(t, abandoned)
+
+	if !alive(foreign) {
+		t.Error("the shim of another namespace has ended")
+	}
+	if !slices.ContainsFunc(working, func(s shim) bool { return s.runsContainer() }) {
+		t.Errorf("the running container has lost its shim, of %v", working)
+	}
+}
