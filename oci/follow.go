@@ -54,7 +54,7 @@ func (c *cursor) advance(dir string, patient bool, since time.Time, each func(Lo
 		if err != nil {
 			return err
 		}
-		if err := c.read(dir, since, each); err != nil {
+		if err := c.read(dir, endOfFile, since, each); err != nil {
 			return err
 		}
 		next, ok := c.next(list, patient)

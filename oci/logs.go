@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,7 +22,7 @@ import (
 // runs.
 type LogOptions struct {
 	// Follow continues with new lines, including those of later runs, until ctx ends or the
-	// pod is removed.
+	// pod is removed. Without it, the log ends at the line that was last when reading began.
 	Follow bool
 	// Previous selects only the run before the latest.
 	Previous bool
@@ -85,7 +86,7 @@ type cursor struct {
 }
 
 // readSegments reads whole segments and returns the position after them. It skips a segment
-// that was removed meanwhile.
+// that was removed meanwhile. Unless the log is followed, a segment ends at its listed size.
 func readSegments(ctx context.Context, dir string, list []segment, o LogOptions, each func(LogLine) error) (cursor, error) {
 	take := each
 	var last []LogLine
@@ -99,17 +100,23 @@ func readSegments(ctx context.Context, dir string, list []segment, o LogOptions,
 		}
 	}
 	take = matching(ctx, o.Grep, take)
+	follows := o.Follow && !o.Previous
 	at := cursor{joiner: &lineJoiner{}}
 	for _, s := range list {
 		if err := ctx.Err(); err != nil {
 			return at, err
 		}
+
+		end := s.Size
+		if follows {
+			end = endOfFile
+		}
 		at = cursor{at: s, joiner: at.joiner}
-		if err := at.read(dir, o.Since, take); err != nil {
+		if err := at.read(dir, end, o.Since, take); err != nil {
 			return at, err
 		}
 	}
-	if !o.Follow || o.Previous {
+	if !follows {
 		if err := at.joiner.flush(take); err != nil {
 			return at, err
 		}
@@ -132,9 +139,12 @@ func matching(ctx context.Context, pattern *regexp.Regexp, each func(LogLine) er
 	}
 }
 
-// read continues from the cursor to the current end of its segment. It leaves an incomplete
+// endOfFile is an offset beyond every segment, however it grows.
+const endOfFile = math.MaxInt64
+
+// read continues from the cursor to the offset end of its segment. It leaves an incomplete
 // line for the next call, and skips a line that it can't parse.
-func (c *cursor) read(dir string, since time.Time, each func(LogLine) error) error {
+func (c *cursor) read(dir string, end int64, since time.Time, each func(LogLine) error) error {
 	file, err := os.Open(filepath.Join(dir, c.at.name()))
 	if errors.Is(err, fs.ErrNotExist) {
 		if !c.ended {
@@ -149,7 +159,7 @@ func (c *cursor) read(dir string, since time.Time, each func(LogLine) error) err
 	if _, err := file.Seek(c.offset, io.SeekStart); err != nil {
 		return fmt.Errorf("read a log segment: %w", err)
 	}
-	lines := bufio.NewReaderSize(file, 64<<10)
+	lines := bufio.NewReaderSize(io.LimitReader(file, end-c.offset), 64<<10)
 	for {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {

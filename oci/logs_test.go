@@ -210,3 +210,34 @@ func TestTailReadsOverSegments(t *testing.T) {
 		t.Errorf("the last 6 lines are %q, %v", got, err)
 	}
 }
+
+func TestALogEndsAtTheLineThatWasLastWhenReadingBegan(t *testing.T) {
+	for name, size := range map[string]int64{"one segment": 1 << 20, "two segments": 100} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			w := newLogWriter(dir, 1, LogLimits{SegmentBytes: size, Segments: 100}, time.Now)
+			defer w.end()
+
+			want := []string{"first", "second", "last"}
+			for _, text := range want {
+				w.write(codeStdout, []byte(text+"\n"), false)
+			}
+			list, err := segments(dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var got []string
+			_, err = readSegments(t.Context(), dir, list, LogOptions{}, func(l LogLine) error {
+				if l.Text == "first" {
+					w.write(codeStdout, []byte("later\n"), false)
+				}
+				got = append(got, l.Text)
+				return nil
+			})
+			if err != nil || !slices.Equal(got, want) {
+				t.Errorf("read %q: %v", got, err)
+			}
+		})
+	}
+}

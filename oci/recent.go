@@ -31,7 +31,7 @@ func readRecent(dir string, run uint64, after LogMark, each func(time.Time, stri
 		return nil
 	}
 	for _, at := range unread(list, run, after) {
-		if err := at.read(dir, time.Time{}, pass); err != nil {
+		if err := at.read(dir, at.at.Size, time.Time{}, pass); err != nil {
 			return after, err
 		}
 		after = LogMark{at.at.Part, at.offset}
