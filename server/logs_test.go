@@ -1,15 +1,19 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"connectrpc.com/connect"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/machine/podlogs/logtest"
 )
 
 // interrupted is a server that is told to stop during each call for logs.
@@ -42,5 +46,31 @@ func TestAFollowedLogDoesNotEndSilentlyWithItsPeer(t *testing.T) {
 	stop()
 	if err := <-served; err != nil {
 		t.Error(err)
+	}
+}
+
+func TestOnlyLongLinesAreCompressedForAnotherMachine(t *testing.T) {
+	for text, want := range map[string]bool{"a short line": false, strings.Repeat("long", 2000): true} {
+		machine := logtest.New(t, 1<<20)
+		machine.Say("web-1", text)
+
+		// A message begins with its flags, of which the lowest says that it is compressed, and its length.
+		query := `{"all":true,"key":{"namespace":"shop"}}`
+		message := append([]byte{0, 0, 0, 0, byte(len(query))}, query...)
+		req := httptest.NewRequest(http.MethodPost, apiv1connect.StarlingLogsProcedure, bytes.NewReader(message))
+		req.Header.Set("Content-Type", "application/connect+json")
+		req.Header.Set("Connect-Accept-Encoding", "gzip")
+		answer := httptest.NewRecorder()
+		(&Server{member: true, cfg: Config{Logs: machine.Store}}).Handler().ServeHTTP(answer, req)
+
+		count := answer.Body.Next(5) // the number of lines comes first
+		answer.Body.Next(int(count[4]))
+		flags, err := answer.Body.ReadByte()
+		if err != nil || flags > 1 {
+			t.Fatalf("the answer has no line: flags %d, %q, %v", flags, answer.Body, err)
+		}
+		if compressed := flags == 1; compressed != want {
+			t.Errorf("a line of %d bytes: compressed is %t", len(text), compressed)
+		}
 	}
 }

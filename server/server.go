@@ -166,12 +166,16 @@ func callerID(ctx context.Context) (crdt.MachineID, error) {
 	return identity.IDOf(key), nil
 }
 
+// minCompressed is the length from which a message of an answer is compressed, in bytes. Each message resets the compressor, which
+// takes far longer than sending a line of a log, and a short message only grows.
+const minCompressed = 1 << 10
+
 // Handler returns the HTTP handler of the service. It refuses the calls that the server's callers may not make.
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	if s.member {
 		gate := connect.WithInterceptors(s.callers.gate(access.Machines))
-		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest)))
+		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest), connect.WithCompressMinBytes(minCompressed)))
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
 		})
@@ -202,7 +206,8 @@ func peopleHandler(s *Server, gate access.Gate, options ...connect.HandlerOption
 	forbid := func(w http.ResponseWriter, err error) { http.Error(w, err.Error(), http.StatusForbidden) }
 
 	mux := http.NewServeMux()
-	mux.Handle(apiv1connect.NewStarlingHandler(s, append(options, connect.WithInterceptors(gate))...))
+	options = append(options, connect.WithInterceptors(gate), connect.WithCompressMinBytes(minCompressed))
+	mux.Handle(apiv1connect.NewStarlingHandler(s, options...))
 	mux.Handle("GET "+MetricsPath, gate.Guard(http.HandlerFunc(s.metrics), readsAll, forbid))
 	return mux
 }
