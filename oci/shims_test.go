@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	containerd "github.com/containerd/containerd/v2/client"
 )
 
 // abandonShim starts a shim as containerd does, gives it no task, and returns its process.
@@ -51,5 +53,27 @@ func TestAbandonedShimsAreEnded(t *testing.T) {
 	}
 	if !slices.ContainsFunc(working, func(s shim) bool { return s.runsContainer() }) {
 		t.Errorf("the running container has lost its shim, of %v", working)
+	}
+}
+
+func TestShimOfAStartingContainerStays(t *testing.T) {
+	f := newBareFixture(t)
+	starting, err := f.client.NewContainer(f.in(f.ctx), "starting-app-1", containerd.WithNewSpec())
+	if err != nil {
+		t.Fatal(err)
+	}
+	pid := abandonShim(f, starting.ID())
+	abandoned := abandonShim(f, "forgotten-app-1")
+
+	if err := f.Sweep(f.ctx, func(string) bool { return true }); err != nil {
+		t.Fatal(err)
+	}
+	awaitEnd(t, abandoned)
+	if !alive(pid) {
+		t.Error("the shim has ended")
+	}
+
+	if err := starting.Delete(f.in(f.ctx)); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -164,7 +164,7 @@ func (r *Runtime) remove(ctx context.Context, rec record) error {
 	if err != nil && !errdefs.IsNotFound(err) {
 		return fmt.Errorf("remove container %s: %w", rec.ID, err)
 	}
-	if rec.Started.IsZero() {
+	if rec.Started.IsZero() || rec.Suspended != nil { // a start may have been cancelled
 		endAbandonedShims(ctx, r, func(container string) bool { return container == rec.ID })
 	}
 	r.board.forget(rec.ID)
