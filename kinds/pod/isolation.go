@@ -31,7 +31,7 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.security.setuid", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether programs such as sudo can gain privileges."},
 	{Path: "spec.containers.*.security.anySyscall", Type: api.TypeBool, Computed: "false",
-		Doc: "Turns off the filter of system calls (seccomp). AppArmor still denies AF_ALG and AF_VSOCK sockets."},
+		Doc: "Turns off the filter of system calls (seccomp). Where AppArmor is on, it still denies AF_ALG and AF_VSOCK sockets."},
 	{Path: "spec.containers.*.security.privileged", Type: api.TypeBool, Computed: "false",
 		Doc: "Gives the container all capabilities, devices and system calls. It can then take over its machine, and so the cluster."},
 	{Path: "spec.containers.*.security.noNetwork", Type: api.TypeBool, Computed: "false", Since: features.Docker,

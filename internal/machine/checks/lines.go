@@ -150,7 +150,7 @@ func LastError(lines []string) string {
 }
 
 // errorNames matches the names of common errors that only sound like a credential.
-var errorNames = lazy.Regexp(`KeyError|duplicate key value|foreign key|Unexpected token|password authentication failed`)
+var errorNames = lazy.Regexp(`KeyError: '?[A-Za-z_]+'?$|duplicate key value|foreign key|password authentication failed`)
 
 // Excerpt returns the last count lines of some output, after the last errors that precede them. A line "..." stands for each gap.
 // It adds no error that may show a credential.

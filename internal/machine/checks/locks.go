@@ -101,7 +101,7 @@ func (w lockWait) describe(c, holder Container, pid int) finding.Finding {
 	switch {
 	case holder.Owner == "":
 		who = fmt.Sprintf("process %d of its machine", pid)
-		f.Remedy = finding.Advise("Unless it should wait, end that process, or use another file. `ps -fp %d` on the machine shows it.", pid)
+		f.Remedy = finding.Advise("See with `ps -fp %d` on the machine what holds the lock, and whether that may end.", pid)
 	case holder.Pod.Namespace != c.Pod.Namespace: // its name may be hidden from the reader
 		who = fmt.Sprintf("a pod of another namespace (process %d of the machine)", pid)
 		f.Remedy = finding.Advise("Unless it should wait, give each pod its own files.")

@@ -24,7 +24,7 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 	for _, r := range report.Rejecting {
 		same := func(d site.DecliningRoute) bool { return d.Site == r.Site && d.Path == r.Path && d.Status == r.Status }
 		reason := slices.IndexFunc(report.Declining, same)
-		explained := r.Status != http.StatusBadRequest // 400 may be for the host, or for a lost upgrade
+		explained := r.Status == http.StatusTooManyRequests || r.Status == http.StatusUpgradeRequired // others have several causes
 
 		_, logs := podAt(directory, r.Pod)
 		f := finding.Finding{
@@ -41,7 +41,7 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Remedy = finding.Advise("The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or turn off its redirect.")
 		case r.Status == http.StatusBadRequest && !r.Encrypted && speaksTLS(r.Pod):
 			f, explained = expectingTLS(f, r.Pod), true
-		case reason >= 0 && (r.Status == http.StatusTooManyRequests || r.Status == http.StatusUpgradeRequired): // others have more causes
+		case reason >= 0 && explained:
 			precise := declined(report.Declining[reason], directory)
 			f.Sentence, f.Remedy, f.Figures[finding.FigureDoubt] = precise.Sentence, precise.Remedy, "true"
 		case r.Status == http.StatusRequestEntityTooLarge:
