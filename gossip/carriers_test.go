@@ -1,8 +1,6 @@
 package gossip
 
 import (
-	"context"
-	"errors"
 	"net"
 	"testing"
 	"time"
@@ -74,22 +72,5 @@ func TestRemovedCarrierCarriesNoLonger(t *testing.T) {
 	p.m[1].Recheck()
 	if _, err := near.Write([]byte{1}); err == nil {
 		t.Error("the connection is still open")
-	}
-}
-
-// A search makes each neighbour ping the target, which would slow a busy machine further.
-func TestNoCarrierIsSoughtWhileADirectHandshakeRuns(t *testing.T) {
-	p := startPlaces(t, 3)
-	p.open(1, 3)
-	p.open(2, 3)
-	p.connect(1, 3)
-	p.connect(2, 3)
-
-	d := &dial{t: p.m[1].Transport, id: keyID(2)}
-	d.handshakes.Add(1)
-	ctx, cancel := context.WithTimeout(t.Context(), headStart)
-	defer cancel()
-	if _, err := d.carried(ctx); !errors.Is(err, errNoCarrier) {
-		t.Errorf("a carrier was found: %v", err)
 	}
 }

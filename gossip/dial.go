@@ -192,15 +192,15 @@ func (d *dial) over(ctx context.Context, socket net.Conn, via crdt.MachineID) (n
 	return socket, nil
 }
 
-// yieldToDirect waits while a direct handshake runs. The machine is then probably busy or far, and further handshakes would
-// not help. But another host may have its address and say nothing, or large packets may get lost, so the wait ends at a deadline.
-func (d *dial) yieldToDirect(ctx context.Context, deadline time.Time) error {
+// yieldToDirect waits a while if a direct handshake runs. The machine is then probably busy or far, and further handshakes would
+// not help. But another host may have its address and say nothing, or large packets may get lost.
+func (d *dial) yieldToDirect(ctx context.Context) error {
 	const poll = 20 * time.Millisecond
 	if d.t.paths.routes.to(d.id).indirect {
 		return ctx.Err()
 	}
 
-	for d.handshakes.Load() > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
+	for waited := time.Duration(0); waited < usualWayFirst && d.handshakes.Load() > 0 && ctx.Err() == nil; waited += poll {
 		wake.After(ctx, poll)
 	}
 	return ctx.Err()
@@ -215,7 +215,7 @@ func (d *dial) calledBack(ctx context.Context, frames *conn, usual bool) (net.Co
 	}
 
 	var socket net.Conn
-	err := d.yieldToDirect(ctx, time.Now().Add(usualWayFirst))
+	err := d.yieldToDirect(ctx)
 	if err == nil {
 		socket, err = d.t.paths.calls.request(ctx, frames)
 	}
@@ -230,19 +230,13 @@ func (d *dial) calledBack(ctx context.Context, frames *conn, usual bool) (net.Co
 
 // carried connects through the carrier that offers itself first.
 func (d *dial) carried(ctx context.Context) (net.Conn, error) {
-	// A search makes each neighbour ping the machine. Only a dial that limits the direct way can't put it off: it detects failures.
-	deadline := time.Now().Add(usualWayFirst)
-	if d.directWithin == 0 && d.yieldToDirect(ctx, deadline) != nil {
-		return nil, errNoCarrier
-	}
-
 	carriers := &d.t.paths.carriers
 	carrier, err := carriers.find(ctx, d.id)
 	if err != nil {
 		return nil, err
 	}
 
-	if err := d.yieldToDirect(ctx, deadline); err != nil { // a far machine may have answered meanwhile
+	if err := d.yieldToDirect(ctx); err != nil {
 		return nil, fmt.Errorf("connect to %s through %s: %w", d.id, carrier, err)
 	}
 
