@@ -18,7 +18,6 @@ var hidden = []string{
 func rules() []string {
 	list := []string{
 		"capability", "file", "network", "umount", "deny mount",
-		"deny network alg", "deny network vsock", // seccomp can't see the family in the socketcall of a 32-bit program
 		"signal receive", // the runtime may have any profile, and a sender's own profile decides whether it may send
 	}
 

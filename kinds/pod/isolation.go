@@ -31,7 +31,7 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.security.setuid", Type: api.TypeBool, Computed: "false",
 		Doc: "Whether programs such as sudo can gain privileges."},
 	{Path: "spec.containers.*.security.anySyscall", Type: api.TypeBool, Computed: "false",
-		Doc: "Turns off the filter of system calls (seccomp). Where AppArmor is on, it still denies AF_ALG and AF_VSOCK sockets."},
+		Doc: "Turns off the filter of system calls (seccomp)."},
 	{Path: "spec.containers.*.security.privileged", Type: api.TypeBool, Computed: "false",
 		Doc: "Gives the container all capabilities, devices and system calls. It can then take over its machine, and so the cluster."},
 	{Path: "spec.containers.*.security.noNetwork", Type: api.TypeBool, Computed: "false", Since: features.Docker,
@@ -254,10 +254,8 @@ func Weakened(f api.Fields) (list []string) {
 		"ulimits.rtprio",
 	}
 	for _, at := range f.Paths() {
-		below, ofContainer := strings.CutPrefix(at, "spec.containers.")
-		_, field, _ := api.Cut(below)
 		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) || (at == FieldAccess && hasClusterAccess(f)) ||
-			(ofContainer && slices.ContainsFunc(patterns, func(p string) bool { return api.Match(p, field) }))
+			slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
 		if weak && f[at] != "false" && f[at] != "[]" {
 			list = append(list, at+": "+f[at])
 		}
