@@ -1,40 +1,13 @@
 package oci
 
 import (
-	"bytes"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
 	"starling.dev/starling/host"
 )
-
-// shims returns the process IDs of the shims of one containerd.
-func shims(t *testing.T, socket string) []int {
-	t.Helper()
-	paths, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var found []int
-	for _, path := range paths {
-		text, err := os.ReadFile(path)
-		if err != nil || !bytes.Contains(text, []byte("containerd-shim")) || !bytes.Contains(text, []byte(socket)) {
-			continue
-		}
-		pid, err := strconv.Atoi(strings.Split(path, "/")[2])
-		if err != nil {
-			t.Fatal(err)
-		}
-		found = append(found, pid)
-	}
-	return found
-}
 
 func kill9(t *testing.T, pid int) {
 	t.Helper()
@@ -49,8 +22,8 @@ func TestAShimThatIsKilled(t *testing.T) {
 	f := newLoadedFixture(t, func(c *Config) { c.Socket = own.supervisor.Socket() })
 	exits := f.watch()
 	before := f.ensure(app())[0]
-	for _, pid := range shims(t, f.cfg.Socket) {
-		kill9(t, pid)
+	for _, s := range findShims(f.cfg) {
+		kill9(t, s.pid)
 	}
 	f.next(exits)
 	after := f.ensure(app())[0]
@@ -78,8 +51,8 @@ func TestAMachineThatWentDown(t *testing.T) {
 	prepared, before := start(f)
 	f.await("app", "waiting")
 	kill9(t, ownPID(t, own.supervisor))
-	for _, pid := range shims(t, f.cfg.Socket) {
-		kill9(t, pid)
+	for _, s := range findShims(f.cfg) {
+		kill9(t, s.pid)
 	}
 	kill9(t, int(before.PID))
 	if err := own.supervise(); err != nil {

@@ -57,14 +57,20 @@ func sameProcessNamespace(a, b uint32) bool {
 	return err == nil && ours == theirs
 }
 
-// membersOf returns the processes of a session.
-func membersOf(session uint32) (list []sessionMember) {
+// allProcesses returns the IDs of the machine's processes.
+func allProcesses() (pids []int) {
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			pids = append(pids, pid)
 		}
+	}
+	return pids
+}
+
+// membersOf returns the processes of a session.
+func membersOf(session uint32) (list []sessionMember) {
+	for _, pid := range allProcesses() {
 		if sid, err := unix.Getsid(pid); err != nil || sid != int(session) {
 			continue
 		}

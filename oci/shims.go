@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -43,12 +42,7 @@ func endAbandonedShims(ctx context.Context, r *Runtime, selected func(container 
 
 // findShims returns the shims that the peer's containerd has started for its namespace.
 func findShims(cfg Config) (list []shim) {
-	entries, _ := os.ReadDir("/proc") // without it, no container runs
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
+	for _, pid := range allProcesses() {
 		if s, ok := shimAt(cfg, pid); ok {
 			list = append(list, s)
 		}
