@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// isTrouble reports whether a finding tells of work that fails, and that nobody has switched off.
+// isTrouble reports whether a finding describes an unintended failure.
 func isTrouble(f finding.Finding) bool {
 	return !f.Intended && (f.Severity >= finding.Warning || f.Figures[finding.FigureDoubt] != "" || f.Figures["line"] != "")
 }
