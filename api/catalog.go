@@ -41,7 +41,7 @@ func (c *Catalog) With(more ...Table) *Catalog {
 	}
 	for i := range more {
 		all.kinds = append(all.kinds, more[i])
-		all.schemas[more[i].Name] = newSchema(&more[i])
+		all.schemas[more[i].Name] = newSchema(new(more[i])) // a copy, since the tree is built later
 	}
 	slices.SortFunc(all.kinds, func(a, b Table) int { return strings.Compare(a.Name, b.Name) })
 	return all
@@ -168,7 +168,7 @@ func (c *Catalog) CheckPattern(kind, pattern string) string {
 	if _, ok := loopOf(pattern); ok || pattern == loopsStatus {
 		return ""
 	}
-	n, at := s.root, ""
+	n, at := s.root(), ""
 	for more := true; more; {
 		var seg string
 		seg, pattern, more = Cut(pattern)

@@ -9,7 +9,7 @@ func (c *Catalog) Effective(kind string, f Fields) Fields {
 	if s == nil {
 		return out
 	}
-	s.root.fill(out, "", f.index())
+	s.root().fill(out, "", f.index())
 	if s.kind.Complete != nil {
 		s.kind.Complete(out)
 	}

@@ -22,7 +22,7 @@ func (c *Catalog) Explain(path string) (string, error) {
 	}
 	var b strings.Builder
 	switch {
-	case n == s.root:
+	case n == s.root():
 		fmt.Fprintf(&b, "%s\n\n%s\n", kind.Name, wrap(kind.Doc))
 	case n.field != nil:
 		n.field.explain(&b, kind.Name)
@@ -36,7 +36,7 @@ func (c *Catalog) Explain(path string) (string, error) {
 
 // explained returns the node of a path, or an error that says which part does not exist.
 func (s *schema) explained(kind, path string) (*node, error) {
-	n, at := s.root, kind
+	n, at := s.root(), kind
 	for more := path != ""; more; {
 		var seg string
 		seg, path, more = Cut(path)

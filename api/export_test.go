@@ -11,7 +11,7 @@ type Node struct {
 }
 
 // Root returns the table of a kind as a tree.
-func (c *Catalog) Root(kind string) *Node { return exported(c.schemas[kind].root) }
+func (c *Catalog) Root(kind string) *Node { return exported(c.schemas[kind].root()) }
 
 func exported(n *node) *Node {
 	out := &Node{Name: n.name, Path: n.path, Field: n.field, Group: n.group}

@@ -21,7 +21,7 @@ func (c *Catalog) Render(k Key, f Fields) []byte {
 	}
 	var root *node
 	if s := c.schemas[k.Kind]; s != nil {
-		root = s.root
+		root = s.root()
 	}
 	people, loops := c.byOwner(k.Kind, f)
 	w.members(0, root, ToTree(people))

@@ -1,10 +1,12 @@
 package api
 
+import "sync"
+
 // schema is a kind's table as a tree. It is built once, so that finding a path costs one map access
 // per segment.
 type schema struct {
 	kind *Table
-	root *node
+	root func() *node // builds the tree at its first call, since most commands need few kinds or none
 }
 
 // node is one path of a kind's table.
@@ -24,21 +26,26 @@ type node struct {
 }
 
 func newSchema(kind *Table) *schema {
-	s := &schema{kind: kind, root: &node{byName: map[string]*node{}, static: true}}
+	return &schema{kind: kind, root: sync.OnceValue(func() *node { return newTree(kind) })}
+}
+
+func newTree(kind *Table) *node {
+	root := &node{byName: map[string]*node{}, static: true}
 	for i := range kind.Fields {
-		s.add(&kind.Fields[i])
+		root.add(&kind.Fields[i])
 	}
 	for _, g := range kind.Groups {
-		if n := s.lookup(g.Path); n != nil {
+		if n := root.lookup(g.Path); n != nil {
 			n.group = g
 		}
 	}
-	s.root.settle()
-	return s
+	root.settle()
+	return root
 }
 
-func (s *schema) add(f *Field) {
-	n, path := s.root, ""
+// add adds a field below the root n.
+func (n *node) add(f *Field) {
+	path := ""
 	for seg, rest, more := Cut(f.Path); ; seg, rest, more = Cut(rest) {
 		if path += seg; more {
 			n = n.grow(seg, path)
@@ -90,8 +97,10 @@ func (n *node) child(seg string) *node {
 }
 
 // lookup returns the node of a path or pattern, or nil.
-func (s *schema) lookup(path string) *node {
-	n, more := s.root, path != ""
+func (s *schema) lookup(path string) *node { return s.root().lookup(path) }
+
+func (n *node) lookup(path string) *node {
+	more := path != ""
 	for more && n != nil {
 		var seg string
 		seg, path, more = Cut(path)

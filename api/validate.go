@@ -66,7 +66,7 @@ func (c *Catalog) finish(s *schema, f Fields, problems []Problem) []Problem {
 		p.onKey = !f.Has(path)
 		problems = append(problems, p)
 	}
-	s.root.checkRequired("", f, f.index(), add)
+	s.root().checkRequired("", f, f.index(), add)
 	if n := specSize(f); n > MaxSpec {
 		add("spec", "the spec has %d bytes, and the limit is %d; move large values into the image or a volume", n, MaxSpec)
 	}
@@ -155,7 +155,7 @@ func (s *schema) plainly(path string) *node {
 	if strings.ContainsAny(path, `"*`) {
 		return nil
 	}
-	n := s.root
+	n := s.root()
 	for more := true; more; {
 		var seg string
 		seg, path, more = strings.Cut(path, ".")
@@ -185,7 +185,7 @@ func (s *schema) walk(path string) (*node, Problem) {
 	if spelled := Join(segments...); spelled != path {
 		return nil, Problem{Path: path, Message: "write this path as " + spelled, onKey: true}
 	}
-	n, at := s.root, ""
+	n, at := s.root(), ""
 	for _, seg := range segments {
 		if n.field != nil {
 			return nil, Problem{Path: at, Message: n.field.mismatch(emptyMap).Error()}
