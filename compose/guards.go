@@ -3,7 +3,6 @@ package compose
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -23,11 +22,11 @@ var (
 		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
 		`@|tls($|\.(dns|issuer|on_demand|protocols|resolvers))|$)`)
 	// unconditional matches the arguments of Caddy's redir if they have no matcher.
-	unconditional = regexp.MustCompile(`^(\*\s|https?://)`)
+	unconditional = lazy.Regexp(`^(\*\s|https?://)`)
 	// byAddress matches a matcher of Caddy that tells visitors apart. Any directive may turn them away with it.
-	byAddress   = regexp.MustCompile(`@.*\b(remote|client)_ip\b`)
-	routerLabel = regexp.MustCompile(`(?i)^(traefik\.(?:http|tcp)\.routers\.)([^.]+)(\..*)$`)
-	hostMatcher = regexp.MustCompile(`Host\([^)]*\)`)
+	byAddress   = lazy.Regexp(`@.*\b(remote|client)_ip\b`)
+	routerLabel = lazy.Regexp(`(?i)^(traefik\.(?:http|tcp)\.routers\.)([^.]+)(\..*)$`)
+	hostMatcher = lazy.Regexp(`Host\([^)]*\)`)
 )
 
 // foldRouters returns labels with the settings of routers in lower case, since Traefik ignores that.
@@ -35,7 +34,7 @@ func foldRouters(labels map[string]string) map[string]string {
 	folded := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		name := key
-		if m := routerLabel.FindStringSubmatch(key); m != nil {
+		if m := routerLabel().FindStringSubmatch(key); m != nil {
 			name = strings.ToLower(m[1]) + m[2] + strings.ToLower(m[3])
 		}
 		folded[name] = labels[key]
@@ -67,7 +66,7 @@ func mayGuard(project map[string]string, list string, undefined bool) bool {
 }
 
 func hostsOf(rule string) (hosts []string) {
-	for _, m := range quoted.FindAllStringSubmatch(strings.Join(hostMatcher.FindAllString(rule, -1), ""), -1) {
+	for _, m := range quoted().FindAllStringSubmatch(strings.Join(hostMatcher().FindAllString(rule, -1), ""), -1) {
 		hosts = append(hosts, strings.ToLower(m[1]))
 	}
 	return hosts
@@ -112,7 +111,7 @@ func refuseLostGuards(p *conversion) {
 // guarding returns the routers whose middlewares could refuse visitors.
 func (r *routers) guarding(project map[string]string) (list []string) {
 	for _, key := range slices.Sorted(maps.Keys(r.labels)) {
-		m := traefikRouter.FindStringSubmatch(key)
+		m := traefikRouter().FindStringSubmatch(key)
 		if m == nil || r.labels["traefik.enable"] == "false" {
 			continue
 		}
@@ -222,9 +221,9 @@ func (r *routers) servesAny(hosts []string) bool {
 func mayGuardInCaddy(addresses, setting, value string) bool {
 	if setting == "redir" {
 		hasPath := strings.Contains(strings.ReplaceAll(addresses, "://", ""), "/")
-		return hasPath || !unconditional.MatchString(value)
+		return hasPath || !unconditional().MatchString(value)
 	}
-	return !harmlessInCaddy().MatchString(setting) || byAddress.MatchString(setting+" "+value)
+	return !harmlessInCaddy().MatchString(setting) || byAddress().MatchString(setting+" "+value)
 }
 
 // refuseGuardElsewhere refuses a site of Caddy if another block may guard some of its requests, and this one lacks that guard.
@@ -234,7 +233,7 @@ func refuseGuardElsewhere(s *service, block string, own map[string]string) {
 		labels := labelsOf(services[name])
 		for _, key := range slices.Sorted(maps.Keys(labels)) {
 			other, setting, _ := strings.Cut(key, ".")
-			if !caddySite.MatchString(other) || setting == "" || !mayGuardInCaddy(labels[other], setting, labels[key]) {
+			if !caddySite().MatchString(other) || setting == "" || !mayGuardInCaddy(labels[other], setting, labels[key]) {
 				continue
 			}
 			if value, has := own[block+"."+setting]; has && value == labels[key] && own[block] == labels[other] { // twins
@@ -243,7 +242,7 @@ func refuseGuardElsewhere(s *service, block string, own map[string]string) {
 
 			_, active := s.source.Services[name]
 			options, _ := caddyOptions(name, other, labels)
-			served := active && options.problem == "" && caddyUpstream.MatchString(labels[other+".reverse_proxy"])
+			served := active && options.problem == "" && caddyUpstream().MatchString(labels[other+".reverse_proxy"])
 			if takesRequests(own[block], labels[other], served) {
 				s.refuse("labels."+block, "the label %s of service %s also applies to %s, and would be lost; move it to this block",
 					key, name, own[block])

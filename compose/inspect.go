@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/textfile"
 )
 
@@ -124,7 +124,7 @@ func (c *inspection) walk(file, path string, n *yaml.Node, depth int) error {
 }
 
 // textSetting matches the paths whose values become text. Its group is the name of the value.
-var textSetting = regexp.MustCompile(`^\.services\..*?\.(?:environment|labels|args|annotations|sysctls|options)\.(.+)$`)
+var textSetting = lazy.Regexp(`^\.services\..*?\.(?:environment|labels|args|annotations|sysctls|options)\.(.+)$`)
 
 // checkNotation notes a value that reaches the container in another form than it was written, as 0755 and 1.10 do.
 func (c *inspection) checkNotation(file, path string, n *yaml.Node) {
@@ -133,7 +133,7 @@ func (c *inspection) checkNotation(file, path string, n *yaml.Node) {
 	}
 
 	var read any
-	match := textSetting.FindStringSubmatch(path)
+	match := textSetting().FindStringSubmatch(path)
 	if match == nil || n.Decode(&read) != nil || fmt.Sprint(read) == n.Value {
 		return
 	}

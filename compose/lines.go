@@ -3,9 +3,10 @@ package compose
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"starling.dev/starling/internal/lazy"
 )
 
 // settingLines maps the path of a setting, such as ".services.web.mem_limit", to each FILE:LINE that sets it. The items
@@ -26,7 +27,7 @@ func (s settingLines) add(path, file string, line int) {
 
 // find returns the lines of a setting as the loader names it, or else those of the nearest setting above it, or "".
 func (s settingLines) find(setting string) string {
-	path := "." + listIndex.ReplaceAllString(setting, "$1")
+	path := "." + listIndex().ReplaceAllString(setting, "$1")
 	for ; path != ""; path = path[:strings.LastIndexByte(path, '.')] {
 		if places := s[path]; len(places) > 0 && len(places) <= maxPlaces {
 			return strings.Join(places, ", ")
@@ -37,10 +38,10 @@ func (s settingLines) find(setting string) string {
 
 // The loader's errors have no exported types, so only their text names the setting.
 var (
-	loaderPreamble = regexp.MustCompile(`^(decoding failed due to the following error\(s\):\s*|validating .*?: )`)
-	loaderSetting  = regexp.MustCompile(`(?:^|\s)((?:services|volumes|networks|configs|secrets)(?:\.[\w-]+)+)`)
-	decodedSetting = regexp.MustCompile(`(?m)^'(\w+\[[^']*)' `) // as in 'services[web].mem_limit'
-	listIndex      = regexp.MustCompile(`\.\d+(\.|$)`)
+	loaderPreamble = lazy.Regexp(`^(decoding failed due to the following error\(s\):\s*|validating .*?: )`)
+	loaderSetting  = lazy.Regexp(`(?:^|\s)((?:services|volumes|networks|configs|secrets)(?:\.[\w-]+)+)`)
+	decodedSetting = lazy.Regexp(`(?m)^'(\w+\[[^']*)' `) // as in 'services[web].mem_limit'
+	listIndex      = lazy.Regexp(`\.\d+(\.|$)`)
 )
 
 // locatedError is an error of the loader whose message begins with a file and a line.
@@ -54,12 +55,12 @@ func (e *locatedError) Unwrap() error { return e.cause }
 
 // locate adds the file and the line to each setting that an error of the loader names, and advice to common errors.
 func (s settingLines) locate(err error) error {
-	text := loaderPreamble.ReplaceAllString(err.Error(), "")
-	text = decodedSetting.ReplaceAllStringFunc(text, strings.NewReplacer("' ", ": ", "'", "", "[", ".", "]", "").Replace)
+	text := loaderPreamble().ReplaceAllString(err.Error(), "")
+	text = decodedSetting().ReplaceAllStringFunc(text, strings.NewReplacer("' ", ": ", "'", "", "[", ".", "]", "").Replace)
 
 	lines, located := strings.Split(text, "\n"), false
 	for i, line := range lines {
-		match := loaderSetting.FindStringSubmatch(line)
+		match := loaderSetting().FindStringSubmatch(line)
 		if match == nil {
 			continue
 		}

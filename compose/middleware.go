@@ -226,7 +226,7 @@ func (o *routeOptions) caddySetting(site, setting, value string) bool {
 		return value == "" || value == "*" || value == "/*"
 	case directive == "basic_auth" || directive == "basicauth":
 		o.addUser(site, name, value)
-	case directive == "header" && headerName.MatchString(name) && !strings.Contains(value, "{"):
+	case directive == "header" && headerName().MatchString(name) && !strings.Contains(value, "{"):
 		removed, remove := strings.CutPrefix(name, "-")
 		o.set(api.Child("headers.response", removed), api.Str(strings.Trim(value, `"`)))
 		return remove == (value == "")

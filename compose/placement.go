@@ -1,17 +1,17 @@
 package compose
 
 import (
-	"regexp"
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/sched"
 )
 
 var (
-	constraint = regexp.MustCompile(`^(?:node\.labels\.([^\s=!]+)|node\.hostname)\s*([=!]=)\s*(.+)$`)
+	constraint = lazy.Regexp(`^(?:node\.labels\.([^\s=!]+)|node\.hostname)\s*([=!]=)\s*(.+)$`)
 	// universal matches the constraints that every machine meets.
-	universal = regexp.MustCompile(`^(node\.role\s*==\s*manager|node\.platform\.os\s*==\s*linux)$`)
+	universal = lazy.Regexp(`^(node\.role\s*==\s*manager|node\.platform\.os\s*==\s*linux)$`)
 )
 
 func (s *service) placement() {
@@ -19,9 +19,9 @@ func (s *service) placement() {
 
 	s.apart()
 	for _, text := range take(&s.in.Deploy.Placement.Constraints) {
-		m := constraint.FindStringSubmatch(strings.TrimSpace(text))
+		m := constraint().FindStringSubmatch(strings.TrimSpace(text))
 		if m == nil {
-			if !universal.MatchString(text) {
+			if !universal().MatchString(text) {
 				s.refuse(field, "%s has no counterpart; compare node.hostname or node.labels.NAME, with == or !=", text)
 			}
 			continue

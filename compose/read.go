@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/textfile"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/config"
@@ -58,8 +58,8 @@ type Project struct {
 }
 
 var (
-	composeKey = regexp.MustCompile(`(?m)^["']?(services|include|volumes|networks)["']?\s*:`)
-	specKey    = regexp.MustCompile(`(?m)^["']?kind["']?\s*:`)
+	composeKey = lazy.Regexp(`(?m)^["']?(services|include|volumes|networks)["']?\s*:`)
+	specKey    = lazy.Regexp(`(?m)^["']?kind["']?\s*:`)
 )
 
 // Is reports whether a file, in YAML or JSON, is a Compose file.
@@ -72,10 +72,10 @@ func Is(content []byte) bool {
 	text = text[:min(len(text), maxFile)] // Read refuses a longer one
 	text = strings.ReplaceAll(text, "\r", "\n")
 
-	if !composeKey.MatchString(text) && !specKey.MatchString(text) { // the keys may be between braces, or indented
+	if !composeKey().MatchString(text) && !specKey().MatchString(text) { // the keys may be between braces, or indented
 		text = topKeys(text)
 	}
-	return composeKey.MatchString(text) && !specKey.MatchString(text)
+	return composeKey().MatchString(text) && !specKey().MatchString(text)
 }
 
 // topKeys returns a line for each top-level key of a file's first document.
@@ -278,11 +278,11 @@ func accept[T comparable](setting *T, values ...T) bool {
 
 func unique(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
-var notInName = regexp.MustCompile(`[^a-z0-9]`)
+var notInName = lazy.Regexp(`[^a-z0-9]`)
 
 // nameOf returns a valid name that resembles the text. Volumes are found by it, so it must not change.
 func nameOf(text string) string {
-	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(text), "-"), "-")
+	name := strings.Trim(notInName().ReplaceAllString(strings.ToLower(text), "-"), "-")
 	if name == "" || len(name) > 63 {
 		name = name[:min(len(name), 55)] + config.Version(text)[:8]
 	}

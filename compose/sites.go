@@ -3,25 +3,25 @@ package compose
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/pod"
 )
 
 var (
-	traefikRouter = regexp.MustCompile(`^(traefik\.http\.routers\.[^.]+)\.rule$`)
-	traefikPort   = regexp.MustCompile(`^traefik\.(?:http|tcp)\.services\.([^.]+)\.loadbalancer\.server\.port$`)
-	traefikRule   = regexp.MustCompile("^(Host\\([^)]+\\)(?:\\|\\|Host\\([^)]+\\))*)$|^(Host\\([^)]+\\))&&PathPrefix\\(`([^`]+)`\\)$")
-	traefikTCP    = regexp.MustCompile(`^(traefik\.tcp\.routers\.[^.]+)\.rule$`)
-	traefikSNI    = regexp.MustCompile("^HostSNI\\(`([^`*]+)`\\)$")
-	headerName    = regexp.MustCompile(`^[\w-]+$`)
-	quoted        = regexp.MustCompile("[`\"]([^`\"]+)[`\"]")
-	caddySite     = regexp.MustCompile(`^caddy(_\d+)?$`)
-	caddyUpstream = regexp.MustCompile(`^\{\{\s*upstreams\s*(?:http\s+)?(\d*)\s*\}\}$`)
+	traefikRouter = lazy.Regexp(`^(traefik\.http\.routers\.[^.]+)\.rule$`)
+	traefikPort   = lazy.Regexp(`^traefik\.(?:http|tcp)\.services\.([^.]+)\.loadbalancer\.server\.port$`)
+	traefikRule   = lazy.Regexp("^(Host\\([^)]+\\)(?:\\|\\|Host\\([^)]+\\))*)$|^(Host\\([^)]+\\))&&PathPrefix\\(`([^`]+)`\\)$")
+	traefikTCP    = lazy.Regexp(`^(traefik\.tcp\.routers\.[^.]+)\.rule$`)
+	traefikSNI    = lazy.Regexp("^HostSNI\\(`([^`*]+)`\\)$")
+	headerName    = lazy.Regexp(`^[\w-]+$`)
+	quoted        = lazy.Regexp("[`\"]([^`\"]+)[`\"]")
+	caddySite     = lazy.Regexp(`^caddy(_\d+)?$`)
+	caddyUpstream = lazy.Regexp(`^\{\{\s*upstreams\s*(?:http\s+)?(\d*)\s*\}\}$`)
 )
 
 // labels converts the labels of Traefik and Caddy to sites, and the others to labels of the pods.
@@ -34,11 +34,11 @@ func (s *service) labels() {
 	s.routers[s.in.Name] = &routers{labels: all}
 	used := []string{"traefik.enable", "traefik.docker.network"}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if m := traefikRouter.FindStringSubmatch(key); m != nil && all["traefik.enable"] != "false" {
+		if m := traefikRouter().FindStringSubmatch(key); m != nil && all["traefik.enable"] != "false" {
 			used = append(used, s.traefik(m[1], all)...)
-		} else if m := traefikTCP.FindStringSubmatch(key); m != nil && all["traefik.enable"] != "false" {
+		} else if m := traefikTCP().FindStringSubmatch(key); m != nil && all["traefik.enable"] != "false" {
 			used = append(used, passthrough(s, m[1], all)...)
-		} else if caddySite.MatchString(key) {
+		} else if caddySite().MatchString(key) {
 			used = append(used, s.caddy(key, all)...)
 		}
 	}
@@ -69,7 +69,7 @@ func routerPort(s *service, router string, labels map[string]string) (port int, 
 
 	services, _, _ := strings.Cut(router, "routers.")
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		m := traefikPort.FindStringSubmatch(key)
+		m := traefikPort().FindStringSubmatch(key)
 		if m != nil && strings.HasPrefix(key, services) && cmp.Or(labels[router+".service"], m[1]) == m[1] {
 			port, _ = strconv.Atoi(labels[key])
 			scheme = strings.TrimSuffix(key, "port") + "scheme"
@@ -82,7 +82,7 @@ func routerPort(s *service, router string, labels map[string]string) (port int, 
 // traefik converts a router, and returns the labels that it used.
 func (s *service) traefik(router string, labels map[string]string) []string {
 	port, scheme, used := routerPort(s, router, labels)
-	rule := traefikRule.FindStringSubmatch(strings.ReplaceAll(labels[router+".rule"], " ", ""))
+	rule := traefikRule().FindStringSubmatch(strings.ReplaceAll(labels[router+".rule"], " ", ""))
 	if rule == nil || strings.Contains(labels[router+".service"], "@") {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (s *service) traefik(router string, labels map[string]string) []string {
 // twins returns the labels with the rules of the other routers that have the same one.
 func twins(router string, labels map[string]string) (keys []string) {
 	for key, rule := range labels {
-		if key != router+".rule" && traefikRouter.MatchString(key) && rule == labels[router+".rule"] {
+		if key != router+".rule" && traefikRouter().MatchString(key) && rule == labels[router+".rule"] {
 			keys = append(keys, key)
 		}
 	}
@@ -138,7 +138,7 @@ func twins(router string, labels map[string]string) (keys []string) {
 // passthrough is like traefik, for a router that passes TLS on by its name.
 func passthrough(s *service, router string, labels map[string]string) []string {
 	port, _, used := routerPort(s, router, labels)
-	rule := traefikSNI.FindStringSubmatch(strings.TrimSpace(labels[router+".rule"]))
+	rule := traefikSNI().FindStringSubmatch(strings.TrimSpace(labels[router+".rule"]))
 	if rule == nil || port == 0 || labels[router+".tls.passthrough"] != "true" || labels[router+".middlewares"] != "" {
 		return nil
 	}
@@ -149,7 +149,7 @@ func passthrough(s *service, router string, labels map[string]string) []string {
 
 // caddy is like traefik, for a site of caddy-docker-proxy.
 func (s *service) caddy(site string, labels map[string]string) []string {
-	m := caddyUpstream.FindStringSubmatch(labels[site+".reverse_proxy"])
+	m := caddyUpstream().FindStringSubmatch(labels[site+".reverse_proxy"])
 	options, used := caddyOptions(s.in.Name, site, labels)
 	if options.problem != "" {
 		s.omit("labels."+site, "no site serves these hosts: %s", options.problem)

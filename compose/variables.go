@@ -16,6 +16,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
 )
@@ -28,13 +29,13 @@ const variablesSecret = "variables"
 const minReplaced = 12
 
 var (
-	secretName = regexp.MustCompile(`(?i)(password|passwd|secret|(^|_)(pass|key|key_base))$`)
+	secretName = lazy.Regexp(`(?i)(password|passwd|secret|(^|_)(pass|key|key_base))$`)
 	reference  = regexp.MustCompile(`\$\{secret/` + variablesSecret + `:([^}]+)\}`)
 )
 
 // confidential reports whether a variable is named like a secret. Only those that match secretName are generated.
 func confidential(name string) bool {
-	return secretName.MatchString(name) || pod.IsSecretName(name)
+	return secretName().MatchString(name) || pod.IsSecretName(name)
 }
 
 func referenceTo(name string) string { return "${secret/" + variablesSecret + ":" + name + "}" }
@@ -64,7 +65,7 @@ type secretSet struct {
 
 // setOf returns the set for the value of a confidential variable.
 func (v *variables) setOf(name string) *secretSet {
-	if secretName.MatchString(name) || strings.HasSuffix(strings.ToUpper(name), "TOKEN") {
+	if secretName().MatchString(name) || strings.HasSuffix(strings.ToUpper(name), "TOKEN") {
 		return &v.secretSet
 	}
 	return &v.fallback
@@ -149,7 +150,7 @@ func (v *variables) collect(project *types.Project) {
 func (v *variables) supply(name string) string {
 	switch _, known := v.given[name]; {
 	case known || v.failed != nil:
-	case secretName.MatchString(name):
+	case secretName().MatchString(name):
 		v.given[name] = referenceTo(name)
 		if other, set := v.secrets[name]; set {
 			delete(v.secrets, name)

@@ -75,7 +75,7 @@ var (
 	ulimitName = lazy.Regexp(`^(as|core|cpu|data|fsize|locks|memlock|msgqueue|nice|nofile|nproc|rss|rtprio|rttime|sigpending|stack)$`)
 	sysctlName = lazy.Regexp(`^(net\.|fs\.mqueue\.|kernel\.(msg|sem|shm))[\w.-]*$`)
 	hostKey    = matching("host name", lazy.Regexp(`^\w[\w.-]{0,252}$`), "write letters, digits, dots and hyphens")
-	deviceForm = regexp.MustCompile(`^(/[^:]+)(?::(/[^:]+))?(?::([rwm]+))?$`)
+	deviceForm = lazy.Regexp(`^(/[^:]+)(?::(/[^:]+))?(?::([rwm]+))?$`)
 
 	capabilities = strings.Fields(`ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE
 		DAC_READ_SEARCH FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN
@@ -153,7 +153,7 @@ func isolationRules(f api.Fields, at string, add api.Report) {
 		add(at+".security.noNetwork", "a container without a network has no ports, and doesn't share the machine's network")
 	}
 	for _, d := range f.Strings(at + ".devices") {
-		if !deviceForm.MatchString(d) {
+		if !deviceForm().MatchString(d) {
 			add(at+".devices", "%q is not a device; write it as in /dev/kvm or /dev/sdb:/dev/disk:r", d)
 		}
 	}
@@ -186,7 +186,7 @@ func isolation(f api.Fields, container string) host.Isolation {
 		NoNetwork: f.Bool(at + "security.noNetwork"), DockerDefaults: hasDockerDefaults(f, container),
 	}
 	for _, d := range f.Strings(at + "devices") {
-		if m := deviceForm.FindStringSubmatch(d); m != nil {
+		if m := deviceForm().FindStringSubmatch(d); m != nil {
 			i.Devices = append(i.Devices, host.Device{Source: path.Clean(m[1]), Target: cmp.Or(m[2], m[1]), Access: cmp.Or(m[3], "rwm")})
 		}
 	}

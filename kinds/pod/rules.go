@@ -3,7 +3,6 @@ package pod
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,7 +85,7 @@ func containerRules(f api.Fields, at string, add api.Report) {
 	if s := f.String(at + ".workdir"); f.Has(at+".workdir") && !path.IsAbs(s) {
 		add(at+".workdir", "%q is not an absolute path", s)
 	}
-	if s := f.String(at + ".user"); f.Has(at+".user") && !userPattern.MatchString(s) {
+	if s := f.String(at + ".user"); f.Has(at+".user") && !userPattern().MatchString(s) {
 		add(at+".user", "%q is not a user; write USER or USER:GROUP, by name or number", s)
 	}
 	if err := api.CheckName(f.String(at + ".imagePort")); f.Has(at+".imagePort") && err != nil {
@@ -245,10 +244,10 @@ func hostPortRules(f api.Fields, containers []string, add api.Report) {
 }
 
 var (
-	userPattern = regexp.MustCompile(`^([a-z_][a-z0-9_-]*\$?|[0-9]+)(:([a-z_][a-z0-9_-]*\$?|[0-9]+))?$`)
+	userPattern = lazy.Regexp(`^([a-z_][a-z0-9_-]*\$?|[0-9]+)(:([a-z_][a-z0-9_-]*\$?|[0-9]+))?$`)
 
-	imageName   = regexp.MustCompile(`^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)*$`)
-	imageHost   = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?|\[[0-9a-fA-F:]+\])(:[0-9]+)?$`)
+	imageName   = lazy.Regexp(`^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)*$`)
+	imageHost   = lazy.Regexp(`^([A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?|\[[0-9a-fA-F:]+\])(:[0-9]+)?$`)
 	imageTag    = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$`)
 	imageDigest = lazy.Regexp(`^sha256:[0-9a-f]{64}$`)
 )
@@ -265,10 +264,10 @@ func checkImage(ref string) error {
 			return fmt.Errorf("%q has a bad tag; write up to 128 letters, digits, dots, - and _", ref)
 		}
 	}
-	if host, repo, ok := strings.Cut(name, "/"); ok && imageHost.MatchString(host) && isHost(host) {
+	if host, repo, ok := strings.Cut(name, "/"); ok && imageHost().MatchString(host) && isHost(host) {
 		name = repo
 	}
-	if !imageName.MatchString(name) {
+	if !imageName().MatchString(name) {
 		return fmt.Errorf("%q is not an image; write NAME:TAG in lower case, with the registry's host in front, as in localhost/hello:1", ref)
 	}
 	return nil

@@ -7,13 +7,13 @@ import (
 	"maps"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
@@ -248,8 +248,8 @@ func ParseShare(text string) (host.Share, error) {
 }
 
 var (
-	shareOption  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*(=[^,\x00-\x1f]+)?$`)
-	secretOption = regexp.MustCompile(`^(user(name)?|pass(word)?2?|cred(entials)?)=`)
+	shareOption  = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_.-]*(=[^,\x00-\x1f]+)?$`)
+	secretOption = lazy.Regexp(`^(user(name)?|pass(word)?2?|cred(entials)?)=`)
 )
 
 // shareRules checks the share of the mount at a path, if it has one.
@@ -271,9 +271,9 @@ func shareRules(f api.Fields, mount string, add api.Report) {
 		name, _, _ := strings.Cut(option, "=")
 		switch {
 		case !f.Has(mount + ".share"):
-		case secretOption.MatchString(option):
+		case secretOption().MatchString(option):
 			add(mount+".options", "the option %s belongs in a secret with the values username and password; name that in credentials", name)
-		case !shareOption.MatchString(option):
+		case !shareOption().MatchString(option):
 			add(mount+".options", "the option %q is malformed; write each one as an item of its own, as in [hard, nfsvers=4.1]", name)
 		}
 	}

@@ -117,7 +117,7 @@ func (u use) paths() []string {
 
 // lockedOut reports a recent change of a password that an older workload with data uses.
 func lockedOut(s *lifecycle.Scene, source api.Key, value string, changed time.Time) []finding.Finding {
-	if !secret.Is(source) || !guardsData.MatchString(value) || s.Now.Sub(changed) > passwordNotice {
+	if !secret.Is(source) || !guardsData().MatchString(value) || s.Now.Sub(changed) > passwordNotice {
 		return nil
 	}
 

@@ -203,9 +203,9 @@ func Effects(f api.Fields, source api.Key, changed func(name string) bool) (list
 
 var (
 	secretName    = lazy.Regexp(`(?i)(pass(word|wd|phrase)?|.pwd|_pw|secret|token|(api|secret|private|access|master|encryption)_?key)$`)
-	harmlessName  = regexp.MustCompile(`(?i)(by|com|multi|ask)pass$|^oldpwd$`)
-	passwordInURL = regexp.MustCompile(`://[^/:@\s]*:[^/@\s]+@`)
-	switchValue   = regexp.MustCompile(`(?i)^(|0|1|yes|no|true|false)$`)
+	harmlessName  = lazy.Regexp(`(?i)(by|com|multi|ask)pass$|^oldpwd$`)
+	passwordInURL = lazy.Regexp(`://[^/:@\s]*:[^/@\s]+@`)
+	switchValue   = lazy.Regexp(`(?i)^(|0|1|yes|no|true|false)$`)
 )
 
 // PlainPasswords returns the environment variables of a spec that seem to hold a password in clear text.
@@ -214,7 +214,8 @@ func PlainPasswords(f api.Fields) (names []string) {
 		env := api.Child("spec.containers", container) + ".env"
 		for _, name := range f.Keys(env) {
 			value := f.String(api.Child(env, name))
-			if !strings.Contains(value, "${secret/") && (IsSecretName(name) && !switchValue.MatchString(value) || passwordInURL.MatchString(value)) {
+			looksSecret := IsSecretName(name) && !switchValue().MatchString(value) || passwordInURL().MatchString(value)
+			if looksSecret && !strings.Contains(value, "${secret/") {
 				names = append(names, name)
 			}
 		}
@@ -256,5 +257,5 @@ func useRules(f api.Fields, at string, add api.Report) {
 
 // IsSecretName reports whether the name of a variable suggests a secret, as MYSQL_PWD and REDISPASS do.
 func IsSecretName(name string) bool {
-	return secretName().MatchString(name) && !harmlessName.MatchString(name)
+	return secretName().MatchString(name) && !harmlessName().MatchString(name)
 }
