@@ -115,7 +115,7 @@ func (k containerChecks) containersOf(ctx context.Context, o *lifecycle.Object) 
 
 		c := checks.Container{
 			Pod: o.Key, Owner: pod.Owner(o),
-			Name: name, ID: r.ID, Started: status.Time(is + ".started"),
+			Name: name, ID: r.ID, Started: status.Time(is + ".started"), Restarts: status.Int(is + ".restarts"),
 			CPU: spec.CPU(wants + ".resources.cpu"), Memory: spec.Bytes(wants + ".resources.memory"),
 			Batch: pod.Restart(spec, name) != host.RestartAlways, Job: spec.Has(pod.FieldTicket) && !spec.Has(wants+".role"),
 			Init: spec.String(wants+".role") == "init", Mounts: pod.WritableVolumes(o.Key, spec, name),
@@ -189,6 +189,7 @@ func (k containerChecks) held(ctx context.Context) ([]checks.Volume, error) {
 
 			list = append(list, checks.Volume{
 				Key: v.Key, Owner: o.Fields.String(volume.FieldOwner), Size: v.Size, Full: o.Results["limit"].Code == api.VolumeFull,
+				Version: v.Version(),
 				Usage: func() (checks.Usage, error) {
 					usage, err := k.d.volumes.Usage(v.Key, v.Version(), v.Size)
 					return checks.Usage(usage), err

@@ -215,3 +215,19 @@ func TestWhyOfAFailingClientLooksAtItsServer(t *testing.T) {
 	says(t, s.why(s.machines[1], "pod/app", needs, loses), "!no volume")
 	says(t, s.why(s.machines[1], "pod/app", needs, loses, complaint(t, "no such table")), "its database has no volume")
 }
+
+func TestWhyOfAClientNamesWhatHasHappenedToItsServer(t *testing.T) {
+	s := newScenario(t, 3, web+caller)
+	s.runFor(time.Minute)
+	at, needs := s.machines[1], lookedUp(t, "web.default", "")
+	server := at.core.List("Pod")[1]
+	event := finding.Finding{Object: server.Object.Key, Machine: server.Kind.MachineOf(server.Object), Sentence: "it has lost data"}
+
+	event.Code, event.Severity = pod.VolumeEmptied, finding.Warning
+	says(t, s.why(at, "pod/app", needs, event), "warning ServerAtFault", "it has lost data")
+
+	stopped := complaint(t, "connection refused")
+	delete(stopped.Figures, pod.FigureOngoing)
+	event.Code, event.Severity = pod.DatabaseWithoutVolume, finding.Notice
+	says(t, s.why(at, "pod/app", needs, event, stopped), "it has lost data")
+}

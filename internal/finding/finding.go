@@ -145,9 +145,12 @@ const FigureVague = "vague"
 // cause may lie with any object that works for the finding's object.
 const FigureBehind = "behind"
 
-// FigureInvolved marks a client's finding about a server that is down, or while the client writes errors or awaits an answer.
+// FigureInvolved marks a client's finding about a server that is down or has lost data, or if the client has errors or awaits an answer.
 // `why` then shows the server's edits and hints.
 const FigureInvolved = "involved"
+
+// FigureOngoing marks an error in a container's output that has outlasted its start, and goes on.
+const FigureOngoing = "ongoing"
 
 // FigureDoubt marks a notice that may mean that its object does not serve. `why` then doesn't call that just ready.
 const FigureDoubt = "doubt"

@@ -36,12 +36,13 @@ const (
 	ShareDown             = "ShareDown"
 	TmpfsFull             = "TmpfsFull"
 	ValueSuspect          = "ValueSuspect"
+	VolumeEmptied         = "VolumeEmptied"
 	VolumeNotWritable     = "VolumeNotWritable"
 	VolumeUnused          = "VolumeUnused"
 )
 
 // FigureOngoing marks an [ErrorsInOutput] that has outlasted the container's start, and goes on.
-const FigureOngoing = "ongoing"
+const FigureOngoing = finding.FigureOngoing
 
 // FigureBriefly marks an [AwaitsAnswer] that makes a pod slow, but is too short for one that hangs.
 const FigureBriefly = "briefly"
@@ -75,6 +76,7 @@ var containerDocs = []finding.Doc{
 	{Code: ShareDown, Means: "The server of a mounted NFS or SMB share has not answered for 5 seconds, or refuses the mount now."},
 	{Code: TmpfsFull, Means: "A tmpfs of a container, or its /dev/shm, is 95 % full."},
 	{Code: ValueSuspect, Means: "A variable has stray white space or quotes, is empty or base64 by reference, or has an unexpanded name."},
+	{Code: VolumeEmptied, Means: "A volume lost its files in the last hour. Unless they were a database server's, only `why` shows that."},
 	{Code: VolumeNotWritable, Means: "Owners and modes keep a container's user from writing to a volume, or to the files at its top."},
 	{Code: VolumeUnused, Means: "A volume is empty. Unless its container has written data elsewhere, only `why` shows that."},
 }

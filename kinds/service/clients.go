@@ -51,6 +51,8 @@ type server struct {
 	pods         map[api.Key]bool
 	// machines names some of the machines of its pods.
 	machines []string
+	// emptied is the severity with which one of its pods has lost the files of a volume.
+	emptied finding.Severity
 	// recent says that the pod has looked it up in the last minutes.
 	recent bool
 }
@@ -106,6 +108,11 @@ func serverOf(s *lifecycle.Scene, spec service.Spec) server {
 	sv := server{key: spec.Key, exists: true, down: len(pods.Serving(s)) == 0, pods: map[api.Key]bool{}}
 	for _, o := range pods {
 		sv.pods[o.Key] = true
+		for _, f := range s.Observed(o.Key) {
+			if f.Code == pod.VolumeEmptied {
+				sv.emptied = max(sv.emptied, f.Severity)
+			}
+		}
 		if m := o.Select("status.machine").String("status.machine"); m != "" && len(sv.machines) < most && !slices.Contains(sv.machines, m) {
 			sv.machines = append(sv.machines, m)
 		}
@@ -122,7 +129,7 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 	complains := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool {
 		return f.Severity >= finding.Warning && slices.Contains(strings.Split(unreached, ","), f.Figures[finding.FigureCause])
 	})
-	ongoing := slices.ContainsFunc(errorsOf(s, o), func(f finding.Finding) bool { return f.Figures[pod.FigureOngoing] != "" })
+	hasErrors := len(errorsOf(s, o)) > 0 // those that have stopped may stem from a server's restart
 	waits := len(pod.AwaitedNow(s, o.Key)) > 0
 
 	servers := serversOf(s, o)
@@ -143,13 +150,13 @@ func faultyServers(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fin
 		if slices.ContainsFunc(errorsOf(s, o), func(e finding.Finding) bool { return isTimeout(e) && mayConcern(e, sv, servers) }) {
 			f.Figures[finding.FigureUnreached] = strings.Join(sv.machines, " ")
 		}
-		if ongoing || waits || (sv.down && sv.recent) {
+		if hasErrors || waits || sv.emptied != finding.None || (sv.down && sv.recent) {
 			f.Figures[finding.FigureInvolved] = "true"
 		}
 		if sv.down && sv.exists {
 			f.Sentence += ", which is down"
 		}
-		if (sv.down && sv.recent) || complains {
+		if (sv.down && sv.recent) || complains || sv.emptied >= finding.Warning {
 			f.Severity = finding.Warning
 		}
 		if cause := relayedCause(s, o, sv); cause != "" && !sv.down {

@@ -22,6 +22,8 @@ type Container struct {
 	// ID changes at each restart.
 	Name, ID string
 	Started  time.Time
+	// Restarts counts its restarts after an exit.
+	Restarts int64
 	// CPU (thousandths of a core) and Memory (bytes) are its limits; 0 means no limit.
 	CPU, Memory int64
 	// Alone says that its pod runs no other container, and Batch that it is meant to end.

@@ -15,7 +15,8 @@ import (
 var (
 	// databaseNames and databaseEndings mark the files of PostgreSQL, MySQL, MongoDB, Redis, SQLite and others.
 	databaseNames   = []string{"PG_VERSION", "ibdata1", "WiredTiger"}
-	databaseEndings = []string{".aof", ".aof.manifest", ".rdb", ".sqlite", ".sqlite3", ".db"}
+	databaseEndings = append([]string{".aof", ".aof.manifest", ".rdb"}, sqliteEndings...)
+	sqliteEndings   = []string{".sqlite", ".sqlite3", ".db"}
 	// cacheDirs may have databases that nobody expects to last.
 	cacheDirs = []string{"run", "cache", ".cache", ".npm", ".pki", "node_modules", "etc", "usr"}
 )
@@ -81,7 +82,7 @@ func sharedDatabase(dir string, entries []file, mounts []mount) []mountFinding {
 			return other.of.Owner == m.of.Owner && other.of.Name == m.of.Name && other.of.Pod != m.of.Pod
 		})
 	})
-	if i < 0 || countDatabases(dir, entries) != 1 { // several may be one for each pod
+	if i < 0 || len(databaseMarkers(dir, entries)) != 1 { // several may be one for each pod
 		return nil
 	}
 
@@ -95,27 +96,30 @@ func sharedDatabase(dir string, entries []file, mounts []mount) []mountFinding {
 	}, m.of}}
 }
 
-// countDatabases counts the data directories of database servers: a volume's own directory, and those at its top.
-func countDatabases(dir string, entries []file) (n int) {
+// databaseMarkers returns the relative path of one file for each data directory of a database server: a volume's own directory, or
+// else those at its top.
+func databaseMarkers(dir string, entries []file) (markers []string) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return 0
+		return nil
 	}
 	defer root.Close()
 
-	isData := func(dir string) bool {
-		return slices.ContainsFunc(databaseNames, func(name string) bool {
-			_, err := root.Lstat(path.Join(dir, name))
-			return err == nil
-		})
+	markerOf := func(dir string) []string {
+		for _, name := range databaseNames {
+			if _, err := root.Lstat(path.Join(dir, name)); err == nil {
+				return []string{path.Join(dir, name)}
+			}
+		}
+		return nil
 	}
-	if isData(".") {
-		return 1
+	if own := markerOf("."); own != nil {
+		return own
 	}
 	for _, e := range entries {
-		if e.mode.IsDir() && isData(e.name) {
-			n++
+		if e.mode.IsDir() {
+			markers = append(markers, markerOf(e.name)...)
 		}
 	}
-	return n
+	return markers
 }

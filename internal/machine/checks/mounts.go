@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -43,9 +44,11 @@ type file struct {
 	mode     fs.FileMode
 	uid, gid uint32
 	hasACL   bool
+	modified time.Time
 }
 
-func inspectMounts(dir string, mounts []mount) (list []mountFinding) {
+// inspectMounts returns the findings about a volume's mounts, and updates its known contents.
+func inspectMounts(dir string, mounts []mount, known *contents, now time.Time) (list []mountFinding) {
 	if len(mounts) == 0 {
 		return nil
 	}
@@ -53,6 +56,10 @@ func inspectMounts(dir string, mounts []mount) (list []mountFinding) {
 	if err != nil {
 		return nil // the volume's steps report that
 	}
+
+	known.update(dir, top, entries, mounts[0].of, now)
+	list = known.emptied(mounts[0], now)
+	neverFilled := len(entries) == 0 && known.lost.IsZero()
 
 	for _, f := range outOfInodes(mounts[0], inodesOf(dir)) {
 		list = append(list, mountFinding{f, mounts[0].of})
@@ -65,10 +72,10 @@ func inspectMounts(dir string, mounts []mount) (list []mountFinding) {
 		}
 
 		found := notWritable(m, p, top, entries)
-		if len(found) == 0 && len(entries) == 0 {
+		if len(found) == 0 && neverFilled {
 			found = unused(m)
 		}
-		if len(found) == 0 && len(entries) == 0 {
+		if len(found) == 0 && neverFilled {
 			found = stillEmpty(m)
 		}
 		found = append(found, overridden(m)...)
@@ -111,7 +118,7 @@ func readTop(dir string) (top file, entries []file, err error) {
 func describeFile(dir, name string, info fs.FileInfo) file {
 	stat := info.Sys().(*syscall.Stat_t)
 	size, _ := unix.Lgetxattr(path.Join(dir, name), "system.posix_acl_access", nil) // most have none
-	return file{name: name, mode: info.Mode(), uid: stat.Uid, gid: stat.Gid, hasACL: size > 0}
+	return file{name: name, mode: info.Mode(), uid: stat.Uid, gid: stat.Gid, hasACL: size > 0, modified: info.ModTime()}
 }
 
 // denies reports whether a file certainly keeps a program from writing to it.

@@ -18,6 +18,8 @@ type Volume struct {
 	Key api.Key
 	// Owner is the object whose spec declares it, or "".
 	Owner string
+	// Version changes when the data is restored or moves.
+	Version string
 	// Size is in bytes; 0 means no limit.
 	Size int64
 	// Full says that one of its steps already reports that it is full.
@@ -54,8 +56,9 @@ type inspection struct {
 }
 
 type volumeReport struct {
-	space  []finding.Finding
-	mounts []mountFinding
+	space    []finding.Finding
+	mounts   []mountFinding
+	contents contents
 }
 
 // mountFinding is a finding about a container's mount.
@@ -117,13 +120,18 @@ func (c *Volumes) begin(volumes []Volume, mounts map[api.Key][]mount) (begun []*
 		c.inspections[v.Key], begun = next, append(begun, next)
 		go func() {
 			defer close(next.done)
-			next.report = inspect(v, mounts[v.Key], next.earlier)
+			next.report = inspect(v, mounts[v.Key], next.earlier, next.began)
 		}()
 	}
 	return begun
 }
 
-func inspect(v Volume, mounts []mount, earlier volumeReport) (r volumeReport) {
+func inspect(v Volume, mounts []mount, earlier volumeReport, now time.Time) (r volumeReport) {
+	r.contents.version = v.Version
+	if earlier.contents.version == v.Version {
+		r.contents = earlier.contents
+	}
+
 	u, err := v.Usage()
 	if err != nil {
 		return r // it is moving, or a step reports the error
@@ -136,7 +144,7 @@ func inspect(v Volume, mounts []mount, earlier volumeReport) (r volumeReport) {
 	default:
 		r.space = almostFull(v, u)
 	}
-	r.mounts = inspectMounts(u.Dir, mounts)
+	r.mounts = inspectMounts(u.Dir, mounts, &r.contents, now)
 	return r
 }
 

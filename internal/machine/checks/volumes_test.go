@@ -176,7 +176,7 @@ func TestReplicasOnOneDatabase(t *testing.T) {
 			}
 		}
 
-		found := inspectMounts(dir, []mount{{dataMount, first}, {dataMount, tt.other}})
+		found := inspectMounts(dir, []mount{{dataMount, first}, {dataMount, tt.other}}, new(contents), time.Now())
 		if slices.ContainsFunc(found, func(f mountFinding) bool { return f.Code == pod.DatabaseShared }) != tt.want {
 			t.Errorf("%s: got %v", name, found)
 		}
