@@ -14,13 +14,14 @@ import (
 // A complaint is a line that may tell of a failure, but is too rare or too vague for [Output.Check]. Only `why` shows it.
 
 // complaintAge is how long a complaint is shown, or lastWordsAge if no other line has followed it.
+// An exception also gets the longer time, since it may have ended a thread while the others write on.
 const complaintAge, lastWordsAge = 2 * time.Minute, time.Hour
 
 // complaintWords are in lower case.
 var complaintWords = []string{
 	"error", "warn", "fail", "cannot", "can't", "could not", "couldn't", "unable to", "exhausted", "exceed", "denied", "refus", "reject",
 	"invalid", "timed out", "expired", "not allowed", "not found", "too many", "too large", "too long", "mismatch", "deadlock",
-	"alarm", "corrupt", "is full", "not available", "unavailable", "aborted", "forbidden",
+	"alarm", "corrupt", "is full", "not available", "unavailable", "aborted", "forbidden", "exception", "panic",
 }
 
 // isComplaint ignores the failures of visitors, the frames of a traceback, and levels below warning.
@@ -43,10 +44,11 @@ func (o *Output) Complaints(containers []Container) (found []*apiv1.Finding) {
 			continue
 		}
 
-		if line := quoted(c, l.complaint); line != "" && !finding.MayShowCredential(l.complaint) {
+		if line := quoted(c, l.complaint); line != "" && !errorMayShowCredential(l.complaint) {
 			found = append(found, c.report(finding.Finding{
 				Code: pod.LastComplaint, Severity: finding.Notice, Since: l.complained,
-				Figures: map[string]string{finding.FigureEvidence: finding.ForWhy}, Sentence: fmt.Sprintf("has lately written %q", line),
+				Figures:  map[string]string{finding.FigureEvidence: finding.ForWhy, "line": line},
+				Sentence: fmt.Sprintf("has lately written %q", line),
 			}))
 		}
 	}
@@ -56,7 +58,8 @@ func (o *Output) Complaints(containers []Container) (found []*apiv1.Finding) {
 // hasRecentComplaint ignores one from the container's start, and one that a finding quotes.
 func (l *log) hasRecentComplaint(c Container, now time.Time) bool {
 	age := now.Sub(l.complained)
-	recent := age <= complaintAge || (age <= lastWordsAge && l.complaint == l.latest)
+	mayBeFinal := l.complaint == l.latest || unlevelled().MatchString(l.complaint)
+	recent := age <= complaintAge || (age <= lastWordsAge && mayBeFinal)
 	isQuoted := l.leader != nil && l.leader.newest == l.complaint && age < linger
 	return recent && !isQuoted && l.complained.Sub(c.Started) >= localStart
 }

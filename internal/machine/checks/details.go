@@ -90,7 +90,7 @@ func stillEmpty(m mount) []finding.Finding {
 // Crash explains the last lines of a container that keeps exiting, if they have a known symptom or miss a variable or a file.
 // The lines must be masked. c needs no functions.
 func Crash(c Container, lines []string) []*apiv1.Finding {
-	for _, text := range slices.Backward(lines) {
+	for _, text := range slices.Backward(withoutFrames(lines)) {
 		f := finding.Finding{
 			Code: pod.ErrorsInOutput, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
 		}

@@ -103,6 +103,9 @@ func visibleText(page string) string {
 	return strings.Join(strings.Fields(html.UnescapeString(markup().ReplaceAllString(page, " "))), " ")
 }
 
+// userAgent marks the requests for front pages in the output of pods.
+const userAgent = "starling-why"
+
 // stranger is an address for documentation. A program may show more to one that it takes for its own network.
 const stranger = "203.0.113.1"
 
@@ -112,7 +115,7 @@ func frontPage(ctx context.Context, s site.Site, at netip.AddrPort) (status int,
 	if err != nil {
 		return 0, ""
 	}
-	r.Header.Set("User-Agent", "starling-why")
+	r.Header.Set("User-Agent", userAgent)
 	if i := slices.IndexFunc(s.Hosts, func(host string) bool { return !strings.HasPrefix(host, "*") }); i >= 0 {
 		r.Host = s.Hosts[i]
 	}

@@ -1,6 +1,8 @@
 package checks
 
 import (
+	"net/url"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,8 +17,6 @@ const (
 	lineBytes = 1024
 	// shapeWords is the number of words by which lines are told apart.
 	shapeWords = 8
-	// sourceOfRaise begins the line of a traceback that shows the code which raises an exception. The exception itself follows.
-	sourceOfRaise = "    raise "
 	// visitorsHandshake is what Go's server writes about a visitor that fails at TLS.
 	visitorsHandshake = "TLS handshake error from"
 )
@@ -91,7 +91,9 @@ func classify(text string) (l failureLine, failed bool) {
 		switch {
 		case len(own) == 0:
 			lower = "error of a request"
-		case len(own) > 1 || own[0][1] == noSuchFile || own[0][1] == notADirectory: // a forgery, or a visitor's mistake
+		case len(own) > 1: // a forgery
+			return l, false
+		case (own[0][1] == noSuchFile || own[0][1] == notADirectory) && !missesOwnFile(text): // a visitor's mistake
 			return l, false
 		default:
 			lower = "error " + own[0][0]
@@ -103,7 +105,7 @@ func classify(text string) (l failureLine, failed bool) {
 	} else if !slices.ContainsFunc(errorHints, contains) {
 		return l, false
 	}
-	if accessLog.MatchString(text) || strings.HasPrefix(text, sourceOfRaise) {
+	if accessLog.MatchString(text) {
 		return l, false
 	}
 
@@ -119,6 +121,47 @@ func classify(text string) (l failureLine, failed bool) {
 	l.shape, l.heading = shapeOf(lower), strings.HasPrefix(text, "Traceback (")
 	l.namesServer = l.symptom != nil && l.symptom.remote && serverIn(text) != ""
 	return l, failed || l.symptom != nil
+}
+
+// fileAndRequest matches the file or socket that nginx could not use, and the path that the visitor asked for.
+var fileAndRequest = lazy.Regexp(`^[^"]*\(\) (?:"|to unix:)([^"]*[^"/])"? failed \([^"]*, request: "[A-Z]+ ([^"?]+)[^"]* HTTP/`)
+
+// missesOwnFile reports whether a line is about a file that the server's settings name, and not the visitor's path.
+func missesOwnFile(text string) bool {
+	groups := fileAndRequest().FindStringSubmatch(text)
+	if groups == nil {
+		return false
+	}
+
+	asked, err := url.PathUnescape(groups[2])
+	if err != nil {
+		return false
+	}
+	file, name := groups[1]+"/", path.Base(path.Clean(asked))
+	return name == "/" || (!strings.Contains(file, name+"/") && !strings.Contains(file, name+"."))
+}
+
+// frames recognizes the frames of Python's tracebacks, which show source code and no error. The zero value allows for output that
+// begins inside a frame.
+type frames struct{ outside bool }
+
+// next reports whether the next line belongs to a frame.
+func (f *frames) next(text string) bool {
+	inside := strings.HasPrefix(text, `  File "`) || (!f.outside && strings.HasPrefix(text, "    "))
+	f.outside = !inside
+	return inside
+}
+
+// withoutFrames returns a copy of some lines in which those of frames are empty.
+func withoutFrames(lines []string) []string {
+	var f frames
+	kept := make([]string, len(lines))
+	for i, text := range lines {
+		if !f.next(plainLine(text)) {
+			kept[i] = text
+		}
+	}
+	return kept
 }
 
 // hostAndPort matches the usual ways to name a server, and sourceLine the places in code that look like one.
@@ -140,17 +183,29 @@ func serverIn(text string) string {
 
 // LastError returns the last of some lines of output that tells of a failure and is more than a warning, or "".
 func LastError(lines []string) string {
-	for _, text := range slices.Backward(lines) {
-		text = plainLine(text)
-		if line, failed := classify(text); failed && !line.routine && !strings.HasPrefix(levelOf(text), "w") {
-			return query.ReplaceAllString(strings.TrimSpace(text), "?...")
+	for _, text := range slices.Backward(withoutFrames(lines)) {
+		if quote := asError(text); quote != "" {
+			return quote
 		}
+	}
+	return ""
+}
+
+// asError returns a line as [LastError] does, or "" if it is no error.
+func asError(text string) string {
+	text = plainLine(text)
+	if line, failed := classify(text); failed && !line.routine && !strings.HasPrefix(levelOf(text), "w") {
+		return query.ReplaceAllString(strings.TrimSpace(text), "?...")
 	}
 	return ""
 }
 
 // errorNames matches the names of common errors that only sound like a credential.
 var errorNames = lazy.Regexp(`KeyError: '?[A-Za-z_]+'?$|duplicate key value|foreign key|password authentication failed`)
+
+func errorMayShowCredential(text string) bool {
+	return finding.MayShowCredential(errorNames().ReplaceAllString(text, ""))
+}
 
 // Excerpt returns the last count lines of some output, after the last errors that precede them. A line "..." stands for each gap.
 // It adds no error that may show a credential.
@@ -162,12 +217,13 @@ func Excerpt(lines []string, count int) []string {
 		shapes[shapeOf(plainLine(text))] = true
 	}
 
+	lines = withoutFrames(lines)
 	for i, added := first-1, 0; i >= 0 && added < mostErrors; i-- {
-		text := LastError(lines[i : i+1])
+		text := asError(lines[i])
 		if line, _ := classify(text); text == "" || line.heading || shapes[shapeOf(text)] {
 			continue
 		}
-		if finding.MayShowCredential(errorNames().ReplaceAllString(text, "")) {
+		if errorMayShowCredential(text) {
 			continue
 		}
 

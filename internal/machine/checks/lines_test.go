@@ -50,3 +50,47 @@ func TestTheQuoteOfAnErrorNamesItsServer(t *testing.T) {
 		}
 	}
 }
+
+func TestAMissingFileCountsUnlessTheVisitorNamedIt(t *testing.T) {
+	for _, c := range []struct{ failure, asked, want string }{
+		{`open() "/etc/nginx/.htpasswd" failed`, "/", ".htpasswd"},
+		{`open() "/etc/nginx/.htpasswd" failed`, "/a?b", ".htpasswd"},
+		{`connect() to unix:/run/fpm.sock failed`, "/index.php", "fpm.sock"},
+		{`open() "/www/a b" failed`, "/static/a%20b?c", "!error"},
+		{`open() "/www/a.html" failed`, "/a", "!error"},
+		{`"/www/a/index.html" is not found`, "/a/", "!error"},
+	} {
+		line := "[error] 7#7: *1 " + c.failure + ` (2: No such file or directory), client: ::1, request: "GET ` + c.asked + ` HTTP/1.1"`
+		mentions(t, newTalker(time.Hour).says(3, line), c.want, "!warning")
+	}
+}
+
+func TestSourceCodeInATracebackIsNoError(t *testing.T) {
+	lines := []string{"started", `  File "app.py", line 3`, `    log("connection refused")`, "a", "b"}
+	if last, excerpt := LastError(lines), Excerpt(lines, 2); last != "" || len(excerpt) != 2 {
+		t.Errorf("got %q and %q", last, excerpt)
+	}
+	reads(t, Crash(newBox(0).Container, lines))
+}
+
+func TestWhyDoesNotQuoteItsOwnRequest(t *testing.T) {
+	k := newTalker(time.Hour)
+	k.says(1, "started", `::1 "GET / HTTP/1.1" 404 207 "-" "starling-why"`)
+	if got := k.check.LastLines([]Container{k.Container})[0].Figures["line"]; got != "started" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAnExceptionIsQuotedAlthoughOtherThreadsWriteOn(t *testing.T) {
+	k := newTalker(time.Hour)
+	k.says(1, "KeyError: 'price'")
+	k.says(600, "heartbeat")
+	mentions(t, k.check.Complaints([]Container{k.Container}), "price")
+}
+
+func TestTheWorkDirIsNotBlamedForAFileOfAServer(t *testing.T) {
+	k := newTalker(time.Hour)
+	k.WorkDir = "/app"
+	const line = `OperationalError: server at "db", port 5432 failed: could not open file "global/a.map": No such file or directory`
+	mentions(t, k.says(3, line), "a.map", "!workdir")
+}

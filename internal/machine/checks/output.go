@@ -61,8 +61,7 @@ type log struct {
 	// complaint is the last line that complains, not masked, and complained its time.
 	complaint  string
 	complained time.Time
-	// inFrame says that the last line belongs to a frame of Python's traceback, which shows source code and no error.
-	inFrame bool
+	frames     frames
 	// reported says that the last look has found an error that goes on.
 	reported bool
 }
@@ -106,10 +105,13 @@ func (o *Output) Check(containers []Container) (found []*apiv1.Finding) {
 
 func (l *log) add(at time.Time, text string) {
 	text = plainLine(text)
-	previous := l.latest
+	if strings.Contains(text, userAgent) {
+		return // it records a request of [ErrorPages]
+	}
+
+	previous, inFrame := l.latest, l.frames.next(text)
 	l.latest, l.written = text, at
-	l.inFrame = strings.HasPrefix(text, `  File "`) || (l.inFrame && strings.HasPrefix(text, "    "))
-	if l.inFrame {
+	if inFrame {
 		return
 	}
 
@@ -285,7 +287,7 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 	if s.quote == "" {
 		s.quote = quoted(c, s.text)
 	}
-	if remedy, ok := missingInWorkDir(c, s.text); ok && s.symptom == nil {
+	if remedy, ok := missingInWorkDir(c, s.text); ok && s.symptom == nil && serverIn(s.text) == "" { // or the file is that server's
 		f.Remedy = remedy
 	}
 	if remedy, ok := missingVariable(c, s.quote); ok && s.symptom == nil {

@@ -88,6 +88,19 @@ var symptoms = []symptom{
 		remedy: advise("Transactions wait for each other's locks. Make the program take them in the same order, and retry after this error."),
 	},
 	{
+		name: "statement", remote: true,
+		texts: []string{
+			"due to statement timeout", "maximum statement execution time exceeded", "max_statement_time exceeded",
+			"operation exceeded time limit",
+		},
+		remedy: advise("The database cancels queries at a time limit, such as statement_timeout, whose unit is milliseconds. " +
+			"Check that limit for the server, the database, the user and the connection, or make the queries faster."),
+	},
+	{
+		name: "lock", remote: true, texts: []string{"due to lock timeout", "lock wait timeout exceeded"},
+		remedy: advise("Queries give up waiting for a lock. End the transaction that holds it, or raise the database's lock timeout."),
+	},
+	{
 		name: "certificate", remote: true,
 		texts: []string{
 			"x509: certificate", "certificate verify failed", "certificate verification failed", "unable to get local issuer certificate",

@@ -32,6 +32,8 @@ func TestKnownCausesAreWarningsWithAdvice(t *testing.T) {
 		`pymysql.err.DataError: (1366, "Incorrect string value: '\xF0'")`:     "utf8mb4",
 		"OSError: Could not find a suitable TLS CA certificate bundle":        "ca-certificates",
 		"ZoneInfoNotFoundError: 'No time zone found with key Europe/Berlin'":  "tzdata",
+		"ERROR:  canceling statement due to statement timeout":                "milliseconds",
+		"ERROR 1205: Lock wait timeout exceeded":                              "holds it",
 		"sqlite3.DatabaseError: database disk image is malformed":             "backup",
 		"psycopg2.errors.DeadlockDetected: deadlock detected":                 "same order",
 	} {
