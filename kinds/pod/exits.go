@@ -222,3 +222,19 @@ func whileStopping(o *lifecycle.Object, step lifecycle.StepState, f finding.Find
 		"peer exec "+o.Key.String())
 	return f
 }
+
+func whileUndoing(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepState, f finding.Finding) finding.Finding {
+	if step.Step == "container" && step.Message == "" && step.Code != api.MachineSilent {
+		f.Remedy = finding.Advise("Wait. A program that ignores its stop signal is killed after spec.stop.grace.")
+		f = withLastLine(s, o, f)
+	}
+	return f
+}
+
+// withLastLine quotes a pod that is slow to stop. Its program often says what it waits for.
+func withLastLine(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
+	for _, clause := range LastLineOf(s, []*lifecycle.Object{o}) {
+		f.Sentence += "; " + clause
+	}
+	return f
+}

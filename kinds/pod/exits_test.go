@@ -3,6 +3,7 @@ package pod
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
@@ -16,6 +17,20 @@ func TestTheWaitForProbesNamesAnEarlierKill(t *testing.T) {
 		s := &lifecycle.Scene{LastFailure: func(api.Key, string) (string, string) { return code, "it was killed" }}
 		if f := cause(s, of, waiting, finding.Finding{}); strings.Contains(f.Sentence, "it was killed") != want {
 			t.Errorf("after %q: %q", code, f.Sentence)
+		}
+	}
+}
+
+func TestAContainerThatIsSlowToStopIsQuoted(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	s := &lifecycle.Scene{Now: now, Observed: func(api.Key) []finding.Finding {
+		return []finding.Finding{{Code: LastLine, Since: now, Observed: now, Figures: map[string]string{"line": "draining"}}}
+	}}
+	of := lifecycle.Subject{Object: &lifecycle.Object{Fields: api.Fields{"spec.stop.grace": api.Str("1h")}}}
+	for _, step := range []lifecycle.StepState{{State: lifecycle.StateRunning}, {State: lifecycle.StateUndoing}} {
+		step.Step, step.Result.Outputs = "container", api.Fields{"status.running": "true"}
+		if f := cause(s, of, step, finding.Finding{}); !strings.Contains(f.Sentence, "draining") {
+			t.Errorf("%s: %q", step.State, f.Sentence)
 		}
 	}
 }

@@ -55,12 +55,9 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		}
 		return f
 	case step.State == lifecycle.StateUndoing:
-		if step.Step == "container" && step.Message == "" && step.Code != api.MachineSilent {
-			f.Remedy = finding.Advise("Wait. A program that ignores its stop signal is killed after spec.stop.grace.")
-		}
-		return f
+		return whileUndoing(s, o, step, f)
 	case awaitsOldContainers(s, of, step):
-		return whileStopping(o, step, f)
+		return withLastLine(s, o, whileStopping(o, step, f))
 	case step.Step == api.TargetReady && step.State == lifecycle.StateRunning:
 		return afterEarlierAttempts(s, o, f)
 	case step.State == lifecycle.StateBlocked && step.Code == api.ContainerExited:
