@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,10 +23,11 @@ const (
 )
 
 const (
-	noPodSelected = "NoPodSelected"
-	noReadyPod    = "NoReadyPod"
-	podsNotReady  = "PodsNotReady"
-	severalOwners = "SeveralWorkloads"
+	noPodSelected  = "NoPodSelected"
+	noReadyPod     = "NoReadyPod"
+	podsNotReady   = "PodsNotReady"
+	severalOwners  = "SeveralWorkloads"
+	targetMismatch = "TargetMismatch"
 )
 
 func explainer() lifecycle.Explainer {
@@ -35,6 +37,7 @@ func explainer() lifecycle.Explainer {
 			{Code: noReadyPod, Means: "The service selects pods, but none of them is ready."},
 			{Code: podsNotReady, Means: "Some of the service's pods have failed or are blocked."},
 			{Code: severalOwners, Means: "The service's labels select the pods of more than one deployment, which share its requests."},
+			{Code: targetMismatch, Means: "A port has the name of one port of the pods, and leads to another. Only `why` shows that."},
 			{Code: TargetClosed, Means: "A ready pod does not listen on a port that the service leads to. It is critical if none listens on any."},
 			{Code: NoSuchPort, Means: "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding."},
 		}, clientDocs...),
@@ -46,7 +49,8 @@ func explainer() lifecycle.Explainer {
 }
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-	return slices.Concat(podFindings(s, of), pool.Unanswered(s, of.Object.Key, of.Object.Fields.String("spec.pool")), mixed(s, of.Object))
+	o := of.Object
+	return slices.Concat(podFindings(s, of), pool.Unanswered(s, o.Key, o.Fields.String("spec.pool")), mixed(s, o), mismatchedTargets(s, o))
 }
 
 // describe implements [lifecycle.Explainer.Describe].
@@ -98,6 +102,42 @@ func mixed(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 		Code: severalOwners, Severity: finding.Notice,
 		Sentence: fmt.Sprintf("%s spreads its requests over %s, since all their pods have its labels", o.Key, finding.List(owners)),
 		Remedy:   finding.Run("Unless that is intended, add a label to its spec.select with %s.", "peer edit "+o.Key.String()),
+	}}
+}
+
+// mismatchedTargets reports the ports that have the name of one port of the pods, and lead to another. That one may be a proxy's.
+func mismatchedTargets(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	spec := Entry(o)
+	if !slices.ContainsFunc(spec.Ports, func(p service.Port) bool { return p.Target != 0 }) {
+		return nil
+	}
+	pods := backend.Of(s, spec)
+	if len(pods) == 0 {
+		return nil
+	}
+	first, ok := s.See(pods[0].Key)
+	if !ok {
+		return nil
+	}
+
+	var clauses []string
+	ports := pod.Entry(first.Object, first.Graph).Ports
+	names := slices.Sorted(maps.Keys(ports))
+	for _, p := range spec.Ports {
+		i := slices.IndexFunc(names, func(name string) bool { return ports[name] == p.Target })
+		if namesake, ok := ports[p.Name]; ok && i >= 0 && namesake != p.Target {
+			clauses = append(clauses, fmt.Sprintf("its port %s leads to the pods' port %s (%d), and not to their port %s (%d)",
+				p.Name, names[i], p.Target, p.Name, namesake))
+		}
+	}
+	if len(clauses) == 0 {
+		return nil
+	}
+
+	return []finding.Finding{{
+		Code: targetMismatch, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+		Sentence: fmt.Sprintf("%s: %s", o.Key, strings.Join(clauses, "; ")),
+		Remedy:   finding.Run("Unless that is intended, correct or remove the target in spec.ports with %s.", "peer edit "+o.Key.String()),
 	}}
 }
 
