@@ -23,6 +23,10 @@ type Response struct {
 	*http.Response
 	exchange *exchange
 	stream   stream
+
+	// Relay sets these. Truncated says that the backend broke off the body. Overlong says that it sent more than its Content-Length,
+	// which is noticed only if the surplus was read with the body's end.
+	Truncated, Overlong bool
 }
 
 // Discard drops the rest of the response. The request can then be sent again, if it is [Repeatable].
@@ -51,6 +55,11 @@ func (a *Response) Relay() error {
 	announced := a.writeHeader(w, r)
 	to := &lazyFlusher{w: w, pending: true}
 	err := a.copyBody(to)
+	a.Truncated = err != nil && !to.failed && r.Context().Err() == nil && !a.exchange.upload.failed()
+	if s, ok := a.stream.(*stream1); ok && err == nil && a.ContentLength > 0 && a.Body != http.NoBody {
+		a.Overlong = s.conn.in.Buffered() > 0
+	}
+
 	if err == nil && len(a.Trailer) > 0 {
 		to.flush() // without it, the server would send a length in place of chunks
 		for name, values := range a.Trailer {
@@ -112,12 +121,14 @@ func addHeaders(to, from http.Header) {
 type lazyFlusher struct {
 	w       http.ResponseWriter
 	pending bool
+	failed  bool // whether the last write has failed
 }
 
 // Write implements io.Writer.
 func (f *lazyFlusher) Write(p []byte) (int, error) {
-	f.pending = true
-	return f.w.Write(p)
+	n, err := f.w.Write(p)
+	f.pending, f.failed = true, err != nil
+	return n, err
 }
 
 func (f *lazyFlusher) flush() {

@@ -28,6 +28,8 @@ func causesAtPods(s *lifecycle.Scene, site *lifecycle.Object, to end, pods backe
 		})
 		switch {
 		case !concerned:
+		case (f.Code == RequestsRejected || f.Code == RedirectLoop) && f.Figures[finding.FigureEvidence] != "":
+			list = append(list, forWhy([]finding.Finding{f.Confirmed()})...)
 		case f.Code == RequestsRejected:
 			list = slices.Concat(list, hiddenPages(s, f, pods[0]), lastWords(s, to, pods))
 		case f.Code == RequestsTimeOut:

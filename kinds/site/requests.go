@@ -4,21 +4,23 @@ import "starling.dev/starling/internal/finding"
 
 // The codes of the findings that follow from the requests that a machine has passed to pods.
 const (
-	AnswersSlow      = "AnswersSlow"
-	ConnectionsFail  = "ConnectionsFail"
-	ErrorPage        = "ErrorPage"
-	HostUnknown      = "HostUnknown"
-	LoginsFail       = "LoginsFail"
-	PodsDisagree     = "PodsDisagree"
-	RedirectLoop     = "RedirectLoop"
-	RequestsRejected = "RequestsRejected"
-	ProtocolWrong    = "ProtocolWrong"
-	RequestsTimeOut  = "RequestsTimeOut"
-	RequestsTooLarge = "RequestsTooLarge"
-	RequestsTooSlow  = "RequestsTooSlow"
-	ServerErrors     = "ServerErrors"
-	SomeRequestsFail = "SomeRequestsFail"
-	VisitorsRefused  = "VisitorsRefused"
+	AnswersSlow       = "AnswersSlow"
+	ConnectionsFail   = "ConnectionsFail"
+	AnswersIncomplete = "AnswersIncomplete"
+	ErrorPage         = "ErrorPage"
+	HostUnknown       = "HostUnknown"
+	LoginsFail        = "LoginsFail"
+	PodsDisagree      = "PodsDisagree"
+	RedirectInternal  = "RedirectInternal"
+	RedirectLoop      = "RedirectLoop"
+	RequestsRejected  = "RequestsRejected"
+	ProtocolWrong     = "ProtocolWrong"
+	RequestsTimeOut   = "RequestsTimeOut"
+	RequestsTooLarge  = "RequestsTooLarge"
+	RequestsTooSlow   = "RequestsTooSlow"
+	ServerErrors      = "ServerErrors"
+	SomeRequestsFail  = "SomeRequestsFail"
+	VisitorsRefused   = "VisitorsRefused"
 )
 
 var requestDocs = []finding.Doc{
@@ -36,5 +38,7 @@ var requestDocs = []finding.Doc{
 	{Code: RequestsTooLarge, Means: "A route has refused 5 requests within 5 minutes, because their bodies exceed its `maxBody`."},
 	{Code: RequestsTooSlow, Means: "A route has ended 5 requests within 5 minutes at its `timeout`."},
 	{Code: RedirectLoop, Means: "The pods of a route redirect requests to the same URL, and have served none for 5 minutes."},
+	{Code: RedirectInternal, Means: "A pod has redirected 5 requests to its own port or address. It ends 5 minutes after the last one."},
+	{Code: AnswersIncomplete, Means: "A pod has broken off 5 answers, or exceeded their Content-Length. It ends 5 minutes after the last."},
 	{Code: HostUnknown, Means: "Visitors keep asking for a host that no site has, and that is nearly one of this site's."},
 }

@@ -115,7 +115,8 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 	}
 
 	ask := func(w http.ResponseWriter, r *http.Request) (*forward.Response, error) {
-		return h.ask(w, r, v.authentication())
+		answer, _, err := h.ask(w, r, v.authentication())
+		return answer, err
 	}
 	began, passed := h.now(), false
 	needsLogin := authenticates(route.Options)

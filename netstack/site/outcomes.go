@@ -78,6 +78,7 @@ type history struct {
 	rejections rejections
 	throttling throttling
 	upgrades   upgrades
+	defects    defects
 	counts     traffic.Counts
 }
 
@@ -91,6 +92,8 @@ type outcomes struct {
 	routes map[routeKey]*traffic.Counts
 	// declined is when a pod last answered with 429, or declined a WebSocket.
 	declined time.Time
+	// lastDefect is when a pod last sent an answer with a [Defect].
+	lastDefect time.Time
 }
 
 // record notes the outcome of a request. The cause of a success is "".

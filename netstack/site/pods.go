@@ -56,7 +56,7 @@ func (v visit) key() routeKey { return routeKey{v.site, v.route.Path} }
 func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	p.requests.Add(1)
 	began := p.now()
-	answer, err := p.ask(w, r, v)
+	answer, pod, err := p.ask(w, r, v)
 
 	failed := err == nil && isServerError(answer.StatusCode)
 	if err != nil {
@@ -75,7 +75,12 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 		forward.Refuse(w, r, "starling: "+reason, status)
 		return
 	}
-	if answer.Relay() != nil {
+
+	err = answer.Relay()
+	if defect := defectOf(r, answer, pod); defect != "" {
+		p.outcomes.recordDefect(targetOf(v.site, *v.route, pod), defect, p.now())
+	}
+	if err != nil {
 		panic(http.ErrAbortHandler) // the server breaks the connection, and logs nothing
 	}
 }
@@ -101,17 +106,17 @@ func refusal(err error) (status int, reason string) {
 	return http.StatusBadGateway, "no pod accepted the request"
 }
 
-// ask tries pods until one answers, or until a retry could do something twice.
-func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Response, error) {
+// ask tries pods until one answers, or until a retry could do something twice. It also returns the pod that has answered.
+func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Response, netip.AddrPort, error) {
 	var tried []netip.AddrPort
 	var last error
 	for left := v.route.Retries; left >= 0; left-- {
 		to, ok := p.pick(v, tried)
 		if !ok && last == nil && v.caller != nil && p.hasOther(visit{site: v.site, route: v.route}, nil) {
-			return nil, errors.Join(errRefused, forward.ErrClient)
+			return nil, netip.AddrPort{}, errors.Join(errRefused, forward.ErrClient)
 		}
 		if !ok {
-			return nil, cmp.Or(last, errNoPod) // after a failure, there is a ready pod
+			return nil, netip.AddrPort{}, cmp.Or(last, errNoPod) // after a failure, there is a ready pod
 		}
 		tried = append(tried, to.pod)
 
@@ -134,9 +139,9 @@ func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Re
 			answer.Discard()
 			continue
 		}
-		return answer, nil
+		return answer, to.pod, nil
 	}
-	return nil, last
+	return nil, netip.AddrPort{}, last
 }
 
 // hasOther reports whether a pod is left to try whose machine is not in doubt.

@@ -24,15 +24,18 @@ type RejectingRoute struct {
 	Pod    netip.AddrPort // one of the pods that sent it
 	// Persistent says that the pods have never served a request, and that visitors keep asking for one path. A scanner tries many.
 	Persistent bool
+	// Sudden says that the pods have served a request within outcomeAge, and have rejected many since.
+	Sudden bool `json:",omitempty"`
 	// Stripped says that the pods get the path without the route's, and Encrypted that they get TLS.
 	Stripped, Encrypted bool `json:",omitempty"`
 }
 
 // rejections holds the answers of a pod since it last served a request.
 type rejections struct {
-	served time.Time // zero if it never has
-	ring   [keptOutcomes]rejection
-	next   int // the index of the oldest one
+	served     time.Time // zero if it never has
+	servedPath uint32    // the checksum of that request's path
+	ring       [keptOutcomes]rejection
+	next       int // the index of the oldest one
 }
 
 type rejection struct {
@@ -59,12 +62,12 @@ func (o *outcomes) recordAnswer(t target, r *http.Request, answer *http.Response
 		o.declined = now
 	}
 
-	h := &pod.rejections
+	h, path := &pod.rejections, crc32.ChecksumIEEE([]byte(r.URL.Path))
 	if !rejected {
-		h.served = now
+		h.served, h.servedPath = now, path
 		return
 	}
-	h.ring[h.next] = rejection{now, answer.StatusCode, crc32.ChecksumIEEE([]byte(r.URL.Path))}
+	h.ring[h.next] = rejection{now, answer.StatusCode, path}
 	h.next = (h.next + 1) % keptOutcomes
 }
 
@@ -94,19 +97,25 @@ func (o *outcomes) rejecting(sites []Site, endpoints Endpoints, now time.Time) (
 	return list
 }
 
-// judgeRejections reports whether the pods of a route have recently rejected many requests, and served none.
+// judgeRejections reports whether the pods of a route have recently rejected many requests, and served none since.
+// Soon after a success, only refused logins and requests for the last served path count, since a scanner causes the others.
 func judgeRejections(histories map[netip.AddrPort]history, now time.Time) (f RejectingRoute, rejects bool) {
 	statuses, paths, senders := map[int]int{}, map[uint32]int{}, map[int]netip.AddrPort{}
-	all, everServed := 0, false
-	for _, at := range slices.SortedFunc(maps.Keys(histories), netip.AddrPort.Compare) {
-		h := histories[at].rejections
-		if now.Sub(h.served) < outcomeAge {
-			return f, false
-		}
+	all := 0
 
-		everServed = everServed || !h.served.IsZero()
-		for _, r := range h.ring {
-			if now.Sub(r.at) < outcomeAge {
+	var last rejections // of the pod that has served last
+	pods := slices.SortedFunc(maps.Keys(histories), netip.AddrPort.Compare)
+	for _, at := range pods {
+		if h := histories[at].rejections; h.served.After(last.served) {
+			last = h
+		}
+	}
+	f.Sudden = now.Sub(last.served) < outcomeAge
+
+	for _, at := range pods {
+		for _, r := range histories[at].rejections.ring {
+			counts := !f.Sudden || r.status == http.StatusUnauthorized || r.path == last.servedPath
+			if counts && r.at.After(last.served) && now.Sub(r.at) < outcomeAge {
 				all++
 				statuses[r.status]++
 				paths[r.path]++
@@ -114,12 +123,12 @@ func judgeRejections(histories map[netip.AddrPort]history, now time.Time) (f Rej
 			}
 		}
 	}
-	if all < minFailures {
+	if all < minFailures || (f.Sudden && all < keptOutcomes/2) {
 		return f, false
 	}
 
 	f.Status = slices.MaxFunc(slices.Sorted(maps.Keys(statuses)), func(a, b int) int { return cmp.Compare(statuses[a], statuses[b]) })
 	f.Pod = senders[f.Status]
-	f.Persistent = !everServed && slices.Max(slices.Collect(maps.Values(paths))) >= keptOutcomes/2
+	f.Persistent = last.served.IsZero() && slices.Max(slices.Collect(maps.Values(paths))) >= keptOutcomes/2
 	return f, true
 }

@@ -17,6 +17,8 @@ func TestRoutesThatServeNothing(t *testing.T) {
 	pod := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/good":
+		case "/account":
+			w.WriteHeader(http.StatusUnauthorized)
 		case "/loop":
 			http.Redirect(w, r, "http://a/loop", http.StatusFound)
 		case "/secure":
@@ -36,6 +38,8 @@ func TestRoutesThatServeNothing(t *testing.T) {
 		"a missing page":           {often("/users"), "404 true"},
 		"a scanner, and no others": {[]string{"/a", "/b", "/c", "/d", "/e"}, "404 false"},
 		"a recent success":         {append([]string{"/good"}, often("/users")...), ""},
+		"all are logged out":       {append([]string{"/good"}, often("/account")...), "401 false"},
+		"one is logged in":         {append(often("/account"), "/good"), ""},
 		"too few":                  {[]string{"/a", "/a"}, ""},
 		"a loop":                   {often("/loop"), "302 true"},
 		"another URL":              {often("/secure"), ""},

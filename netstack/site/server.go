@@ -139,6 +139,7 @@ func (s *Server) addTraffic(r *Report, now time.Time) {
 	r.Failing = s.handler.outcomes.failing(sites, s.cfg.Endpoints, now)
 	r.Rejecting = s.handler.outcomes.rejecting(sites, s.cfg.Endpoints, now)
 	r.Declining = s.handler.outcomes.declining(sites, s.cfg.Endpoints, now)
+	r.Defective = s.handler.outcomes.defective(sites, s.cfg.Endpoints, now)
 	r.Disagreeing = s.handler.outcomes.disagreeing(sites, s.cfg.Endpoints, now)
 	r.Refusing = s.handler.admissions.refusing(sites, now)
 	r.Denying = s.handler.logins.denying(sites, now)

@@ -25,6 +25,9 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 		same := func(d site.DecliningRoute) bool { return d.Site == r.Site && d.Path == r.Path && d.Status == r.Status }
 		reason := slices.IndexFunc(report.Declining, same)
 		explained := r.Status == http.StatusTooManyRequests || r.Status == http.StatusUpgradeRequired // others have several causes
+		if r.Sudden && reason >= 0 {
+			continue // the finding of the declining route says more
+		}
 
 		_, logs := podAt(directory, r.Pod)
 		f := finding.Finding{
@@ -44,6 +47,8 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 		case reason >= 0 && explained:
 			precise := declined(report.Declining[reason], directory)
 			f.Sentence, f.Remedy, f.Figures[finding.FigureDoubt] = precise.Sentence, precise.Remedy, "true"
+		case r.Sudden && r.Status == http.StatusUnauthorized:
+			f.Remedy = finding.Run("If these visitors were logged in, their sessions or keys are gone or have expired; %s may say why.", logs)
 		case r.Status == http.StatusRequestEntityTooLarge:
 			f.Remedy = finding.Advise("The program sends these answers itself. Raise its limit for the size of a request.")
 		case r.Status == http.StatusNotFound && (r.Path == "/" || r.Stripped):
@@ -65,6 +70,10 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 		if r.Persistent && !wantsLogin && !noFrontPage {
 			f.Severity = finding.Warning
 		}
+		if r.Sudden {
+			f.Severity, f.Figures[finding.FigureEvidence], f.Figures[finding.FigureDoubt] = finding.Notice, "true", "true"
+			f.Sentence += "; they served requests less than 5 minutes ago"
+		}
 		found = append(found, observe.ForDoctor(f))
 
 		if explained {
@@ -75,7 +84,32 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 	for _, r := range declining {
 		found = append(found, observe.ForDoctor(declined(r, directory)))
 	}
+	for _, r := range report.Defective {
+		found = append(found, observe.ForDoctor(defective(r, directory)))
+	}
 	return found
+}
+
+// defective describes a route whose answers visitors can't use. That may hold for a single page, so it is a notice.
+func defective(r site.DefectiveRoute, directory *service.Directory) finding.Finding {
+	pod, logs := podAt(directory, r.Pod)
+	f := finding.Finding{
+		Object: r.Site, Code: sitekind.AnswersIncomplete, Severity: finding.Notice,
+		Figures:  map[string]string{"path": r.Path, "defect": string(r.Defect), finding.FigureDoubt: "true"},
+		Sentence: fmt.Sprintf("%s keeps breaking off its answers for %s before their end", pod, r.Path),
+		Remedy:   finding.Run("See with %s whether the program fails while it answers. If not, check its Content-Length.", logs),
+	}
+
+	switch r.Defect {
+	case site.DefectOverlong:
+		f.Sentence = fmt.Sprintf("%s keeps sending answers for %s that exceed their Content-Length, so visitors miss their end", pod, r.Path)
+		f.Remedy = finding.Advise("Make the program count the bytes that it sends, and not characters, or leave that header out.")
+	case site.DefectRedirect:
+		f.Code = sitekind.RedirectInternal
+		f.Sentence = fmt.Sprintf("%s redirects visitors of %s to its own port %d, and not to the site", pod, r.Path, r.Pod.Port())
+		f.Remedy = finding.Advise("Give the program its public URL, or make its redirects relative, as with `absolute_redirect off` in nginx.")
+	}
+	return f
 }
 
 // declined describes a route that throttles requests, or accepts no WebSocket. One visitor can cause either, so it is a notice.

@@ -38,3 +38,12 @@ func TestADeclinedWebSocketDoesNotExplainEveryBadRequest(t *testing.T) {
 		t.Errorf("for a pod that expects TLS, got %v", found)
 	}
 }
+
+func TestDefectiveAnswersAreNotices(t *testing.T) {
+	for defect, want := range map[site.Defect]string{
+		site.DefectTruncated: "breaking off", site.DefectOverlong: "count the bytes", site.DefectRedirect: "its own port",
+	} {
+		report := site.Report{Defective: []site.DefectiveRoute{{Defect: defect}}}
+		mentions(t, Rejections(report, service.NewDirectory(), nil), "notice: ", want)
+	}
+}
