@@ -10,6 +10,8 @@ import (
 
 // Explainer holds a kind's contributions to the answers of `peer why` and `peer status`. All its fields are optional.
 type Explainer struct {
+	// Batch says that the object's pods run to their end, so its effects outlast them.
+	Batch bool
 	// Codes documents the codes of the kind's findings, including those that machines observe.
 	Codes []finding.Doc
 	// Findings returns the problems of an object that its steps don't show.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -18,6 +19,8 @@ import (
 const (
 	// recentChange is how long a change is worth mentioning.
 	recentChange = 24 * time.Hour
+	// together is the time within which one command may write several objects.
+	together = time.Second
 	// maxRelated bounds the objects that are searched for changes and hints.
 	maxRelated = 200
 	// fieldRestart is the counter that `peer restart` raises.
@@ -53,8 +56,8 @@ func lastChange(s engine.Seen) (c change, ok bool) {
 
 func isPerson(author string) bool { return api.Authors{By: []string{"user:*"}}.Has(author) }
 
-// lastEdit describes the latest recent edit of some objects. It returns "" if there is none.
-func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
+// lastEdit describes the latest recent edit of some objects. It returns "" if there is none. found holds their findings.
+func lastEdit(scene *lifecycle.Scene, objects []engine.Seen, found []finding.Finding) string {
 	var last change
 	var of engine.Seen
 	for _, s := range objects {
@@ -67,7 +70,7 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	}
 
 	if slices.Equal(last.fields, []string{fieldRestart}) {
-		return fmt.Sprintf("%s restarted %s %s ago, which can reset files outside of volumes", last.author, last.key, scene.Ago(last.at))
+		return fmt.Sprintf("%s restarted %s %s ago%s", last.author, last.key, scene.Ago(last.at), lostFiles(of, last, found))
 	}
 
 	sentence := fmt.Sprintf("%s changed %s of %s %s ago", last.author, finding.List(last.fields), last.key, scene.Ago(last.at))
@@ -79,7 +82,24 @@ func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	} else if other != "" {
 		sentence += ", which undid the change of " + other
 	}
-	return fmt.Sprintf("%s; see `peer history %s --diff`", sentence, last.key)
+	return fmt.Sprintf("%s%s; see `peer history %s --diff`", sentence, lostFiles(of, last, found), last.key)
+}
+
+// lostFiles returns a clause about the files that new containers lack, or "". It suits a change that has replaced containers if
+// something is missing now, and any restart of a workload without volumes of its own.
+func lostFiles(of engine.Seen, last change, found []finding.Finding) string {
+	restarts := slices.Contains(last.fields, fieldRestart)
+	replaces := restarts || slices.ContainsFunc(last.fields, func(field string) bool { return api.Below(field, "spec.containers") })
+	if (replaces && slices.ContainsFunc(found, missesData)) || (restarts && len(of.Object.Fields.Keys("spec.volumes")) == 0) {
+		return "; new containers lack the files that the old ones wrote outside of volumes"
+	}
+	return ""
+}
+
+// missesData reports whether a finding is about a page, a file or a table that a program can't find.
+func missesData(f finding.Finding) bool {
+	quotes := func(text string) bool { return strings.Contains(strings.ToLower(f.Figures["line"]), text) }
+	return f.Figures["status"] == "404" || slices.ContainsFunc([]string{"no such file", "no such table", "does not exist"}, quotes)
 }
 
 // write is a value that a field got. It is "" for a field that was removed or missing.
@@ -129,7 +149,7 @@ func undone(revs []crdt.Rev, last change) string {
 
 // strayTwin reports an object of the same kind and name that was written to the default namespace after an object's last change.
 func (e *Explainer) strayTwin(s engine.Seen) []finding.Finding {
-	const together, lately = time.Second, time.Hour // one command may write both
+	const lately = time.Hour
 
 	key := s.Object.Key
 	other := api.Key{Kind: key.Kind, Namespace: api.DefaultNamespace, Name: key.Name}

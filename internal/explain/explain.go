@@ -184,14 +184,18 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	servers := involved(e, related)
 	related = slices.Concat(related, servers)
 	related = related[:min(len(related), maxRelated)]
-	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s), LastEdit: lastEdit(e.scene, related)}
+	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s)}
 	own := e.Findings(key)
+	a.LastEdit = lastEdit(e.scene, related, own)
 	a.Findings = slices.Concat(own, observedHints(e.scene, related, own), busyMachines(e.scene, related, own))
 	if len(own) > 0 || len(a.Chain) > 0 {
 		a.Findings = append(a.Findings, failedJobs(e, related)...)
 	}
 	if len(a.Chain) > 0 || slices.ContainsFunc(own, isTrouble) {
 		a.Findings = append(a.Findings, stoppedWorkloads(e, related, a.Chain)...)
+	}
+	if i := slices.IndexFunc(own, isTrouble); i >= 0 {
+		a.Findings = slices.Concat(a.Findings, errorsOfOtherClients(e, related), changedJobs(e, related, own[i].Since, a.Findings))
 	}
 	a.Findings = append(a.Findings, findingsOfServers(e, servers, a.Findings)...)
 	a.Findings = slices.Concat(a.Findings, unusedSources(e.core, e.scene, related), noticesOf(e.scene, servers, a.Findings))

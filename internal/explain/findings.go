@@ -235,7 +235,14 @@ func ofUnreached(e *Explainer, findings []finding.Finding) (list []finding.Findi
 func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
 	machines := map[string]bool{}
 	related := e.related(key)
-	for _, s := range slices.Concat(related, involved(e, related)) {
+	concerned := slices.Concat(related, involved(e, related))
+	if slices.ContainsFunc(e.Findings(key), isTrouble) {
+		for _, c := range otherClients(e, related) {
+			concerned = append(concerned, c.Seen)
+		}
+	}
+
+	for _, s := range concerned {
 		all = all || s.Kind.Explainer.Everywhere
 		for _, f := range e.observed[s.Object.Key] {
 			for machine := range strings.FieldsSeq(f.Figures[finding.FigureUnreached]) {

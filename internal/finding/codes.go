@@ -6,6 +6,8 @@ import "starling.dev/starling/api"
 const (
 	ChecksUnavailable = "ChecksUnavailable"
 	HeldUp            = "HeldUp"
+	ErrorBeside       = "ErrorBeside"
+	JobChangedBeside  = "JobChangedBeside"
 	JobFailedBeside   = "JobFailedBeside"
 	LogLinesLost      = "LogLinesLost"
 	LogShippingFailed = "LogShippingFailed"
@@ -47,6 +49,8 @@ func General() []Doc {
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
+		{ErrorBeside, "A workload that shares a server with one that has problems has written an error. Only `why` shows that."},
+		{JobChangedBeside, "A job beside a workload was added or changed before its problem began, and has run. Only `why` shows that."},
 		{JobFailedBeside, "A job in the namespace of a workload with problems has failed in the last 24 hours. Only `why` shows that."},
 		{LogLinesLost, "In the last hour, a receiver of config/log-shipping rejected lines, or a log was deleted before it was sent."},
 		{LogShippingFailed, "A machine can't send logs to a receiver of config/log-shipping. It keeps trying, and the lines wait."},

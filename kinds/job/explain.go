@@ -36,6 +36,7 @@ func explainer() lifecycle.Explainer {
 		Cause:    cause,
 		Phase:    phase,
 		Describe: describe,
+		Batch:    true,
 	}
 }
 
