@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"html"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,10 +76,16 @@ func (m Mask) Lines(lines []string) []string {
 	return strings.Split(m.apply(o), "\n")
 }
 
+// pemLabel matches the standard lines around a key or a certificate, also with the spaces of a URL. They are no secret, and errors
+// about TLS have the same words.
+var pemLabel = regexp.MustCompile(`-----(?:BEGIN|END)(?:(?: |\+|%20)` +
+	`(?:RSA|DSA|EC|DH|OPENSSH|PGP|ENCRYPTED|TRUSTED|PRIVATE|PUBLIC|KEY|BLOCK|CERTIFICATE|REQUEST|PARAMETERS))+-----`)
+
 func (m Mask) apply(o *output) string {
 	for _, value := range m.values {
 		for _, form := range encodings(value) {
-			o.findPieces(fold(form))
+			// The dashes stay, so that a short text between two labels still has pieces.
+			o.findPieces(fold(pemLabel.ReplaceAllString(form, "----------")))
 		}
 		for _, line := range shortLines(value) {
 			o.hideAll(line)

@@ -75,3 +75,12 @@ func TestShortAndHugeValuesHaveNoMask(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWordsOfPEMLabelsAreNoSecret(t *testing.T) {
+	m, _ := New("-----BEGIN PRIVATE KEY-----\nMIIEvQIBADANBg\n-----END PRIVATE KEY-----\n-----BEGIN CERTIFICATE-----\n",
+		"-----BEGIN SWORDFISH-----")
+	const words = "SSL_CTX_use_PrivateKey failed: x509 certificate routines:"
+	if got := m.Tail(words+"MIIEvQIBADANBg,SWORDFISH", false); got != words+"***,***" {
+		t.Errorf("got %q", got)
+	}
+}
