@@ -142,3 +142,13 @@ func TestABareNameOfSeveralWorkloadsGetsANote(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackSuggestsAName(t *testing.T) {
+	f := having(&fake{}, "deployment/web", "")
+	f.rollback = func(*apiv1.RollbackRequest) (*apiv1.ApplyResponse, error) {
+		return nil, refusal(connect.CodeNotFound, api.Errorf(api.NotFound, "no revision"))
+	}
+	f.run(t, "rollback", "deployment/wbe").wantErr(t, exitError, "did you mean deployment/web?")
+	f.run(t, "rollback", "deployment/web").wantErr(t, exitError, "no revision")
+	f.run(t, "rollback", "5f0c9a3be1d2").wantErr(t, exitError, "no revision")
+}

@@ -39,11 +39,11 @@ func rollbackCommand(c *cli) *cobra.Command {
 				req.Key = key
 			}
 			if withData {
-				return rollBackWithData(cmd.Context(), c, req, agreed)
+				return c.keys.withSuggestion(cmd.Context(), req.Key, rollBackWithData(cmd.Context(), c, req, agreed))
 			}
 			done, err := c.conn.peer().Rollback(cmd.Context(), req)
 			if err != nil {
-				return err
+				return c.keys.withSuggestion(cmd.Context(), req.Key, err)
 			}
 			c.term.applied(done)
 			return nil
