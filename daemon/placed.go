@@ -36,7 +36,7 @@ func (p *placed) lookAtNetwork(ctx context.Context, podID string) {
 func (p *placed) neededImages(ctx context.Context) (imagestore.Needed, error) {
 	n := imagestore.Needed{Refs: map[string][]string{}}
 	err := p.core.Query(ctx, func(c *peer.Core) {
-		workloads := slices.DeleteFunc(slices.Clone(c.Keys()), func(key api.Key) bool { return c.Catalog().Table(key.Kind).Children == "" })
+		workloads := slices.DeleteFunc(c.Existing(), func(key api.Key) bool { return c.Catalog().Table(key.Kind).Children == "" })
 		for _, key := range append(workloads, c.Placed()...) {
 			r := c.Roots(key)
 			n.Digests = append(n.Digests, r.Digests...)

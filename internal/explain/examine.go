@@ -22,7 +22,7 @@ func NewExamination(e *Explainer) *Examination {
 
 	// A workload evaluates its pods while they are decoded. Machines come first, since their problems explain others.
 	var machines, others, pods []api.Key
-	for _, key := range e.core.Keys() {
+	for _, key := range e.core.Existing() {
 		switch table := e.core.Catalog().Table(key.Kind); {
 		case e.hidden(key):
 		case table.IsMachine:

@@ -71,10 +71,18 @@ func (e *reconciler) evaluate(t *tracked) {
 	}
 	e.runner.release(t)
 	e.runner.tighten(t)
-	topics := append(v.topics, e.catalog.objectTopics(podkind.Bound(t.snap().Fields))...)
-	e.agenda.setTopics(t, append(topics, e.consults(t)...))
+	e.agenda.setTopics(t, e.topicsOf(t, v))
 	e.agenda.setAsked(t, append(v.asked, e.silentHolders(t)...))
 	e.agenda.wakes.add(turn.Earliest(eval.Wake, v.wake, e.runner.startReport(t), e.nextTry(t)), t)
+}
+
+// topicsOf returns the topics that must wake an object, after its evaluation with a view.
+func (e *reconciler) topicsOf(t *tracked, v *view) []string {
+	if t.gone && t.kind.Table.HasContainers { // no other object brings a pod back
+		return nil
+	}
+	topics := append(v.topics, e.catalog.objectTopics(podkind.Bound(t.snap().Fields))...)
+	return append(topics, e.consults(t)...)
 }
 
 // leave drops the local state of an object that other peers work on. Its verdict is computed on
@@ -96,6 +104,13 @@ func (e *reconciler) setGone(t *tracked, gone bool) {
 	e.agenda.wakeTopic(objectTopic(t.ref))
 	if t.kind.Reserve == nil {
 		e.agenda.wakeTopic(kindTopic(t.ref.Kind))
+	}
+	if gone {
+		t.adopted, t.looked = nil, nil
+	} else {
+		for _, topic := range t.needs { // those objects don't follow users that are gone
+			e.agenda.wakeTopic(topic)
+		}
 	}
 	e.propagator.wakeParent(t)
 	e.propagator.account(t) // an object that is gone reserves nothing

@@ -32,6 +32,17 @@ func (ix index) sorted(topic string) []*tracked {
 	return list
 }
 
+// existing is like sorted, without the objects that are known to be gone.
+func (ix index) existing(topic string) (list []*tracked) {
+	for t := range ix[topic] {
+		if !t.stillGone() {
+			list = append(list, t)
+		}
+	}
+	sortTracked(list)
+	return list
+}
+
 func sortTracked(list []*tracked) {
 	slices.SortFunc(list, func(a, b *tracked) int { return compareRefs(a.ref, b.ref) })
 }

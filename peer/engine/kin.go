@@ -20,7 +20,7 @@ func kinTopic(namespace, kin string) string {
 // indexKin updates the index of kin.
 func (e *propagator) indexKin(t *tracked) {
 	topic := ""
-	if t.life != 0 && t.kind.Kin != nil {
+	if t.life != 0 && t.kind.Kin != nil && !t.snap().Deleted {
 		topic = kinTopic(t.ref.Namespace, t.kind.Kin(t.snap().Fields))
 	}
 	if topic != t.kin {
@@ -37,9 +37,7 @@ func (v *view) Kin(namespace, kin string) (list []*lifecycle.Object) {
 		return nil
 	}
 	for _, t := range v.e.table.kin.sorted(topic) {
-		if o := t.snap(); o != nil && !o.Deleted {
-			list = append(list, o)
-		}
+		list = append(list, t.snap())
 	}
 	return list
 }

@@ -63,7 +63,7 @@ func (e *propagator) wakeParent(t *tracked) {
 // childrenOf returns the existing children that a loop made for one incarnation, sorted by key.
 func (e *table) childrenOf(key api.Key, id, loop string) []*tracked {
 	var list []*tracked
-	for _, t := range e.children.sorted(key.String()) {
+	for _, t := range e.children.existing(key.String()) {
 		if t.life != 0 && !t.gone && t.snap().Fields.String(registry.FieldParentID) == id && e.madeBy(t) == loop {
 			list = append(list, t)
 		}
@@ -314,7 +314,7 @@ func (e *supervisor) reap(t *tracked) {
 	if len(e.table.children) == 0 {
 		return
 	}
-	children := e.table.children.sorted(api.Key(t.ref).String())
+	children := e.table.children.existing(api.Key(t.ref).String())
 	if len(children) == 0 || e.membership.executor(t) != e.turn.Self.Name {
 		return
 	}

@@ -32,7 +32,7 @@ func usersTopic(key api.Key) string { return "users/" + key.String() }
 
 func (v *view) Users(key api.Key) (list []*lifecycle.Object) {
 	v.topics = append(v.topics, usersTopic(key))
-	for _, t := range v.e.table.users.sorted(usersTopic(key)) {
+	for _, t := range v.e.table.users.existing(usersTopic(key)) {
 		if o, _ := v.Object(api.Key(t.ref)); !t.gone && !pod.FeignsMount(o, key, v) {
 			list = append(list, o)
 		}

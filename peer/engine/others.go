@@ -56,7 +56,7 @@ func (v *view) Started(key string) bool {
 		return false
 	}
 
-	for _, t := range v.e.table.children.sorted(o.Key.String()) {
+	for _, t := range v.e.table.children.existing(o.Key.String()) {
 		if child, ok := v.Object(api.Key(t.ref)); ok && podkind.Started(child, v) {
 			return true
 		}

@@ -81,6 +81,8 @@ func (e *propagator) refresh(t *tracked) {
 		e.wakeParent(t)
 	} else {
 		e.relate(t)
+	}
+	if !same || old.snap.Deleted != t.warm.snap.Deleted {
 		e.indexKin(t)
 	}
 	if !same || !slices.EqualFunc(pod.Mounted(old.snap), pod.Mounted(t.snap()), func(a, b lifecycle.Need) bool { return a.Key == b.Key }) {

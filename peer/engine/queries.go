@@ -50,7 +50,7 @@ func (q Queries) see(t *tracked) Seen {
 func (q Queries) List(kind string) []Seen {
 	var seen []Seen
 	for _, t := range q.e.table.objects {
-		if t.life == 0 || (kind != "" && t.ref.Kind != kind) {
+		if t.life == 0 || t.stillGone() || (kind != "" && t.ref.Kind != kind) {
 			continue
 		}
 		if s := q.see(t); !s.Eval.Gone {
@@ -66,6 +66,18 @@ func (q Queries) Keys() []api.Key {
 	var keys []api.Key
 	for ref := range q.e.table.objects {
 		keys = append(keys, api.Key(ref))
+	}
+	slices.SortFunc(keys, api.Key.Compare)
+	return keys
+}
+
+// Existing is like Keys, without the objects that are known to be gone.
+func (q Queries) Existing() []api.Key {
+	var keys []api.Key
+	for ref, t := range q.e.table.objects {
+		if t.life != 0 && !t.stillGone() {
+			keys = append(keys, api.Key(ref))
+		}
 	}
 	slices.SortFunc(keys, api.Key.Compare)
 	return keys

@@ -28,7 +28,7 @@ type table struct {
 	users index
 	// holders maps a value of [lifecycle.Kind.Unique] to the objects that have it.
 	holders index
-	// kin maps a kinTopic to the objects with that kin, except those of which only a note is known.
+	// kin maps a kinTopic to the objects with that kin, except deleted ones and those of which only a note is known.
 	kin index
 	// evictable lists the cached objects that may be evicted, oldest first. limit is their number.
 	evictable []*tracked
@@ -85,6 +85,10 @@ type tracked struct {
 	// feedback limits how often later steps make an earlier one run again.
 	feedback map[string]lifecycle.Feedback
 }
+
+// stillGone reports whether the object is gone, and can't have changed since that was found. Walks over many objects skip
+// these without decoding them, since they can far outnumber the others.
+func (t *tracked) stillGone() bool { return t.gone && !t.marked && !t.unseen }
 
 // try is the local retry state of a blocked step. The step is retried, with backoff, when something
 // that it consults changes.
