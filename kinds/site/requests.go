@@ -32,12 +32,14 @@ var requestDocs = []finding.Doc{
 	{Code: SomeRequestsFail, Means: "The pods of a route have failed 2 % of the last minute's requests. Only `why` looks for that."},
 	{Code: AnswersSlow, Means: "A route's median latency is 1 second, or 50 ms and 3 times its earlier one. Only `why` looks for that."},
 	{Code: PodsDisagree, Means: "One pod of a route keeps refusing a request that another serves, as with files or sessions of its own."},
-	{Code: RequestsRejected, Means: "The pods of a route have answered only with a status of 400 to 499 for 5 minutes, or since their start."},
+	{Code: RequestsRejected, Means: "The pods of a route have answered only with a status of 400 to 499 for 5 minutes, or since their " +
+		"start. `why` reports it sooner, after 10 answers of 401 or 10 rejections of the request that they served last."},
 	{Code: LoginsFail, Means: "A route's authentication has admitted no visitor of one machine for 5 minutes. Only `why` shows that."},
 	{Code: VisitorsRefused, Means: "The addresses in `allow` of a route include none of its visitors of the last 5 minutes."},
 	{Code: RequestsTooLarge, Means: "A route has refused 5 requests within 5 minutes, because their bodies exceed its `maxBody`."},
 	{Code: RequestsTooSlow, Means: "A route has ended 5 requests within 5 minutes at its `timeout`."},
-	{Code: RedirectLoop, Means: "The pods of a route redirect requests to the same URL, and have served none for 5 minutes."},
+	{Code: RedirectLoop, Means: "The pods of a route redirect requests to the same URL, and have served none for 5 minutes. " +
+		"`why` reports it sooner, after 10 such redirects of the request that they served last."},
 	{Code: RedirectInternal, Means: "A pod has redirected 5 requests to its own port or address. It ends 5 minutes after the last one."},
 	{Code: AnswersIncomplete, Means: "A pod has broken off 5 answers, or exceeded their Content-Length. It ends 5 minutes after the last."},
 	{Code: HostUnknown, Means: "Visitors keep asking for a host that no site has, and that is nearly one of this site's."},

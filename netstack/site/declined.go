@@ -61,7 +61,7 @@ func (u *upgrades) note(r *http.Request, status int, now time.Time) {
 		return
 	case http.StatusBadRequest, http.StatusUpgradeRequired: // the path may have the ID of a session
 	case http.StatusOK, http.StatusNotFound, http.StatusMethodNotAllowed: // a scanner gets these too, but tries many paths
-		answer.path = crc32.ChecksumIEEE([]byte(r.URL.Path))
+		answer.request = crc32.ChecksumIEEE([]byte(r.URL.Path))
 	default:
 		return // it has another reason, such as a missing login
 	}
@@ -74,7 +74,7 @@ func (u *upgrades) note(r *http.Request, status int, now time.Time) {
 }
 
 func (u upgrades) continuesWith(answer rejection, now time.Time) bool {
-	return u.last.status == answer.status && u.last.path == answer.path && now.Sub(u.last.at) < outcomeAge
+	return u.last.status == answer.status && u.last.request == answer.request && now.Sub(u.last.at) < outcomeAge
 }
 
 // declinesOf returns an entry if a route throttles most requests, and one if it accepts no WebSocket.

@@ -26,22 +26,24 @@ type RejectingRoute struct {
 	Persistent bool
 	// Sudden says that the pods have served a request within outcomeAge, and have rejected many since.
 	Sudden bool `json:",omitempty"`
+	// Regressed says that the pods now answer with Status to the method and path that they served last.
+	Regressed bool `json:",omitempty"`
 	// Stripped says that the pods get the path without the route's, and Encrypted that they get TLS.
 	Stripped, Encrypted bool `json:",omitempty"`
 }
 
 // rejections holds the answers of a pod since it last served a request.
 type rejections struct {
-	served     time.Time // zero if it never has
-	servedPath uint32    // the checksum of that request's path
-	ring       [keptOutcomes]rejection
-	next       int // the index of the oldest one
+	served        time.Time // zero if it never has
+	servedRequest uint32    // the checksum of that request's method and path
+	ring          [keptOutcomes]rejection
+	next          int // the index of the oldest one
 }
 
 type rejection struct {
-	at     time.Time
-	status int
-	path   uint32 // a checksum, since a path may be long or secret
+	at      time.Time
+	status  int
+	request uint32 // a checksum that identifies the request, since a path may be long or secret
 }
 
 // recordAnswer notes whether a pod has served a request. r is the request as the pod got it.
@@ -62,12 +64,12 @@ func (o *outcomes) recordAnswer(t target, r *http.Request, answer *http.Response
 		o.declined = now
 	}
 
-	h, path := &pod.rejections, crc32.ChecksumIEEE([]byte(r.URL.Path))
+	h, request := &pod.rejections, crc32.ChecksumIEEE([]byte(r.Method+" "+r.URL.Path))
 	if !rejected {
-		h.served, h.servedPath = now, path
+		h.served, h.servedRequest = now, request
 		return
 	}
-	h.ring[h.next] = rejection{now, answer.StatusCode, path}
+	h.ring[h.next] = rejection{now, answer.StatusCode, request}
 	h.next = (h.next + 1) % keptOutcomes
 }
 
@@ -98,9 +100,10 @@ func (o *outcomes) rejecting(sites []Site, endpoints Endpoints, now time.Time) (
 }
 
 // judgeRejections reports whether the pods of a route have recently rejected many requests, and served none since.
-// Soon after a success, only refused logins and requests for the last served path count, since a scanner causes the others.
+// Soon after a success, only refused logins and repeats of the last served request count, since a scanner causes the others.
 func judgeRejections(histories map[netip.AddrPort]history, now time.Time) (f RejectingRoute, rejects bool) {
-	statuses, paths, senders := map[int]int{}, map[uint32]int{}, map[int]netip.AddrPort{}
+	statuses, requests, senders := map[int]int{}, map[uint32]int{}, map[int]netip.AddrPort{}
+	regressed := map[int]bool{} // by status
 	all := 0
 
 	var last rejections // of the pod that has served last
@@ -114,11 +117,13 @@ func judgeRejections(histories map[netip.AddrPort]history, now time.Time) (f Rej
 
 	for _, at := range pods {
 		for _, r := range histories[at].rejections.ring {
-			counts := !f.Sudden || r.status == http.StatusUnauthorized || r.path == last.servedPath
+			wasServed := !last.served.IsZero() && r.request == last.servedRequest
+			counts := !f.Sudden || r.status == http.StatusUnauthorized || wasServed
 			if counts && r.at.After(last.served) && now.Sub(r.at) < outcomeAge {
 				all++
 				statuses[r.status]++
-				paths[r.path]++
+				requests[r.request]++
+				regressed[r.status] = regressed[r.status] || wasServed
 				senders[r.status] = cmp.Or(senders[r.status], at)
 			}
 		}
@@ -128,7 +133,7 @@ func judgeRejections(histories map[netip.AddrPort]history, now time.Time) (f Rej
 	}
 
 	f.Status = slices.MaxFunc(slices.Sorted(maps.Keys(statuses)), func(a, b int) int { return cmp.Compare(statuses[a], statuses[b]) })
-	f.Pod = senders[f.Status]
-	f.Persistent = last.served.IsZero() && slices.Max(slices.Collect(maps.Values(paths))) >= keptOutcomes/2
+	f.Pod, f.Regressed = senders[f.Status], regressed[f.Status]
+	f.Persistent = last.served.IsZero() && slices.Max(slices.Collect(maps.Values(requests))) >= keptOutcomes/2
 	return f, true
 }

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -60,6 +61,40 @@ func TestRoutesThatServeNothing(t *testing.T) {
 		}
 		if later := h.outcomes.rejecting(sites, h.endpoints, time.Now().Add(outcomeAge)); later != nil {
 			t.Errorf("%s: without further requests, %v", name, later)
+		}
+	}
+}
+
+func TestRejectionsSoonAfterASuccess(t *testing.T) {
+	var status atomic.Int64
+	pod := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
+	defer pod.Close()
+	at := netip.MustParseAddrPort(pod.Listener.Addr().String())
+
+	for _, c := range []struct {
+		method, path        string
+		status              int64
+		reported, regressed bool
+	}{
+		{"GET", "/login", 401, true, true},
+		{"GET", "/login", 403, true, true},
+		{"GET", "/api", 401, true, false},
+		{"POST", "/login", 401, true, false},
+		{"POST", "/login", 403, false, false},
+	} {
+		sites := []Site{{Routes: []Route{{Path: "/", Backends: []Backend{{"web", 100}}, Timeout: time.Hour}}}}
+		h := newHandler(func(api.Key, string) []netip.AddrPort { return []netip.AddrPort{at} }, slog.New(slog.DiscardHandler))
+		h.table.Store(newTable(sites))
+		status.Store(http.StatusOK)
+		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://a/login", nil))
+
+		status.Store(c.status)
+		for range keptOutcomes {
+			h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(c.method, "http://a"+c.path, nil))
+		}
+		got := h.outcomes.rejecting(sites, h.endpoints, time.Now())
+		if (len(got) == 1) != c.reported || (c.reported && got[0].Regressed != c.regressed) {
+			t.Errorf("%v: got %+v", c, got)
 		}
 	}
 }

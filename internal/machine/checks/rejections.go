@@ -71,8 +71,7 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Severity = finding.Warning
 		}
 		if r.Sudden {
-			f.Severity, f.Figures[finding.FigureEvidence], f.Figures[finding.FigureDoubt] = finding.Notice, "true", "true"
-			f.Sentence += "; they served requests less than 5 minutes ago"
+			f = sudden(f, r)
 		}
 		found = append(found, observe.ForDoctor(f))
 
@@ -88,6 +87,16 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 		found = append(found, observe.ForDoctor(defective(r, directory)))
 	}
 	return found
+}
+
+// sudden turns the finding of a route that has served until lately into evidence for `why`.
+func sudden(f finding.Finding, r site.RejectingRoute) finding.Finding {
+	f.Severity, f.Figures[finding.FigureEvidence] = finding.Notice, "true"
+	f.Sentence += "; they served requests less than 5 minutes ago"
+	if r.Regressed || r.Status != http.StatusUnauthorized { // a stale client or a scanner gets 401 from a healthy site
+		f.Figures[finding.FigureDoubt] = "true"
+	}
+	return f
 }
 
 // defective describes a route whose answers visitors can't use. That may hold for a single page, so it is a notice.

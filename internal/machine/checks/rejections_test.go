@@ -47,3 +47,12 @@ func TestDefectiveAnswersAreNotices(t *testing.T) {
 		mentions(t, Rejections(report, service.NewDirectory(), nil), "notice: ", want)
 	}
 }
+
+func TestRefusedLoginsCastDoubtOnlyIfTheirRequestWasServed(t *testing.T) {
+	for regressed, want := range map[bool]string{true: "true", false: ""} {
+		report := site.Report{Rejecting: []site.RejectingRoute{{Status: 401, Sudden: true, Regressed: regressed}}}
+		if found := Rejections(report, service.NewDirectory(), nil); len(found) != 1 || found[0].GetFigures()[finding.FigureDoubt] != want {
+			t.Errorf("regressed is %v: got %v", regressed, found)
+		}
+	}
+}
