@@ -152,6 +152,9 @@ const FigureInvolved = "involved"
 // FigureOngoing marks an error in a container's output that has outlasted its start, and goes on.
 const FigureOngoing = "ongoing"
 
+// FigureFailure marks a single quoted line that tells of a failure, and is more than a warning.
+const FigureFailure = "failure"
+
 // FigureDoubt marks a notice that may mean that its object does not serve. `why` then doesn't call that just ready.
 const FigureDoubt = "doubt"
 

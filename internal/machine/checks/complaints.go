@@ -14,7 +14,7 @@ import (
 // A complaint is a line that may tell of a failure, but is too rare or too vague for [Output.Check]. Only `why` shows it.
 
 // complaintAge is how long a complaint is shown, or lastWordsAge if no other line has followed it.
-// An exception also gets the longer time, since it may have ended a thread while the others write on.
+// An exception or a panic also gets the longer time, since it may have ended a thread while the others write on.
 const complaintAge, lastWordsAge = 2 * time.Minute, time.Hour
 
 // complaintWords are in lower case.
@@ -45,11 +45,15 @@ func (o *Output) Complaints(containers []Container) (found []*apiv1.Finding) {
 		}
 
 		if line := quoted(c, l.complaint); line != "" && !errorMayShowCredential(l.complaint) {
-			found = append(found, c.report(finding.Finding{
+			f := finding.Finding{
 				Code: pod.LastComplaint, Severity: finding.Notice, Since: l.complained,
 				Figures:  map[string]string{finding.FigureEvidence: finding.ForWhy, "line": line},
 				Sentence: fmt.Sprintf("has lately written %q", line),
-			}))
+			}
+			if asError(l.complaint) != "" {
+				f.Figures[finding.FigureFailure] = "true"
+			}
+			found = append(found, c.report(f))
 		}
 	}
 	return found
@@ -58,7 +62,7 @@ func (o *Output) Complaints(containers []Container) (found []*apiv1.Finding) {
 // hasRecentComplaint ignores one from the container's start, and one that a finding quotes.
 func (l *log) hasRecentComplaint(c Container, now time.Time) bool {
 	age := now.Sub(l.complained)
-	mayBeFinal := l.complaint == l.latest || unlevelled().MatchString(l.complaint)
+	mayBeFinal := l.complaint == l.latest || exception().MatchString(l.complaint)
 	recent := age <= complaintAge || (age <= lastWordsAge && mayBeFinal)
 	isQuoted := l.leader != nil && l.leader.newest == l.complaint && age < linger
 	return recent && !isQuoted && l.complained.Sub(c.Started) >= localStart

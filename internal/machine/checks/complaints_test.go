@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -76,5 +77,28 @@ func TestAWarningAtTheStartGetsNoRemedy(t *testing.T) {
 	k.pass(2 * time.Minute)
 	if found := k.says(0); len(found) != 1 || found[0].GetRemedy() != "" {
 		t.Errorf("got %v", found)
+	}
+}
+
+func TestOnlyExceptionsAndPanicsAreQuotedForAnHour(t *testing.T) {
+	for line, want := range map[string]string{
+		"thread 'worker' panicked at main.rs":              "panicked",
+		"sh: git: not found":                               "!git",
+		"curl: (22) The requested URL returned error: 404": "!curl",
+	} {
+		k := newTalker(time.Hour)
+		k.says(1, line)
+		k.says(600, "heartbeat")
+		mentions(t, k.check.Complaints([]Container{k.Container}), want)
+	}
+}
+
+func TestAComplaintSaysWhetherItIsAFailure(t *testing.T) {
+	for line, want := range map[string]string{"ValueError: no price": "true", "WARN the option is deprecated": ""} {
+		k := newTalker(time.Hour)
+		k.says(1, line, "heartbeat")
+		if found := k.check.Complaints([]Container{k.Container}); len(found) != 1 || found[0].GetFigures()[finding.FigureFailure] != want {
+			t.Errorf("%s: got %v", line, found)
+		}
 	}
 }

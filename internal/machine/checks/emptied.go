@@ -19,6 +19,9 @@ import (
 // lossAge is how long the loss of a volume's files is reported.
 const lossAge = time.Hour
 
+// writerStart is how long after a container's start a loss may be the work of its entry point.
+const writerStart = 5 * time.Minute
+
 // contents describes a volume's files at the last look.
 type contents struct {
 	version string
@@ -35,7 +38,7 @@ type contents struct {
 	// lost is when all files were last found gone, or zero. lostDatabase is the value that database had then.
 	lost         time.Time
 	lostDatabase bool
-	// unplanned says that the writer was running or had crashed then. At a planned start, a replica may copy its database again.
+	// unplanned says that the writer had run for writerStart, or had crashed. At a planned start, a replica may copy its database again.
 	unplanned bool
 }
 
@@ -52,9 +55,11 @@ func (c *contents) update(dir string, top file, entries []file, writer Container
 		return
 	}
 
-	if allGone(dir, before.births) {
+	hidesWorseLoss := !before.database && c.lostDatabase && now.Sub(c.lost) < lossAge
+	if !hidesWorseLoss && allGone(dir, before.births) {
+		wasRunning := c.writer == before.writer && now.Sub(writer.Started) >= writerStart
 		c.lost, c.lostDatabase = now, before.database
-		c.unplanned = !writer.Batch && (c.writer == before.writer || c.restarts > before.restarts)
+		c.unplanned = !writer.Batch && (wasRunning || c.restarts > before.restarts)
 	}
 
 	names := databaseMarkers(dir, entries)

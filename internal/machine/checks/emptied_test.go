@@ -55,3 +55,30 @@ func TestAFileWithAnotherBirthTimeIsAnotherFile(t *testing.T) {
 		t.Error("a new file counts as the old one")
 	}
 }
+
+func TestSuccessiveContentsOfAVolume(t *testing.T) {
+	for name, c := range map[string]struct {
+		age   time.Duration
+		files []string
+		want  string
+	}{
+		"a replica copies again at its start": {0, []string{"PG_VERSION", "copy/a"}, "notice"},
+		"plain files go after the database":   {time.Hour, []string{"PG_VERSION", "old/a", "new/a"}, "warning"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b, u := newBox(c.age), &Usage{}
+			b.Mounts, b.program.OverridesModes = append(b.Mounts, dataMount), true
+			check, volumes := &Volumes{Now: b.limits.Now}, volumeWith(0, u)
+			for i, file := range c.files {
+				b.pass(time.Minute)
+				u.Dir = t.TempDir()
+				writeSparse(t, filepath.Join(u.Dir, file), 1)
+				if err := os.Chtimes(u.Dir, b.now, time.Now().Add(time.Duration(i)*time.Minute)); err != nil {
+					t.Fatal(err)
+				}
+				checkVolumes(t, check, volumes, b.Container)
+			}
+			mentions(t, checkVolumes(t, check, volumes, b.Container), c.want+": container app has lost the database")
+		})
+	}
+}

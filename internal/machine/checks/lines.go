@@ -55,11 +55,14 @@ var (
 	level = lazy.Regexp(`\b(` + strings.ToUpper(levels) + `)\b` +
 		`|(?i:(?:\[|:|\b(?:level|lvl|severity)"?[=:] ?"?)(` + levels + `)(?:\]|"|\s)|^(?:\S+ )?(` + levels + `):)`)
 	// unlevelled matches errors without a level: exceptions, and the failures of HTTP clients and of shells.
-	unlevelled = lazy.Regexp(`^Traceback \(|^(?:Uncaught |Caused by: )?[\w.$]*(?:Error|Exception)(?::| in thread )` +
-		`|^[\w.]+\.(?:errors?|exceptions?)\.[A-Z]\w*: ` +
-		`|\bpanic(?:ked at| serving)|returned error: |status code:? [45]\d\d|^curl: \(\d+\)|Segmentation fault` +
+	unlevelled = lazy.Regexp(exceptionPattern + `|returned error: |status code:? [45]\d\d|^curl: \(\d+\)|Segmentation fault` +
 		`|I/O error|Input/output error|: (?:command )?not found$|: No such file or directory`)
+	exception = lazy.Regexp(exceptionPattern)
 )
+
+// exceptionPattern matches exceptions and panics.
+const exceptionPattern = `^Traceback \(|^(?:Uncaught |Caused by: )?[\w.$]*(?:Error|Exception)(?::| in thread )` +
+	`|^[\w.]+\.(?:errors?|exceptions?)\.[A-Z]\w*: |\bpanic(?:ked at| serving)`
 
 // The numbers of the system errors that a visitor causes with a wrong path.
 const noSuchFile, notADirectory = "2", "20"
@@ -124,7 +127,7 @@ func classify(text string) (l failureLine, failed bool) {
 }
 
 // fileAndRequest matches the file or socket that nginx could not use, and the path that the visitor asked for.
-var fileAndRequest = lazy.Regexp(`^[^"]*\(\) (?:"|to unix:)([^"]*[^"/])"? failed \([^"]*, request: "[A-Z]+ ([^"?]+)[^"]* HTTP/`)
+var fileAndRequest = lazy.Regexp(`^[^"]*\(\) (?:"|to )((?:unix:)?/[^"]*[^"/])"? failed \([^"]*, request: "[A-Z]+ ([^"?#]+)[^"]* HTTP/`)
 
 // missesOwnFile reports whether a line is about a file that the server's settings name, and not the visitor's path.
 func missesOwnFile(text string) bool {
@@ -134,11 +137,24 @@ func missesOwnFile(text string) bool {
 	}
 
 	asked, err := url.PathUnescape(groups[2])
-	if err != nil {
+	if err != nil || !isServerFile(groups[1], asked) {
 		return false
 	}
 	file, name := groups[1]+"/", path.Base(path.Clean(asked))
 	return name == "/" || (!strings.Contains(file, name+"/") && !strings.Contains(file, name+"."))
+}
+
+// isServerFile reports whether a file is a socket, a setting or a list of users. Any other may be a page, which a rewrite or an
+// error_page has given another name than the visitor's path.
+func isServerFile(file, asked string) bool {
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(file, prefix) }
+	switch {
+	case strings.Contains(path.Base(file), "htpasswd"):
+		return !strings.Contains(asked, "htpasswd")
+	case hasPrefix("/etc/nginx/html/"): // the default root of the official image
+		return false
+	}
+	return slices.ContainsFunc([]string{"unix:", "/etc/", "/usr/local/etc/", "/run/", "/var/run/"}, hasPrefix)
 }
 
 // frames recognizes the frames of Python's tracebacks, which show source code and no error. The zero value allows for output that

@@ -57,6 +57,13 @@ func TestAMissingFileCountsUnlessTheVisitorNamedIt(t *testing.T) {
 		{`open() "/etc/nginx/.htpasswd" failed`, "/a?b", ".htpasswd"},
 		{`connect() to unix:/run/fpm.sock failed`, "/index.php", "fpm.sock"},
 		{`open() "/www/a b" failed`, "/static/a%20b?c", "!error"},
+		{`open() "/auth/users.htpasswd" failed`, "/", "users.htpasswd"},
+		{`open() "/run/secrets/users" failed`, "/", "secrets/users"},
+		{`open() "/www/.htpasswd" failed`, "/.htpasswd/rewritten", "!error"},
+		{`open() "/www/rewritten" failed`, "/text", "!error"},
+		{`open() "/www/404.html" failed`, "/", "!error"},
+		{`open() "/etc/nginx/html/404.html" failed`, "/text", "!error"},
+		{`open() "/etc/pages/text" failed`, "/text#z", "!error"},
 		{`open() "/www/a.html" failed`, "/a", "!error"},
 		{`"/www/a/index.html" is not found`, "/a/", "!error"},
 	} {
@@ -93,4 +100,8 @@ func TestTheWorkDirIsNotBlamedForAFileOfAServer(t *testing.T) {
 	k.WorkDir = "/app"
 	const line = `OperationalError: server at "db", port 5432 failed: could not open file "global/a.map": No such file or directory`
 	mentions(t, k.says(3, line), "a.map", "!workdir")
+}
+
+func TestAnErrorCountsAlthoughItNamesTheRequestOfWhy(t *testing.T) {
+	mentions(t, newTalker(time.Hour).says(3, `level=error msg="no template" agent=starling-why`), "no template")
 }

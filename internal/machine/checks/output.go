@@ -105,7 +105,8 @@ func (o *Output) Check(containers []Container) (found []*apiv1.Finding) {
 
 func (l *log) add(at time.Time, text string) {
 	text = plainLine(text)
-	if strings.Contains(text, userAgent) {
+	line, failed := classify(text)
+	if !failed && strings.Contains(text, userAgent) {
 		return // it records a request of [ErrorPages]
 	}
 
@@ -119,7 +120,6 @@ func (l *log) add(at time.Time, text string) {
 		l.complaint, l.complained = text, at
 	}
 
-	line, failed := classify(text)
 	if !failed {
 		return
 	}
