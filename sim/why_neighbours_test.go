@@ -21,11 +21,37 @@ func TestWhyQuotesAWorkerThatSharesAServer(t *testing.T) {
 		shares := needs
 		shares.Object = keyOf(t, worker)
 		died := finding.Finding{Object: shares.Object, Machine: "m1", Code: pod.LastComplaint, Observed: at.clock(), Sentence: "ValueError"}
-		died.Figures = map[string]string{finding.FigureEvidence: finding.ForWhy, "line": "ValueError"}
+		died.Figures = map[string]string{finding.FigureEvidence: finding.ForWhy, finding.FigureFailure: "true", "line": "ValueError"}
 		says(t, s.why(at, "pod/app", needs, fails, shares, died), want)
 		says(t, s.why(at, "pod/app", needs, fails, died), "!ValueError")
 		says(t, s.why(at, "pod/app", needs, shares, died), "!ValueError")
 	}
+}
+
+func TestWhyPrefersOngoingErrorsOfNeighboursAndSkipsTheirWarnings(t *testing.T) {
+	names, specs := []string{"audit", "backup", "cron", "worker"}, web+caller
+	for _, name := range names {
+		specs += strings.Replace(caller, "name: app", "name: "+name, 1)
+	}
+	s := newScenario(t, 3, specs)
+	s.runFor(time.Minute)
+
+	at, needs := s.machines[1], lookedUp(t, "web.default", "")
+	observed := []finding.Finding{needs, complaint(t, "no result")}
+	for _, name := range names {
+		shares := needs
+		shares.Object = keyOf(t, "pod/"+name)
+		f := finding.Finding{Object: shares.Object, Machine: "m1", Code: pod.LastComplaint, Observed: at.clock(), Sentence: name}
+		f.Figures = map[string]string{finding.FigureEvidence: finding.ForWhy, "line": name}
+		switch name {
+		case "backup", "cron":
+			f.Figures[finding.FigureFailure] = "true"
+		case "worker":
+			f.Code, f.Figures = pod.ErrorsInOutput, map[string]string{finding.FigureOngoing: "true", "line": name}
+		}
+		observed = append(observed, shares, f)
+	}
+	says(t, s.why(at, "pod/app", observed...), "pod/worker also uses", "pod/backup also uses", "!pod/audit also", "!pod/cron also")
 }
 
 func rejection(t *testing.T, status string) finding.Finding {

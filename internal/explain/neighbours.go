@@ -82,23 +82,28 @@ func serversBeside(e *Explainer, s engine.Seen) (keys []api.Key) {
 	})
 }
 
-// errorsOfOtherClients quotes one error of each workload that shares a server with some objects.
+// errorsOfOtherClients quotes one error of each workload that shares a server with some objects. Ongoing errors come first.
 func errorsOfOtherClients(e *Explainer, related []engine.Seen) (list []finding.Finding) {
-	told := map[api.Key]bool{}
-	for _, c := range otherClients(e, related) {
-		owner := OwnerOf(c.Seen)
-		for _, f := range e.observed[c.Object.Key] {
-			isError := f.Figures["line"] != "" && (f.Figures[finding.FigureOngoing] != "" || isHint(e.scene, f))
-			if !isError || f.Machine != c.Kind.MachineOf(c.Object) || told[owner] || len(list) == maxHints {
-				continue
-			}
+	clients, told := otherClients(e, related), map[api.Key]bool{}
+	quote := func(matches func(finding.Finding) bool) {
+		for _, c := range clients {
+			owner := OwnerOf(c.Seen)
+			for _, f := range e.observed[c.Object.Key] {
+				isError := f.Figures["line"] != "" && matches(f)
+				if !isError || f.Machine != c.Kind.MachineOf(c.Object) || told[owner] || len(list) == maxHints {
+					continue
+				}
 
-			f.Code, f.Severity = finding.ErrorBeside, finding.Notice
-			f.Sentence = fmt.Sprintf("%s also uses %s, and pods may need its work; %s", owner, c.server, f.Sentence)
-			f.Remedy = finding.Run("See with %s whether it still works, and restart it if not.", "peer logs "+c.Object.Key.String())
-			list, told[owner] = append(list, f), true
+				f.Code, f.Severity = finding.ErrorBeside, finding.Notice
+				f.Sentence = fmt.Sprintf("%s also uses %s, and pods may need its work; %s", owner, c.server, f.Sentence)
+				f.Remedy = finding.Run("See with %s whether it still works, and restart it if not.", "peer logs "+c.Object.Key.String())
+				list, told[owner] = append(list, f), true
+			}
 		}
 	}
+
+	quote(func(f finding.Finding) bool { return f.Figures[finding.FigureOngoing] != "" })
+	quote(func(f finding.Finding) bool { return f.Figures[finding.FigureFailure] != "" && isHint(e.scene, f) })
 	return list
 }
 
