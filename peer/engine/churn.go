@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"time"
 
 	"starling.dev/starling/crdt"
@@ -15,21 +16,23 @@ type ledgerKey struct {
 
 // entryCounts holds how much this peer's loops wrote about objects recently. It is local, since
 // every peer counts its own entries.
-type entryCounts map[ledgerKey]lifecycle.Entries
+type entryCounts struct {
+	of   map[ledgerKey]lifecycle.Entries
+	kept int // by the last sweep
+}
 
-// maxCounts is the size above which counts with a full budget are dropped.
-const maxCounts = 4096
+// fewCounts is the number of counts that are not worth a sweep.
+const fewCounts = 256
 
-func (c entryCounts) note(ref crdt.Ref, loop string, now time.Time) {
-	if len(c) >= maxCounts {
-		for key, e := range c { // the order has no effect
-			if !now.Before(e.Earned) {
-				delete(c, key)
-			}
-		}
+// note counts an entry. Whenever the counts have doubled, it drops those with a full budget.
+func (c *entryCounts) note(ref crdt.Ref, loop string, now time.Time) {
+	if len(c.of) >= max(fewCounts, 2*c.kept) {
+		maps.DeleteFunc(c.of, func(_ ledgerKey, e lifecycle.Entries) bool { return !now.Before(e.Earned) })
+		c.kept = len(c.of)
 	}
+
 	key := ledgerKey{ref, loop}
-	c[key] = c[key].Note(now)
+	put(&c.of, key, c.of[key].Note(now))
 }
 
 // Budget returns the number of entries that a loop may write at once about one object of a kind.
@@ -57,7 +60,7 @@ func (q Queries) Verdicts() map[string]map[lifecycle.State]int {
 
 // Exhausted returns the number of objects for which a loop is held back here, with its budget spent.
 func (e *Engine) Exhausted(loop string) (objects int) {
-	for key, entries := range e.entries {
+	for key, entries := range e.entries.of {
 		if key.loop == loop && e.turn.Now.Before(entries.Until(e.catalog.Budget(key.ref.Kind, loop))) {
 			objects++
 		}

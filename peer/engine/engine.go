@@ -37,7 +37,7 @@ type Engine struct {
 	// Several parts share this local state.
 	effects *effects
 	held    *ledger
-	entries entryCounts
+	entries *entryCounts
 }
 
 // Config configures an [Engine].
@@ -54,7 +54,7 @@ type Config struct {
 
 // New returns an engine without objects. Load fills it.
 func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silence *voters.Silence) *Engine {
-	e := &Engine{turn: t, replica: log, silence: silence, held: newLedger(t), entries: entryCounts{}}
+	e := &Engine{turn: t, replica: log, silence: silence, held: newLedger(t), entries: &entryCounts{}}
 	e.leases = voters.NewLeases(v, e)
 	e.effects = newEffects(t, e.leases)
 

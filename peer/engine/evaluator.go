@@ -21,7 +21,7 @@ type evaluator struct {
 	router     *router
 	effects    *effects
 	held       *ledger
-	entries    entryCounts
+	entries    *entryCounts
 
 	// spare is the memory for the next evaluation of a child. A parent evaluates all its children at each change of one.
 	spare lifecycle.Evaluation
@@ -99,7 +99,7 @@ func (e *evaluator) env(t *tracked, snap *lifecycle.Object) lifecycle.Env {
 		_, ran := t.adopted[step]
 		return ran && e.effects.has(snap.ID, step)
 	}
-	env.Entries = func(loop string) lifecycle.Entries { return e.entries[ledgerKey{t.ref, loop}] }
+	env.Entries = func(loop string) lifecycle.Entries { return e.entries.of[ledgerKey{t.ref, loop}] }
 	env.Skip = func(step string) bool { return e.skips(t, snap, step) }
 	env.Looked = func(step string) time.Time { return t.looked[step] }
 	env.Again = func(step string) bool { return t.again[step] }

@@ -23,7 +23,7 @@ type recorder struct {
 	propagator *propagator
 	barrier    *barrier
 	effects    *effects
-	entries    entryCounts
+	entries    *entryCounts
 
 	// waits holds the steps that the current evaluation found blocked. What they wait for may be
 	// evaluated later in the same turn.
