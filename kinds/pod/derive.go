@@ -33,14 +33,16 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	if !placed {
 		return fields
 	}
-	standing := machineStanding(o, machine, v)
+	standing := StandingGood // for a pod that has finished, every machine is good
+	if Finished(o, v) {
+		fields[lifecycle.FieldEnded] = "true"
+	} else {
+		standing = machineStanding(o, machine, v)
+	}
 	if (standing == StandingGood || standing == StandingDrained) && MustLeave(o, v) {
 		standing = StandingBarred
 	}
 	fields["machine.standing"] = api.Str(standing)
-	if Finished(o, v) {
-		fields[lifecycle.FieldEnded] = "true"
-	}
 	deriveProbed(o, fields)
 	deriveRestored(o, fields)
 	if pins, ok := o.Fields[FieldPins]; ok {
@@ -89,12 +91,8 @@ func IsAtHome(m *lifecycle.Object, a netip.Addr) bool {
 }
 
 // machineStanding returns the state of the pod's machine. A machine is silent only after the pod's
-// grace, and only if a majority of the voters, when asked, also finds it silent. For a pod that has
-// finished, every machine is good.
+// grace, and only if a majority of the voters, when asked, also finds it silent.
 func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) string {
-	if Finished(o, v) {
-		return StandingGood
-	}
 	if !v.Belongs(machine) {
 		return StandingRemoved
 	}
