@@ -13,7 +13,7 @@ import (
 // reach, until ctx ends. One call may cover several changes.
 func (n *Network) WatchAddresses(ctx context.Context, changed func()) error {
 	const groups = 1<<(unix.RTNLGRP_IPV4_IFADDR-1) | 1<<(unix.RTNLGRP_IPV6_IFADDR-1)
-	w := watch{unix.NETLINK_ROUTE, groups, reachable}
+	w := watch{family: unix.NETLINK_ROUTE, groups: groups, matters: reachable}
 	f, err := n.host.listen(w)
 	if err != nil {
 		return err

@@ -145,7 +145,10 @@ func TestRunRepairs(t *testing.T) {
 		m.sh(t, "nft flush table inet starling")
 		return strings.Contains(m.log.String(), "repaired the network")
 	})
-	for _, name := range []string{"ruleset flushed", "routes flushed", "pod links deleted", "machine address gone"} {
+	for _, name := range []string{
+		"ruleset flushed", "routes flushed", "pod links deleted", "machine address gone", "pod links down", "pod links' MTU",
+		"pod links' addresses",
+	} {
 		m.sh(t, damage[name])
 		waitFor(t, "the repair of: "+name, func() bool { return observe(t, m, p) == whole })
 	}

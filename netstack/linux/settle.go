@@ -42,7 +42,7 @@ func (s *space) settle(ctx context.Context, link string, a netip.Addr) error {
 		return err
 	}
 	const groups = 1<<(unix.RTNLGRP_LINK-1) | 1<<(unix.RTNLGRP_IPV6_ROUTE-1)
-	changes, err := s.listen(watch{unix.NETLINK_ROUTE, groups, anyChange})
+	changes, err := s.listen(watch{family: unix.NETLINK_ROUTE, groups: groups, matters: anyChange})
 	if err != nil {
 		return err
 	}

@@ -25,15 +25,21 @@ const (
 	repairPause = time.Second
 )
 
+// routingGroups selects the notifications about links, addresses and routes.
+const routingGroups = 1<<(unix.RTNLGRP_LINK-1) | 1<<(unix.RTNLGRP_IPV4_IFADDR-1) | 1<<(unix.RTNLGRP_IPV6_IFADDR-1) |
+	1<<(unix.RTNLGRP_IPV4_ROUTE-1) | 1<<(unix.RTNLGRP_IPV6_ROUTE-1)
+
 // Run repairs our objects when the kernel reports a change, until ctx ends. It is idle otherwise.
 func (n *Network) Run(ctx context.Context) error {
-	const routing = 1<<(unix.RTNLGRP_LINK-1) | 1<<(unix.RTNLGRP_IPV4_IFADDR-1) | 1<<(unix.RTNLGRP_IPV6_IFADDR-1) |
-		1<<(unix.RTNLGRP_IPV4_ROUTE-1) | 1<<(unix.RTNLGRP_IPV6_ROUTE-1)
 	const tables = 1 << (unix.NFNLGRP_NFTABLES - 1)
 
 	changed := make(chan struct{}, 1) // one pending signal covers any number of changes
 	g, ctx := errgroup.WithContext(ctx)
-	for _, w := range []watch{{unix.NETLINK_ROUTE, routing, concerns}, {unix.NETLINK_NETFILTER, tables, foreignTransaction}} {
+	pods := newTouched()
+	for _, w := range []watch{
+		{family: unix.NETLINK_ROUTE, groups: routingGroups, matters: pods.routing, dropped: pods.everything},
+		{family: unix.NETLINK_NETFILTER, groups: tables, matters: pods.tables, dropped: pods.everything},
+	} {
 		f, err := n.host.listen(w)
 		if err != nil {
 			return err
@@ -43,7 +49,7 @@ func (n *Network) Run(ctx context.Context) error {
 		defer stop()
 		g.Go(func() error { return w.read(ctx, f, changed) })
 	}
-	g.Go(func() error { return n.repairOn(ctx, changed) })
+	g.Go(func() error { return n.repairOn(ctx, changed, pods) })
 	if n.cfg.Mode == Lan {
 		if err := n.advertise(ctx, g); err != nil {
 			return err
@@ -56,7 +62,8 @@ func (n *Network) Run(ctx context.Context) error {
 type watch struct {
 	family  int
 	groups  uint32
-	matters func(kind uint16, payload []byte) bool
+	matters func(kind uint16, payload []byte) bool // is called for every notification
+	dropped func()                                 // is called when the kernel has dropped some; optional
 }
 
 func (s *space) listen(w watch) (*os.File, error) {
@@ -86,24 +93,27 @@ func (w watch) read(ctx context.Context, f *os.File, changed chan<- struct{}) er
 		if err != nil && !errors.Is(err, unix.ENOBUFS) {
 			return fmt.Errorf("read changes of the network: %w", err)
 		}
+		if err != nil && w.dropped != nil {
+			w.dropped()
+		}
 		if err != nil || w.anyMatters(buf[:size]) {
 			wake.Signal(changed)
 		}
 	}
 }
 
-func (w watch) anyMatters(b []byte) bool {
+func (w watch) anyMatters(b []byte) (matters bool) {
 	for len(b) >= unix.SizeofNlMsghdr {
 		size := int(binary.NativeEndian.Uint32(b))
 		if size < unix.SizeofNlMsghdr || size > len(b) {
-			return false
+			break
 		}
 		if w.matters(binary.NativeEndian.Uint16(b[4:]), b[unix.SizeofNlMsghdr:size]) {
-			return true
+			matters = true
 		}
 		b = b[min((size+unix.NLMSG_ALIGNTO-1)&^(unix.NLMSG_ALIGNTO-1), len(b)):]
 	}
-	return false
+	return matters
 }
 
 func anyChange(uint16, []byte) bool { return true }
@@ -116,17 +126,12 @@ func foreignTransaction(kind uint16, payload []byte) bool {
 	if kind != newGeneration {
 		return false
 	}
-	attrs, err := nl.ParseRouteAttr(payload[min(nl.SizeofNfgenmsg, len(payload)):])
-	if err != nil {
+	thread := attribute(payload[min(nl.SizeofNfgenmsg, len(payload)):], unix.NFTA_GEN_PROC_PID)
+	if len(thread) < 4 {
 		return true
 	}
-	for _, a := range attrs {
-		if a.Attr.Type == unix.NFTA_GEN_PROC_PID && len(a.Value) >= 4 {
-			_, err := os.Stat(fmt.Sprintf("/proc/self/task/%d", binary.BigEndian.Uint32(a.Value)))
-			return err != nil
-		}
-	}
-	return true
+	_, err := os.Stat(fmt.Sprintf("/proc/self/task/%d", binary.BigEndian.Uint32(thread)))
+	return err != nil
 }
 
 // concerns reports whether a change may have removed one of our objects or changed an uplink.
@@ -152,12 +157,12 @@ func isLease(kind uint16, payload []byte) bool {
 		(payload[1] == 128 || (payload[0] == unix.AF_INET && payload[1] == 32)) && payload[2]&unix.IFA_F_PERMANENT == 0
 }
 
-func (n *Network) repairOn(ctx context.Context, changed <-chan struct{}) error {
+func (n *Network) repairOn(ctx context.Context, changed <-chan struct{}, pods *touched) error {
 	for wake.On(ctx, changed) {
 		if !wake.After(ctx, repairDelay) {
 			return ctx.Err()
 		}
-		n.repair(ctx)
+		n.repair(ctx, pods)
 		if !wake.After(ctx, repairPause-repairDelay) {
 			return ctx.Err()
 		}
@@ -165,15 +170,23 @@ func (n *Network) repairOn(ctx context.Context, changed <-chan struct{}) error {
 	return ctx.Err()
 }
 
-// repair applies the machine's plan, if there is one, and the plans of all pods that this process
+// repair applies the machine's plan, if there is one, and the plans of the touched pods that this process
 // attached.
-func (n *Network) repair(ctx context.Context) {
+func (n *Network) repair(ctx context.Context, pods *touched) {
+	all, links := pods.take()
 	before := n.writes.Load()
 	if err := n.repairMachine(ctx); err != nil {
 		n.log.Warn("repair the machine's network", "err", err)
 	}
+	all = pods.uplinksChanged(n) || all
+
 	for _, id := range n.attached() {
+		link := netstack.HostLink(n.cfg.Scope, id)
+		if !all && !links[link] {
+			continue
+		}
 		if err := n.reattach(ctx, id); err != nil {
+			pods.add(link) // the next repair tries again
 			n.log.Warn("repair a pod's network", "pod", id, "err", err)
 		}
 	}
