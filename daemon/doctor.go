@@ -56,6 +56,9 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 			found.Code, found.Figures = finding.MachineCheck, map[string]string{"check": f.Check, finding.FigureOtherEnd: f.Other}
 			found.Figures[finding.FigureExplains] = finding.ExplainsHangs
 		}
+		if f.DropsLookups() {
+			found.Code, found.Figures = finding.MachineCheck, map[string]string{"check": f.Check, finding.FigureExplains: finding.ExplainsLookups}
+		}
 		out = append(out, found)
 	}
 	return out

@@ -55,7 +55,7 @@ func historyCheck(d *Daemon) observe.Check {
 func loadCheck(d *Daemon) observe.Check {
 	return observe.Check{Name: "the load of the machine", Every: time.Hour, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
 		load, err := d.meter.Load(ctx)
-		return checks.Busy(d.home.selfKey().Name, checks.Load(load)), err
+		return append(checks.Busy(d.home.selfKey().Name, checks.Load(load)), checks.Computing(checks.Load(load))...), err
 	}}
 }
 

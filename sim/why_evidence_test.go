@@ -133,3 +133,68 @@ func TestWhyQuotesOnlyTheLatestOfRunsThatFailAlike(t *testing.T) {
 	beforeOldest, _, _ := strings.Cut(answer, "another kind")
 	says(t, beforeOldest, "error 2")
 }
+
+// ongoingError returns an error that the pod of deployment/web keeps writing.
+func ongoingError(at *machine, cause, line string) finding.Finding {
+	return atServer(at, finding.Finding{
+		Code: pod.ErrorsInOutput, Severity: finding.Warning, Sentence: line, Remedy: finding.Advise("Guess."),
+		Figures: map[string]string{finding.FigureCause: cause, finding.FigureOngoing: "true", "line": line},
+	})
+}
+
+func TestWhyBlamesAFirewallOnlyForPodsWhoseLookupsFail(t *testing.T) {
+	s := newScenario(t, 3, web)
+	s.runFor(time.Minute)
+	at := s.machines[1]
+	lookup := ongoingError(at, finding.ExplainsLookups, "no such host")
+	firewall := finding.Finding{
+		Object: keyOf(t, "machine/"+lookup.Machine), Code: finding.MachineCheck, Severity: finding.Warning, Sentence: "it drops DNS",
+		Figures: map[string]string{finding.FigureExplains: finding.ExplainsLookups}, Remedy: finding.Advise("Open it."),
+	}
+
+	says(t, s.why(at, "deployment/web", firewall), "!warning")
+	says(t, s.why(at, "deployment/web", firewall, lookup), "Open it", "!Guess")
+}
+
+func TestWhyNamesTheBottleneckOfWorkersThatTimeOut(t *testing.T) {
+	s := newScenario(t, 3, web)
+	s.runFor(time.Minute)
+	at := s.machines[1]
+	spins := atServer(at, finding.Finding{
+		Code: pod.CPUBound, Severity: finding.Notice, Sentence: "it spins", Remedy: finding.Advise("Find the loop."),
+		Figures: map[string]string{finding.FigureEvidence: "true", finding.FigureExplains: finding.ExplainsWorkers},
+	})
+	spins.Object = keyOf(t, "deployment/web")
+
+	says(t, s.why(at, "deployment/web", spins), "!spins")
+	says(t, s.why(at, "deployment/web", spins, ongoingError(at, finding.ExplainsWorkers, "killed")), "warning CPUBound", "!notice", "!Guess")
+}
+
+func TestWhyLeavesOutHintsThatCannotExplainAnError(t *testing.T) {
+	s := newScenario(t, 3, web)
+	s.runFor(time.Minute)
+	at := s.machines[1]
+	unopened := atServer(at, finding.Finding{
+		Code: pod.FileNotOpened, Severity: finding.Notice, Sentence: "unopened",
+		Figures: map[string]string{finding.FigureEvidence: finding.ForWhy, finding.FigureExplains: finding.ExplainsSettings, "mounts": "/conf"},
+	})
+	busy := atServer(at, finding.Finding{
+		Severity: finding.Notice, Sentence: "busy", Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+	})
+	busy.Object = keyOf(t, "machine/"+busy.Machine)
+
+	says(t, s.why(at, "deployment/web", unopened, busy, ongoingError(at, "", "SyntaxError")), "!unopened", "!busy")
+	says(t, s.why(at, "deployment/web", unopened, busy, ongoingError(at, "", "no /conf/a")), "unopened", "!busy")
+	says(t, s.why(at, "deployment/web", unopened, busy, ongoingError(at, "timeout", "i/o timeout")), "unopened", "busy")
+}
+
+func TestWhyNamesAnOperatorThatNoShellReads(t *testing.T) {
+	for command, want := range map[string]string{
+		`migrate, "&&", serve`: `gets "&&" as a plain argument`, `sh, -c, "a && b"`: "!No shell",
+		`cut, -d, ";"`: "!No shell", `find, -exec, ls, ";"`: "!No shell",
+	} {
+		s := newScenario(t, 3, `{kind: Deployment, name: web, spec: {containers: {app: {image: "localhost/crash:1", command: [`+command+`]}}}}`)
+		s.runFor(time.Minute)
+		says(t, s.why(s.machines[1], "deployment/web"), want)
+	}
+}

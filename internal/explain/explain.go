@@ -187,7 +187,10 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s)}
 	own := e.Findings(key)
 	a.LastEdit = lastEdit(e.scene, related, own)
-	a.Findings = slices.Concat(own, observedHints(e.scene, related, own), busyMachines(e.scene, related, own))
+	a.Findings = slices.Concat(own, observedHints(e.scene, related, own))
+	if !failsOutright(a.Chain, own) {
+		a.Findings = append(a.Findings, busyMachines(e.scene, related, own)...)
+	}
 	if len(own) > 0 || len(a.Chain) > 0 {
 		a.Findings = append(a.Findings, failedJobs(e, related)...)
 	}

@@ -194,7 +194,11 @@ func (e *Explainer) ofMachine(s engine.Seen) (list []finding.Finding) {
 			}
 
 			least := finding.Notice
-			if f.Figures[finding.FigureExplains] != "" { // it must keep up with the errors that it causes
+			explains := f.Figures[finding.FigureExplains]
+			suffers := func(own finding.Finding) bool { return own.Severity >= finding.Warning && f.HasCauseOf(own) }
+			// Many pods look up no names.
+			spared := explains == finding.ExplainsLookups && !slices.ContainsFunc(e.observed[s.Object.Key], suffers)
+			if explains != "" && !spared { // it must keep up with the errors that it causes
 				least = min(f.Severity, finding.Warning)
 			}
 			if f.Figures[finding.FigureAffected] == "" {

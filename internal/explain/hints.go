@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +34,7 @@ func observedHints(scene *lifecycle.Scene, related []engine.Seen, known []findin
 
 		for _, f := range scene.Observed(s.Object.Key) {
 			same := func(other finding.Finding) bool { return other.Sentence == f.Sentence }
-			if isHint(scene, f) && !isNoise(f, known) && len(list) < most && !slices.ContainsFunc(list, same) {
+			if isHint(scene, f) && !isNoise(f, known) && !isUnrelated(f, known) && len(list) < most && !slices.ContainsFunc(list, same) {
 				list, told[parent] = append(list, f), true
 			}
 		}
@@ -50,6 +51,39 @@ func isNoise(hint finding.Finding, known []finding.Finding) bool {
 	path := hint.Figures["path"]
 	mentions := func(f finding.Finding) bool { return path != "" && strings.Contains(f.Sentence, path) }
 	return hint.Figures[finding.FigureAdvice] != "" && slices.ContainsFunc(known, isCause) && !slices.ContainsFunc(known, mentions)
+}
+
+// isUnrelated reports whether a hint is about mounts, and the programs keep writing errors that have nothing to do with those.
+func isUnrelated(hint finding.Finding, known []finding.Finding) bool {
+	mounts := strings.Fields(hint.Figures["mounts"])
+	isOngoing := func(f finding.Finding) bool { return f.Figures[finding.FigureOngoing] != "" }
+	isRelated := func(f finding.Finding) bool {
+		line := f.Figures["line"]
+		names := func(mount string) bool { return strings.Contains(line, path.Base(mount)) }
+		return hint.HasCauseOf(f) || slices.ContainsFunc(mounts, names)
+	}
+	return len(mounts) > 0 && slices.ContainsFunc(known, isOngoing) && !slices.ContainsFunc(known, isRelated)
+}
+
+// failsOutright reports whether programs exit, reject requests or write errors, and nothing times out. Load does not explain that.
+func failsOutright(chain []Link, known []finding.Finding) bool {
+	fails := false
+	for _, l := range chain {
+		if l.Code == api.ReadinessFailed || l.Code == api.LivenessFailed {
+			return false
+		}
+		fails = fails || l.Code == api.ContainerExited || l.Code == api.JobFailed
+	}
+
+	for _, f := range known {
+		switch f.Figures[finding.FigureCause] {
+		case finding.ExplainsTimeouts, finding.ExplainsWorkers, finding.ExplainsWaits, "abandoned", "statement", "lock":
+			return false
+		}
+		rejects := f.Figures["status"] != "" && isTrouble(f)
+		fails = fails || rejects || f.Figures[finding.FigureOngoing] != ""
+	}
+	return fails
 }
 
 func isHint(scene *lifecycle.Scene, f finding.Finding) bool {
@@ -135,7 +169,9 @@ func findingsOfServers(e *Explainer, servers []engine.Seen, told []finding.Findi
 func evidenceFor(scene *lifecycle.Scene, related []engine.Seen, told []finding.Finding) (list []finding.Finding) {
 	for _, s := range slices.Backward(related) {
 		for _, f := range scene.Observed(s.Object.Key) {
-			if f.Figures[finding.FigureEvidence] == "true" && scene.Fresh(f) && slices.ContainsFunc(told, f.HasCauseOf) && len(list) < maxHints {
+			same := func(other finding.Finding) bool { return other.Sentence == f.Sentence }
+			isNew := f.Figures[finding.FigureEvidence] == "true" && scene.Fresh(f) && !slices.ContainsFunc(told, same)
+			if isNew && slices.ContainsFunc(told, f.HasCauseOf) && len(list) < maxHints {
 				list = append(list, f.Confirmed())
 			}
 		}

@@ -171,6 +171,8 @@ const (
 	ExplainsWaits       = "wait"        // a server owes an answer
 	ExplainsSpace       = "space"
 	ExplainsHangs       = "timeout,abandoned,unreachable" // also those of a site's requests
+	ExplainsWorkers     = "worker"                        // a program kills its workers at a timeout
+	ExplainsSettings    = "name,credentials,certificate,roots,protocol,address," + ExplainsConnections
 	ExplainsTimeouts    = "timeout"
 	ExplainsConnections = "refused,unreachable,timeout,permission" // the kernel reports a prohibited packet as "permission denied"
 )

@@ -74,7 +74,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			Code: oldSpecServes, Severity: finding.Notice, Sentence: fmt.Sprintf("%s still serves, with its earlier spec", o.Key),
 		})
 	}
-	list = slices.Concat(list, hiddenFailure(s, of), hiddenNames(s, o), literalReferences(s, o))
+	list = slices.Concat(list, hiddenFailure(s, of), hiddenNames(s, o), literalReferences(s, o), workerBottleneck(s, o))
 	if seemsToHang(s, of) {
 		list = append(list, Awaited(s, o.Key)...)
 	}

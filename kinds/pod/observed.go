@@ -22,6 +22,7 @@ const (
 	DatabaseShared        = "DatabaseShared"
 	DatabaseWithoutVolume = "DatabaseWithoutVolume"
 	ErrorsInOutput        = "ErrorsInOutput"
+	CPUBound              = "CPUBound"
 	FileNotOpened         = "FileNotOpened"
 	ForksFail             = "ForksFail"
 	InitSlow              = "InitSlow"
@@ -62,6 +63,7 @@ var containerDocs = []finding.Doc{
 	{Code: DatabaseShared, Means: "Several pods of a deployment can write to one data directory of PostgreSQL, MySQL or MongoDB."},
 	{Code: DatabaseWithoutVolume, Means: "A container that keeps running has written a database's file outside of its mounts."},
 	{Code: ErrorsInOutput, Means: "A container wrote an error 3 times, or a fatal one. A known `cause` is a warning. It lasts 5 minutes."},
+	{Code: CPUBound, Means: "A workload whose requests or workers time out takes two thirds of a core or more. Only `why` shows that."},
 	{Code: FileNotOpened, Means: "No program has opened a mounted file of a config or secret. Only `why` shows that, for a day."},
 	{Code: ForksFail, Means: "A container could not start a process or thread at its limit. It ends 5 minutes after the last failure."},
 	{Code: InitSlow, Means: "An init container has run for a minute. The finding quotes its last line."},
@@ -96,9 +98,36 @@ func AwaitedNow(s *lifecycle.Scene, key api.Key) []finding.Finding {
 	return nil
 }
 
+// Bottleneck returns a warning if a pod waits for its own workload, or if that keeps a processor busy. Either is harmless unless
+// the pod's answers time out. Only `why` shows it.
+func Bottleneck(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	owner, _ := s.Parse(Owner(o))
+	for _, f := range slices.Concat(s.Observed(o.Key), s.Observed(owner)) {
+		if f.Figures[finding.FigureExplains] == finding.ExplainsWorkers && f.Machine == o.Results["container"].Executor && s.Fresh(f) {
+			f = f.Confirmed()
+			f.Object, f.Severity, f.Figures[finding.FigureEvidence] = o.Key, finding.Warning, finding.ForWhy
+			return []finding.Finding{f}
+		}
+	}
+	return nil
+}
+
+// workerBottleneck returns the [Bottleneck] of a pod whose workers keep timing out.
+func workerBottleneck(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	for _, f := range s.Observed(o.Key) {
+		if f.Severity >= finding.Warning && f.Figures[finding.FigureCause] == finding.ExplainsWorkers {
+			return Bottleneck(s, o)
+		}
+	}
+	return nil
+}
+
 // afterReadiness gives a failing readiness probe its remedy. It adds the file lock that the pod is waiting for, if there is one.
 func afterReadiness(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
 	f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
+	if list := workerBottleneck(s, o); len(list) > 0 {
+		f.Remedy = list[0].Remedy
+	}
 	for _, lock := range s.Observed(o.Key) {
 		if lock.Code == AwaitsLock && lock.Machine == f.Machine && s.Fresh(lock) {
 			f.Sentence, f.Remedy = f.Sentence+"; "+lock.Sentence, lock.Remedy

@@ -28,6 +28,8 @@ type Setup struct {
 	Nameservers []string
 	// Others has the names of the pod's other containers.
 	Others []string
+	// OtherTmpfs has the paths at which those mount a tmpfs, each with the name of one such container.
+	OtherTmpfs map[string]string
 	// Data names the values of its configs and secrets on the machine. Its version is empty if it uses none.
 	Data host.DataID
 }
@@ -79,6 +81,7 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 	}
 
 	s.Others = slices.DeleteFunc(f.Keys("spec.containers"), func(name string) bool { return name == container })
+	s.OtherTmpfs = tmpfsPaths(f, s.Others)
 	for _, name := range f.Keys("spec.extraHosts") {
 		s.ExtraHosts[name] = f.Strings(api.Child("spec.extraHosts", name))
 	}
@@ -98,6 +101,19 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 		s.Env[name] = v
 	}
 	return s
+}
+
+func tmpfsPaths(f api.Fields, containers []string) map[string]string {
+	paths := map[string]string{}
+	for _, container := range containers {
+		mounts := api.Child("spec.containers", container) + ".mounts"
+		for _, name := range f.Keys(mounts) {
+			if field := api.Child(mounts, name); f.Has(field + ".tmpfs") {
+				paths[path.Clean(f.String(field+".path"))] = container
+			}
+		}
+	}
+	return paths
 }
 
 func mountType(f api.Fields, mount string) MountType {

@@ -84,12 +84,17 @@ func lastWords(s *lifecycle.Scene, to end, pods backend.Pods) (list []finding.Fi
 	return list
 }
 
-// awaited names a server that one of the pods waits for.
+// awaited names a server that one of the pods waits for, or else a bottleneck in the pods themselves.
 func awaited(s *lifecycle.Scene, pods backend.Pods) []finding.Finding {
 	for _, o := range pods {
 		if list := pod.Awaited(s, o.Key); len(list) > 0 {
 			list[0].Severity = finding.Warning
 			return list
+		}
+	}
+	for _, o := range pods {
+		if list := pod.Bottleneck(s, o); len(list) > 0 {
+			return slices.Concat(list, forWhy(awaitedNow(s, pods)))
 		}
 	}
 	return forWhy(awaitedNow(s, pods))

@@ -24,6 +24,8 @@ type RejectingRoute struct {
 	Pod    netip.AddrPort // one of the pods that sent it
 	// Persistent says that the pods have never served a request, and that visitors keep asking for one path. A scanner tries many.
 	Persistent bool
+	// Served says that the pods have served a request at some time, so they understand the route's paths.
+	Served bool `json:",omitempty"`
 	// Sudden says that the pods have served a request within outcomeAge, and have rejected many since.
 	Sudden bool `json:",omitempty"`
 	// Regressed says that the pods now answer with Status to the method and path that they served last.
@@ -134,6 +136,7 @@ func judgeRejections(histories map[netip.AddrPort]history, now time.Time) (f Rej
 
 	f.Status = slices.MaxFunc(slices.Sorted(maps.Keys(statuses)), func(a, b int) int { return cmp.Compare(statuses[a], statuses[b]) })
 	f.Pod, f.Regressed = senders[f.Status], regressed[f.Status]
-	f.Persistent = last.served.IsZero() && slices.Max(slices.Collect(maps.Values(requests))) >= keptOutcomes/2
+	f.Served = !last.served.IsZero()
+	f.Persistent = !f.Served && slices.Max(slices.Collect(maps.Values(requests))) >= keptOutcomes/2
 	return f, true
 }

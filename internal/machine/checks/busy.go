@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/observe"
 	machinekind "starling.dev/starling/kinds/machine"
+	"starling.dev/starling/kinds/pod"
 )
 
 // A machine is busy if busyShare of its cores work. A workload is named if it takes namedShare of them.
@@ -49,4 +50,19 @@ func Busy(self string, l Load) []*apiv1.Finding {
 		f.Remedy = finding.Advise("Find them with `top` on that machine.")
 	}
 	return []*apiv1.Finding{observe.ForDoctor(f)}
+}
+
+// Computing reports the busiest workload if it takes most of a core. That is only evidence, which matters if the workload hangs.
+func Computing(l Load) []*apiv1.Finding {
+	const mostOfACore = 2.0 / 3
+	if l.ByBusiest < mostOfACore {
+		return nil
+	}
+
+	return []*apiv1.Finding{observe.ForDoctor(finding.Finding{
+		Object: l.Busiest, Code: pod.CPUBound, Severity: finding.Notice,
+		Figures:  map[string]string{finding.FigureEvidence: "true", finding.FigureExplains: finding.ExplainsWorkers},
+		Sentence: "it keeps a processor busy",
+		Remedy:   finding.Advise("Look for an endless loop or a costly request. If the work is intended, add workers or replicas."),
+	})}
 }

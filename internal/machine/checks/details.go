@@ -2,12 +2,15 @@ package checks
 
 import (
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -26,15 +29,21 @@ func Unopened(containers []Container, unopened func(Container, pod.Mount) []stri
 			continue
 		}
 
-		var files []string
+		var files, mounts []string
 		for _, m := range c.Setup.Mounts {
-			if m.Type == pod.MountValues {
-				files = append(files, pathsIn(m, unopened(c, m))...)
+			if m.Type != pod.MountValues {
+				continue
+			}
+			if paths := pathsIn(m, unopened(c, m)); len(paths) > 0 {
+				files, mounts = append(files, paths...), append(mounts, m.Path)
 			}
 		}
 		if len(files) > 0 {
 			found = append(found, c.report(finding.Finding{
-				Code: pod.FileNotOpened, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+				Code: pod.FileNotOpened, Severity: finding.Notice,
+				Figures: map[string]string{
+					finding.FigureEvidence: finding.ForWhy, finding.FigureExplains: finding.ExplainsSettings, "mounts": strings.Join(mounts, " "),
+				},
 				Sentence: fmt.Sprintf("has not opened %s since the content was written", finding.List(files)),
 				Remedy: finding.Advise("If the program should have read that, check that it expects this path and name, may read " +
 					"the file, and needs no restart."),
@@ -42,6 +51,26 @@ func Unopened(containers []Container, unopened func(Container, pod.Mount) []stri
 		}
 	}
 	return found
+}
+
+// WithoutSpares removes the unopened files of a mounted directory that a program has merely not needed: it has opened another one
+// with the same extension there, and the file has not changed since its start.
+func WithoutSpares(dir fs.FS, unopened []string, started time.Time) []string {
+	if len(unopened) == 0 {
+		return nil
+	}
+
+	opened := map[string]bool{}                                                  // by extension
+	_ = fs.WalkDir(dir, ".", func(name string, e fs.DirEntry, err error) error { // the pod may be gone
+		if err == nil && e.Type().IsRegular() && path.Ext(name) != "" && !slices.Contains(unopened, name) {
+			opened[path.Ext(name)] = true
+		}
+		return err
+	})
+	return slices.DeleteFunc(slices.Clone(unopened), func(name string) bool {
+		info, err := fs.Stat(dir, name)
+		return err == nil && opened[path.Ext(name)] && !info.ModTime().After(started)
+	})
 }
 
 // pathsIn returns the paths in the container of some files of a mount.
@@ -87,6 +116,10 @@ func stillEmpty(m mount) []finding.Finding {
 	}}
 }
 
+// bashism matches the errors of dash and BusyBox about syntax that only bash has.
+var bashism = lazy.Regexp(`: (?:line )?\d+: (?:Syntax error: (?:"\(" unexpected|redirection unexpected|Bad for loop variable)` +
+	`|syntax error: unexpected "\("|Bad substitution|set: Illegal option -o pipefail|(?:\[\[|source|declare|shopt): not found)`)
+
 // Crash explains the last lines of a container that keeps exiting, if they have a known symptom or miss a variable or a file.
 // The lines must be masked. c needs no functions.
 func Crash(c Container, lines []string) []*apiv1.Finding {
@@ -98,6 +131,11 @@ func Crash(c Container, lines []string) []*apiv1.Finding {
 			f.Sentence, f.Remedy = fmt.Sprintf("has written an error like %q", line.symptom.texts[0]), line.symptom.remedy(c, text)
 		} else if remedy, ok := missingVariable(c, plainLine(text)); ok {
 			f.Sentence, f.Remedy = "seems to miss a variable", remedy
+		} else if bashism().MatchString(plainLine(text)) {
+			f.Sentence = "runs a script with sh, which rejects its syntax"
+			f.Remedy = c.edit("If the script is written for bash, run it with bash: in its #! line, and in {}.command with %s.")
+		} else if remedy, ok := missingInTmpfs(c, plainLine(text)); ok {
+			f.Sentence, f.Remedy = "seems to miss a file in a tmpfs", remedy
 		} else if remedy, ok := missingInWorkDir(c, plainLine(text)); ok {
 			f.Sentence, f.Remedy = "seems to miss a file in its working directory", remedy
 		} else {

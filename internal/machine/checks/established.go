@@ -42,7 +42,7 @@ func Established(directory *service.Directory, self string, socketsOf func(podID
 		}
 
 		sockets := socketsOf(p.ID)
-		for _, f := range append(awaitedServers(owner, sockets), heldConnections(owner, sockets.Clients())...) {
+		for _, f := range append(awaitedServers(p, owner, sockets), heldConnections(owner, sockets.Clients())...) {
 			f.Object, f.Severity = p.Key, finding.Notice
 			found = append(found, observe.ForDoctor(f))
 		}
@@ -50,7 +50,7 @@ func Established(directory *service.Directory, self string, socketsOf func(podID
 	return found
 }
 
-func awaitedServers(owner func(netip.Addr) service.Owner, sockets Sockets) []finding.Finding {
+func awaitedServers(p service.Pod, owner func(netip.Addr) service.Owner, sockets Sockets) []finding.Finding {
 	servers := sockets.Waiting(briefWait)
 	if len(servers) == 0 {
 		return nil
@@ -65,6 +65,14 @@ func awaitedServers(owner func(netip.Addr) service.Owner, sockets Sockets) []fin
 		f.Figures[pod.FigureBriefly] = "true"
 		f.Sentence = "it is waiting for an answer from " + serversAt(owner, servers)
 		f.Remedy = finding.Advise("That server is probably the slow part. In a database, look for slow queries and for locks.")
+	}
+
+	isForeign := func(at netip.AddrPort) bool { return nameAt(owner, at.Addr()) != cmp.Or(p.Parent, p.Key.String()) }
+	if !slices.ContainsFunc(servers, isForeign) { // otherwise the inner request may be waiting for another server
+		f.Figures[finding.FigureExplains] = finding.ExplainsWorkers
+		f.Sentence += "; that is its own workload"
+		f.Remedy = finding.Advise("A program that calls itself hangs if no worker is free to answer. " +
+			"Remove that call, or give the program more workers or threads.")
 	}
 	return []finding.Finding{f}
 }
@@ -115,11 +123,19 @@ func serversAt(owner func(netip.Addr) service.Owner, servers []netip.AddrPort) s
 
 // serverAt names the object at an address with the port, or else returns the address.
 func serverAt(owner func(netip.Addr) service.Owner, at netip.AddrPort) string {
-	switch o := owner(at.Addr()); {
-	case o.Pod != nil:
-		return fmt.Sprintf("port %d of %s", at.Port(), cmp.Or(o.Pod.Parent, o.Pod.Key.String()))
-	case o.Service != nil:
-		return fmt.Sprintf("port %d of %s", at.Port(), o.Service.Key)
+	if name := nameAt(owner, at.Addr()); name != "" {
+		return fmt.Sprintf("port %d of %s", at.Port(), name)
 	}
 	return at.String()
+}
+
+// nameAt returns the workload or service at an address, or "".
+func nameAt(owner func(netip.Addr) service.Owner, at netip.Addr) string {
+	switch o := owner(at); {
+	case o.Pod != nil:
+		return cmp.Or(o.Pod.Parent, o.Pod.Key.String())
+	case o.Service != nil:
+		return o.Service.Key.String()
+	}
+	return ""
 }

@@ -58,6 +58,10 @@ var (
 	unlevelled = lazy.Regexp(exceptionPattern + `|returned error: |status code:? [45]\d\d|^curl: \(\d+\)|Segmentation fault` +
 		`|I/O error|Input/output error|: (?:command )?not found$|: No such file or directory`)
 	exception = lazy.Regexp(exceptionPattern)
+	// raised matches the line that ends a traceback. The class of that exception may have any name.
+	raised = lazy.Regexp(`^[A-Za-z_][\w.]*(?:: |$)`)
+	// requestContext matches the end of a line of nginx's error log. Its groups have the upstream's address.
+	requestContext = lazy.Regexp(`, client: \S+, server: (?:.*(, upstream: )"(\w+://[^/"]*:\d+))?.*`)
 )
 
 // exceptionPattern matches exceptions and panics.
@@ -217,10 +221,23 @@ func asError(text string) string {
 }
 
 // errorNames matches the names of common errors that only sound like a credential.
-var errorNames = lazy.Regexp(`KeyError: '?[A-Za-z_]+'?$|duplicate key value|foreign key|password authentication failed`)
+var errorNames = lazy.Regexp(`KeyError: '?[A-Za-z_]+'?$|duplicate key value|foreign key|password authentication failed` +
+	`|has an expired password|has no password assigned|Password does not match for user`)
 
 func errorMayShowCredential(text string) bool {
 	return finding.MayShowCredential(errorNames().ReplaceAllString(text, ""))
+}
+
+// detailMark begins the line with which PostgreSQL gives the reason for the error before it.
+const detailMark = "DETAIL:  "
+
+// rowValues matches the details that repeat a client's data.
+var rowValues = lazy.Regexp(`\)=\(|(?i:row contains|parameters:|was running:)`)
+
+// isDetail reports whether a line gives the reason for the previous one, and is safe to quote.
+func isDetail(text string) bool {
+	_, detail, found := strings.Cut(text, detailMark)
+	return found && !rowValues().MatchString(detail) && !errorMayShowCredential(detail)
 }
 
 // Excerpt returns the last count lines of some output, after the last errors that precede them. A line "..." stands for each gap.

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"starling.dev/starling/kinds/pod"
 )
 
 func TestAnExcerptHasTheErrorsBeforeTheLastLines(t *testing.T) {
@@ -104,4 +106,52 @@ func TestTheWorkDirIsNotBlamedForAFileOfAServer(t *testing.T) {
 
 func TestAnErrorCountsAlthoughItNamesTheRequestOfWhy(t *testing.T) {
 	mentions(t, newTalker(time.Hour).says(3, `level=error msg="no template" agent=starling-why`), "no template")
+}
+
+const missingSocket = `2026/12/31 08:48:01 [crit] 6#6: *1 connect() to unix:/sock/app.sock failed (2: No such file or directory) ` +
+	`while connecting to upstream, client: fd6e:52cf:be33:5b20:e3e1:599:0:1, server: , request: "GET / HTTP/1.1", ` +
+	`upstream: "http://unix:/sock/app.sock:/", host: "shop.test"`
+
+func TestALongQuoteDropsTheRequestAndKeepsTheError(t *testing.T) {
+	mentions(t, newTalker(time.Hour).says(3, missingSocket), "No such file or directory", "!fd6e", "!tmpfs")
+	overTCP := strings.Replace(missingSocket, "//unix:/sock/app.sock:", "//[fd00::2]:8080", 1)
+	mentions(t, newTalker(time.Hour).says(3, overTCP), "No such file or directory", "[fd00::2]:8080")
+}
+
+func TestTheDetailOfAnErrorIsQuotedUnlessItIsConfidential(t *testing.T) {
+	for detail, want := range map[string]string{
+		`User "shop" has an expired password.`: "expired password",
+		`Role "hunter22" does not exist.`:      "***",
+		`Failing row contains (1, ada).`:       "!detail",
+		`Token "abc" is invalid.`:              "!detail",
+	} {
+		mentions(t, newTalker(time.Hour).says(3, "[62] FATAL:  password authentication failed", "[62] DETAIL:  "+detail), want)
+	}
+}
+
+func TestAnotherDetailReplacesOneThatHasStopped(t *testing.T) {
+	const refused, expired = "FATAL:  password authentication failed", `DETAIL:  User "shop" has an expired password.`
+	k := newTalker(time.Hour)
+	k.says(3, refused, `DETAIL:  Role "shop" does not exist.`)
+	mentions(t, k.says(1, refused, expired), "does not exist")
+	mentions(t, k.says(20, refused, expired), "expired")
+}
+
+func TestTheEndOfATracebackIsQuotedWhateverItsClass(t *testing.T) {
+	found := newTalker(time.Hour).says(3, "ERROR in app: Exception on / [GET]", "Traceback (most recent call last):",
+		`  File "app.py", line 3`, "    connect()", "socket.gaierror: [Errno -5] No address", "status: done")
+	mentions(t, found, "gaierror", "!Exception on")
+}
+
+func TestContainersDoNotShareATmpfs(t *testing.T) {
+	k := newTalker(time.Hour)
+	k.Setup.Mounts, k.Setup.OtherTmpfs = []pod.Mount{{Path: "/sock", Type: pod.MountTmpfs}}, map[string]string{"/sock": "api"}
+	mentions(t, k.says(3, missingSocket), "app and api each have their own tmpfs at /sock")
+	mentions(t, Crash(k.Container, []string{"cat: /sock/a: No such file or directory"}), "own tmpfs")
+	reads(t, Crash(k.Container, []string{"cat: /etc/a: No such file or directory"}))
+}
+
+func TestABashScriptThatRunsWithSh(t *testing.T) {
+	mentions(t, Crash(newBox(0).Container, []string{`/s/r.sh: 2: Syntax error: "(" unexpected`}), "run it with bash")
+	reads(t, Crash(newBox(0).Container, []string{`/s/r.sh: 2: Syntax error: Unterminated quoted string`}))
 }

@@ -3,7 +3,6 @@ package checks
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +61,8 @@ type log struct {
 	complaint  string
 	complained time.Time
 	frames     frames
+	// inTraceback says that only frames have followed the heading of a traceback.
+	inTraceback bool
 	// reported says that the last look has found an error that goes on.
 	reported bool
 }
@@ -83,6 +84,10 @@ type series struct {
 	newest string
 	// quote is text as findings show it, or "" if it has not been masked.
 	quote string
+	// detail is the line after text if that gives its reason, not masked. detailQuote is to it as quote is to text.
+	detail, detailQuote string
+	// detailSeen is the time of the last detail with its shape.
+	detailSeen time.Time
 }
 
 // Check reads the new output of the containers, and forgets all others.
@@ -116,6 +121,14 @@ func (l *log) add(at time.Time, text string) {
 		return
 	}
 
+	if l.inTraceback && !failed && raised().MatchString(text) {
+		line, failed = failureLine{shape: shapeOf(strings.ToLower(text))}, true
+	}
+	l.inTraceback = line.heading
+
+	if n := len(l.series); n > 0 && l.series[n-1].newest == previous && isDetail(text) {
+		l.series[n-1].noteDetail(at, text)
+	}
 	if isComplaint(text) {
 		l.complaint, l.complained = text, at
 	}
@@ -141,12 +154,24 @@ func (l *log) add(at time.Time, text string) {
 
 	if s.count == 0 || s.prefers(line, at) {
 		s.failureLine, s.text, s.quote = line, strings.Clone(text), ""
+		s.detail, s.detailQuote = "", ""
 	}
 	if line.shape == s.shape {
 		s.seen, s.seenCount = at, s.count
 	}
 	s.count++
 	s.last, s.newest = at, text
+}
+
+// noteDetail records the detail of the newest line. Both replace the quoted ones once the quoted detail has stopped.
+func (s *series) noteDetail(at time.Time, text string) {
+	switch {
+	case shapeOf(text) == shapeOf(s.detail):
+		s.detailSeen = at
+	case shapeOf(s.newest) == shapeOf(s.text) && (s.detail == "" || at.Sub(s.detailSeen) > requote):
+		s.text, s.quote = strings.Clone(s.newest), ""
+		s.detail, s.detailQuote, s.detailSeen = strings.Clone(text), "", at
+	}
 }
 
 // prefers reports whether a line should replace the quoted one. Of the lines of one error, the best is one that names the server.
@@ -290,6 +315,9 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 	if remedy, ok := missingInWorkDir(c, s.text); ok && s.symptom == nil && serverIn(s.text) == "" { // or the file is that server's
 		f.Remedy = remedy
 	}
+	if remedy, ok := missingInTmpfs(c, s.text); ok && s.symptom == nil {
+		f.Remedy = remedy
+	}
 	if remedy, ok := missingVariable(c, s.quote); ok && s.symptom == nil {
 		f.Remedy = remedy
 	}
@@ -298,11 +326,22 @@ func (s *series) finding(c Container, now time.Time) finding.Finding {
 	}
 	if s.quote != "" {
 		f.Figures["line"] = s.quote
-		f.Sentence = fmt.Sprintf("%s %s%s: %q", verb, noun, times, s.quote)
+		f.Sentence = fmt.Sprintf("%s %s%s: %q", verb, noun, times, s.quote) + s.detailClause(c)
 	} else {
 		f.Sentence = fmt.Sprintf("%s %s%s; the line is not quoted, as it may contain a secret", verb, what, times)
 	}
 	return f
+}
+
+// detailClause returns the clause that quotes the detail, or "".
+func (s *series) detailClause(c Container) string {
+	if s.detail != "" && s.detailQuote == "" {
+		_, s.detailQuote, _ = strings.Cut(quoted(c, s.detail), detailMark)
+	}
+	if s.detailQuote == "" {
+		return ""
+	}
+	return fmt.Sprintf(", with the detail %q", s.detailQuote)
 }
 
 // silence reports the container of a job that has stopped writing. Its last line often names the reason.
@@ -334,29 +373,6 @@ func (l *log) slowInit(c Container, now time.Time) []finding.Finding {
 		Code: pod.InitSlow, Severity: finding.Notice, Since: c.Started, Remedy: readLogs(c),
 		Sentence: fmt.Sprintf("has held up the pod's start for more than a minute; its last line was %q", quote),
 	}}
-}
-
-// cutWord and wordsEnd match the parts of words at the two sides of a gap in a line.
-var cutWord, wordsEnd = regexp.MustCompile(` \S{0,20}$`), regexp.MustCompile(`^\S{0,20} `)
-
-// quoted returns a line as findings show it, or "" if it must be withheld.
-func quoted(c Container, line string) string {
-	masked, ok := c.Mask(line)
-	if !ok {
-		return ""
-	}
-
-	runes := []rune(query.ReplaceAllString(strings.TrimSpace(masked), "?..."))
-	if len(runes) > quoteRunes { // the cause is mostly at the end
-		head, tail := string(runes[:quoteRunes/3]), string(runes[len(runes)-quoteRunes*2/3:])
-		head, tail = cutWord.ReplaceAllString(head, ""), wordsEnd.ReplaceAllString(tail, "")
-		if server := serverIn(string(runes)); !strings.Contains(head, server) && !strings.Contains(tail, server) {
-			before, _, _ := strings.Cut(string(runes), server)
-			head = head[:min(len(head), len(before))] + " ... " + server
-		}
-		return head + " ... " + tail
-	}
-	return string(runes)
 }
 
 // roundDown returns the greatest of 3, 10, 30, 100 and so on up to a count, so that a sentence does not change with each line.

@@ -128,3 +128,20 @@ func TestABusyMachineNamesWhatKeepsItBusy(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkloadThatWaitsForItself(t *testing.T) {
+	for parent, want := range map[string]string{"deployment/web": "calls itself", "deployment/db": "!calls itself"} {
+		directory := service.NewDirectory()
+		directory.Update(service.Change{Pods: []service.Pod{
+			{Key: api.Key{Kind: "Pod", Name: "a"}, Parent: "deployment/web", Address: onePod.Addr(), Machine: "m1", Running: true},
+			{Key: api.Key{Kind: "Pod", Name: "b"}, Parent: parent, Address: otherPod.Addr()},
+		}})
+		mentions(t, Established(directory, "m1", podSockets{waited: time.Second}.of), want)
+	}
+}
+
+func TestOneBusyCoreIsEvidenceOnAnIdleMachine(t *testing.T) {
+	web := api.Key{Kind: "Deployment", Name: "web"}
+	mentions(t, Computing(Load{Cores: 16, Used: 1, Busiest: web, ByBusiest: 1}), "endless loop", "!warning")
+	reads(t, Computing(Load{Cores: 16, Used: 1, Busiest: web, ByBusiest: 0.2}))
+}

@@ -51,11 +51,12 @@ func Rejections(report site.Report, directory *service.Directory, speaksTLS func
 			f.Remedy = finding.Run("If these visitors were logged in, their sessions or keys are gone or have expired; %s may say why.", logs)
 		case r.Status == http.StatusRequestEntityTooLarge:
 			f.Remedy = finding.Advise("The program sends these answers itself. Raise its limit for the size of a request.")
-		case r.Status == http.StatusNotFound && (r.Path == "/" || r.Stripped):
+		case r.Status == http.StatusNotFound && (r.Path == "/" || r.Stripped || r.Served):
 			f.Remedy = finding.Run("Check that the program has these pages, and that no mount hides its files; %s shows its output.", logs)
 		case r.Status == http.StatusNotFound:
 			f.Sentence += fmt.Sprintf("; they get the path unchanged, with %s at its start", r.Path)
-			f.Remedy = finding.Run("If the program has its pages at /, set `stripPath: true` for the route with %s.", "peer edit "+r.Site.String())
+			f.Remedy = finding.Run("See with %s which pages are asked for, and check that the program has them. "+
+				"If it has them at /, set `stripPath: true` for the route with `peer edit "+r.Site.String()+"`.", logs)
 		}
 		if ports := amongPorts(directory, r.Pod); ports != "" && (r.Status == http.StatusBadRequest || r.Status == http.StatusNotFound) {
 			f.Sentence += ports
@@ -189,7 +190,7 @@ func RouteLimits(report site.Report) (found []*apiv1.Finding) {
 			Remedy: finding.Run("If they should pass, raise `maxBody` with %s.", edit),
 		}
 		if r.Status == http.StatusGatewayTimeout {
-			f.Code = sitekind.RequestsTooSlow
+			f.Code, f.Figures[finding.FigureVague] = sitekind.RequestsTooSlow, "true"
 			f.Sentence = fmt.Sprintf("it keeps ending requests for %s with 504, because its pods take longer than `timeout` of %s",
 				r.Path, api.FormatDuration(time.Duration(r.Limit)))
 			f.Remedy = finding.Run("Raise `timeout` with %s, or give the slow paths a route with a longer one.", edit)

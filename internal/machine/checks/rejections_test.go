@@ -56,3 +56,10 @@ func TestRefusedLoginsCastDoubtOnlyIfTheirRequestWasServed(t *testing.T) {
 		}
 	}
 }
+
+func TestARouteThatHasServedNeedsNoStripPath(t *testing.T) {
+	for served, want := range map[bool]string{false: "stripPath", true: "!stripPath"} {
+		report := site.Report{Rejecting: []site.RejectingRoute{{Path: "/static", Status: 404, Served: served}}}
+		mentions(t, Rejections(report, service.NewDirectory(), nil), "that the program has the", want)
+	}
+}

@@ -54,7 +54,7 @@ var symptoms = []symptom{
 		remedy: advise("A process has crashed. Check that its libraries and modules fit each other, or go back to an earlier image."),
 	},
 	{
-		name: "worker", texts: []string{"worker timeout (pid", "harakiri on worker"},
+		name: finding.ExplainsWorkers, texts: []string{"worker timeout (pid", "harakiri on worker"},
 		remedy: correcting("The program kills workers that exceed its own timeout. Find out what delays them, or raise that timeout %s."),
 	},
 	{name: "address", texts: []string{"address already in use", "address in use", "eaddrinuse", "connection in use:"}, remedy: freePort},

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/kinds/pod"
 )
 
 var (
@@ -49,4 +50,22 @@ func dependsOnWorkDir(c Container, line string) bool {
 
 	// An interpreter reports its script by the whole path.
 	return slices.ContainsFunc(words, func(w string) bool { return !path.IsAbs(w) && path.Join(c.WorkDir, w) == file })
+}
+
+// missingInTmpfs returns a remedy if a line misses a file in a tmpfs, and another container has its own tmpfs at the same path.
+func missingInTmpfs(c Container, line string) (finding.Remedy, bool) {
+	if len(c.Setup.OtherTmpfs) == 0 || !strings.Contains(strings.ToLower(line), "no such file") {
+		return finding.Remedy{}, false
+	}
+
+	line = requestContext().ReplaceAllString(line, "")
+	m, mounted := c.Setup.MountOf(finding.FileIn(strings.NewReplacer("unix://", " ", "unix:", " ").Replace(line)))
+	other := c.Setup.OtherTmpfs[m.Path]
+	if !mounted || m.Type != pod.MountTmpfs || other == "" {
+		return finding.Remedy{}, false
+	}
+
+	r := c.edit("If they should share the file, mount one volume in both instead, with %s.")
+	r.Text = "The containers " + c.Name + " and " + other + " each have their own tmpfs at " + m.Path + ". " + r.Text
+	return r, true
 }

@@ -1,0 +1,42 @@
+package pod
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+)
+
+// shellAdvice returns sentences and a space if the command of a container has an operator of the shell as an argument, or else "".
+func shellAdvice(spec api.Fields) string {
+	for _, name := range spec.Keys("spec.containers") {
+		at := api.Child("spec.containers", name)
+		if !spec.Has(at + ".command") {
+			continue // the image's entrypoint may pass its arguments to a shell
+		}
+
+		if operator := strayOperator(slices.Concat(spec.Strings(at+".command"), spec.Strings(at+".args"))); operator != "" {
+			return fmt.Sprintf(`No shell reads %s.command, so its program gets %q as a plain argument. Write it as [sh, -c, "LINE"]. `, at, operator)
+		}
+	}
+	return ""
+}
+
+// strayOperator returns the first word of a command that only a shell would understand, or "".
+func strayOperator(words []string) string {
+	for i, word := range words {
+		switch path.Base(word) {
+		case "find", "ssh", "watch", "expr", "test", "tmux": // these interpret operators, or pass them on
+			return ""
+		case "&&", "||":
+			return word
+		case "|", ";", ">", ">>":
+			if i > 0 && !strings.HasPrefix(words[i-1], "-") { // an option may take it as a delimiter
+				return word
+			}
+		}
+	}
+	return ""
+}
