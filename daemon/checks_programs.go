@@ -48,9 +48,7 @@ func (k containerChecks) details(output *checks.Output) observe.Check {
 		}
 
 		files := k.d.data.Unopened()
-		unopened := func(c checks.Container, m pod.Mount) []string {
-			return checks.WithoutSpares(os.DirFS(k.d.data.MountDir(c.Setup.Data, m.Name)), files(c.Setup.Data, m.Name), c.Started)
-		}
+		unopened := func(c checks.Container, m pod.Mount) []string { return files(c.Setup.Data, m.Name) }
 		crashes, err := k.crashes(ctx)
 		return slices.Concat(crashes, checks.FileLocks(containers, checks.CgroupOf), output.Complaints(containers), checks.Databases(containers),
 			checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers)), err

@@ -56,7 +56,7 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 			found.Code, found.Figures = finding.MachineCheck, map[string]string{"check": f.Check, finding.FigureOtherEnd: f.Other}
 			found.Figures[finding.FigureExplains] = finding.ExplainsHangs
 		}
-		if f.DropsLookups() {
+		if f.Lookups {
 			found.Code, found.Figures = finding.MachineCheck, map[string]string{"check": f.Check, finding.FigureExplains: finding.ExplainsLookups}
 		}
 		out = append(out, found)

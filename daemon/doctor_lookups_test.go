@@ -8,10 +8,10 @@ import (
 )
 
 func TestAFirewallThatDropsDNSExplainsFailedLookups(t *testing.T) {
-	for dropped, want := range map[string]string{"DNS queries of pods (UDP port 53)": finding.ExplainsLookups, "requests to sites": ""} {
-		found := networkFindings([]linux.Finding{{Check: "firewall", Problem: "rule 1 drops " + dropped}})
+	for dropped, want := range map[bool]string{true: finding.ExplainsLookups, false: ""} {
+		found := networkFindings([]linux.Finding{{Check: "firewall", Lookups: dropped}})
 		if got := found[0].GetFigures()[finding.FigureExplains]; got != want {
-			t.Errorf("%s: got %q, want %q", dropped, got, want)
+			t.Errorf("lookups dropped: %t: got %q, want %q", dropped, got, want)
 		}
 	}
 }

@@ -26,6 +26,7 @@ type Finding struct {
 	Sites   bool   // a firewall drops the requests of visitors to sites
 	Other   string // the machine at the other end of a faulty path
 	CutsOff bool   // the machine's pods don't reach other machines or the world
+	Lookups bool   // a firewall drops the DNS queries of pods
 }
 
 // String prints the finding in one line.
@@ -94,7 +95,9 @@ func (n *Network) checkFirewall(state machineState, uplinks []string, peer []fir
 		return err
 	})
 	for _, f := range list {
-		found = append(found, Finding{Check: "firewall", Problem: f.Problem, Remedy: f.Remedy, Fix: f.Fix, Sites: f.Sites, CutsOff: f.Pods})
+		found = append(found, Finding{
+			Check: "firewall", Problem: f.Problem, Remedy: f.Remedy, Fix: f.Fix, Sites: f.Sites, CutsOff: f.Pods, Lookups: f.Lookups,
+		})
 	}
 	return found, err
 }

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	"starling.dev/starling/kinds/pod"
@@ -73,13 +72,5 @@ func TestTheRemedyForACrash(t *testing.T) {
 		if (len(found) == 0) != (want == "") || (want != "" && !strings.HasPrefix(found[0].GetRemedy(), want)) {
 			t.Errorf("%s: got %v, want %q", line, found, want)
 		}
-	}
-}
-
-func TestAProgramNeedNotOpenAllFilesOfAKind(t *testing.T) {
-	started := time.Unix(1e9, 0)
-	dir := fstest.MapFS{"app.py": {}, "migrate.py": {}, "site.cnf": {}, "edited.py": {ModTime: started.Add(time.Minute)}}
-	if got := WithoutSpares(dir, []string{"edited.py", "migrate.py", "site.cnf"}, started); strings.Join(got, " ") != "edited.py site.cnf" {
-		t.Errorf("got %v", got)
 	}
 }

@@ -109,8 +109,7 @@ func routeFinding(r site.Route, failing site.FailingRoute, directory *service.Di
 		f.Code, reason = sitekind.ConnectionsFail, fmt.Sprintf("connections to port %d are closed without an answer", port)
 		f.Remedy = finding.Run("See with %s whether the program crashes, ends its workers, or serves no HTTP on that port.", logs)
 	}
-	switch failing.Cause {
-	case site.CauseServerError, site.CauseUnreachable, site.CauseClosed, site.CauseTimeout:
+	if failing.Cause == site.CauseServerError || failing.Cause == site.CauseUnreachable || failing.Cause == site.CauseClosed {
 		f.Figures[finding.FigureVague], f.Figures[finding.FigureBehind] = "true", backendNames(r)
 	}
 	f.Sentence = fmt.Sprintf("requests for %s fail at %s: %s", r.Path, who, reason)

@@ -46,6 +46,7 @@ type Finding struct {
 	Fix     string // the remedy's commands, one per line
 	Sites   bool   // the dropped packets include the requests of visitors to sites
 	Pods    bool   // they include traffic that the machine forwards for its own pods
+	Lookups bool   // they include the DNS queries of pods
 }
 
 // Check reports chains of other programs that drop packets which the machine forwards for its pods
@@ -81,6 +82,7 @@ func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 			f := set.finding(list)
 			f.Sites = slices.ContainsFunc(list, func(b blocked) bool { return b.isVisit(links[0], peer) })
 			f.Pods = slices.ContainsFunc(list, func(b blocked) bool { return b.isForOwnPods() })
+			f.Lookups = slices.ContainsFunc(list, func(b blocked) bool { return b.isLookup() })
 			found = append(found, f)
 		}
 	}

@@ -174,6 +174,11 @@ func (n need) answer() need {
 // isForOwnPods reports whether the packets are among those of [forwarded]. Those of published ports have a destination, or answer them.
 func (n need) isForOwnPods() bool { return n.forward && !n.opening.to.IsValid() && !n.established }
 
+// isLookup reports whether the packets are the DNS queries that pods send by UDP.
+func (n need) isLookup() bool {
+	return n.in == somePod && n.protocolName == "udp" && n.number == 53
+}
+
 // isVisit reports whether the packets are requests that arrive on the first uplink for one of the ports of sites.
 func (n need) isVisit(uplink Link, ports []Port) bool {
 	isSite := func(p Port) bool { return p.Site && p.Number == n.number }

@@ -92,6 +92,9 @@ func TestRemediesLast(t *testing.T) {
 				t.Fatalf("found %v, and closed are %v", found, m.closed())
 			}
 			for _, finding := range found {
+				if strings.Contains(finding.Problem, "(UDP port 53)") && !finding.Lookups {
+					t.Errorf("not marked as dropping lookups: %s", finding.Problem)
+				}
 				m.run(finding.Fix)
 			}
 
