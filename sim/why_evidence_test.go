@@ -185,6 +185,7 @@ func TestWhyLeavesOutHintsThatCannotExplainAnError(t *testing.T) {
 
 	says(t, s.why(at, "deployment/web", unopened, busy, ongoingError(at, "", "SyntaxError")), "!unopened", "!busy")
 	says(t, s.why(at, "deployment/web", unopened, busy, ongoingError(at, "", "no /conf/a")), "unopened", "!busy")
+	says(t, s.why(at, "deployment/web", unopened, ongoingError(at, "", "can't open /etc/a")), "unopened")
 	says(t, s.why(at, "deployment/web", unopened, busy, ongoingError(at, "timeout", "i/o timeout")), "unopened", "busy")
 }
 

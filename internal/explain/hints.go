@@ -60,7 +60,8 @@ func isUnrelated(hint finding.Finding, known []finding.Finding) bool {
 	isRelated := func(f finding.Finding) bool {
 		line := f.Figures["line"]
 		names := func(mount string) bool { return strings.Contains(line, path.Base(mount)) }
-		return hint.HasCauseOf(f) || slices.ContainsFunc(mounts, names)
+		mayMissFile := isOngoing(f) && (line == "" || finding.FileIn(line) != "" || strings.Contains(strings.ToLower(line), "no such file"))
+		return mayMissFile || hint.HasCauseOf(f) || slices.ContainsFunc(mounts, names)
 	}
 	return len(mounts) > 0 && slices.ContainsFunc(known, isOngoing) && !slices.ContainsFunc(known, isRelated)
 }
@@ -81,7 +82,7 @@ func failsOutright(chain []Link, known []finding.Finding) bool {
 			return false
 		}
 		rejects := f.Figures["status"] != "" && isTrouble(f)
-		fails = fails || rejects || f.Figures[finding.FigureOngoing] != ""
+		fails = fails || rejects || (f.Figures[finding.FigureOngoing] != "" && f.Severity >= finding.Warning)
 	}
 	return fails
 }

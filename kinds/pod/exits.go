@@ -139,7 +139,7 @@ func afterCrash(o *lifecycle.Object, code string) finding.Remedy {
 	}
 	if code == api.ContainerExited {
 		r := finding.Run("Read its last lines with %s.", logs)
-		r.Text = shellAdvice(o.Fields) + r.Text
+		r.Text = shellAdvice(o.Fields, name) + r.Text
 		if limits := restrictions(o.Fields, name); len(limits) > 0 {
 			r.Text += fmt.Sprintf(" If it lacks a right, the cause may be %s.", strings.Join(limits, " or "))
 		}

@@ -10,18 +10,13 @@ import (
 )
 
 // shellAdvice returns sentences and a space if the command of a container has an operator of the shell as an argument, or else "".
-func shellAdvice(spec api.Fields) string {
-	for _, name := range spec.Keys("spec.containers") {
-		at := api.Child("spec.containers", name)
-		if !spec.Has(at + ".command") {
-			continue // the image's entrypoint may pass its arguments to a shell
-		}
-
-		if operator := strayOperator(slices.Concat(spec.Strings(at+".command"), spec.Strings(at+".args"))); operator != "" {
-			return fmt.Sprintf(`No shell reads %s.command, so its program gets %q as a plain argument. Write it as [sh, -c, "LINE"]. `, at, operator)
-		}
+func shellAdvice(spec api.Fields, container string) string {
+	at := api.Child("spec.containers", container)
+	operator := strayOperator(slices.Concat(spec.Strings(at+".command"), spec.Strings(at+".args")))
+	if operator == "" || !spec.Has(at+".command") { // the image's entrypoint may pass its arguments to a shell
+		return ""
 	}
-	return ""
+	return fmt.Sprintf(`No shell reads %s.command, so its program gets %q as a plain argument. Write it as [sh, -c, "LINE"]. `, at, operator)
 }
 
 // strayOperator returns the first word of a command that only a shell would understand, or "".

@@ -23,6 +23,7 @@ type Load struct {
 	Used, ByPods float64
 	Busiest      api.Key
 	ByBusiest    float64
+	ByOnePod     float64
 }
 
 // Busy reports a machine whose processors all work. That is only evidence, since the work may be intended.
@@ -52,10 +53,10 @@ func Busy(self string, l Load) []*apiv1.Finding {
 	return []*apiv1.Finding{observe.ForDoctor(f)}
 }
 
-// Computing reports the busiest workload if it takes most of a core. That is only evidence, which matters if the workload hangs.
+// Computing reports the busiest workload if one of its pods takes most of a core. That is only evidence, which matters if it hangs.
 func Computing(l Load) []*apiv1.Finding {
 	const mostOfACore = 2.0 / 3
-	if l.ByBusiest < mostOfACore {
+	if l.ByOnePod < mostOfACore {
 		return nil
 	}
 
@@ -63,6 +64,6 @@ func Computing(l Load) []*apiv1.Finding {
 		Object: l.Busiest, Code: pod.CPUBound, Severity: finding.Notice,
 		Figures:  map[string]string{finding.FigureEvidence: "true", finding.FigureExplains: finding.ExplainsWorkers},
 		Sentence: "it keeps a processor busy",
-		Remedy:   finding.Advise("Look for an endless loop or a costly request. If the work is intended, add workers or replicas."),
+		Remedy:   finding.Advise("Look for an endless loop or a costly request. If the work is intended, add workers or raise the timeout."),
 	})}
 }

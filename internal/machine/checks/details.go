@@ -2,7 +2,6 @@ package checks
 
 import (
 	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -51,26 +50,6 @@ func Unopened(containers []Container, unopened func(Container, pod.Mount) []stri
 		}
 	}
 	return found
-}
-
-// WithoutSpares removes the unopened files of a mounted directory that a program has merely not needed: it has opened another one
-// with the same extension there, and the file has not changed since its start.
-func WithoutSpares(dir fs.FS, unopened []string, started time.Time) []string {
-	if len(unopened) == 0 {
-		return nil
-	}
-
-	opened := map[string]bool{}                                                  // by extension
-	_ = fs.WalkDir(dir, ".", func(name string, e fs.DirEntry, err error) error { // the pod may be gone
-		if err == nil && e.Type().IsRegular() && path.Ext(name) != "" && !slices.Contains(unopened, name) {
-			opened[path.Ext(name)] = true
-		}
-		return err
-	})
-	return slices.DeleteFunc(slices.Clone(unopened), func(name string) bool {
-		info, err := fs.Stat(dir, name)
-		return err == nil && opened[path.Ext(name)] && !info.ModTime().After(started)
-	})
 }
 
 // pathsIn returns the paths in the container of some files of a mount.

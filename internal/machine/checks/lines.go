@@ -221,8 +221,7 @@ func asError(text string) string {
 }
 
 // errorNames matches the names of common errors that only sound like a credential.
-var errorNames = lazy.Regexp(`KeyError: '?[A-Za-z_]+'?$|duplicate key value|foreign key|password authentication failed` +
-	`|has an expired password|has no password assigned|Password does not match for user`)
+var errorNames = lazy.Regexp(`KeyError: '?[A-Za-z_]+'?$|duplicate key value|foreign key|password authentication failed`)
 
 func errorMayShowCredential(text string) bool {
 	return finding.MayShowCredential(errorNames().ReplaceAllString(text, ""))
@@ -231,13 +230,14 @@ func errorMayShowCredential(text string) bool {
 // detailMark begins the line with which PostgreSQL gives the reason for the error before it.
 const detailMark = "DETAIL:  "
 
-// rowValues matches the details that repeat a client's data.
-var rowValues = lazy.Regexp(`\)=\(|(?i:row contains|parameters:|was running:)`)
+// safeDetail matches the details that can't repeat a client's data.
+var safeDetail = lazy.Regexp(`^(?:Role "[^"]+" does not exist|User "[^"]+" has (?:an expired password|no password assigned)` +
+	`|Password does not match for user "[^"]+"|Process \d+ waits for [\w ]+; blocked by process \d+)\.$`)
 
 // isDetail reports whether a line gives the reason for the previous one, and is safe to quote.
 func isDetail(text string) bool {
 	_, detail, found := strings.Cut(text, detailMark)
-	return found && !rowValues().MatchString(detail) && !errorMayShowCredential(detail)
+	return found && safeDetail().MatchString(detail)
 }
 
 // Excerpt returns the last count lines of some output, after the last errors that precede them. A line "..." stands for each gap.

@@ -123,6 +123,7 @@ func TestTheDetailOfAnErrorIsQuotedUnlessItIsConfidential(t *testing.T) {
 		`User "shop" has an expired password.`: "expired password",
 		`Role "hunter22" does not exist.`:      "***",
 		`Failing row contains (1, ada).`:       "!detail",
+		`customer ada owes 300`:                "!detail",
 		`Token "abc" is invalid.`:              "!detail",
 	} {
 		mentions(t, newTalker(time.Hour).says(3, "[62] FATAL:  password authentication failed", "[62] DETAIL:  "+detail), want)

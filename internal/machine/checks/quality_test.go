@@ -142,6 +142,6 @@ func TestAWorkloadThatWaitsForItself(t *testing.T) {
 
 func TestOneBusyCoreIsEvidenceOnAnIdleMachine(t *testing.T) {
 	web := api.Key{Kind: "Deployment", Name: "web"}
-	mentions(t, Computing(Load{Cores: 16, Used: 1, Busiest: web, ByBusiest: 1}), "endless loop", "!warning")
-	reads(t, Computing(Load{Cores: 16, Used: 1, Busiest: web, ByBusiest: 0.2}))
+	mentions(t, Computing(Load{Cores: 16, Used: 1, Busiest: web, ByBusiest: 1, ByOnePod: 1}), "endless loop", "!warning")
+	reads(t, Computing(Load{Cores: 16, Used: 1, Busiest: web, ByBusiest: 1, ByOnePod: 0.2}))
 }

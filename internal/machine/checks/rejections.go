@@ -190,7 +190,7 @@ func RouteLimits(report site.Report) (found []*apiv1.Finding) {
 			Remedy: finding.Run("If they should pass, raise `maxBody` with %s.", edit),
 		}
 		if r.Status == http.StatusGatewayTimeout {
-			f.Code, f.Figures[finding.FigureVague] = sitekind.RequestsTooSlow, "true"
+			f.Code, f.Figures[finding.FigureCause] = sitekind.RequestsTooSlow, finding.ExplainsTimeouts
 			f.Sentence = fmt.Sprintf("it keeps ending requests for %s with 504, because its pods take longer than `timeout` of %s",
 				r.Path, api.FormatDuration(time.Duration(r.Limit)))
 			f.Remedy = finding.Run("Raise `timeout` with %s, or give the slow paths a route with a longer one.", edit)

@@ -24,6 +24,8 @@ type Load struct {
 	// Busiest is the workload or single pod that has used most, or zero, and ByBusiest its number of cores.
 	Busiest   api.Key
 	ByBusiest float64
+	// ByOnePod is the most that one pod of Busiest has used.
+	ByOnePod float64
 }
 
 // Load returns the load of the last seconds. It is zero until there are two readings.
@@ -51,16 +53,18 @@ func loadBetween(earlier, now Reading) Load {
 	passed := now.At.Sub(earlier.At)
 	l := Load{Cores: now.Machine.Cores, Used: now.Machine.Since(earlier.Machine).CPU.Seconds() / passed.Seconds()}
 
-	cores := map[api.Key]float64{}
+	cores, most := map[api.Key]float64{}, map[api.Key]float64{}
 	for id, p := range now.Pods {
+		owner, used := cmp.Or(p.Owner, p.Key), 0.0
 		for _, c := range p.Containers {
-			cores[cmp.Or(p.Owner, p.Key)] += c.cores(earlier.Pods[id].container(c.Name), now.At, passed)
+			used += c.cores(earlier.Pods[id].container(c.Name), now.At, passed)
 		}
+		cores[owner], most[owner] = cores[owner]+used, max(most[owner], used)
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(cores), api.Key.Compare) {
 		l.ByPods += cores[key]
 		if cores[key] > l.ByBusiest {
-			l.Busiest, l.ByBusiest = key, cores[key]
+			l.Busiest, l.ByBusiest, l.ByOnePod = key, cores[key], most[key]
 		}
 	}
 	return l

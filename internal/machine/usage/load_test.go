@@ -18,7 +18,7 @@ func TestTheLoadAddsUpThePodsOfAWorkload(t *testing.T) {
 		}}
 	}
 
-	want := Load{Cores: 4, Used: 4, ByPods: 3.5, Busiest: report, ByBusiest: 2}
+	want := Load{Cores: 4, Used: 4, ByPods: 3.5, Busiest: report, ByBusiest: 2, ByOnePod: 1}
 	if got := loadBetween(after(time.Minute), after(70*time.Second)); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
