@@ -259,6 +259,9 @@ func TestKindDeletedAcrossPartition(t *testing.T) {
 		if !ok || !seen.Object.Deleted || !there || object.Eval.Verdict != lifecycle.Converged {
 			t.Errorf("m%d: the Kind is in sight: %v; its object is: %v, %s", i+1, ok, there, object.Eval.Verdict)
 		}
+		if len(n.core.List("Kind")) != 1 {
+			t.Errorf("m%d does not list the Kind", i+1)
+		}
 		chain := seen.Kind.Graph.Explain(&seen.Eval)
 		if seen.Eval.Verdict != lifecycle.Blocked || len(chain) != 1 || !strings.Contains(chain[0].Message, "1 object (database/main)") {
 			t.Errorf("m%d: the Kind is %s, by %v", i+1, seen.Eval.Verdict, chain)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/custom"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/replica"
@@ -52,7 +53,8 @@ func (e *propagator) Changed(ref crdt.Ref) {
 	case t.kind.Table.Defines != "" && otherSpec(before, t.snap()):
 		e.define(t)
 	case before == nil && e.catalog.custom[ref.Kind].Table.Custom && !e.table.Alive(ref.Kind):
-		e.catalog.stale = true // an object of a deleted Kind: a partition hid it
+		e.catalog.stale = true                              // an object of a deleted Kind: a partition hid it
+		e.table.mark(crdt.Ref(custom.KindObject(ref.Kind))) // which is no longer gone
 	}
 	if is := e.router.routed(t); e.router.moved[ref] != is {
 		e.router.reroute(t, is)
