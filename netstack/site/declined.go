@@ -90,10 +90,7 @@ func declinesOf(site api.Key, r Route, histories map[netip.AddrPort]history, now
 
 // declining returns the routes of the sites that decline requests. It does no work unless a pod has lately declined one.
 func (o *outcomes) declining(sites []Site, endpoints Endpoints, now time.Time) (list []DecliningRoute) {
-	o.mu.Lock()
-	last := o.declined
-	o.mu.Unlock()
-	if now.Sub(last) >= outcomeAge {
+	if !o.isRecent(&o.declined, now) {
 		return nil
 	}
 

@@ -79,12 +79,9 @@ func (o *outcomes) recordDefect(t target, kind Defect, now time.Time) {
 	d.last, o.lastDefect = now, now
 }
 
-// defective returns the routes of the sites whose answers have defects. It does no work unless one lately had.
+// defective returns the routes of the sites whose answers have defects. It does no work unless a defect is recent.
 func (o *outcomes) defective(sites []Site, endpoints Endpoints, now time.Time) (list []DefectiveRoute) {
-	o.mu.Lock()
-	last := o.lastDefect
-	o.mu.Unlock()
-	if now.Sub(last) >= outcomeAge {
+	if !o.isRecent(&o.lastDefect, now) {
 		return nil
 	}
 

@@ -96,6 +96,13 @@ type outcomes struct {
 	lastDefect time.Time
 }
 
+// isRecent reports whether one of the times in o lies within outcomeAge.
+func (o *outcomes) isRecent(field *time.Time, now time.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return now.Sub(*field) < outcomeAge
+}
+
 // record notes the outcome of a request. The cause of a success is "".
 func (o *outcomes) record(t target, cause Cause, now time.Time) {
 	o.mu.Lock()
