@@ -232,7 +232,7 @@ func whileUndoing(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSt
 	return f
 }
 
-// withLastLine quotes a pod that is slow to stop. Its program often says what it waits for.
+// withLastLine quotes a pod that is slow to stop. Its last line often gives the reason.
 func withLastLine(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
 	for _, clause := range LastLineOf(s, []*lifecycle.Object{o}) {
 		f.Sentence += "; " + clause

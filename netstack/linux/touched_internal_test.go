@@ -33,7 +33,7 @@ func TestChangeOfAPodsLinkTouchesOnlyThatPod(t *testing.T) {
 	}
 }
 
-// watchedNamespace makes a network namespace. It returns a function that runs commands of ip there, and returns what they touch.
+// watchedNamespace makes a network namespace. The returned function runs ip commands there, and reports which pods need a repair.
 func watchedNamespace(t *testing.T) func(commands string) (all bool, links map[string]bool) {
 	if os.Geteuid() != 0 {
 		t.Skip("network namespaces need root")
