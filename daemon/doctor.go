@@ -52,16 +52,30 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 		}
 
 		found := &apiv1.Finding{What: f.Check, Rule: f.Problem, Remedy: f.Remedy, Fix: f.Fix, Severity: severity.String()}
-		if f.Other != "" {
-			found.Code, found.Figures = finding.MachineCheck, map[string]string{"check": f.Check, finding.FigureOtherEnd: f.Other}
-			found.Figures[finding.FigureExplains] = finding.ExplainsHangs
-		}
-		if f.Lookups {
-			found.Code, found.Figures = finding.MachineCheck, map[string]string{"check": f.Check, finding.FigureExplains: finding.ExplainsLookups}
+		if effects := effectsOf(f); effects != "" {
+			found.Code, found.Figures = finding.MachineCheck, map[string]string{finding.FigureCheck: f.Check, finding.FigureExplains: effects}
+			if f.Other != "" {
+				found.Figures[finding.FigureOtherEnd] = f.Other
+			}
 		}
 		out = append(out, found)
 	}
 	return out
+}
+
+// effectsOf returns the [finding.FigureExplains] of a fault of the network, or "".
+func effectsOf(f linux.Finding) string {
+	var effects []string
+	if f.Other != "" || f.CutsOff {
+		effects = append(effects, finding.ExplainsHangs)
+	}
+	if f.CutsOff {
+		effects = append(effects, finding.ExplainsUnanswered)
+	}
+	if f.Lookups {
+		effects = append(effects, finding.ExplainsLookups)
+	}
+	return strings.Join(effects, ",")
 }
 
 // permitted reports whether the peer's sandbox leaves it a capability. The unit of 0.1.0 withholds those for confining others.

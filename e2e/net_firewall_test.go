@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"net/http"
 	"regexp"
 	"testing"
+	"time"
 )
 
 // If a firewall on the machine drops the pods' traffic, `peer doctor` and `peer why` name the rule and a
@@ -22,7 +24,7 @@ func TestHostFirewallIsNamed(t *testing.T) {
 
 	c.sh(t, 2, "nft 'table inet hostwall { chain forward { type filter hook forward priority 0; policy drop; }; }'")
 	t.Cleanup(func() { c.sh(t, 2, "nft delete table inet hostwall") })
-	if _, err := get(behind.client(), outside.url(t)); err == nil {
+	if _, err := get(clientWithin(behind.within, 2*time.Second), outside.url(t)); err == nil {
 		t.Fatal("the firewall drops nothing")
 	}
 	a := c.ask(t, 2, "", "doctor")
@@ -49,6 +51,18 @@ func TestHostFirewallIsNamed(t *testing.T) {
 	c.sh(t, 2, "nft 'table ip filter { chain FORWARD { type filter hook forward priority 0; policy drop; }; }'")
 	t.Cleanup(func() { c.sh(t, 2, "nft delete table ip filter") })
 	c.awaitText(t, 1, "pod/behind", whyOnly(`policy drop of chain FORWARD in table ip filter (?s:.*) iptables -I FORWARD -i slp\+ -j ACCEPT`))
+
+	// Once the machine reports the pod's unanswered connections, the firewall still comes first, and has the only remedy.
+	c.sh(t, 2, "nft flush chain inet hostwall forward")
+	waiting := clientWithin(behind.within, patience)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, outside.url(t), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 3 { // together, they soon repeat enough packets
+		go waiting.Do(request)
+	}
+	c.awaitText(t, 2, "pod/behind", whyOnly(`^warning: firewall on m2: .* get no answer\n(its verdict|notice)`))
 }
 
 // A program that accepts no IPv6 from outside its pod looks ready, but can't be reached. `peer why` says so.

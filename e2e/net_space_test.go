@@ -67,7 +67,8 @@ func clientWithin(within func(func() error) error, timeout time.Duration) *http.
 		DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, network, address string) (conn net.Conn, err error) {
 			err = within(func() error {
-				conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+				// net/http lets a dial outlive its request, and the machine would report the pod's unanswered connections.
+				conn, err = (&net.Dialer{Timeout: timeout}).DialContext(ctx, network, address)
 				return err
 			})
 			return conn, err

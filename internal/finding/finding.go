@@ -173,6 +173,7 @@ const (
 	ExplainsHangs       = "timeout,abandoned,unreachable" // also those of a site's requests
 	ExplainsWorkers     = "worker"                        // a program kills its workers at a timeout
 	ExplainsSettings    = "name,credentials,certificate,roots,protocol,address," + ExplainsConnections
+	ExplainsUnanswered  = "unanswered" // not even the first packet of a connection gets an answer
 	ExplainsTimeouts    = "timeout"
 	ExplainsConnections = "refused,unreachable,timeout,permission" // the kernel reports a prohibited packet as "permission denied"
 )

@@ -111,7 +111,9 @@ func (h *dialHistory) note(d Dialing, now time.Time) {
 func (h *dialHistory) finding(c Container, server string) finding.Finding {
 	return finding.Finding{
 		Code: pod.ConnectionsUnanswered, Severity: finding.Warning, Since: h.began,
-		Figures:  map[string]string{"to": h.to.String(), finding.FigureExplains: finding.ExplainsTimeouts},
+		Figures: map[string]string{
+			"to": h.to.String(), finding.FigureCause: finding.ExplainsUnanswered, finding.FigureExplains: finding.ExplainsTimeouts,
+		},
 		Sentence: fmt.Sprintf("is in a pod whose connections to %s get no answer", server),
 		Remedy:   correcting("Check that the server is up, that no firewall drops the packets, and the address %s.")(c, h.to.String()),
 	}
