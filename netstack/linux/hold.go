@@ -280,6 +280,7 @@ func (h *Holder) drop(a netip.Addr, have *holding) error {
 	if err != nil || link == nil {
 		return err // the address disappeared with its link
 	}
+	defer h.n.requests.begin()()
 	err = h.n.host.nl.AddrDel(link, lease(a))
 	if errors.Is(err, unix.EADDRNOTAVAIL) {
 		return nil // it has expired
@@ -316,6 +317,7 @@ func (h *Holder) set(a netip.Addr, link string) error {
 	if err != nil {
 		return err
 	}
+	defer h.n.requests.begin()()
 	return h.n.host.wrote(h.n.host.nl.AddrReplace(l, lease(a)), named("address "+a.String()))
 }
 

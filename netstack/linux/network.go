@@ -26,6 +26,8 @@ type Network struct {
 	host   *space // the machine's namespace
 	seed   maphash.Seed
 	writes atomic.Int64
+	// requests tells whether writes may have been ordered by a caller.
+	requests requests
 
 	aliases fastpath.Aliases
 	adopted atomic.Bool // the links of an earlier run have the programs of this one
@@ -95,6 +97,7 @@ func (n *Network) Attach(ctx context.Context, pod host.PodNetwork) (string, erro
 	if err := checkPod(pod); err != nil {
 		return "", fmt.Errorf("attach pod %s: %w", pod.Name, err)
 	}
+	defer n.requests.begin()()
 	defer n.lockPod(pod.ID)()
 	var path string
 	err := n.noteLinks(ctx, pod, false, func() (err error) { path, err = n.attach(ctx, pod); return err })
@@ -223,6 +226,7 @@ func (n *Network) Detach(ctx context.Context, podID string) error {
 	if err := netstack.CheckName("pod ID", podID); err != nil {
 		return fmt.Errorf("detach pod: %w", err)
 	}
+	defer n.requests.begin()()
 	defer n.lockPod(podID)()
 	if err := n.removePod(podID); err != nil {
 		return fmt.Errorf("detach pod %s: %w", podID, err)
@@ -269,6 +273,7 @@ func hasMovedPods(plan host.RoutePlan) bool {
 // Routes implements host.Network. Its error names the machines that no link leads to. The others
 // get their routes.
 func (n *Network) Routes(ctx context.Context, plan host.RoutePlan) error {
+	defer n.requests.begin()()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.plan = &plan

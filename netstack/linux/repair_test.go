@@ -362,3 +362,26 @@ func TestStateTellsWhatIsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestPodsThatComeAndGoAreNoRepair(t *testing.T) {
+	m := newCluster(t, 1).machines[0]
+	m.attach(1)
+
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for ctx.Err() == nil {
+			m.Repair(t.Context())
+		}
+	}()
+	for n := 2; n < 8; n++ {
+		check(t, m.Detach(t.Context(), m.attach(n).ID))
+	}
+	cancel()
+	<-done
+
+	if log := m.log.String(); strings.Contains(log, "repaired the network") {
+		t.Errorf("nothing was damaged, but the log says:\n%s", log)
+	}
+}

@@ -17,6 +17,7 @@ import (
 // returns the IDs of those pods. A starting peer calls it. keep must return true for pods that are
 // being attached at the same time.
 func (n *Network) Sweep(ctx context.Context, keep func(podID string) bool) ([]string, error) {
+	defer n.requests.begin()()
 	kept := map[string]bool{}
 	gone := map[string]bool{}
 	sort := func(id string) {

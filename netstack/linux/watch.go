@@ -174,6 +174,7 @@ func (n *Network) repairOn(ctx context.Context, changed <-chan struct{}, pods *t
 // attached.
 func (n *Network) repair(ctx context.Context, pods *touched) {
 	all, links := pods.take()
+	overlapped := n.requests.watch()
 	before := n.writes.Load()
 	if err := n.repairMachine(ctx); err != nil {
 		n.log.Warn("repair the machine's network", "err", err)
@@ -195,7 +196,7 @@ func (n *Network) repair(ctx context.Context, pods *touched) {
 			n.log.Warn("repair what belongs to the network", "err", err)
 		}
 	}
-	if after := n.writes.Load(); after != before {
+	if after := n.writes.Load(); after != before && !overlapped() {
 		n.log.Info("repaired the network", "changes", after-before)
 	}
 }
