@@ -164,7 +164,19 @@ func (r *resolver) getCounterpart(
 	case instead != "":
 		return nil, errors.New(all.Unknown(word))
 	}
+	if kind := nearestKind(all, word); kind != "" {
+		return nil, api.Errorf(api.NotFound, "%v; did you mean `peer get %s`?", client.AsError(none), kind)
+	}
 	return nil, none
+}
+
+// nearestKind returns the singular or plural of the kind that a word resembles, or "".
+func nearestKind(all *api.Catalog, word string) string {
+	var words []string
+	for _, name := range all.Names() {
+		words = append(words, strings.ToLower(name), all.Table(name).Plural)
+	}
+	return api.Nearest(word, words)
 }
 
 func (t *terminal) printObjects(got *apiv1.GetResponse, output string, one bool) error {

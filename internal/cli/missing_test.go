@@ -152,3 +152,27 @@ func TestRollbackSuggestsAName(t *testing.T) {
 	f.run(t, "rollback", "deployment/web").wantErr(t, exitError, "no revision")
 	f.run(t, "rollback", "5f0c9a3be1d2").wantErr(t, exitError, "no revision")
 }
+
+func TestGetSuggestsAKindForAWordThatNamesNothing(t *testing.T) {
+	f := having(&fake{}, "pod/sits", "")
+	list := f.get
+	f.get = func(r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+		got, err := list(r)
+		if r.GetName() != "" && len(got.GetObjects()) == 0 {
+			return nil, refusal(connect.CodeNotFound, api.Errorf(api.NotFound, "pod/%s does not exist", r.GetName()))
+		}
+		return got, err
+	}
+
+	f.run(t, "get", "pds").wantErr(t, exitError, "pod/pds does not exist; did you mean `peer get pods`?")
+	f.run(t, "get", "deploymnet").wantErr(t, exitError, "did you mean `peer get deployment`?")
+	f.run(t, "get", "sitz").wantErr(t, exitError, "did you mean pod/sits?")
+}
+
+func TestStopOfAJobSaysWhatToDoInstead(t *testing.T) {
+	f := having(&fake{}, "job/nightly", "")
+	f.apply = func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
+		return nil, refusal(connect.CodeInvalidArgument, api.Errorf(api.SpecInvalid, "no such target"))
+	}
+	f.run(t, "stop", "job/nightly").wantErr(t, exitError, "no such target", "peer job cancel", "manual: true")
+}

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds/job"
 )
 
 // targetField is the target that an object should reach.
@@ -52,6 +53,9 @@ cancelled.`,
 			}
 
 			err = c.change(cmd.Context(), note, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_SWITCH, Key: key, SwitchTo: to})
+			if client.Is(err, api.SpecInvalid) && to.Target == api.TargetStopped && hasRuns(c.keys.known(cmd.Context()), key.GetKind()) {
+				return api.Errorf(api.SpecInvalid, "%v. End a run with `peer job cancel`, or pause a schedule with manual: true", client.AsError(err))
+			}
 			if err == nil && to.Target == api.TargetStopped {
 				stopped := client.KeyOf(key)
 				c.term.say("%s stops, and keeps its spec and its volumes. Start it again with `peer switch %s ready`.", stopped, stopped)
@@ -63,6 +67,12 @@ cancelled.`,
 	cmd.Flags().StringVar(&to.Mode, "mode", "", "what to do if another switch is in progress: fail, replace or irreversible (default replace)")
 	cmd.Flags().BoolVar(&to.Cancel, "cancel", false, "cancel the current switch")
 	return cmd
+}
+
+// hasRuns reports whether the objects of a kind work in runs, as jobs do.
+func hasRuns(all *api.Catalog, kind string) bool {
+	_, ok := all.FieldOf(kind, job.FieldRun)
+	return ok
 }
 
 func switchArgs(cmd *cobra.Command, args []string, cancel bool) error {
