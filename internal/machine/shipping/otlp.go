@@ -46,6 +46,9 @@ func newOTLP(address *url.URL, secure *tls.Config, headers map[string]string, ma
 
 func (o *otlp) close() { o.client.CloseIdleConnections() }
 
+// http2Greeting is in the error of net/http if a server answers with a frame of HTTP/2. That error has no type.
+const http2Greeting = `malformed HTTP response "\x00\x00`
+
 // send quotes no answer's text, which may repeat a header.
 func (o *otlp) send(ctx context.Context, batch []excerpt) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, o.address.String(), bytes.NewReader(o.encode(batch)))
@@ -55,6 +58,9 @@ func (o *otlp) send(ctx context.Context, batch []excerpt) error {
 	request.Header = o.header
 
 	answer, err := o.client.Do(request)
+	if err != nil && strings.Contains(err.Error(), http2Greeting) {
+		return fmt.Errorf("%s speaks only HTTP/2, as OTLP's port for gRPC does; use the port for OTLP over HTTP, usually 4318", o.address.Host)
+	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("%s: %w", o.address.Host, withoutOwnPort(failed.Err))
 	}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/net/http2"
+
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
 	"starling.dev/starling/oci"
@@ -169,5 +171,26 @@ func TestRetriesWaitAsTheReceiverDemandsWithinALimit(t *testing.T) {
 		if low, high := slices.Min(delays), slices.Max(delays); low < least || high > least*5/4 || low == high {
 			t.Errorf("after %q, the delays are from %v to %v", value, low, high)
 		}
+	}
+}
+
+func TestThePortForGRPCIsNamed(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body) // or the end of the connection would be a reset
+		conn, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer conn.Close()
+		http2.NewFramer(conn, nil).WriteSettings()
+	}))
+	defer server.Close()
+
+	to, err := newReceiver(entryOTLP, map[string]string{entryOTLP: server.URL}, nil, "m1")
+	check(t, err)
+	defer to.close()
+	if err := to.send(t.Context(), batchOf("line")); is[rejected](err) || !strings.Contains(fmt.Sprint(err), "usually 4318") {
+		t.Errorf("got %v", err)
 	}
 }
