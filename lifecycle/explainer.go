@@ -62,6 +62,8 @@ type Scene struct {
 	Now     time.Time
 	// Self is the name of the peer's machine.
 	Self string
+	// Asked says that a person has run `peer why`. Otherwise each [finding.Hint] is dropped, so a kind need not compute any.
+	Asked bool
 	// See returns an object that exists or is being deleted.
 	See func(api.Key) (Subject, bool)
 	// In returns the objects of a kind in a namespace, sorted by key, without deleted ones. They must not be modified.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
@@ -87,7 +88,7 @@ func (s Style) link(st *apiv1.StepStatus, orderOnly bool) string {
 	if st.GetMachine() != "" && !strings.Contains(text, "/") { // it would read as the machine of the other object
 		text += " on " + st.GetMachine()
 	}
-	if st.GetSinceMs() > 0 {
+	if failedUndo := st.GetCode() == api.UndoFailed; st.GetSinceMs() > 0 && !failedUndo { // its time is that of the last attempt
 		text += " for " + s.age(st.GetSinceMs())
 	}
 	if st.GetCode() != "" {

@@ -103,7 +103,10 @@ func missesData(f finding.Finding) bool {
 }
 
 // write is a value that a field got. It is "" for a field that was removed or missing.
-type write struct{ value, author string }
+type write struct {
+	value, author string
+	at            time.Time
+}
 
 // writesOf returns the values that a field has had, the oldest first.
 func writesOf(revs []crdt.Rev, field string) (writes []write) {
@@ -111,7 +114,7 @@ func writesOf(revs []crdt.Rev, field string) (writes []write) {
 		i := slices.IndexFunc(r.Ops, func(op crdt.Op) bool { return op.Path == field })
 		switch {
 		case i >= 0 && r.Refused == "":
-			writes = append(writes, write{r.Ops[i].Value, r.Author})
+			writes = append(writes, write{r.Ops[i].Value, r.Author, time.UnixMilli(crdt.Millis(r.HLC))})
 		case len(r.Parents) == 0: // it was created without the field
 			writes = append(writes, write{})
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // maxClauses bounds a description. A site may have many routes.
-const maxClauses = 8
+const maxClauses = 10
 
 // description summarizes a converged object, so that a person can spot a spec that is valid but wrong.
 func description(c *peer.Core, scene *lifecycle.Scene, of lifecycle.Subject) string {

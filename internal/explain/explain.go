@@ -44,7 +44,6 @@ type Explainer struct {
 	found  map[api.Key][]finding.Finding // has a nil entry while the object's findings are computed, which ends cycles
 
 	pending map[api.Key]bool // the objects whose findings are being computed
-	asked   bool             // Why was called, so the findings that kinds have only for it count
 }
 
 // New returns an explainer. Use it only between two turns of the core.
@@ -179,7 +178,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 		return Answer{}, false
 	}
 
-	e.asked = true
+	e.scene.Asked = true
 	related := e.related(key)
 	servers := involved(e, related)
 	related = slices.Concat(related, servers)
@@ -187,7 +186,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s)}
 	own := e.Findings(key)
 	a.LastEdit = lastEdit(e.scene, related, own)
-	a.Findings = slices.Concat(own, observedHints(e.scene, related, own))
+	a.Findings = slices.Concat(own, alternatingEdits(e.scene, related), observedHints(e.scene, related, own))
 	if !failsOutright(a.Chain, own) {
 		a.Findings = append(a.Findings, busyMachines(e.scene, related, own)...)
 	}
@@ -239,6 +238,9 @@ func (e *Explainer) reached(s engine.Seen) finding.Finding {
 
 	if other, how := e.core.BoundDown(key); other != "" {
 		f.Sentence += fmt.Sprintf("; it is bound to %s, which %s", other, how)
+		if reason, known := stoppedOrDeleted(e, other); known {
+			f.Sentence, f.Since, f.Remedy = f.Sentence+"; "+reason.Sentence, reason.Since, reason.Remedy
+		}
 	} else if act, ok := e.switchedOff(s); ok {
 		f.Sentence += fmt.Sprintf("; %s set that target %s ago", act.author, e.scene.Ago(act.at))
 		f.Since, f.Remedy = act.at, act.undo

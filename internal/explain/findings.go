@@ -56,7 +56,7 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 		list = compute(e.scene, subject(s))
 	}
 	list = slices.DeleteFunc(slices.Concat(list, affecting(e, s)), func(f finding.Finding) bool {
-		return !e.asked && f.Figures[finding.FigureEvidence] == finding.ForWhy
+		return !e.scene.Asked && f.Figures[finding.FigureEvidence] == finding.ForWhy
 	})
 
 	for _, f := range slices.Concat(e.observed[key], e.observed[api.Key{Kind: key.Kind}]) {

@@ -200,20 +200,22 @@ func noticesOf(scene *lifecycle.Scene, servers []engine.Seen, told []finding.Fin
 	return list[:min(len(list), maxHints)]
 }
 
-// unusedSources reports the configs and secrets beside some objects that a person has just written, and that nothing uses.
+// unusedSources reports the configs and secrets that a person has just written, and that nothing uses. They are beside some pods,
+// or are the first object.
 func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
 	const lately, searched = time.Hour, 10 // the search for users reads all workloads
-	namespace := related[0].Object.Key.Namespace
-	if !slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers }) {
-		return nil
-	}
+	asked := related[0].Object.Key
+	hasPods := slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers })
 
 	var changes []change
 	for _, k := range kinds.All() {
 		if !k.Table.HoldsValues {
 			continue
 		}
-		for _, o := range scene.In(k.Table.Name, namespace) {
+		for _, o := range scene.In(k.Table.Name, asked.Namespace) {
+			if !hasPods && (o.Key != asked || k.Table.Sealed) { // the cluster itself uses some secrets
+				continue
+			}
 			s, _ := c.See(o.Key)
 			if last, ok := lastChange(s); ok && scene.Now.Sub(last.at) < lately && !configuresCluster(o.Key) && o.Key.Name != config.Inventory {
 				changes = append(changes, last)

@@ -105,6 +105,22 @@ func (e *Explainer) deleted(key api.Key) (finding.Finding, bool) {
 	return f, true
 }
 
+// stoppedOrDeleted says who has deleted or stopped the object that a spec names, or returns false.
+func stoppedOrDeleted(e *Explainer, name string) (finding.Finding, bool) {
+	key, err := e.scene.Parse(name)
+	if err != nil || e.hidden(key) {
+		return finding.Finding{}, false
+	}
+
+	s, exists := e.see(key)
+	if !exists || s.Object.Deleted {
+		return e.deleted(key)
+	}
+	a, stopped := e.switchedOff(s)
+	sentence := fmt.Sprintf("%s set that target %s ago", a.author, e.scene.Ago(a.at))
+	return finding.Finding{Sentence: sentence, Since: a.at, Remedy: a.undo}, stopped && s.Kind.Down(s.Kind.Goal(s.Object.Fields))
+}
+
 // Missing explains the end of an object that no longer exists. It returns false if the log has no trace of it.
 func (e *Explainer) Missing(key api.Key) (finding.Finding, bool) {
 	if _, was := e.core.Trust().Former(key.Name); was && Expelled(e.core, key) {

@@ -131,6 +131,11 @@ const (
 	ForWhy         = "why"
 )
 
+// Hint returns a notice that only `why` shows. It suits a setting that is valid, and may not have the intended effect.
+func Hint(code, sentence string, remedy Remedy) Finding {
+	return Finding{Code: code, Severity: Notice, Figures: map[string]string{FigureEvidence: ForWhy}, Sentence: sentence, Remedy: remedy}
+}
+
 // Confirmed returns evidence as a finding that answers show.
 func (f Finding) Confirmed() Finding {
 	f.Figures = maps.Clone(f.Figures)

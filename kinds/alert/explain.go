@@ -20,6 +20,7 @@ const (
 	receiverDown     = "ReceiverDown"
 	recipientRefused = "RecipientRefused"
 	heartbeatFails   = "HeartbeatFails"
+	onlyUnmatched    = "OnlyUnmatched"
 	senderTooOld     = "SenderTooOld"
 )
 
@@ -29,6 +30,7 @@ func explainer() lifecycle.Explainer {
 			{Code: receiverDown, Means: "The alert's last message was not delivered. It is kept, and retried."},
 			{Code: recipientRefused, Means: "The mail server refused a recipient of the alert's last message. Only the others got it."},
 			{Code: heartbeatFails, Means: "The last request for the URL of the alert's heartbeat has failed."},
+			{Code: onlyUnmatched, Means: "An entry of the alert's only names an object that it does not cover. Only `why` shows that."},
 			{Code: senderTooOld, Means: "A manager's release lacks alerts. An alert that falls to that machine is not sent."},
 			{Code: TooManyProblems, Means: "More problems are firing than an alert keeps track of. Only its receiver is told that."},
 			{Code: api.ValueMissing, Means: "A secret lacks a value that the alert needs."},
@@ -46,7 +48,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		return missing
 	}
 
-	list := oldSenders(s, o.Key)
+	list := append(oldSenders(s, o.Key), unmatched(s, SpecOf(o.Key, o.Fields))...)
 	status, test := StatusOf(o.Results[stepSend].Outputs), "peer alert test "+o.Key.String()
 	if f := status.Receiver; f.Reason != "" {
 		list = append(list, finding.Finding{
@@ -131,7 +133,9 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	} else {
 		clauses = append(clauses, fmt.Sprintf("its last message was sent %s ago", s.Ago(status.Sent)))
 	}
-	return append(clauses, silences(s, spec)...)
+	clauses = append(clauses, silences(s, spec)...)
+	return append(clauses, fmt.Sprintf("a problem fires from the severity %s on, after %s, and until it has been gone for %s",
+		spec.Severity, o.Fields.String(fieldFor), o.Fields.String(fieldEndAfter)))
 }
 
 // filterOf returns the end of a clause that names an alert's only and except, or "".

@@ -96,9 +96,12 @@ func Kinds() []lifecycle.Kind {
 			}}}},
 		}
 	}
+
+	step := kind(stepTable, LoopSteps, "The step is part of the lifecycle.")
+	step.Explainer.Describe = describeStep
 	return []lifecycle.Kind{
 		kind(kindTable, LoopKinds, "Objects of the kind can be made."),
-		kind(stepTable, LoopSteps, "The step is part of the lifecycle."),
+		step,
 		kind(targetTable, LoopSteps, "The target is part of the lifecycle."),
 	}
 }

@@ -47,10 +47,7 @@ func explainer() lifecycle.Explainer {
 		Findings:   findings,
 		Cause:      cause,
 		Supports:   supports,
-		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {
-			clauses := pod.Describe(s, of.Object.Fields, backend.Of(s, Entry(of.Object)).Serving(s))
-			return append(clauses, describeScale(s, of.Object)...)
-		},
+		Describe:   describe,
 		Phase: func(of lifecycle.Subject) string {
 			if trouble := of.Eval.Trouble(); trouble.State == lifecycle.StateBlocked && trouble.Code == api.RolledBack {
 				return "rolled back"

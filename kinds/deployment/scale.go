@@ -191,6 +191,20 @@ func describeScale(s *lifecycle.Scene, o *lifecycle.Object) []string {
 		s.Ago(status.Time(statusScaledAt)), status.String(statusScaledFor))}
 }
 
+// describeMeasure returns a clause with the load that spec.scale follows, if the fields have that.
+func describeMeasure(f api.Fields) []string {
+	scale, ok := ScaleOf(f)
+	if !ok {
+		return nil
+	}
+
+	adds := fmt.Sprintf("pods are added only if each gets more than %d requests a second from sites", scale.Target)
+	if scale.ByCPU {
+		adds = fmt.Sprintf("pods are added only if each uses more than cpu: %s, which waiting for I/O does not", api.FormatCPU(scale.Target))
+	}
+	return []string{adds, fmt.Sprintf("they are removed after %s of low load, down to %d", scale.DownAfter, scale.Min)}
+}
+
 // beingScaled explains a recent decision while the deployment has not converged, and so has no description.
 func beingScaled(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	const recent = 10 * time.Minute

@@ -51,6 +51,11 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) (clauses []string) {
 		clauses = append(clauses, fmt.Sprintf("its last run began %s ago (%s)", s.Ago(last.started), last.state))
 	}
 
+	if n := f.Int("spec.completions"); n > 1 {
+		clauses = append(clauses, fmt.Sprintf("each run has %d pods, %d at a time, which do the same work unless the program reads %s",
+			n, min(n, max(f.Int("spec.parallel"), 1)), indexVariable))
+	}
+
 	switch next := status.Time("status.next"); {
 	case f.Bool("spec.manual"):
 		return append(clauses, "it runs only when a person starts it")

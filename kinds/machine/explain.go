@@ -1,10 +1,13 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/internal/backend"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -40,7 +43,7 @@ func explainer() lifecycle.Explainer {
 			{Code: LinkWithoutUDP, Means: "The machine's probes don't arrive at another by UDP, so they use the connection."},
 			{Code: LinkWithoutTunnel, Means: "Another machine is behind a NAT and has no tunnel to this one, so their pods can't reach each other."},
 		}, resolverDocs...),
-		Findings: findings,
+		Findings: findings, Cause: cause, Describe: describe,
 		Phase: func(of lifecycle.Subject) string {
 			if of.Eval.Goal == api.TargetDrained && of.Eval.Verdict != lifecycle.Converged {
 				return "draining"
@@ -61,6 +64,35 @@ func findings(_ *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		Sentence: fmt.Sprintf("the upgrade of %s to %s is paused", o.Key, to),
 		Remedy:   finding.Run("Continue it with %s.", "peer upgrade finish"),
 	}}
+}
+
+// cause explains a drain that waits for an object whose own steps are done.
+func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
+	key, err := s.Parse(step.For)
+	if err != nil || step.Step != api.TargetDrained || of.Eval.Silent != "" || key.Kind == table.Name {
+		return f
+	}
+
+	f.Sentence = fmt.Sprintf("%s: %s; the drain waits for %s", of.Object.Key, step.Message, key)
+	if o, ok := s.Cluster.Object(key); ok && o.Fields.Has(pod.FieldTicket) {
+		f.Sentence += ", since the pod of a job is not moved once it has started"
+		f.Remedy = finding.Run("Wait for its end, or end the run with %s.", "peer job cancel "+pod.Owner(o))
+	}
+	return f
+}
+
+// describe implements [lifecycle.Explainer.Describe].
+func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
+	o := of.Object
+	clauses := []string{"its labels: " + cmp.Or(finding.List(backend.Pairs(o.Fields.Map("spec.labels"))), "none")}
+	if s.Cluster.Member(o.Key.Name).Untrusted {
+		clauses = append(clauses, "it has the rank member")
+	}
+
+	if of.Eval.Goal != api.TargetDrained && s.Cluster.Placed(o.Key.Name, o.Key) == 0 {
+		clauses = append(clauses, "it has no pods, and those of other machines don't move to balance the load")
+	}
+	return append(clauses, "its metrics are open to "+cmp.Or(finding.List(o.Fields.Strings("spec.metrics.allow")), "nobody"))
 }
 
 // Busy returns the finding that says what keeps a machine's processors busy. Only `why` has a current one.

@@ -3,6 +3,7 @@ package pod
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
@@ -34,7 +35,24 @@ func Describe(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) (cl
 	if ports := HostPorts(spec); len(ports) > 0 && !spec.Bool("spec.network.publish") {
 		clauses = append(clauses, fmt.Sprintf("its host port %d is open only on %s", ports[0].Host, where))
 	}
-	return append(clauses, LastLineOf(s, pods)...)
+	return slices.Concat(clauses, describeSleep(s, spec, pods), LastLineOf(s, pods))
+}
+
+// describeSleep returns a clause about spec.sleep, unless a finding tells the state of the pods.
+func describeSleep(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object) []string {
+	isTold := func(f finding.Finding) bool {
+		return slices.ContainsFunc(sleepDocs, func(doc finding.Doc) bool { return doc.Code == f.Code })
+	}
+	hasFinding := func(o *lifecycle.Object) bool { return slices.ContainsFunc(s.Observed(o.Key), isTold) }
+
+	switch {
+	case !spec.Has(FieldSleep) || slices.ContainsFunc(pods, hasFinding):
+		return nil
+	case SleepsAfter(pods[0]) == 0:
+		return []string{"it never sleeps, since it shares a volume that fails over"}
+	}
+	return []string{fmt.Sprintf("it sleeps after %s without a new connection, and each one restarts that time, also a monitor's or scraper's",
+		spec.String(FieldSleep))}
 }
 
 // commandOf returns a clause with the command that the spec gives a pod's only container, or nil if that is missing or long.
@@ -48,6 +66,12 @@ func commandOf(o *lifecycle.Object) []string {
 	s := SetupOf(o, names[0])
 	if !s.HasCommand || len(s.CommandLine) > longest || finding.MayShowCredential(s.CommandLine) {
 		return nil
+	}
+
+	at := api.Child("spec.containers", names[0])
+	words := append(o.Fields.Strings(at+".command"), o.Fields.Strings(at+".args")...)
+	if slices.ContainsFunc(words, func(word string) bool { return strings.Contains(word, " ") }) {
+		return []string{fmt.Sprintf("its command is %q", words)}
 	}
 	return []string{fmt.Sprintf("its command is %q", s.CommandLine)}
 }

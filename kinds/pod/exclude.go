@@ -26,10 +26,13 @@ func addExcluded(all *map[string][]string, f api.Fields) {
 }
 
 // Suits reports whether the labels of a machine are as the spec of a pod, or a template, demands.
-func Suits(machine *lifecycle.Object, f api.Fields) bool {
+func Suits(machine *lifecycle.Object, f api.Fields) bool { return Mismatch(machine, f) == "" }
+
+// Mismatch returns why the labels of a machine don't suit such a spec, or "".
+func Mismatch(machine *lifecycle.Object, f api.Fields) string {
 	var excluded map[string][]string
 	addExcluded(&excluded, f)
 
 	m := sched.Machine{Name: machine.Key.Name, Labels: machine.Fields.Map("spec.labels")}
-	return m.Mismatch(f.Map("spec.require"), excluded) == ""
+	return m.Mismatch(f.Map("spec.require"), excluded)
 }

@@ -32,6 +32,7 @@ const (
 	LastComplaint         = "LastComplaint"
 	MountHidesFiles       = "MountHidesFiles"
 	OpenFilesExhausted    = "OpenFilesExhausted"
+	OutputBuffered        = "OutputBuffered"
 	OutputStopped         = "OutputStopped"
 	ProcessOOMKilled      = "ProcessOOMKilled"
 	ShareDown             = "ShareDown"
@@ -72,6 +73,7 @@ var containerDocs = []finding.Doc{
 	{Code: MountEmpty, Means: "A mounted directory of the machine is empty. A container that may write to it gets 5 minutes to fill it."},
 	{Code: LastComplaint, Means: "A container has lately written a warning or a single error. Only `why` shows that."},
 	{Code: MountHidesFiles, Means: "A mount hides files that the image has at its path. For a volume, only `why` shows that."},
+	{Code: OutputBuffered, Means: "A container runs Python, Ruby or Perl, and has never written output. Only `why` shows that."},
 	{Code: OpenFilesExhausted, Means: "A process of a container has 95 % of the open files that its limit permits."},
 	{Code: OutputStopped, Means: "A running container of a job has written nothing for a minute. The finding quotes its last line."},
 	{Code: ProcessOOMKilled, Means: "The kernel killed a process of a running container for lack of memory. It ends 5 minutes later."},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/host"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
@@ -18,12 +19,14 @@ import (
 const (
 	passwordChanged = "PasswordChanged"
 	referenceInFile = "ReferenceInFile"
+	valueForInit    = "ValueForInit"
 	valueUnread     = "ValueUnread"
 )
 
 var staleDocs = []finding.Doc{
 	{Code: passwordChanged, Means: "A password changed in the last 24 hours, and the data of a program may still have the old one."},
 	{Code: referenceInFile, Means: "A mounted config contains a reference like ${secret/db:password}, which only variables can use."},
+	{Code: valueForInit, Means: "A value has changed in the last 24 hours that only an init container gets. Only `why` shows that."},
 	{Code: valueUnread, Means: "A config or secret changed after a container with onChange: none started."},
 }
 
@@ -49,6 +52,11 @@ func staleValues(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 			list = append(list, s.Once(sharedValue{source, u.name}, func() []finding.Finding {
 				return lockedOut(s, source, u.name, changed)
 			})...)
+			if s.Asked && s.Now.Sub(changed) < passwordNotice && HasVolumes(o.Fields) && onlyForInit(o, source) {
+				list = append(list, finding.Hint(valueForInit,
+					fmt.Sprintf("%s has changed, but in %s only the init container %s gets it", source, name, container),
+					finding.Advise("If that writes it to a volume, check that it replaces the old file. Or mount it where it is read.")))
+			}
 			later := changed.After(started.Add(time.Second)) || changed.After(o.Results["container"].Finished) // started has no fraction
 			if later && onChange(o.Fields, container) == "none" {
 				list = append(list, finding.Finding{
@@ -61,6 +69,14 @@ func staleValues(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 		}
 	}
 	return list
+}
+
+// onlyForInit reports whether no container but those with the role init uses a config or secret.
+func onlyForInit(o *lifecycle.Object, source api.Key) bool {
+	isSource := func(u use) bool { return u.key(o.Key.Namespace) == source }
+	return !slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
+		return roleOf(o.Fields, name) != host.RoleInit && slices.ContainsFunc(usesOf(o.Fields, name), isSource)
+	})
 }
 
 // literalReferences reports the mounted configs with a reference in their content. The program gets it as plain text.

@@ -42,6 +42,9 @@ func explainer() lifecycle.Explainer {
 			{Code: NoSuchPort, Means: "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding."},
 		}, clientDocs...),
 		Observed: true, Findings: findings, Affects: affects, Describe: describe,
+		Cause: func(s *lifecycle.Scene, of lifecycle.Subject, _ lifecycle.StepState, f finding.Finding) finding.Finding {
+			return WithHolders(s, of.Object, f)
+		},
 		Supports: func(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
 			return []lifecycle.Support{{Keys: backend.Of(s, Entry(of.Object)).Serving(s).Keys(), Vital: true}}
 		},
@@ -67,8 +70,11 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	}
 
 	clauses := []string{"it leads to " + finding.List(owners)}
+	if _, external := PoolOf(of.Object); len(external) > 0 {
+		clauses = append(clauses, fmt.Sprintf("clients outside of the cluster use %v", external))
+	}
 	if !spec.Address.IsValid() {
-		return append(clauses, "it has no address, so its name gives those of the pods, and clients must use the pods' own ports")
+		return append(clauses, "it has no inner address, so its name gives those of the pods, and clients must use the pods' own ports")
 	}
 	for _, p := range spec.Ports {
 		text := fmt.Sprintf("%d/%s", p.Port, p.Protocol)
@@ -81,9 +87,9 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		clauses = append(clauses, "its address accepts "+finding.List(ports))
 	}
 	if spec.Affinity {
-		return append(clauses, "each client stays with one pod")
+		return append(clauses, "each client address stays with one pod (affinity), so all clients behind a proxy or NAT go to the same one")
 	}
-	return append(clauses, "each connection may go to another pod")
+	return append(clauses, "each connection may go to another pod, and all its requests stay with that one")
 }
 
 // mixed reports a service whose pods belong to several deployments. A selector that is too wide has that effect.

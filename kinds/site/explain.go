@@ -51,7 +51,7 @@ func explainer() lifecycle.Explainer {
 			{Code: SitesNotServed, Means: "A machine can't serve sites: another program has port 80 or 443, or a firewall drops the requests."},
 			{Code: RequestsThrottled, Means: "The pods of a route answer more than half of its recent requests with 429."},
 			{Code: UpgradesFail, Means: "The pods of a route have declined 5 requests for a WebSocket from one machine, and accepted none."},
-		}, requestDocs, needDocs, nameDocs),
+		}, requestDocs, needDocs, nameDocs, unusedDocs),
 		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
 	}
 }
@@ -106,7 +106,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 		}
 	}
 	list = append(list, unmetNeeds(s, of.Object)...)
-	list = append(list, orderFindings(of.Object)...)
+	list = slices.Concat(list, orderFindings(of.Object), literalPaths(key, of.Object.Fields), withoutShare(of.Object))
 	return slices.Concat(list, brokenPaths(s, key), takenHosts(s, of.Object), shadowedRoutes(of.Object), reachFindings(s, of.Object))
 }
 
@@ -201,7 +201,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 			fmt.Sprintf("peer secret set %s pem", f.Because))
 	}
 	if step.Code != api.ServiceMissing {
-		return f
+		return servicekind.WithHolders(s, o, f)
 	}
 
 	for _, e := range ends(o.Fields) {

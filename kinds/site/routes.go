@@ -30,7 +30,7 @@ func Kind() lifecycle.Kind {
 		Sharing:   "give each site its own spec.hosts, as in hosts: [shop.example.com], or add a path to spec.routes of that site",
 		Derive:    derive,
 		Explainer: explainer(),
-		Admission: lifecycle.Admission{CheckValue: checkPEM, Privilege: privilege},
+		Admission: lifecycle.Admission{CheckValue: checkPEM, Privilege: privilege, Warn: warn},
 		Uses:      uses,
 	}
 }

@@ -14,10 +14,11 @@ import (
 
 // The codes of a volume's findings.
 const (
-	dataLeft     = "DataLeftBehind"
-	dataReplaced = "DataReplaced"
-	noBackupYet  = "NoBackupYet"
-	volumeHeldUp = "VolumeHeldUp"
+	dataLeft       = "DataLeftBehind"
+	dataReplaced   = "DataReplaced"
+	noBackupYet    = "NoBackupYet"
+	backupOfUnused = "BackupOfUnused"
+	volumeHeldUp   = "VolumeHeldUp"
 )
 
 func explainer(pods Pods) lifecycle.Explainer {
@@ -27,6 +28,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
+			{Code: backupOfUnused, Means: "The volume has scheduled backups, and no pod mounts it. Only `why` shows that."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},
 			{Code: volumeHeldUp, Means: "A volume that the object uses or moves with is not ready, or its copy or backup fails."},
@@ -68,23 +70,11 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			Remedy: finding.Run(advice+", or make one now with %s.", "peer volume backup "+o.Key.String()),
 		})
 	}
+	if of.Works() && o.Fields.Has("spec.backup.schedule") && s.Asked && len(s.Cluster.Users(o.Key)) == 0 {
+		list = append(list, finding.Hint(backupOfUnused, fmt.Sprintf("no pod mounts %s now, so its backups get no new data", o.Key),
+			finding.Advise("If the program keeps its data elsewhere now, mount this volume again, or back up the other place.")))
+	}
 	return list
-}
-
-// describeUse implements [lifecycle.Explainer.Describe].
-func describeUse(s *lifecycle.Scene, of lifecycle.Subject) []string {
-	status, copies, backup := of.Object.Status(), "it has no copy", "it has no backup"
-	if machines := status.Strings("status.copied"); len(machines) > 0 {
-		copies = "its newest copy is on " + finding.List(machines)
-	}
-	if at := status.Time("status.backup.time"); !at.IsZero() {
-		backup = fmt.Sprintf("its last backup began %s ago", s.Ago(at))
-	}
-
-	if len(s.Cluster.Users(of.Object.Key)) == 0 {
-		return []string{"nothing uses it", copies, backup}
-	}
-	return []string{copies, backup}
 }
 
 // replaced reports that a volume continues from older data.
@@ -196,6 +186,10 @@ func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.S
 		f.Remedy = finding.Advise("Bring %s back, if you can. Otherwise continue from a backup with `peer volume restore`.", Of(o).Claim.Machine)
 	case step.Code == api.VolumeUnplaced:
 		f.Sentence += lastRefusal(o)
+		if step.Step == "spread" {
+			f.Remedy = finding.Advise("A copy needs another machine on which the volume's pods could run. Add or resume one, " +
+				"loosen the pods' require, or lower the volume's copies.")
+		}
 	case step.Code == api.BackupFailed:
 		f.Remedy = finding.Run("Fix what the message names, or else check the target and the secret. Then run %s.",
 			"peer volume backup "+o.Key.String())

@@ -1,0 +1,30 @@
+package custom
+
+import (
+	"cmp"
+	"fmt"
+
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/lifecycle"
+)
+
+// describeStep implements [lifecycle.Explainer.Describe]. It says when the step does not run.
+func describeStep(_ *lifecycle.Scene, of lifecycle.Subject) []string {
+	s := decodeStep(of.Object.Fields, "spec")
+	clauses := []string{fmt.Sprintf("the loop %s runs it for each %s", s.Loop, s.Kind)}
+	if s.Existing == ExistingNextRun {
+		clauses = append(clauses, "older objects run it only at their next edit, without existing: now")
+	}
+	if len(s.Authors.By) > 0 {
+		clauses = append(clauses, "it sees only edits by "+finding.List(s.Authors.By))
+	}
+	if len(s.Authors.NotBy) > 0 {
+		clauses = append(clauses, "it ignores edits by "+finding.List(s.Authors.NotBy))
+	}
+
+	clauses = append(clauses, "the fields whose changes run it again: "+cmp.Or(finding.List(s.Reads), "none"))
+	if !s.Undo {
+		clauses = append(clauses, "without undo: true, the loop is not called when an object is deleted")
+	}
+	return clauses
+}
