@@ -66,10 +66,11 @@ func networkFindings(list []linux.Finding) (out []*apiv1.Finding) {
 // effectsOf returns the [finding.FigureExplains] of a fault of the network, or "".
 func effectsOf(f linux.Finding) string {
 	var effects []string
-	if f.Other != "" || f.CutsOff {
+	cutsAll := f.CutsOff && !f.IPv4
+	if f.Other != "" || cutsAll {
 		effects = append(effects, finding.ExplainsHangs)
 	}
-	if f.CutsOff {
+	if cutsAll {
 		effects = append(effects, finding.ExplainsUnanswered)
 	}
 	if f.Lookups {

@@ -26,6 +26,7 @@ func TestAFaultOfTheNetworkExplainsItsEffects(t *testing.T) {
 		{linux.Finding{Check: "firewall", CutsOff: true, Lookups: true}, []string{"name", "timeout", "unreachable", "unanswered"}},
 		{linux.Finding{Check: "mtu", Other: "m2"}, []string{"timeout", "unreachable"}},
 		{linux.Finding{Check: "firewall", Sites: true}, nil},
+		{linux.Finding{Check: "forwarding", CutsOff: true, IPv4: true}, nil},
 	} {
 		reason := finding.Finding{Figures: networkFindings([]linux.Finding{c.fault})[0].GetFigures()}
 		got := slices.DeleteFunc([]string{"name", "timeout", "unreachable", "unanswered", "space"}, func(cause string) bool {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -62,7 +63,9 @@ func TestHostFirewallIsNamed(t *testing.T) {
 	for range 3 { // together, they soon repeat enough packets
 		go waiting.Do(request)
 	}
-	c.awaitText(t, 2, "pod/behind", whyOnly(`^warning: firewall on m2: .* get no answer\n(its verdict|notice)`))
+	if said := c.awaitText(t, 2, "pod/behind", whyOnly(says+`.* get no answer`)); strings.Contains(said, "Check that the server is up") {
+		t.Errorf("the effect has a remedy of its own: %s", said)
+	}
 }
 
 // A program that accepts no IPv6 from outside its pod looks ready, but can't be reached. `peer why` says so.

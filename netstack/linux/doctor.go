@@ -27,6 +27,7 @@ type Finding struct {
 	Other   string // the machine at the other end of a faulty path
 	CutsOff bool   // the machine's pods don't reach other machines or the world
 	Lookups bool   // a firewall drops the DNS queries of pods
+	IPv4    bool   // only IPv4 suffers, so pods still reach each other
 }
 
 // String prints the finding in one line.
@@ -97,6 +98,7 @@ func (n *Network) checkFirewall(state machineState, uplinks []string, peer []fir
 	for _, f := range list {
 		found = append(found, Finding{
 			Check: "firewall", Problem: f.Problem, Remedy: f.Remedy, Fix: f.Fix, Sites: f.Sites, CutsOff: f.Pods, Lookups: f.Lookups,
+			IPv4: f.IPv4,
 		})
 	}
 	return found, err
@@ -149,7 +151,9 @@ func (n *Network) checkSysctls(uplinks []string) []Finding {
 	for _, w := range want {
 		if have[w.key] == w.bad {
 			remedy := "run: sysctl -w " + netstack.Sysctl{Key: w.key, Value: w.good}.Setting()
-			found = append(found, Finding{Check: w.check, Problem: w.why, Remedy: remedy, CutsOff: w.check != "rp_filter"})
+			found = append(found, Finding{
+				Check: w.check, Problem: w.why, Remedy: remedy, CutsOff: w.check != "rp_filter", IPv4: strings.HasPrefix(w.key, "net/ipv4/"),
+			})
 		}
 	}
 	return found

@@ -47,6 +47,7 @@ type Finding struct {
 	Sites   bool   // the dropped packets include the requests of visitors to sites
 	Pods    bool   // they include traffic that the machine forwards for its own pods
 	Lookups bool   // they include the DNS queries of pods
+	IPv4    bool   // the table sees only IPv4
 }
 
 // Check reports chains of other programs that drop packets which the machine forwards for its pods
@@ -82,6 +83,7 @@ func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 			f := set.finding(list)
 			f.Sites = slices.ContainsFunc(list, func(b blocked) bool { return b.isVisit(links[0], peer) })
 			f.Pods = slices.ContainsFunc(list, func(b blocked) bool { return b.isForOwnPods() })
+			f.IPv4 = set.table.Family == nftables.TableFamilyIPv4
 			f.Lookups = slices.ContainsFunc(list, func(b blocked) bool { return b.isLookup() })
 			found = append(found, f)
 		}
