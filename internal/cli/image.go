@@ -82,7 +82,12 @@ func imageLoadCommand(c *cli) *cobra.Command {
 		Long: "Load the images of an archive to this machine. The archive comes from `docker save`, or is an OCI layout in a tar file.\n" +
 			"It may be compressed with gzip.",
 		Example: "  peer image load -f hello.tar\n  docker save hello:1 | peer image load -f -",
-		Args:    cobra.NoArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return fmt.Errorf("name the archive with -f: peer image load -f %s", args[0])
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			archive, err := c.term.open(cmd.Context(), file)
 			if err != nil {

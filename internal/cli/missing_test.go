@@ -176,3 +176,7 @@ func TestStopOfAJobSaysWhatToDoInstead(t *testing.T) {
 	}
 	f.run(t, "stop", "job/nightly").wantErr(t, exitError, "no such target", "peer job cancel", "manual: true")
 }
+
+func TestImageLoadNamesItsFlag(t *testing.T) {
+	(&fake{}).run(t, "image", "load", "hello.tar").wantErr(t, exitError, "peer image load -f hello.tar")
+}
