@@ -64,6 +64,8 @@ type Scene struct {
 	Self string
 	// Asked says that a person has run `peer why`. Otherwise each [finding.Hint] is dropped, so a kind need not compute any.
 	Asked bool
+	// Hidden reports whether the reader may not read an object. A sentence may name such an object, and say no more.
+	Hidden func(api.Key) bool
 	// See returns an object that exists or is being deleted.
 	See func(api.Key) (Subject, bool)
 	// In returns the objects of a kind in a namespace, sorted by key, without deleted ones. They must not be modified.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/peer"
 )
 
@@ -35,10 +36,12 @@ func TestWhyOfSettingsWithoutEffect(t *testing.T) {
 `
 
 	checkAnswers(t, map[string]whyCase{
-		"a wider Allow":     {allows(strict, `from: {namespace: "*"}`), "allow/own", []string{"AllowCovered", "allow/other lets everybody"}},
-		"a narrower Allow":  {allows(`from: {namespace: "*"}`, strict), "allow/own", []string{"!AllowCovered"}},
-		"an equal Allow":    {allows(strict, strict), "allow/own", []string{"!AllowCovered"}},
-		"an Allow for UDP":  {allows(strict, "ports: {p: {port: 8080, protocol: udp}}"), "allow/own", []string{"!AllowCovered"}},
+		"a wider Allow":    {allows(strict, `from: {namespace: "*"}`), "allow/own", []string{"AllowCovered", "allow/other lets everybody"}},
+		"a narrower Allow": {allows(`from: {namespace: "*"}`, strict), "allow/own", []string{"!AllowCovered"}},
+		"an equal Allow":   {allows(strict, strict), "allow/own", []string{"!AllowCovered"}},
+		"an Allow for UDP": {allows(strict, "ports: {p: {port: 8080, protocol: udp}}"), "allow/own", []string{"!AllowCovered"}},
+		"a pod that needs no Allow": {allows(strict, strict) + "\n---\n{kind: Pod, name: p, spec: {host: [network], " + plain + "}}", "allow/own",
+			[]string{"notice AllowBypassed", "pod/p"}},
 		"a wider limit":     {allows(oneHost, "to: {outside: [0.0.0.0/0]}"), "allow/own", []string{"AllowCovered"}},
 		"an exception":      {allows(oneHost, "to: {outside: [0.0.0.0/0], except: [192.0.2.0/24]}"), "allow/own", []string{"!AllowCovered"}},
 		"a base for limits": {allows("to: {outside: []}", oneHost), "allow/own", []string{"!AllowCovered"}},
@@ -52,7 +55,12 @@ func TestWhyOfSettingsWithoutEffect(t *testing.T) {
 		"a full split": {split("100"), "site/shop", []string{"ShareZero", "don't see changes to web"}},
 		"a canary":     {split("10"), "site/shop", []string{"!ShareZero"}},
 
-		"an unused config":   {settings, "config/shop/c", []string{"SourceUnused"}},
+		"an unused config": {settings, "config/shop/c", []string{"SourceUnused"}},
+		"an unused secret": {"{kind: Secret, name: s, spec: {values: {a: b}}}", "secret/s", []string{"SourceUnused"}},
+		"misplaced settings": {"{kind: Config, name: registries, namespace: shop, spec: {values: {a: b}}}", "config/shop/registries",
+			[]string{"only in the namespace default", "!mount it"}},
+		"a job in the background": {`{kind: Job, name: j, spec: {manual: true, containers: {app: {image: "localhost/hello:1", ` +
+			`command: [sh, -c, "export &"]}}}}`, "job/j", []string{"WorkInBackground"}},
 		"a used config":      {settings + configured, "config/shop/c", []string{"!SourceUnused"}},
 		"backups of nothing": {backedUp, "volume/data", []string{"BackupOfUnused"}},
 		"backups of data":    {backedUp + "{kind: Pod, name: db, spec: {" + mounting + "}}", "volume/data", []string{"!BackupOfUnused"}},
@@ -62,16 +70,18 @@ func TestWhyOfSettingsWithoutEffect(t *testing.T) {
 func TestWhyDescribesSettingsThatSurprise(t *testing.T) {
 	const onlyFirst = "{kind: Namespace, name: default, spec: {machines: {require: {node.hostname: m1}}}}"
 	for name, c := range map[string]whyCase{
-		"defaults": {webWith("replicas: 2"), "deployment/web", []string{"!spread", "!skips", "!sleep", "!update", "!added"}},
+		"defaults": {webWith("replicas: 2"), "deployment/web", []string{"!balance", "!skips", "!sleep", "!update", "!added"}},
 		"scale":    {webWith("scale: {max: 4, cpu: 500m}"), "deployment/web", []string{"more than cpu: 500m", "after 5m0s of low load"}},
 		"sleep":    {webWith("sleep: 30s"), "deployment/web", []string{"it sleeps after 30s"}},
 		"spread":   {webWith("replicas: 2, spread: rack"), "deployment/web", []string{"none of its machines has the label rack"}},
-		"pinned":   {webWith("replicas: 2, require: {node.hostname: m1}"), "deployment/web", []string{"!spread"}},
-		"barred":   {webWith("perMachine: true") + onlyFirst, "deployment/web", []string{"skips m2 and m3", "ruled out by namespace/default"}},
-		"idle":     {webWith("require: {node.hostname: m1}"), "machine/m2", []string{"it has no pods"}},
-		"in use":   {webWith("require: {node.hostname: m1}"), "machine/m1", []string{"!it has no pods"}},
-		"index":    {"{kind: Job, name: j, spec: {manual: true, completions: 3, " + plain + "}}", "job/j", []string{"3 pods, 1 at a time"}},
-		"allow":    {"{kind: Allow, name: a, spec: {ports: {p: {port: 53}}}}", "allow/a", []string{"all pods of default, at 53/tcp"}},
+		"pinned":   {webWith("replicas: 2, require: {node.hostname: m1}"), "deployment/web", []string{"!balance"}},
+		"one volume": {"{kind: Volume, name: data}\n---\n{kind: Deployment, name: db, spec: {replicas: 2, " + mounting + "}}", "deployment/db",
+			[]string{"it runs", "!balance"}},
+		"barred": {webWith("perMachine: true") + onlyFirst, "deployment/web", []string{"skips m2 and m3", "ruled out by namespace/default"}},
+		"idle":   {webWith("require: {node.hostname: m1}"), "machine/m2", []string{"it has no pods"}},
+		"in use": {webWith("require: {node.hostname: m1}"), "machine/m1", []string{"!it has no pods"}},
+		"index":  {"{kind: Job, name: j, spec: {manual: true, completions: 3, " + plain + "}}", "job/j", []string{"3 pods, 1 at a time"}},
+		"allow":  {"{kind: Allow, name: a, spec: {ports: {p: {port: 53}}}}", "allow/a", []string{"all pods of default, at 53/tcp"}},
 		"step": {"{kind: Step, name: s, spec: {kind: Config, loop: audit, by: [user:ci]}}", "step/s",
 			[]string{"only at their next edit", "only edits by user:ci"}},
 	} {
@@ -85,13 +95,18 @@ func TestWhyDescribesSettingsThatSurprise(t *testing.T) {
 }
 
 func TestWhyNamesEditsThatGoBackAndForth(t *testing.T) {
-	s := newScenario(t, 3, settings+configured)
-	for _, value := range []string{"new", "old", "new", "old"} {
-		says(t, s.why(s.machines[0], "deployment/shop/web"), "!EditsAlternate")
-		s.apply(s.machines[0], strings.Replace(settings, "old", value, 1))
-		s.runFor(time.Minute)
+	toNew := peer.Edit{Kind: peer.EditPatch, Key: keyOf(t, "config/shop/c"), Fields: api.Fields{"spec.values.mode": api.Str("new")}}
+	for rival, want := range map[string]string{"user:bob": "user:alice and user:bob set it back 3 times", "user:alice": "!EditsAlternate"} {
+		s := newScenario(t, 3, settings+configured)
+		for range 2 {
+			s.people.ask(s.machines[0], "edit", rival, func(peer.Answer) {}, []peer.Edit{toNew})
+			s.runFor(time.Minute)
+			says(t, s.why(s.machines[1], "deployment/shop/web"), "!EditsAlternate")
+			s.apply(s.machines[0], settings)
+			s.runFor(time.Minute)
+		}
+		says(t, s.why(s.machines[1], "deployment/shop/web"), want)
 	}
-	says(t, s.why(s.machines[1], "deployment/shop/web"), "spec.values.mode of config/shop/c goes back and forth", "3 times")
 }
 
 func TestWhyOfADrainThatWaitsForAJob(t *testing.T) {
@@ -101,6 +116,10 @@ func TestWhyOfADrainThatWaitsForAJob(t *testing.T) {
 	s.write(s.machines[0], peer.Edit{Kind: peer.EditPatch, Key: machineKey("m3"), Fields: drained})
 	s.runFor(time.Minute)
 	says(t, s.why(s.machines[1], "machine/m3"), "the pod of a job is not moved", "peer job cancel job/long", "!about to run")
+
+	at, hidden := s.machines[1], func(key api.Key) bool { return key.Namespace != "" }
+	a, _ := explain.New(at.core, explain.Input{Now: at.clock(), Hidden: hidden}).Why(machineKey("m3"))
+	says(t, a.Cause.Sentence+a.Cause.Remedy.Text, "the drain waits for pod/long-", "!job")
 }
 
 func TestWhyNamesWhoDeletedWhatAnObjectIsBoundTo(t *testing.T) {
@@ -135,4 +154,59 @@ func TestWhyNamesAChangeThatOnlyAnInitContainerGets(t *testing.T) {
 		s.runFor(time.Minute)
 		says(t, s.why(s.machines[1], "pod/shop/p"), want)
 	}
+}
+
+func TestWhyNamesReplicasThatStayedOnOneMachine(t *testing.T) {
+	s := newScenario(t, 3, webWith("replicas: 2, require: {node.hostname: m1}"))
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], webWith("replicas: 2, surge: 0, unavailable: 2"))
+	s.runFor(time.Minute)
+	a, _ := s.machines[1].explainer().Why(keyOf(t, "deployment/web"))
+	says(t, a.Description, "all its 2 pods", "peer machine balance", "an update may stop all its pods")
+}
+
+func TestWhyOfLeftovers(t *testing.T) {
+	const keeps = `{kind: Deployment, name: db, spec: {replicas: 2, volumes: {d: {size: 1Gi}}, ` +
+		`containers: {app: {image: "localhost/hello:1", mounts: {d: {path: /d}}}}}}`
+	s := newScenario(t, 3, keeps)
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], strings.Replace(keeps, "replicas: 2", "replicas: 1", 1))
+	s.runFor(time.Minute)
+
+	says(t, s.why(s.machines[1], "volume/db-1-d"), "VolumeKept", "deployment/db no longer", "peer delete volume/db-1-d")
+	says(t, s.why(s.machines[1], "volume/db-0-d"), "!VolumeKept")
+}
+
+func TestWhyNamesAnEditedValueThatNothingUses(t *testing.T) {
+	for values, want := range map[string]string{"mode: old, level: debug": "nothing uses its value level", "mode: new": "!SourceUnused"} {
+		s := newScenario(t, 3, settings+configured)
+		s.runFor(time.Minute)
+		s.apply(s.machines[0], strings.Replace(settings, "mode: old", values, 1))
+		s.runFor(time.Minute)
+		says(t, s.why(s.machines[1], "config/shop/c"), want)
+		says(t, s.why(s.machines[1], "deployment/shop/web"), want)
+	}
+}
+
+func TestWhyFollowsAPodToTheVolumeThatItAwaits(t *testing.T) {
+	s := newScenario(t, 3, web)
+	if refused := s.refusal("{kind: Step, name: s, spec: {kind: Volume, loop: audit, where: executor, requiredBy: [hold]}}"); refused != "" {
+		t.Fatal(refused)
+	}
+	for _, m := range s.machines {
+		m.host.detached = true
+	}
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], "{kind: Volume, name: data}\n---\n{kind: Pod, name: db, spec: {"+mounting+"}}")
+	s.runFor(3 * time.Minute)
+	cause, _, _ := strings.Cut(s.why(s.machines[1], "pod/db"), "\n")
+	says(t, cause, "is not on", "loop audit is not attached", "!longer timeout")
+}
+
+func TestWhatALoopWritesForItselfIsNotCalledUnused(t *testing.T) {
+	s := newScenario(t, 3, web)
+	state := peer.Edit{Kind: peer.EditApply, Key: keyOf(t, "config/state"), Fields: api.Fields{"spec.values.a": api.Str("b")}}
+	s.people.ask(s.machines[0], "edit", api.ProgramAuthor+"sites", func(peer.Answer) {}, []peer.Edit{state})
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/web"), "!SourceUnused")
 }

@@ -9,10 +9,10 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// manyReverts is the number of edits from which a field goes back and forth. A person who tries a change twice makes fewer.
+// manyReverts is the number of edits from which a field goes back and forth.
 const manyReverts = 3
 
-// alternatingEdits reports the first of some objects with a field that edits keep setting back.
+// alternatingEdits reports the first of some objects with a field that several authors keep setting back.
 func alternatingEdits(scene *lifecycle.Scene, related []engine.Seen) []finding.Finding {
 	for _, s := range related {
 		last, ok := lastChange(s)
@@ -23,7 +23,7 @@ func alternatingEdits(scene *lifecycle.Scene, related []engine.Seen) []finding.F
 		revs := s.Folded.Revs()
 		for _, field := range last.fields {
 			reverts, authors := lastReverts(scene, writesOf(revs, field))
-			if reverts < manyReverts {
+			if reverts < manyReverts || len(authors) < 2 { // one person may switch between blue and green
 				continue
 			}
 			return []finding.Finding{{

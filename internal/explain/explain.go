@@ -75,7 +75,7 @@ func New(c *peer.Core, in Input) *Explainer {
 
 	past := pastResultsOf(e)
 	e.scene = &lifecycle.Scene{
-		Cluster: c.Cluster(nil), Now: in.Now, Self: c.Self().Name,
+		Cluster: c.Cluster(nil), Now: in.Now, Self: c.Self().Name, Hidden: e.hidden,
 		In: e.in, Edited: e.edited, Votes: c.Votes, Parse: kinds.Catalog().KeyFromString,
 		Labelled: e.labelled, Observed: func(key api.Key) []finding.Finding { return e.observed[key] },
 		Once: once[[]finding.Finding](), Memo: once[any](), LastFailure: past.lastFailure, Relapses: past.relapses,

@@ -1,18 +1,14 @@
 package explain
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds"
-	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
 
@@ -198,52 +194,4 @@ func noticesOf(scene *lifecycle.Scene, servers []engine.Seen, told []finding.Fin
 		}
 	}
 	return list[:min(len(list), maxHints)]
-}
-
-// unusedSources reports the configs and secrets that a person has just written, and that nothing uses. They are beside some pods,
-// or are the first object.
-func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
-	const lately, searched = time.Hour, 10 // the search for users reads all workloads
-	asked := related[0].Object.Key
-	hasPods := slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers })
-
-	var changes []change
-	for _, k := range kinds.All() {
-		if !k.Table.HoldsValues {
-			continue
-		}
-		for _, o := range scene.In(k.Table.Name, asked.Namespace) {
-			if !hasPods && (o.Key != asked || k.Table.Sealed) { // the cluster itself uses some secrets
-				continue
-			}
-			s, _ := c.See(o.Key)
-			if last, ok := lastChange(s); ok && scene.Now.Sub(last.at) < lately && !configuresCluster(o.Key) && o.Key.Name != config.Inventory {
-				changes = append(changes, last)
-			}
-		}
-	}
-
-	slices.SortStableFunc(changes, func(a, b change) int { return b.at.Compare(a.at) })
-	for _, last := range changes[:min(len(changes), searched)] {
-		if len(list) < maxHints && len(peer.Users(c, last.key)) == 0 && !usedBy(related, last.key) {
-			list = append(list, finding.Finding{
-				Object: last.key, Code: finding.SourceUnused, Severity: finding.Notice, Since: last.at,
-				Sentence: fmt.Sprintf("%s wrote %s %s ago, but nothing uses it", last.author, last.key, scene.Ago(last.at)),
-				Remedy:   finding.Advise("If that should have an effect, mount it or refer to it, or change the one that is in use."),
-			})
-		}
-	}
-	return list
-}
-
-// usedBy reports whether one of some objects uses a config or a secret. After a rollback, pods may although their parent doesn't.
-func usedBy(objects []engine.Seen, source api.Key) bool {
-	return slices.ContainsFunc(objects, func(s engine.Seen) bool {
-		return s.Kind.Uses != nil && len(s.Kind.Uses(s.Object.Fields, source, func(string) bool { return true })) > 0
-	})
-}
-
-// configuresCluster reports whether a config or secret is one from which all machines take their settings.
-func configuresCluster(key api.Key) bool {
-	return key.Namespace == api.DefaultNamespace && (key.Name == "registries" || key.Name == "log-shipping")
 }

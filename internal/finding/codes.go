@@ -49,7 +49,7 @@ func General() []Doc {
 	return []Doc{
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
-		{EditsAlternate, "Edits have set a field back 3 times in a row in 24 hours, as competing pipelines do. Only `why` shows that."},
+		{EditsAlternate, "Several authors have set a field back 3 times in a row, within 24 hours. Only `why` shows that."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
 		{ErrorBeside, "A workload that shares a server with one that has problems has written an error. Only `why` shows that."},
 		{JobChangedBeside, "A job beside a workload was added or changed before its problem began, and has run. Only `why` shows that."},
@@ -61,7 +61,7 @@ func General() []Doc {
 		{PeerDead, "A silent machine refuses connections to its peer's port, so its peer has probably died. Only `why` looks for that."},
 		{PeerMute, "A silent machine answers a ping, but no connection to its peer's port. Only `why` looks for that."},
 		{PeerStopped, "A machine is silent because it was shut down, or its peer was stopped. Only those that were connected then know it."},
-		{SourceUnused, "A person wrote a config or secret of the namespace in the last hour, and nothing uses it. Only `why` shows that."},
+		{SourceUnused, "A person wrote a config, a secret or one value in the last hour, and nothing uses it. Only `why` shows that."},
 		{StoppedBeside, "A person stopped a workload beside one with problems, or scaled it to 0, in the last 24 hours. Only `why` shows that."},
 		{TunnelCarried, "WireGuard's packets travel through a connection, usually by way of a third machine. Only `why` shows that."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},

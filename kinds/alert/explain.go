@@ -58,6 +58,9 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			Remedy: finding.Run("Check the receiver, its address and login, and that "+status.Sender+" reaches it. "+
 				"Then run %s. The messages are kept, and retried.", test),
 		})
+		if SpecOf(o.Key, o.Fields).Form == FormWebhook {
+			list[len(list)-1].Remedy.Text += " A chat such as Slack refuses the JSON of spec.webhook, and needs spec.slack."
+		}
 	}
 	if f := status.Recipient; f.Reason != "" && SpecOf(o.Key, o.Fields).Form == FormMail {
 		list = append(list, finding.Finding{
@@ -116,9 +119,9 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 
 	scope := "the whole cluster"
 	if spec.Scope() != "" {
-		scope = "the machines and the namespace " + spec.Scope()
+		scope = "the shared objects, such as machines, and the namespace " + spec.Scope()
 	} else if len(spec.namespaces) > 0 {
-		scope = "the machines and the namespaces " + finding.List(spec.namespaces)
+		scope = "the shared objects, such as machines, and the namespaces " + finding.List(spec.namespaces)
 	}
 	clauses := []string{
 		fmt.Sprintf("%s sends the problems of %s by %s%s", status.Sender, scope, spec.Form, filterOf(spec)),

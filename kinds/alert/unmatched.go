@@ -36,11 +36,12 @@ func unmatched(s *lifecycle.Scene, spec Spec) (list []finding.Finding) {
 			continue
 		}
 
-		sentence := fmt.Sprintf("%s announces nothing for %q in its %s, since it covers no such object", spec.Key, text, fieldOnly)
+		sentence := fmt.Sprintf("%s announces nothing for %q in its %s, since it covers no such object now", spec.Key, text, fieldOnly)
 		if nearest := api.Nearest(p.name, beside); nearest != "" {
 			sentence += "; the nearest name that exists is " + nearest
 		}
-		list = append(list, finding.Hint(onlyUnmatched, sentence, finding.Run("Correct the entry with %s.", "peer edit "+spec.Key.String())))
+		remedy := finding.Run("Unless that is yet to be created, correct the entry with %s.", "peer edit "+spec.Key.String())
+		list = append(list, finding.Hint(onlyUnmatched, sentence, remedy))
 	}
 	return list
 }

@@ -15,7 +15,7 @@ import (
 // describe implements [lifecycle.Explainer.Describe].
 func describe(_ *lifecycle.Scene, of lifecycle.Subject) []string {
 	o := of.Object
-	rest := "connections from and to the pods of its namespace need an Allow, except those to the outside"
+	rest := "the pods of its namespace need no Allow for DNS, for the outside, or for clients in their own machine's network"
 	if isOutside(o) {
 		rest = "it does not limit connections between pods"
 	}

@@ -71,14 +71,18 @@ func ranges(f api.Fields, path string) (list []netip.Prefix) {
 	return list
 }
 
-// bypasses reports the pods that an Allow selects, and that have a way to the outside which no Allow covers.
+// bypasses reports the pods with a way that no Allow covers. Of a limit, those are the pods that it selects. Any other Allow
+// closes its whole namespace, and gets hints.
 func bypasses(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
-	if !isOutside(o) {
-		return nil
+	var pods []*lifecycle.Object
+	if isOutside(o) {
+		pods = backend.Labelled(s, o.Key.Namespace, o.Fields.Map("spec.from.labels"))
+	} else if s.Asked {
+		pods = s.In("Pod", o.Key.Namespace)
 	}
 
 	told := map[string]bool{}
-	for _, p := range backend.Labelled(s, o.Key.Namespace, o.Fields.Map("spec.from.labels")) {
+	for _, p := range pods {
 		field, way := bypass(p.Fields)
 		owner := pod.Owner(p)
 		if field == "" || told[owner] {
@@ -86,11 +90,15 @@ func bypasses(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) 
 		}
 
 		told[owner] = true
-		list = append(list, finding.Finding{
+		f := finding.Finding{
 			Code: allowBypassed, Severity: finding.Warning,
 			Sentence: fmt.Sprintf("%s does not limit what %s sends through %s", o.Key, owner, way),
 			Remedy:   finding.Advise("Remove %s from %s, or limit that traffic with a firewall.", field, owner),
-		})
+		}
+		if !isOutside(o) {
+			f = finding.Hint(f.Code, fmt.Sprintf("the Allows of %s don't cover %s in %s", o.Key.Namespace, owner, way), f.Remedy)
+		}
+		list = append(list, f)
 	}
 	return list
 }

@@ -11,7 +11,7 @@ import (
 // describeStep implements [lifecycle.Explainer.Describe]. It says when the step does not run.
 func describeStep(_ *lifecycle.Scene, of lifecycle.Subject) []string {
 	s := decodeStep(of.Object.Fields, "spec")
-	clauses := []string{fmt.Sprintf("the loop %s runs it for each %s", s.Loop, s.Kind)}
+	clauses := []string{fmt.Sprintf("the loop %s runs it for the kind %s", s.Loop, s.Kind)}
 	if s.Existing == ExistingNextRun {
 		clauses = append(clauses, "older objects run it only at their next edit, without existing: now")
 	}
@@ -22,7 +22,7 @@ func describeStep(_ *lifecycle.Scene, of lifecycle.Subject) []string {
 		clauses = append(clauses, "it ignores edits by "+finding.List(s.Authors.NotBy))
 	}
 
-	clauses = append(clauses, "the fields whose changes run it again: "+cmp.Or(finding.List(s.Reads), "none"))
+	clauses = append(clauses, "the fields that it reads and follows: "+cmp.Or(finding.List(s.Reads), "none"))
 	if !s.Undo {
 		clauses = append(clauses, "without undo: true, the loop is not called when an object is deleted")
 	}

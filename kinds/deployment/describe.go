@@ -52,14 +52,18 @@ func skippedMachines(s *lifecycle.Scene, o *lifecycle.Object) (clauses []string)
 		machines[reason] = append(machines[reason], m.Key.Name)
 	}
 	for _, reason := range reasons[:min(len(reasons), most)] {
-		clauses = append(clauses, fmt.Sprintf("it skips %s, since %s %s", finding.List(machines[reason]), machines[reason][0], reason))
+		subject := "that"
+		if len(machines[reason]) > 1 {
+			subject = "each"
+		}
+		clauses = append(clauses, fmt.Sprintf("it skips %s, since %s %s", finding.List(machines[reason]), subject, reason))
 	}
 	return clauses
 }
 
 // describeSpread returns a clause if several pods depend on one machine, or on one value of the label in spec.spread.
 func describeSpread(s *lifecycle.Scene, o *lifecycle.Object, pods backend.Pods) []string {
-	if len(pods) < 2 {
+	if len(pods) < 2 || pod.HasVolumes(o.Fields) { // those follow their data
 		return nil
 	}
 
@@ -85,8 +89,10 @@ func describeSpread(s *lifecycle.Scene, o *lifecycle.Object, pods backend.Pods) 
 	switch {
 	case len(offered) == 1 && offered[""]:
 		return []string{fmt.Sprintf("spec.spread has no effect, since none of its machines has the label %s", label)}
-	case len(used) == 1 && len(offered) > 1:
-		return []string{fmt.Sprintf("all its %d pods have the same %s, and pods that run don't move to spread out", len(pods), label)}
+	case len(hosts) == 1 && len(offered) > 1:
+		return []string{fmt.Sprintf("all its %d pods are on one machine, and stay there until `peer machine balance`", len(pods))}
+	case len(used) == 1 && len(offered) > 1 && !used[""]:
+		return []string{fmt.Sprintf("all its %d pods have the same %s, since spec.spread counts only when a pod is placed", len(pods), label)}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -13,11 +14,12 @@ import (
 )
 
 const (
-	runFailed       = "EarlierRunFailed"
-	runLate         = "RunLate"
-	runSkipped      = "RunSkipped"
-	runsReplaced    = "RunsReplaced"
-	scheduleIgnored = "ScheduleIgnored"
+	runFailed        = "EarlierRunFailed"
+	runLate          = "RunLate"
+	runSkipped       = "RunSkipped"
+	runsReplaced     = "RunsReplaced"
+	scheduleIgnored  = "ScheduleIgnored"
+	workInBackground = "WorkInBackground"
 )
 
 func explainer() lifecycle.Explainer {
@@ -28,9 +30,11 @@ func explainer() lifecycle.Explainer {
 			{Code: runSkipped, Means: "The last scheduled time got no run: an earlier run lasted, or the time was missed."},
 			{Code: runsReplaced, Means: "The last two runs did not finish, because the next run replaced each of them."},
 			{Code: scheduleIgnored, Means: "The job has a schedule, but manual is set."},
+			{Code: workInBackground, Means: "A shell line of the job ends with &, so the run ends before its work. Only `why` shows that."},
 		},
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-			return slices.Concat(volume.OfUser(s, of), unkeptSchedule(s, of.Object), neverFinished(s, of.Object), failedBefore(of.Object))
+			o := of.Object
+			return slices.Concat(volume.OfUser(s, of), unkeptSchedule(s, o), neverFinished(s, o), failedBefore(o), inBackground(o))
 		},
 		Supports: lastPods,
 		Cause:    cause,
@@ -100,7 +104,24 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	f.Sentence = fmt.Sprintf("%s: %s: %s; its run %s has lasted %s, %s",
 		key, step.Step, step.Message, runs[i].name, s.Ago(runs[i].started), limit)
 	f.Remedy = finding.Run("%s shows its progress. If it hangs, end it with `peer job cancel "+key+"`.", "peer logs "+key)
+	if len(neverFinished(s, o)) > 0 {
+		f.Remedy = finding.Remedy{} // that finding has the right one
+	}
 	return f
+}
+
+// inBackground reports a container whose shell line ends with "&". The shell then exits at once, and with success.
+func inBackground(o *lifecycle.Object) []finding.Finding {
+	for _, name := range o.Fields.Keys("spec.containers") {
+		at := api.Child("spec.containers", name)
+		words := append(o.Fields.Strings(at+".command"), o.Fields.Strings(at+".args")...)
+		if n := len(words); n >= 3 && words[n-2] == "-c" && strings.HasSuffix(strings.TrimSpace(words[n-1]), "&") {
+			return []finding.Finding{finding.Hint(workInBackground,
+				fmt.Sprintf("%s: the command of container %s ends with &, so the shell exits at once, and its work is killed", o.Key, name),
+				finding.Run("Remove the &, or add `wait` after it, with %s.", "peer edit "+o.Key.String()))}
+		}
+	}
+	return nil
 }
 
 // deadlineAdvice returns a sentence after a space if a job's deadline may have ended its last failed run, or else "".

@@ -74,7 +74,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	}
 
 	f.Sentence = fmt.Sprintf("%s: %s; the drain waits for %s", of.Object.Key, step.Message, key)
-	if o, ok := s.Cluster.Object(key); ok && o.Fields.Has(pod.FieldTicket) {
+	if o, ok := s.Cluster.Object(key); ok && !s.Hidden(key) && pod.StartedOnce(o) {
 		f.Sentence += ", since the pod of a job is not moved once it has started"
 		f.Remedy = finding.Run("Wait for its end, or end the run with %s.", "peer job cancel "+pod.Owner(o))
 	}
@@ -90,9 +90,9 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	}
 
 	if of.Eval.Goal != api.TargetDrained && s.Cluster.Placed(o.Key.Name, o.Key) == 0 {
-		clauses = append(clauses, "it has no pods, and those of other machines don't move to balance the load")
+		clauses = append(clauses, "it has no pods, and those that run elsewhere stay there until `peer machine balance`")
 	}
-	return append(clauses, "its metrics are open to "+cmp.Or(finding.List(o.Fields.Strings("spec.metrics.allow")), "nobody"))
+	return append(clauses, "its port for metrics is open to "+cmp.Or(finding.List(o.Fields.Strings("spec.metrics.allow")), "nobody"))
 }
 
 // Busy returns the finding that says what keeps a machine's processors busy. Only `why` has a current one.

@@ -33,7 +33,7 @@ func Barred(c lifecycle.Cluster, namespace string, spec api.Fields, machine stri
 
 // isAnchored reports whether a pod can't start anywhere else. It may end on a barred machine, as on a drained one.
 func isAnchored(o *lifecycle.Object, c lifecycle.Cluster) bool {
-	return startedOnce(o) || Finished(o, c)
+	return StartedOnce(o) || Finished(o, c)
 }
 
 // MustLeave reports whether a pod has to move, because its machine is barred.

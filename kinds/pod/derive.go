@@ -96,7 +96,8 @@ func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) s
 	if !v.Belongs(machine) {
 		return StandingRemoved
 	}
-	if m, ok := v.Object(api.Key{Kind: "Machine", Name: machine}); ok && m.Fields.String("lifecycle.target") == api.TargetDrained && !startedOnce(o) {
+	m, ok := v.Object(api.Key{Kind: "Machine", Name: machine})
+	if ok && m.Fields.String("lifecycle.target") == api.TargetDrained && !StartedOnce(o) {
 		return StandingDrained
 	}
 	member := v.Member(machine)
@@ -135,8 +136,8 @@ func Abandoned(o *lifecycle.Object, v lifecycle.Cluster) bool {
 	return !WaitsForMachine(o.Fields) && o.Fields.String("spec.onLoss") != LossFailover
 }
 
-// startedOnce reports whether a pod has used its ticket, so that it could not start anywhere else.
-func startedOnce(o *lifecycle.Object) bool {
+// StartedOnce reports whether a pod has used its ticket, so that it could not start anywhere else.
+func StartedOnce(o *lifecycle.Object) bool {
 	return o.Fields.Has(FieldTicket) && len(o.Results["container"].Outputs) > 0
 }
 

@@ -51,7 +51,7 @@ func describeSleep(s *lifecycle.Scene, spec api.Fields, pods []*lifecycle.Object
 	case SleepsAfter(pods[0]) == 0:
 		return []string{"it never sleeps, since it shares a volume that fails over"}
 	}
-	return []string{fmt.Sprintf("it sleeps after %s without a new connection, and each one restarts that time, also a monitor's or scraper's",
+	return []string{fmt.Sprintf("it sleeps after %s without any incoming connection, so a monitor or scraper can keep it awake",
 		spec.String(FieldSleep))}
 }
 

@@ -67,7 +67,11 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 			fmt.Sprintf("peer logs %s -c %s", o.Key, name))
 		return withHidingMount(o, step.Message, f)
 	}
+	return causeByCode(s, o, step, f)
+}
 
+// causeByCode refines the explanation of a step by its error code.
+func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	switch step.Code {
 	case api.NoMachineFits, api.NoMemoryCgroup:
 		if refusals, fits := refusalsOf(s.Cluster, o); !fits && !o.Derived.Has("home.machine") {
@@ -104,6 +108,10 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	case api.ValueMissing:
 		f = withPresentValues(s, o, f)
 		f.Because = firstMissing(s, sources(o))
+	case api.TimedOut:
+		if step.Step == "storage" {
+			f.Because = firstHeldUp(s, volumeKeys(o))
+		}
 	case api.VolumeMissing:
 		f.Because = firstMissing(s, volumeKeys(o))
 		f = withSimilarVolumes(s, f)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/lifecycle"
@@ -84,4 +85,15 @@ func withSimilarVolumes(s *lifecycle.Scene, f finding.Finding) finding.Finding {
 		f.Remedy.Text = fmt.Sprintf("If the data is in %s, correct the name in the mount. %s", finding.List(similar), f.Remedy.Text)
 	}
 	return f
+}
+
+// firstHeldUp returns the first of some volumes that pods can't use because of a failure, or zero.
+func firstHeldUp(s *lifecycle.Scene, volumes []api.Key) api.Key {
+	for _, key := range volumes {
+		v, ok := s.See(key)
+		if ok && (v.Eval.Verdict == lifecycle.Blocked || v.Eval.Verdict == lifecycle.Failed) && !v.Kind.Explainer.Serves(v) {
+			return key
+		}
+	}
+	return api.Key{}
 }

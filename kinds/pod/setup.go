@@ -22,6 +22,8 @@ type Setup struct {
 	HasCommand, HasArgs bool
 	// CommandLine has the words of both, separated by spaces.
 	CommandLine string
+	// Signal is the one that it gets when a mounted config or secret changes, or "".
+	Signal string
 	// ExtraHosts has the addresses of the pod's spec.extraHosts, by name.
 	ExtraHosts map[string][]string
 	// Nameservers has the addresses of its spec.network.nameservers.
@@ -80,6 +82,9 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 		CommandLine: strings.Join(append(f.Strings(at+".command"), f.Strings(at+".args")...), " "),
 	}
 
+	if how := onChange(f, container); how != ChangeRestart && how != ChangeNone {
+		s.Signal = how
+	}
 	s.Others = slices.DeleteFunc(f.Keys("spec.containers"), func(name string) bool { return name == container })
 	s.OtherTmpfs = tmpfsPaths(f, s.Others)
 	for _, name := range f.Keys("spec.extraHosts") {

@@ -52,7 +52,7 @@ func staleValues(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 			list = append(list, s.Once(sharedValue{source, u.name}, func() []finding.Finding {
 				return lockedOut(s, source, u.name, changed)
 			})...)
-			if s.Asked && s.Now.Sub(changed) < passwordNotice && HasVolumes(o.Fields) && onlyForInit(o, source) {
+			if s.Asked && s.Now.Sub(changed) < passwordNotice && onlyForInit(o, source) && writesVolume(o, container) {
 				list = append(list, finding.Hint(valueForInit,
 					fmt.Sprintf("%s has changed, but in %s only the init container %s gets it", source, name, container),
 					finding.Advise("If that writes it to a volume, check that it replaces the old file. Or mount it where it is read.")))
@@ -77,6 +77,10 @@ func onlyForInit(o *lifecycle.Object, source api.Key) bool {
 	return !slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
 		return roleOf(o.Fields, name) != host.RoleInit && slices.ContainsFunc(usesOf(o.Fields, name), isSource)
 	})
+}
+
+func writesVolume(o *lifecycle.Object, container string) bool {
+	return slices.ContainsFunc(SetupOf(o, container).Mounts, func(m Mount) bool { return m.Type == MountVolume && !m.ReadOnly })
 }
 
 // literalReferences reports the mounted configs with a reference in their content. The program gets it as plain text.

@@ -229,7 +229,7 @@ func (Pods) Users(c lifecycle.Cluster, key api.Key) (list []volume.User) {
 }
 
 func asUser(o *lifecycle.Object) volume.User {
-	u := volume.User{Pod: o, Stuck: startedOnce(o), Once: startedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
+	u := volume.User{Pod: o, Stuck: StartedOnce(o), Once: StartedOnce(o), Placed: o.Results["schedule"].Outputs.String("status.machine")}
 	u.Require, u.NeedsManager = o.Fields.Map("spec.require"), needsManager(o.Fields)
 	u.Demand = fmt.Sprint(o.Deleted, Reservation(o.Fields), u.Require, o.Fields["spec.runtime"])
 	addExcluded(&u.Exclude, o.Fields)

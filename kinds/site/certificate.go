@@ -81,7 +81,7 @@ func certify(ctx context.Context, h lifecycle.Host, in lifecycle.Inputs) (lifecy
 	if err != nil {
 		e := &lifecycle.Error{Code: api.CertificateFailed, Message: err.Error()}
 		if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
-			e.Message += "; add the root certificate of that server to the system's on each machine, and restart the peers"
+			e.Message += "; for a private authority, name the file of its root certificate in spec.tls.acme.trust"
 		}
 		if known, ok := errors.AsType[*api.Error](err); ok {
 			e.Code, e.Wait = known.Code, known.Code == api.ValueMissing

@@ -75,7 +75,7 @@ func guardRules(f api.Fields, add api.Report) {
 
 		// A guard at a path that no request has would guard nothing.
 		clean := strings.TrimSuffix(path.Clean(r.Path), "/") == strings.TrimSuffix(r.Path, "/")
-		if !clean || strings.ContainsAny(r.Path, "*?#%{}") {
+		if !clean || strings.ContainsAny(r.Path, patternMarks) {
 			add(r.At+".path", "%q is no plain path; write its first segments without patterns or escapes, as in /admin", r.Path)
 		}
 

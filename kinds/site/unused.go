@@ -21,14 +21,18 @@ var unusedDocs = []finding.Doc{
 	{Code: shareZero, Means: "A split takes all requests of a route, so its own backend gets none. Only `why` shows that."},
 }
 
+// patternMarks are the characters of patterns, queries and escapes that the path of a guard or a redirect must not have.
+const patternMarks = "*?#%{}"
+
 // literalPaths reports the paths that are written as for routers with wildcards, parameters or regular expressions.
 func literalPaths(site api.Key, f api.Fields) (list []finding.Finding) {
 	for _, r := range Routes(f) {
-		if strings.ContainsAny(r.Path, "*{[|^") || strings.Contains(r.Path, "/:") {
+		if strings.ContainsAny(r.Path, patternMarks+"[|^") || strings.Contains(r.Path, "/:") {
 			list = append(list, finding.Finding{
 				Code: pathLiteral, Severity: finding.Notice,
-				Sentence: fmt.Sprintf("%s: %s gets only requests that literally begin with %s, since paths have no patterns", site, r.At, r.Path),
-				Remedy:   finding.Run("Keep only the segments before the pattern, with %s. They cover all paths below.", "peer edit "+site.String()),
+				Sentence: fmt.Sprintf("%s: %s gets only requests that literally begin with %s, since paths have no patterns or queries",
+					site, r.At, r.Path),
+				Remedy: finding.Run("Keep only the segments before the pattern, with %s. They cover all paths below.", "peer edit "+site.String()),
 			})
 		}
 	}

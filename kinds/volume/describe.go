@@ -32,7 +32,7 @@ func describeProtection(f api.Fields) (clauses []string) {
 	if f.Int("spec.copies") > 0 && f.Has("spec.every") {
 		clauses = append(clauses, "its copies are updated every "+f.String("spec.every"))
 	}
-	if f.Int("spec.copies") > 0 && f.String("spec.onLoss") != "failover" {
+	if f.Int("spec.copies") > 0 && !leased(f) {
 		clauses = append(clauses, "without onLoss: failover, it does not continue from a copy by itself")
 	}
 	if !f.Has("spec.backup.to") {

@@ -19,6 +19,7 @@ const (
 	noBackupYet    = "NoBackupYet"
 	backupOfUnused = "BackupOfUnused"
 	volumeHeldUp   = "VolumeHeldUp"
+	volumeKept     = "VolumeKept"
 )
 
 func explainer(pods Pods) lifecycle.Explainer {
@@ -31,6 +32,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 			{Code: backupOfUnused, Means: "The volume has scheduled backups, and no pod mounts it. Only `why` shows that."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},
+			{Code: volumeKept, Means: "The volume has outlived its pod, as after a scale-down. Only `why` shows that."},
 			{Code: volumeHeldUp, Means: "A volume that the object uses or moves with is not ready, or its copy or backup fails."},
 		},
 		Findings: findings, Describe: describeUse, Serves: serves,
@@ -70,7 +72,20 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			Remedy: finding.Run(advice+", or make one now with %s.", "peer volume backup "+o.Key.String()),
 		})
 	}
-	if of.Works() && o.Fields.Has("spec.backup.schedule") && s.Asked && len(s.Cluster.Users(o.Key)) == 0 {
+	if of.Works() && s.Asked && len(s.Cluster.Users(o.Key)) == 0 {
+		list = append(list, ofUnused(o)...)
+	}
+	return list
+}
+
+// ofUnused returns the hints about a volume that nothing needs.
+func ofUnused(o *lifecycle.Object) (list []finding.Finding) {
+	if owner := o.Fields.String(FieldOwner); owner != "" {
+		list = append(list, finding.Hint(volumeKept,
+			fmt.Sprintf("%s no longer has a pod for %s, which keeps its data and its space until a person deletes it", owner, o.Key),
+			finding.Run("If nobody needs the data any more, run %s.", "peer delete "+o.Key.String())))
+	}
+	if o.Fields.Has("spec.backup.schedule") {
 		list = append(list, finding.Hint(backupOfUnused, fmt.Sprintf("no pod mounts %s now, so its backups get no new data", o.Key),
 			finding.Advise("If the program keeps its data elsewhere now, mount this volume again, or back up the other place.")))
 	}
@@ -187,8 +202,8 @@ func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.S
 	case step.Code == api.VolumeUnplaced:
 		f.Sentence += lastRefusal(o)
 		if step.Step == "spread" {
-			f.Remedy = finding.Advise("A copy needs another machine on which the volume's pods could run. Add or resume one, " +
-				"loosen the pods' require, or lower the volume's copies.")
+			f.Remedy = finding.Advise("A copy must be where the volume's pods could run. Add or resume a machine that suits them, " +
+				"ask for less in their spec, or lower the volume's copies.")
 		}
 	case step.Code == api.BackupFailed:
 		f.Remedy = finding.Run("Fix what the message names, or else check the target and the secret. Then run %s.",

@@ -24,14 +24,13 @@ var unbuffering = map[string]string{
 func (o *Output) Buffered(containers []Container) (found []*apiv1.Finding) {
 	for _, c := range containers {
 		l := o.logs[c.ID]
-		_, unbuffered := c.Setup.Env["PYTHONUNBUFFERED"]
-		unbuffered = unbuffered || strings.Contains(c.Setup.CommandLine, " -u ")
-		if l == nil || l.mark != (LogMark{}) || !l.written.IsZero() || unbuffered || c.Inside == nil || o.Now().Sub(c.Started) < timeToSpeak {
+		if l == nil || l.mark != (LogMark{}) || !l.written.IsZero() || c.Inside == nil || o.Now().Sub(c.Started) < timeToSpeak {
 			continue
 		}
 
 		for _, program := range c.Inside.Programs() {
-			if advice, buffers := unbuffering[strings.TrimRight(program, "0123456789.")]; buffers {
+			language := strings.TrimRight(program, "0123456789.")
+			if advice, buffers := unbuffering[language]; buffers && (language != "python" || !unbuffersPython(c.Setup)) {
 				f := finding.Hint(pod.OutputBuffered, fmt.Sprintf("has written no output, and %s buffers that by default", program),
 					finding.Advise("If the program prints lines, %s.", advice))
 				f.Figures[finding.FigureAdvice] = "true"
@@ -41,4 +40,10 @@ func (o *Output) Buffered(containers []Container) (found []*apiv1.Finding) {
 		}
 	}
 	return found
+}
+
+// unbuffersPython knows only the spec, and not the variables of the image.
+func unbuffersPython(s pod.Setup) bool {
+	_, set := s.Env["PYTHONUNBUFFERED"]
+	return set || strings.Contains(s.CommandLine, " -u ")
 }

@@ -33,7 +33,7 @@ func Unopened(containers []Container, unopened func(Container, pod.Mount) []stri
 			if m.Type != pod.MountValues {
 				continue
 			}
-			if paths := pathsIn(m, unopened(c, m)); len(paths) > 0 {
+			if paths := withoutHelpers(c, m, pathsIn(m, unopened(c, m))); len(paths) > 0 {
 				files, mounts = append(files, paths...), append(mounts, m.Path)
 			}
 		}
@@ -44,12 +44,34 @@ func Unopened(containers []Container, unopened func(Container, pod.Mount) []stri
 					finding.FigureEvidence: finding.ForWhy, finding.FigureExplains: finding.ExplainsSettings, "mounts": strings.Join(mounts, " "),
 				},
 				Sentence: fmt.Sprintf("has not opened %s since the content was written", finding.List(files)),
-				Remedy: finding.Advise("If the program should have read that, check that it expects this path and name, may read " +
-					"the file, and needs no restart."),
+				Remedy:   openAdvice(c),
 			}))
 		}
 	}
 	return found
+}
+
+func openAdvice(c Container) finding.Remedy {
+	r := finding.Advise("If the program should have read that, check that it expects this path and name, may read " +
+		"the file, and needs no restart.")
+	if c.Setup.Signal != "" {
+		r.Text += fmt.Sprintf(" At a change, onChange only sends %s: check that this signal makes it reload.", c.Setup.Signal)
+	}
+	return r
+}
+
+// withoutHelpers removes the scripts from some paths of a mount, if the command names that. It is then the program's own directory,
+// whose other scripts run only on demand.
+func withoutHelpers(c Container, m pod.Mount, paths []string) []string {
+	namesMount := func(word string) bool { return strings.HasPrefix(word+"/", m.Path+"/") }
+	if !slices.ContainsFunc(append(strings.Fields(c.Setup.CommandLine), c.WorkDir), namesMount) {
+		return paths
+	}
+
+	isScript := func(file string) bool {
+		return slices.Contains([]string{".py", ".sh", ".js", ".rb", ".php", ".pl"}, path.Ext(file))
+	}
+	return slices.DeleteFunc(paths, isScript)
 }
 
 // pathsIn returns the paths in the container of some files of a mount.

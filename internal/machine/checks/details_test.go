@@ -50,6 +50,24 @@ func TestFilesThatAreNotOpened(t *testing.T) {
 		t.Errorf("got %v", found)
 	}
 	reads(t, Unopened([]Container{b.Container}, unopened, b.Started))
+
+	b.Setup.Signal = "SIGUSR1"
+	if got := Unopened([]Container{b.Container}, unopened, b.now)[0].GetRemedy(); !strings.Contains(got, "only sends SIGUSR1") {
+		t.Errorf("the remedy is %q", got)
+	}
+}
+
+func TestScriptsBesideTheProgramNeedNotBeOpened(t *testing.T) {
+	b := newBox(time.Minute)
+	b.Setup.Mounts = []pod.Mount{{Type: pod.MountValues, Path: "/app"}}
+	unopened := func(Container, pod.Mount) []string { return []string{"migrate.py"} }
+
+	for command, want := range map[string]int{"gunicorn --chdir /app": 0, "python3 /app/main.py": 0, "python3 /apps/main.py": 1} {
+		b.Setup.CommandLine = command
+		if found := Unopened([]Container{b.Container}, unopened, b.now); len(found) != want {
+			t.Errorf("%s: got %v", command, found)
+		}
+	}
 }
 
 func TestTheRemedyForACrash(t *testing.T) {
