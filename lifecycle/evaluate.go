@@ -159,8 +159,14 @@ const Deleted = "deleted"
 // On the way up, a step runs once everything that it requires is done. On the way down, in reverse
 // order, a step is undone once everything above it is undone.
 func (g *Graph) Evaluate(o *Object, goal string, env Env) Evaluation {
+	return EvaluateFrom(g, nil, o, goal, env)
+}
+
+// EvaluateFrom is like [Graph.Evaluate], and saves the work that a memo of the object has cached. It leaves that as it is, so that
+// questions about an object take no lasting memory. known may be nil, and nothing else may use it during the call.
+func EvaluateFrom(g *Graph, known *Memo, o *Object, goal string, env Env) Evaluation {
 	var e Evaluation
-	g.Reevaluate(&e, &Memo{}, o, goal, env)
+	g.Reevaluate(&e, known.fork(), o, goal, env)
 	return e
 }
 

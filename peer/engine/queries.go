@@ -40,7 +40,7 @@ func (q Queries) see(t *tracked) Seen {
 	snap := q.e.evaluator.derive(t, &view{e: q.e.evaluator})
 	folded, _ := q.e.replica.State().Object(t.ref)
 	s := Seen{Invalid: t.cached().invalid, Object: snap, Folded: folded, Kind: t.kind}
-	s.Eval = t.kind.Graph.Evaluate(snap, q.e.table.goal(t), q.e.evaluator.env(t, snap))
+	s.Eval = lifecycle.EvaluateFrom(t.kind.Graph, &t.cached().memo, snap, q.e.table.goal(t), q.e.evaluator.env(t, snap))
 	q.e.evaluator.stays(t, &s.Eval)
 	return s
 }
