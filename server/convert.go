@@ -1,8 +1,10 @@
 package server
 
 import (
+	"slices"
 	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/explain"
@@ -11,15 +13,23 @@ import (
 )
 
 // objectTo converts a peer's view of an object to the wire format.
-func objectTo(s engine.Seen) *apiv1.Object {
+// If there are paths, it keeps only the fields at or below them.
+func objectTo(s engine.Seen, paths ...string) *apiv1.Object {
 	o := &apiv1.Object{
-		Key: keyTo(s.Object.Key), Id: s.Object.ID, Status: s.Object.Status(), Verdict: string(s.Eval.Verdict),
+		Key: keyTo(s.Object.Key), Id: s.Object.ID, Status: api.Fields{}, Verdict: string(s.Eval.Verdict),
 		Phase: explain.Phase(s), Deleting: s.Object.Deleted,
+	}
+	for _, r := range s.Object.Results {
+		copyFields(o.Status, r.Outputs, paths)
 	}
 	if s.Folded == nil {
 		return o
 	}
 	o.Rev, o.Fields, o.Creator = s.Folded.Current(), s.Folded.Values(), s.Folded.Creator()
+	if all := o.Fields; len(paths) > 0 {
+		o.Fields = api.Fields{}
+		copyFields(o.Fields, all, paths)
+	}
 	if revs := s.Folded.Revs(); len(revs) > 0 {
 		o.CreatedMs = crdt.Millis(revs[0].HLC)
 	}
@@ -27,6 +37,15 @@ func objectTo(s engine.Seen) *apiv1.Object {
 		o.Conflicts = append(o.Conflicts, &apiv1.Conflict{Path: c.Path, Sides: c.Sides})
 	}
 	return o
+}
+
+// copyFields copies the fields at or below some paths, or all if there are no paths.
+func copyFields(to, from api.Fields, paths []string) {
+	for field, value := range from { // the order has no effect
+		if len(paths) == 0 || slices.ContainsFunc(paths, func(path string) bool { return field == path || api.Below(field, path) }) {
+			to[field] = value
+		}
+	}
 }
 
 func stateTo(s engine.Seen) *apiv1.ObjectState {

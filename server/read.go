@@ -29,7 +29,7 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 	out, version := &apiv1.GetResponse{}, uint64(0)
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		version = s.cfg.Driver.Version()
-		return get(c, key, req.GetAt(), out)
+		return get(c, key, req, out)
 	})
 	if err == nil && single {
 		s.answers.keep(version, key, out)
@@ -37,15 +37,25 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 	return out, err
 }
 
-func get(c *peer.Core, key api.Key, when string, out *apiv1.GetResponse) *api.Error {
+// maxPaths bounds the work of a list for each field.
+const maxPaths = 32
+
+func get(c *peer.Core, key api.Key, req *apiv1.GetRequest, out *apiv1.GetResponse) *api.Error {
 	out.View = view(c)
-	if when != "" {
+	if when := req.GetAt(); when != "" {
 		o, fault := at(c, key, when)
 		out.Objects = []*apiv1.Object{o}
 		return fault
 	}
+	var paths []string
+	if key.Name == "" { // the answer about one object is cached, so it is whole
+		paths = req.GetPaths()
+	}
+	if len(paths) > maxPaths {
+		return api.Errorf(api.Invalid, "the request has %d paths; give at most %d, or none for all fields", len(paths), maxPaths)
+	}
 	for _, seen := range selected(c, key.Kind, key.Namespace, key.Name) {
-		out.Objects = append(out.Objects, objectTo(seen))
+		out.Objects = append(out.Objects, objectTo(seen, paths...))
 	}
 	if key.Name != "" && len(out.Objects) == 0 {
 		return noSuch(c, key)

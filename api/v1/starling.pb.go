@@ -1844,11 +1844,14 @@ func (x *RollbackWithDataResponse) GetWarnings() []string {
 }
 
 type GetRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Namespace     string                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"` // empty: all
-	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`           // empty: all
-	At            string                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`               // a revision, or a time (RFC 3339)
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Kind      string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Namespace string                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"` // empty: all
+	Name      string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`           // empty: all
+	At        string                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`               // a revision, or a time (RFC 3339)
+	// Limits the fields and the status of a list's objects to those at or below these paths. Empty: all.
+	// It has no effect with a name, or on an older peer.
+	Paths         []string `protobuf:"bytes,5,rep,name=paths,proto3" json:"paths,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1909,6 +1912,13 @@ func (x *GetRequest) GetAt() string {
 		return x.At
 	}
 	return ""
+}
+
+func (x *GetRequest) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
 }
 
 type Object struct {
@@ -10302,13 +10312,14 @@ const file_starling_proto_rawDesc = "" +
 	"\x06halted\x18\x04 \x03(\v2\x10.starling.v1.KeyR\x06halted\x12\x15\n" +
 	"\x06now_ms\x18\x05 \x01(\x03R\x05nowMs\x124\n" +
 	"\aapplied\x18\x06 \x01(\v2\x1a.starling.v1.ApplyResponseR\aapplied\x12\x1a\n" +
-	"\bwarnings\x18\a \x03(\tR\bwarnings\"b\n" +
+	"\bwarnings\x18\a \x03(\tR\bwarnings\"x\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\tR\x02at\"\xf0\x03\n" +
+	"\x02at\x18\x04 \x01(\tR\x02at\x12\x14\n" +
+	"\x05paths\x18\x05 \x03(\tR\x05paths\"\xf0\x03\n" +
 	"\x06Object\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
