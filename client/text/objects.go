@@ -67,6 +67,15 @@ func (s Style) columnsOf(kind string) []column {
 	return slices.Concat(first, s.kindColumns(kind), last)
 }
 
+// TablePaths returns the paths of the fields that [Style.Objects] reads of a built-in kind, unless it is wide. It returns nil for a
+// kind with few objects, which are fetched whole.
+func TablePaths(kind string) []string {
+	if !kinds.Catalog().Table(kind).HasContainers {
+		return nil
+	}
+	return []string{"status.machine", "status.containers"}
+}
+
 func (s Style) kindColumns(kind string) []column {
 	switch table := s.kinds().Table(kind); {
 	case table.HasContainers:

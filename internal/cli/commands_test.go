@@ -221,7 +221,7 @@ func TestGetAsksForWhatIsMeant(t *testing.T) {
 	for line, want := range map[string]*apiv1.GetRequest{
 		"get":                     {},
 		"get -n shop":             {Namespace: "shop"},
-		"get pods":                {Kind: "Pod"},
+		"get pods":                {Kind: "Pod", Paths: []string{"status.machine", "status.containers", "spec.labels", "spec.sleep"}},
 		"get web":                 {Kind: "Pod", Namespace: "default", Name: "web"},
 		"get pod web -n shop":     {Kind: "Pod", Namespace: "shop", Name: "web"},
 		"get Machine/m1":          {Kind: "Machine", Name: "m1"},

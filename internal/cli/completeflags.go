@@ -26,7 +26,7 @@ func (c *completer) register(cmd *cobra.Command) {
 		"restart":   completeWords("always", "on-failure", "never"),
 		"network":   completeWords("routed", "lan", "cloud"),
 	} {
-		if cmd.Flags().Lookup(flag) != nil || cmd.PersistentFlags().Lookup(flag) != nil { // LocalFlags would slow down every start
+		if cmd.Flags().Lookup(flag) != nil || cmd.PersistentFlags().Lookup(flag) != nil {
 			_ = cmd.RegisterFlagCompletionFunc(flag, complete) // fails if the flag already has a completion
 		}
 	}

@@ -49,6 +49,9 @@ func getCommand(c *cli) *cobra.Command {
 					output = "yaml" // a table would only show that the object exists
 				}
 			}
+			if shown := text.TablePaths(req.GetKind()); shown != nil && output == "" && req.GetName() == "" {
+				req.Paths = append(shown, "spec.labels", pod.FieldSleep)
+			}
 			p := c.conn.peer()
 			got, err := p.Get(cmd.Context(), req)
 			if client.Is(err, api.NotFound) && len(args) == 1 {

@@ -35,7 +35,6 @@ func rootCommand(c *cli) *cobra.Command {
 	root.SetHelpCommand(helpCommand())
 	addCommands(c, root)
 	root.AddCommand(habitCommands(c)...)
-	c.complete.register(root)
 	return root
 }
 

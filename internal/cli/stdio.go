@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
+
+	"github.com/spf13/cobra"
 
 	"starling.dev/starling/internal/progress"
 )
@@ -20,6 +23,9 @@ func (c *cli) execute(ctx context.Context, args []string) int {
 	c.term.out = out
 
 	root := rootCommand(c)
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
+		c.complete.register(root) // it visits every command, which would slow down all other starts
+	}
 	root.SetArgs(args)
 	err := root.ExecuteContext(running)
 	stopProgress()
