@@ -63,8 +63,9 @@ func TestHostFirewallIsNamed(t *testing.T) {
 	for range 3 { // together, they soon repeat enough packets
 		go waiting.Do(request)
 	}
-	if said := c.awaitText(t, 2, "pod/behind", whyOnly(says+`.* get no answer`)); strings.Contains(said, "Check that the server is up") {
-		t.Errorf("the effect has a remedy of its own: %s", said)
+	said := c.awaitText(t, 2, "pod/behind", whyOnly(says+`.* get no answer`))
+	if !strings.HasPrefix(said, "warning: firewall on m2") || strings.Contains(said, "get no answer\nto do") {
+		t.Errorf("the effect comes first, or has a remedy of its own: %s", said)
 	}
 }
 

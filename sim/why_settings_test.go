@@ -173,7 +173,7 @@ func TestWhyOfLeftovers(t *testing.T) {
 	s.apply(s.machines[0], strings.Replace(keeps, "replicas: 2", "replicas: 1", 1))
 	s.runFor(time.Minute)
 
-	says(t, s.why(s.machines[1], "volume/db-1-d"), "VolumeKept", "deployment/db no longer", "peer delete volume/db-1-d")
+	says(t, s.why(s.machines[1], "volume/db-1-d"), "VolumeKept", "its pod of deployment/db", "!peer delete")
 	says(t, s.why(s.machines[1], "volume/db-0-d"), "!VolumeKept")
 }
 

@@ -12,7 +12,10 @@ import (
 // manyReverts is the number of edits from which a field goes back and forth.
 const manyReverts = 3
 
-// alternatingEdits reports the first of some objects with a field that several authors keep setting back.
+// manyOwnReverts replaces it for one author. Pipelines may share a login, but a person may switch between blue and green.
+const manyOwnReverts = 8
+
+// alternatingEdits reports the first of some objects with a field that edits keep setting back.
 func alternatingEdits(scene *lifecycle.Scene, related []engine.Seen) []finding.Finding {
 	for _, s := range related {
 		last, ok := lastChange(s)
@@ -23,7 +26,7 @@ func alternatingEdits(scene *lifecycle.Scene, related []engine.Seen) []finding.F
 		revs := s.Folded.Revs()
 		for _, field := range last.fields {
 			reverts, authors := lastReverts(scene, writesOf(revs, field))
-			if reverts < manyReverts || len(authors) < 2 { // one person may switch between blue and green
+			if reverts < manyReverts || (len(authors) == 1 && reverts < manyOwnReverts) {
 				continue
 			}
 			return []finding.Finding{{

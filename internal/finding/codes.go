@@ -49,7 +49,7 @@ func General() []Doc {
 	return []Doc{
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
-		{EditsAlternate, "Several authors have set a field back 3 times in a row, within 24 hours. Only `why` shows that."},
+		{EditsAlternate, "Within 24 hours, a field was set back 3 times in a row, or 8 times by one author. Only `why` shows that."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
 		{ErrorBeside, "A workload that shares a server with one that has problems has written an error. Only `why` shows that."},
 		{JobChangedBeside, "A job beside a workload was added or changed before its problem began, and has run. Only `why` shows that."},

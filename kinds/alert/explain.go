@@ -59,7 +59,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 				"Then run %s. The messages are kept, and retried.", test),
 		})
 		if SpecOf(o.Key, o.Fields).Form == FormWebhook {
-			list[len(list)-1].Remedy.Text += " A chat such as Slack refuses the JSON of spec.webhook, and needs spec.slack."
+			list[len(list)-1].Remedy.Text += " If a chat answers 400, use spec.slack in place of spec.webhook."
 		}
 	}
 	if f := status.Recipient; f.Reason != "" && SpecOf(o.Key, o.Fields).Form == FormMail {

@@ -15,7 +15,8 @@ import (
 // describe implements [lifecycle.Explainer.Describe].
 func describe(_ *lifecycle.Scene, of lifecycle.Subject) []string {
 	o := of.Object
-	rest := "the pods of its namespace need no Allow for DNS, for the outside, or for clients in their own machine's network"
+	rest := "connections from and to its namespace's pods need an Allow, " +
+		"except DNS, those from the pod's own machine, and those to the outside unless limited"
 	if isOutside(o) {
 		rest = "it does not limit connections between pods"
 	}

@@ -33,7 +33,7 @@ func explainer() lifecycle.Explainer {
 		Codes: []finding.Doc{
 			{Code: allowUnused, Means: "No pod has the labels of one end of the Allow, so it permits or limits nothing."},
 			{Code: allowWrongPort, Means: "The pods that the Allow leads to declare ports, but none of those that it permits."},
-			{Code: allowBypassed, Means: "A pod that the Allow limits has its machine's network or additional interfaces, which no Allow covers."},
+			{Code: allowBypassed, Means: "A pod under the Allow has its machine's network or additional interfaces, which no Allow covers."},
 			{Code: allowCovered, Means: "Another Allow permits all that this one does, so its limits have no effect. Only `why` shows that."},
 			{Code: NotAllowed, Means: "No Allow permits the connections of a site, of a host port, or to a required object."},
 			{Code: ConnectionRefused, Means: "The Allows have refused a pod's connection in the last 2 minutes. Both ends have the finding, " +

@@ -96,7 +96,8 @@ func bypasses(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) 
 			Remedy:   finding.Advise("Remove %s from %s, or limit that traffic with a firewall.", field, owner),
 		}
 		if !isOutside(o) {
-			f = finding.Hint(f.Code, fmt.Sprintf("the Allows of %s don't cover %s in %s", o.Key.Namespace, owner, way), f.Remedy)
+			f = finding.Hint(f.Code, fmt.Sprintf("the Allows of %s don't cover %s in %s", o.Key.Namespace, owner, way),
+				finding.Advise("If that is not intended, remove its %s.", field))
 		}
 		list = append(list, f)
 	}

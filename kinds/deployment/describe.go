@@ -63,7 +63,7 @@ func skippedMachines(s *lifecycle.Scene, o *lifecycle.Object) (clauses []string)
 
 // describeSpread returns a clause if several pods depend on one machine, or on one value of the label in spec.spread.
 func describeSpread(s *lifecycle.Scene, o *lifecycle.Object, pods backend.Pods) []string {
-	if len(pods) < 2 || pod.HasVolumes(o.Fields) { // those follow their data
+	if len(pods) < 2 {
 		return nil
 	}
 
@@ -89,10 +89,12 @@ func describeSpread(s *lifecycle.Scene, o *lifecycle.Object, pods backend.Pods) 
 	switch {
 	case len(offered) == 1 && offered[""]:
 		return []string{fmt.Sprintf("spec.spread has no effect, since none of its machines has the label %s", label)}
+	case pod.HasVolumes(o.Fields): // the pods follow their data
+		return nil
 	case len(hosts) == 1 && len(offered) > 1:
 		return []string{fmt.Sprintf("all its %d pods are on one machine, and stay there until `peer machine balance`", len(pods))}
 	case len(used) == 1 && len(offered) > 1 && !used[""]:
-		return []string{fmt.Sprintf("all its %d pods have the same %s, since spec.spread counts only when a pod is placed", len(pods), label)}
+		return []string{fmt.Sprintf("all its %d pods have the same %s, and stay there until `peer machine balance`", len(pods), label)}
 	}
 	return nil
 }

@@ -110,15 +110,15 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	return f
 }
 
-// inBackground reports a container whose shell line ends with "&". The shell then exits at once, and with success.
+// inBackground reports a container whose shell line ends with "&". The shell then exits with success, without waiting.
 func inBackground(o *lifecycle.Object) []finding.Finding {
 	for _, name := range o.Fields.Keys("spec.containers") {
 		at := api.Child("spec.containers", name)
 		words := append(o.Fields.Strings(at+".command"), o.Fields.Strings(at+".args")...)
 		if n := len(words); n >= 3 && words[n-2] == "-c" && strings.HasSuffix(strings.TrimSpace(words[n-1]), "&") {
 			return []finding.Finding{finding.Hint(workInBackground,
-				fmt.Sprintf("%s: the command of container %s ends with &, so the shell exits at once, and its work is killed", o.Key, name),
-				finding.Run("Remove the &, or add `wait` after it, with %s.", "peer edit "+o.Key.String()))}
+				fmt.Sprintf("%s: the command of container %s ends with &, so the shell exits, and its last command is killed", o.Key, name),
+				finding.Run("Remove the & with %s.", "peer edit "+o.Key.String()))}
 		}
 	}
 	return nil

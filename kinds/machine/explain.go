@@ -90,7 +90,7 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	}
 
 	if of.Eval.Goal != api.TargetDrained && s.Cluster.Placed(o.Key.Name, o.Key) == 0 {
-		clauses = append(clauses, "it has no pods, and those that run elsewhere stay there until `peer machine balance`")
+		clauses = append(clauses, "it has no pods, and running ones don't move by themselves (`peer machine balance` spreads replicas)")
 	}
 	return append(clauses, "its port for metrics is open to "+cmp.Or(finding.List(o.Fields.Strings("spec.metrics.allow")), "nobody"))
 }

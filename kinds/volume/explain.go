@@ -80,10 +80,10 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 
 // ofUnused returns the hints about a volume that nothing needs.
 func ofUnused(o *lifecycle.Object) (list []finding.Finding) {
-	if owner := o.Fields.String(FieldOwner); owner != "" {
+	if owner := o.Fields.String(FieldOwner); owner != "" { // the data may be the only copy, so the remedy has no command
 		list = append(list, finding.Hint(volumeKept,
-			fmt.Sprintf("%s no longer has a pod for %s, which keeps its data and its space until a person deletes it", owner, o.Key),
-			finding.Run("If nobody needs the data any more, run %s.", "peer delete "+o.Key.String())))
+			fmt.Sprintf("%s has outlived its pod of %s, and keeps its data and its space until a person deletes it", o.Key, owner),
+			finding.Advise("Keep it if that pod may return, as after scaling up or undoing a rename: the pod continues with this data.")))
 	}
 	if o.Fields.Has("spec.backup.schedule") {
 		list = append(list, finding.Hint(backupOfUnused, fmt.Sprintf("no pod mounts %s now, so its backups get no new data", o.Key),

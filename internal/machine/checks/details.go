@@ -68,10 +68,11 @@ func withoutHelpers(c Container, m pod.Mount, paths []string) []string {
 		return paths
 	}
 
-	isScript := func(file string) bool {
-		return slices.Contains([]string{".py", ".sh", ".js", ".rb", ".php", ".pl"}, path.Ext(file))
-	}
-	return slices.DeleteFunc(paths, isScript)
+	return slices.DeleteFunc(paths, func(file string) bool {
+		name := path.Base(file)
+		isNeeded := strings.Contains(c.Setup.CommandLine, name) || strings.Contains(name, "conf") || strings.Contains(name, "settings")
+		return !isNeeded && slices.Contains([]string{".py", ".sh", ".js", ".rb", ".php", ".pl"}, path.Ext(name))
+	})
 }
 
 // pathsIn returns the paths in the container of some files of a mount.

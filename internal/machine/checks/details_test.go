@@ -62,7 +62,9 @@ func TestScriptsBesideTheProgramNeedNotBeOpened(t *testing.T) {
 	b.Setup.Mounts = []pod.Mount{{Type: pod.MountValues, Path: "/app"}}
 	unopened := func(Container, pod.Mount) []string { return []string{"migrate.py"} }
 
-	for command, want := range map[string]int{"gunicorn --chdir /app": 0, "python3 /app/main.py": 0, "python3 /apps/main.py": 1} {
+	for command, want := range map[string]int{
+		"gunicorn --chdir /app": 0, "python3 /app/main.py": 0, "python3 /apps/main.py": 1, "python3 /app/migrate.py": 1,
+	} {
 		b.Setup.CommandLine = command
 		if found := Unopened([]Container{b.Container}, unopened, b.now); len(found) != want {
 			t.Errorf("%s: got %v", command, found)
