@@ -1,11 +1,16 @@
 package e2e
 
 import (
-	"net/http"
+	"context"
+	"net"
+	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"starling.dev/starling/internal/wake"
 )
 
 // If a firewall on the machine drops the pods' traffic, `peer doctor` and `peer why` name the rule and a
@@ -25,8 +30,16 @@ func TestHostFirewallIsNamed(t *testing.T) {
 
 	c.sh(t, 2, "nft 'table inet hostwall { chain forward { type filter hook forward priority 0; policy drop; }; }'")
 	t.Cleanup(func() { c.sh(t, 2, "nft delete table inet hostwall") })
-	if _, err := get(clientWithin(behind.within, 2*time.Second), outside.url(t)); err == nil {
-		t.Fatal("the firewall drops nothing")
+	// A longer attempt would be a finding of its own for a minute, and the dial of an HTTP client outlives its request.
+	connect := func() error {
+		conn, err := net.DialTimeout("tcp", net.JoinHostPort(outside.status("address"), "8080"), 2*time.Second)
+		if err == nil {
+			conn.Close()
+		}
+		return err
+	}
+	if err := behind.within(connect); !os.IsTimeout(err) {
+		t.Fatalf("the firewall drops nothing: %v", err)
 	}
 	a := c.ask(t, 2, "", "doctor")
 	remedy := regexp.MustCompile(`policy drop of chain forward in table inet hostwall (?s:.*)run: (nft 'insert .*)\n`).
@@ -55,13 +68,16 @@ func TestHostFirewallIsNamed(t *testing.T) {
 
 	// Once the machine reports the pod's unanswered connections, the firewall still comes first, and has the only remedy.
 	c.sh(t, 2, "nft flush chain inet hostwall forward")
-	waiting := clientWithin(behind.within, patience)
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, outside.url(t), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var dialing sync.WaitGroup
+	defer dialing.Wait()
+	defer cancel()
 	for range 3 { // together, they soon repeat enough packets
-		go waiting.Do(request)
+		dialing.Go(func() {
+			for wake.After(ctx, tick) {
+				_ = behind.within(connect) // it times out
+			}
+		})
 	}
 	said := c.awaitText(t, 2, "pod/behind", whyOnly(says+`.* get no answer`))
 	if !strings.HasPrefix(said, "warning: firewall on m2") || strings.Contains(said, "get no answer\nto do") {

@@ -63,19 +63,16 @@ func (s seen) client() *http.Client { return clientWithin(s.within, 5*time.Secon
 
 // clientWithin returns an HTTP client that creates its sockets with within. It opens a new connection for each request.
 func clientWithin(within func(func() error) error, timeout time.Duration) *http.Client {
-	client := &http.Client{Timeout: timeout}
-	client.Transport = &http.Transport{
+	return &http.Client{Timeout: timeout, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, network, address string) (conn net.Conn, err error) {
 			err = within(func() error {
-				// net/http lets a dial outlive its request, and the machine would report the pod's unanswered connections.
-				conn, err = (&net.Dialer{Timeout: client.Timeout}).DialContext(ctx, network, address)
+				conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
 				return err
 			})
 			return conn, err
 		},
-	}
-	return client
+	}}
 }
 
 // get returns the body of an answer. It fails unless the status is 200.
