@@ -7,9 +7,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lab"
 	"starling.dev/starling/netstack/linux/lan"
@@ -106,6 +108,22 @@ func (l *laptop) add(t *testing.T, name, flags string) *laptop {
 func shopPod(name, container string) string {
 	const spec = "---\n{kind: Pod, namespace: shop, name: %s, spec: {containers: {app: {image: %q, %s}}}}\n"
 	return fmt.Sprintf(spec, name, helloImage, container)
+}
+
+// The first user can only be added at a machine that knows all others.
+func TestMachinesKnowEachOtherAfterLabUp(t *testing.T) {
+	const nodes = 4
+	c, _ := need(t).another(t, need(t).peer, nodes)
+	check(t, c.lab.Up(t.Context()))
+
+	for n := 1; n <= nodes; n++ {
+		got, err := c.lab.Client(n).Machines(t.Context(), &apiv1.MachinesRequest{})
+		check(t, err)
+		known := slices.DeleteFunc(got.GetMachines(), func(m *apiv1.MachineInfo) bool { return !m.GetAlive() || m.GetVersion() == "" })
+		if len(known) != nodes {
+			t.Errorf("m%d knows %d of the %d machines", n, len(known), nodes)
+		}
+	}
 }
 
 // The laptops reach the machines through one port only.

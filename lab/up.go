@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -21,6 +22,9 @@ import (
 
 // startTimeout bounds how long a machine may take to become ready.
 const startTimeout = 60 * time.Second
+
+// gossipTimeout bounds how long a new lab waits for its machines to learn of each other.
+const gossipTimeout = 30 * time.Second
 
 // Up creates the lab: the LAN, the first machine, and then the others, which join one by one. If the lab
 // exists, Up starts it with its old configuration.
@@ -45,12 +49,34 @@ func (l *Lab) Up(ctx context.Context) error {
 	if err := l.save(); err != nil {
 		return err
 	}
+
+	isNew := !l.isMember(1)
 	for n := 1; n <= l.state.Nodes; n++ {
 		if err := l.Start(ctx, n); err != nil {
 			return err
 		}
 	}
-	return nil
+	if isNew {
+		awaitGossip(ctx, l)
+	}
+	return ctx.Err()
+}
+
+// awaitGossip waits until every machine has heard of all others, so that the next command finds none silent. It gives up after
+// gossipTimeout: the machines of some layouts can't reach each other, and the lab is there to show that.
+func awaitGossip(ctx context.Context, l *Lab) {
+	ctx, cancel := context.WithTimeout(ctx, gossipTimeout)
+	defer cancel()
+
+	isUnknown := func(m *apiv1.MachineInfo) bool { return !m.GetAlive() || m.GetVersion() == "" }
+	for n := 1; n <= l.state.Nodes && ctx.Err() == nil; {
+		got, _ := l.Client(n).Machines(ctx, &apiv1.MachinesRequest{}) // after an error, the list is empty
+		if list := got.GetMachines(); len(list) >= l.state.Nodes && !slices.ContainsFunc(list, isUnknown) {
+			n++
+		} else {
+			time.Sleep(50 * time.Millisecond)
+		}
+	}
 }
 
 // bring starts machine n. A new machine joins through the first one.

@@ -14,7 +14,7 @@ func ReadyForUsers(c *peer.Core) *api.Error {
 	for _, m := range c.Members() {
 		if !m.Alive {
 			return api.Errorf(api.Invalid, "machine %s is silent, and all machines must learn of the first user; nothing was changed. "+
-				"Bring it back, or run `peer machine remove %[1]s`", m.Name)
+				"If it has just joined, try again. Otherwise bring it back, or run `peer machine remove %[1]s`", m.Name)
 		}
 
 		seen, reported := c.See(api.Key{Kind: "Machine", Name: m.Name})
