@@ -118,11 +118,20 @@ func TestLogsOutliveTheirPods(t *testing.T) {
 	c.must(t, 1, "delete", "deployment/talk/mover")
 	c.awaitGone(t, 1, "deployment/talk/mover")
 	check(t, c.lab.KillPeer(2))
+	first := "talk/" + podsIn(both[:strings.Index(both, "\n")])[0]
+	says(t, c.ask(t, 1, "", "logs", first).String(), "exit code 1", "the lines of m2 are missing")
+
 	c.laboratory(t, "start", "2")
 	until(t, "the deleted deployment has its output", func() bool {
 		return c.ask(t, 1, "", "logs", "talk/mover", "--grep", "line 1$").out == both
 	})
-	says(t, c.ask(t, 3, "", "logs", "talk/"+podsIn(both)[0], "--tail", "1").String(), "exit code 0", "hello: ", "is not running")
+
+	var a answer
+	until(t, "m3 reaches m2 again", func() bool {
+		a = c.ask(t, 3, "", "logs", first, "--tail", "1")
+		return !strings.Contains(a.err, "the lines of m2 are missing")
+	})
+	says(t, a.String(), "exit code 0", "hello: ", "is not running")
 }
 
 func TestLogsOfAPodThatWasReplacedInItsAbsence(t *testing.T) {

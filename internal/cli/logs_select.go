@@ -112,6 +112,7 @@ func (r *logReader) chooseContainer(ctx context.Context) {
 }
 
 // findEnded reports whether a machine still has output of a workload that is stopped or deleted, and then selects that workload.
+// For a deleted one, a machine that does not answer counts too.
 func (r *logReader) findEnded(ctx context.Context, args []string) bool {
 	probe := proto.CloneOf(r.req)
 	probe.All, probe.Follow, probe.Tail, probe.Grep, probe.SinceMs, probe.Previous = true, false, 1, "", 0, false
@@ -129,8 +130,12 @@ func (r *logReader) findEnded(ctx context.Context, args []string) bool {
 		return false
 	}
 
-	found := false
-	_ = r.receive(ctx, probe, func(l *apiv1.LogLine) { found = found || l.GetStream() != logs.StreamNotice }) // the first error stands
+	found, incomplete := false, false
+	_ = r.receive(ctx, probe, func(l *apiv1.LogLine) { // the first error stands
+		isNotice := l.GetStream() == logs.StreamNotice
+		found, incomplete = found || !isNotice, incomplete || isNotice
+	})
+	found = found || (incomplete && o == nil && !r.c.keys.neverExisted(ctx, probe.GetKey()))
 	if found {
 		r.req.Key = probe.GetKey()
 	}
