@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -13,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/net/http2"
+	"google.golang.org/grpc"
 
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
@@ -175,22 +176,19 @@ func TestRetriesWaitAsTheReceiverDemandsWithinALimit(t *testing.T) {
 }
 
 func TestThePortForGRPCIsNamed(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		io.Copy(io.Discard, r.Body) // or the end of the connection would be a reset
-		conn, _, err := http.NewResponseController(w).Hijack()
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		defer conn.Close()
-		http2.NewFramer(conn, nil).WriteSettings()
-	}))
-	defer server.Close()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	server := grpc.NewServer()
+	go server.Serve(listener)
+	defer server.Stop()
 
-	to, err := newReceiver(entryOTLP, map[string]string{entryOTLP: server.URL}, nil, "m1")
+	to, err := newReceiver(entryOTLP, map[string]string{entryOTLP: "http://" + listener.Addr().String()}, nil, "m1")
 	check(t, err)
 	defer to.close()
-	if err := to.send(t.Context(), batchOf("line")); is[rejected](err) || !strings.Contains(fmt.Sprint(err), "usually 4318") {
-		t.Errorf("got %v", err)
+	for range 100 { // the server's greeting races with the request, so a single attempt can fail in another way
+		if err = to.send(t.Context(), batchOf("line")); !is[rejected](err) && strings.Contains(fmt.Sprint(err), "usually 4318") {
+			return
+		}
 	}
+	t.Errorf("got %v", err)
 }
