@@ -167,8 +167,8 @@ func (r *resolver) getCounterpart(
 	case instead != "":
 		return nil, errors.New(all.Unknown(word))
 	}
-	if kind := nearestKind(all, word); kind != "" {
-		return nil, api.Errorf(api.NotFound, "%v; did you mean `peer get %s`?", client.AsError(none), kind)
+	if kind := nearestKind(all, word); kind != "" && !strings.Contains(word, "/") {
+		return nil, api.Errorf(api.NotFound, "%q is neither a workload nor a kind; did you mean `peer get %s`?", word, kind)
 	}
 	return nil, none
 }

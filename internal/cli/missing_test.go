@@ -164,7 +164,7 @@ func TestGetSuggestsAKindForAWordThatNamesNothing(t *testing.T) {
 		return got, err
 	}
 
-	f.run(t, "get", "pds").wantErr(t, exitError, "pod/pds does not exist; did you mean `peer get pods`?")
+	f.run(t, "get", "pds").wantErr(t, exitError, "nor a kind; did you mean `peer get pods`?")
 	f.run(t, "get", "deploymnet").wantErr(t, exitError, "did you mean `peer get deployment`?")
 	f.run(t, "get", "sitz").wantErr(t, exitError, "did you mean pod/sits?")
 }
