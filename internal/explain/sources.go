@@ -15,8 +15,8 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// unusedSources reports the configs and secrets that a person has just written, and that nothing uses. They are beside some pods,
-// or are the first object.
+// unusedSources reports the configs and secrets that a person has just written, and that nothing uses. For a workload, it searches
+// the namespace. Otherwise it checks only the object that was asked about.
 func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
 	const lately, searched = time.Hour, 10 // the search for users reads all workloads
 	asked := related[0].Object.Key
@@ -42,8 +42,11 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 
 	slices.SortStableFunc(changes, func(a, b change) int { return b.at.Compare(a.at) })
 	for _, last := range changes[:min(len(changes), searched)] {
+		if len(list) == maxHints {
+			break
+		}
 		what := unusedPart(c, related, last)
-		if len(list) == maxHints || what == "" {
+		if what == "" {
 			continue
 		}
 
@@ -62,21 +65,24 @@ func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) 
 // unusedPart returns "it" if nothing uses a config or secret. If nothing uses the only value that its last change has set, it
 // returns words for that. Otherwise it returns "".
 func unusedPart(c *peer.Core, related []engine.Seen, last change) string {
-	users := slices.Clone(related)
 	keys := peer.Users(c, last.key)
-	for _, key := range keys {
-		if s, ok := c.See(key); ok {
-			users = append(users, s)
-		}
-	}
 	if len(keys) == 0 && !usedBy(related, last.key, func(string) bool { return true }) {
 		return "it"
 	}
 
 	source, _ := c.See(last.key)
 	name, isValue := strings.CutPrefix(last.fields[0], "spec.values.")
-	setsOne := !last.creates && len(last.fields) == 1 && isValue && source.Object.Fields.Has(last.fields[0])
-	if setsOne && !usedBy(users, last.key, func(value string) bool { return api.Join(value) == name }) {
+	if last.creates || len(last.fields) != 1 || !isValue || !source.Object.Fields.Has(last.fields[0]) {
+		return ""
+	}
+
+	users := slices.Clone(related)
+	for _, key := range keys {
+		if s, ok := c.See(key); ok {
+			users = append(users, s)
+		}
+	}
+	if !usedBy(users, last.key, func(value string) bool { return api.Join(value) == name }) {
 		return "its value " + name
 	}
 	return ""
