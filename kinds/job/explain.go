@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/schedule"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -113,8 +114,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 // inBackground reports a container whose shell line ends with "&". The shell then exits with success, without waiting.
 func inBackground(o *lifecycle.Object) []finding.Finding {
 	for _, name := range o.Fields.Keys("spec.containers") {
-		at := api.Child("spec.containers", name)
-		words := append(o.Fields.Strings(at+".command"), o.Fields.Strings(at+".args")...)
+		words := pod.CommandWords(o.Fields, name)
 		if n := len(words); n >= 3 && words[n-2] == "-c" && strings.HasSuffix(strings.TrimSpace(words[n-1]), "&") {
 			return []finding.Finding{finding.Hint(workInBackground,
 				fmt.Sprintf("%s: the command of container %s ends with &, so the shell exits, and its last command is killed", o.Key, name),

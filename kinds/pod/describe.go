@@ -68,8 +68,7 @@ func commandOf(o *lifecycle.Object) []string {
 		return nil
 	}
 
-	at := api.Child("spec.containers", names[0])
-	words := append(o.Fields.Strings(at+".command"), o.Fields.Strings(at+".args")...)
+	words := CommandWords(o.Fields, names[0])
 	if slices.ContainsFunc(words, func(word string) bool { return strings.Contains(word, " ") }) {
 		return []string{fmt.Sprintf("its command is %q", words)}
 	}

@@ -3,7 +3,6 @@ package pod
 import (
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -12,7 +11,7 @@ import (
 // shellAdvice returns sentences and a space if the command of a container has an operator of the shell as an argument, or else "".
 func shellAdvice(spec api.Fields, container string) string {
 	at := api.Child("spec.containers", container)
-	operator := strayOperator(slices.Concat(spec.Strings(at+".command"), spec.Strings(at+".args")))
+	operator := strayOperator(CommandWords(spec, container))
 	if operator == "" || !spec.Has(at+".command") { // the image's entrypoint may pass its arguments to a shell
 		return ""
 	}

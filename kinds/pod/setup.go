@@ -79,7 +79,7 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 		Data:       dataID(o.ID, o.Results["data"].Outputs, container),
 		HasCommand: f.Has(at + ".command"), HasArgs: f.Has(at + ".args"), ExtraHosts: map[string][]string{},
 		Nameservers: f.Strings("spec.network.nameservers"),
-		CommandLine: strings.Join(append(f.Strings(at+".command"), f.Strings(at+".args")...), " "),
+		CommandLine: strings.Join(CommandWords(f, container), " "),
 	}
 
 	if how := onChange(f, container); how != ChangeRestart && how != ChangeNone {
@@ -106,6 +106,12 @@ func SetupOf(o *lifecycle.Object, container string) Setup {
 		s.Env[name] = v
 	}
 	return s
+}
+
+// CommandWords returns the command and the arguments that a spec gives a container.
+func CommandWords(spec api.Fields, container string) []string {
+	at := api.Child("spec.containers", container)
+	return slices.Concat(spec.Strings(at+".command"), spec.Strings(at+".args"))
 }
 
 func tmpfsPaths(f api.Fields, containers []string) map[string]string {
