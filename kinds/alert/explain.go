@@ -137,7 +137,7 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		clauses = append(clauses, fmt.Sprintf("its last message was sent %s ago", s.Ago(status.Sent)))
 	}
 	clauses = append(clauses, silences(s, spec)...)
-	return append(clauses, fmt.Sprintf("a problem fires from the severity %s on, after %s, and until it has been gone for %s",
+	return append(clauses, fmt.Sprintf("a problem of severity %s or worse fires after %s, and ends once it has been gone for %s",
 		spec.Severity, o.Fields.String(fieldFor), o.Fields.String(fieldEndAfter)))
 }
 

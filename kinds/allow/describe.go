@@ -23,7 +23,7 @@ func describe(_ *lifecycle.Scene, of lifecycle.Subject) []string {
 	return []string{"it " + permission(o), rest}
 }
 
-// permission says what an Allow permits, as in "lets all pods of shop connect to ...".
+// permission describes the permitted connections, as in "lets all pods of shop connect to ...".
 func permission(o *lifecycle.Object) string {
 	side := allowSide(o, "spec.from")
 	from, to := podsOf(side), podsOf(allowSide(o, "spec.to"))

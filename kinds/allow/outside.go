@@ -71,8 +71,8 @@ func ranges(f api.Fields, path string) (list []netip.Prefix) {
 	return list
 }
 
-// bypasses reports the pods with a way that no Allow covers. Of a limit, those are the pods that it selects. Any other Allow
-// closes its whole namespace, and gets hints.
+// bypasses reports the pods whose traffic can bypass the Allows. An Allow with to.outside gets a warning for the pods that it
+// selects. Any other gets a hint for the pods of its namespace.
 func bypasses(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding) {
 	var pods []*lifecycle.Object
 	if isOutside(o) {

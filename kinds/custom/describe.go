@@ -13,7 +13,7 @@ func describeStep(_ *lifecycle.Scene, of lifecycle.Subject) []string {
 	s := decodeStep(of.Object.Fields, "spec")
 	clauses := []string{fmt.Sprintf("the loop %s runs it for the kind %s", s.Loop, s.Kind)}
 	if s.Existing == ExistingNextRun {
-		clauses = append(clauses, "older objects run it only at their next edit, without existing: now")
+		clauses = append(clauses, "without existing: now, older objects run it only at their next edit")
 	}
 	if len(s.Authors.By) > 0 {
 		clauses = append(clauses, "it sees only edits by "+finding.List(s.Authors.By))

@@ -198,9 +198,9 @@ func describeMeasure(f api.Fields) []string {
 		return nil
 	}
 
-	adds := fmt.Sprintf("pods are added only if each gets more than %d requests a second from sites", scale.Target)
+	adds := fmt.Sprintf("pods are added only if they average more than %d requests a second from sites", scale.Target)
 	if scale.ByCPU {
-		adds = fmt.Sprintf("pods are added only if each uses more than cpu: %s, which waiting for I/O does not", api.FormatCPU(scale.Target))
+		adds = fmt.Sprintf("pods are added only if they average more than cpu: %s (waiting for I/O uses none)", api.FormatCPU(scale.Target))
 	}
 	return []string{adds, fmt.Sprintf("they are removed after %s of low load, down to %d", scale.DownAfter, scale.Min)}
 }

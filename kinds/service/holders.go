@@ -8,8 +8,8 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// WithHolders adds to the cause of a service or site who has the addresses of its exhausted pool. It only counts those of other
-// namespaces, and returns any other cause unchanged.
+// WithHolders adds the users of an exhausted pool to the cause of a service or site. Users in other namespaces are counted, and
+// not named. It returns any other cause unchanged.
 func WithHolders(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
 	if f.Code != api.PoolExhausted {
 		return f
