@@ -61,10 +61,9 @@ func leadsToPod(r *http.Request, location string, pod netip.AddrPort) bool {
 
 	host := strings.ToLower(to.Hostname())
 	address, _ := netip.ParseAddr(host) // zero for a name
-	isLocal := host == "localhost" || address.IsLoopback() || address.IsUnspecified()
 	isPublicPort := pod.Port() == 80 || pod.Port() == 443
 	hasPort := to.Port() == strconv.Itoa(int(pod.Port()))
-	return address == pod.Addr() || (hasPort && (isLocal || (host == hostOf(r) && !isPublicPort)))
+	return address == pod.Addr() || (hasPort && (isLocalHost(host) || (host == hostOf(r) && !isPublicPort)))
 }
 
 func (o *outcomes) recordDefect(t target, kind Defect, now time.Time) {

@@ -37,6 +37,7 @@ type pods struct {
 	outcomes outcomes
 	breakers breakers
 	limits   limitHits
+	failures failureCounts
 	// requests counts the requests for pods, and failed those that got a status of 500 or more. Failures
 	// stop an upgrade, so failed leaves out those that an invalid request can cause.
 	requests, failed atomic.Int64
@@ -77,6 +78,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	}
 
 	err = answer.Relay()
+	p.failures.note(v, r, answer.StatusCode, w.Header(), p.now())
 	if defect := defectOf(r, answer, pod); defect != "" {
 		p.outcomes.recordDefect(targetOf(v.site, *v.route, pod), defect, p.now())
 	}

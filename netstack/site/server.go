@@ -140,6 +140,7 @@ func (s *Server) addTraffic(r *Report, now time.Time) {
 	r.Rejecting = s.handler.outcomes.rejecting(sites, s.cfg.Endpoints, now)
 	r.Declining = s.handler.outcomes.declining(sites, s.cfg.Endpoints, now)
 	r.Defective = s.handler.outcomes.defective(sites, s.cfg.Endpoints, now)
+	r.Frequent = s.handler.failures.frequent(sites, now)
 	r.Disagreeing = s.handler.outcomes.disagreeing(sites, s.cfg.Endpoints, now)
 	r.Refusing = s.handler.admissions.refusing(sites, now)
 	r.Denying = s.handler.logins.denying(sites, now)

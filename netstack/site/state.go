@@ -82,6 +82,8 @@ type Report struct {
 	Declining []DecliningRoute `json:",omitempty"`
 	// Defective lists the routes whose pods send answers that visitors can't use. A process of an earlier release leaves it out.
 	Defective []DefectiveRoute `json:",omitempty"`
+	// Frequent lists the requests that fail most often. A process of an earlier release leaves it out.
+	Frequent []FrequentFailure `json:",omitempty"`
 	// Disagreeing lists the routes whose pods answer the same request differently. A process of an earlier release leaves it out.
 	Disagreeing []DisagreeingRoute `json:",omitempty"`
 	// Refusing lists the routes that admit none of their visitors' addresses. A process of an earlier release leaves it out.
