@@ -95,6 +95,22 @@ func FormatBytes(n int64) string {
 	return strconv.FormatInt(fewest, 10) + best
 }
 
+// FormatBytesRounded formats a number of bytes with two digits, in binary units.
+func FormatBytesRounded(n int64) string {
+	const units = "KMGTPE"
+	if n < 1024 {
+		return strconv.FormatInt(n, 10)
+	}
+	value, unit := float64(n)/1024, 0
+	for value >= 1000 && unit < len(units)-1 {
+		value, unit = value/1024, unit+1
+	}
+	if value < 10 {
+		return fmt.Sprintf("%.1f%ci", value, units[unit])
+	}
+	return fmt.Sprintf("%.0f%ci", value, units[unit])
+}
+
 // durationUnits is sorted by descending size.
 var durationUnits = []unit{
 	{"h", int64(time.Hour)}, {"m", int64(time.Minute)}, {"s", int64(time.Second)},

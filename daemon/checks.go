@@ -23,7 +23,7 @@ func (n serverNetwork) checks() []observe.Check {
 		faultCheck(n.d),
 		{Name: "the ports of pods", Every: 30 * time.Second, Run: n.checkPorts},
 		containerChecks(n).limits(),
-		containerChecks(n).volumes(),
+		containerChecks(n).volumes("the volumes", time.Minute, &checks.Volumes{Now: time.Now}),
 		containerChecks(n).directories(),
 		{Name: "the shares of pods", Every: 20 * time.Second, Run: containerChecks(n).outages},
 		containerChecks(n).failures(),
@@ -53,13 +53,15 @@ func (n serverNetwork) checks() []observe.Check {
 		// These come last, so that a long report loses its evidence first.
 		{Name: "the quality of sites", Every: time.Hour, Run: func(context.Context) ([]*apiv1.Finding, error) {
 			_, report := n.d.follower.Health()
-			return append(quality.Check(report, time.Now()), checks.Denials(report, n.d.home.selfKey().Name)...), nil
+			denials := checks.Denials(report, n.d.home.selfKey().Name)
+			return slices.Concat(quality.Check(report, time.Now()), denials, checks.FrequentFailures(report)), nil
 		}},
 		{Name: "the error pages of sites", Every: time.Hour, Run: containerChecks(n).errorPages},
 		loadCheck(n.d),
 		{Name: "the requests of pods", Every: time.Hour, Run: n.checkEstablished},
 		{Name: "the servers of pods", Every: 30 * time.Second, Run: containerChecks(n).contacts},
 		containerChecks(n).details(output),
+		containerChecks(n).volumes("the contents of volumes", time.Hour, checks.VolumeSizes(time.Now)),
 	}
 }
 

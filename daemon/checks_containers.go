@@ -43,9 +43,8 @@ func (k containerChecks) limits() observe.Check {
 	}}
 }
 
-func (k containerChecks) volumes() observe.Check {
-	volumes := &checks.Volumes{Now: time.Now}
-	return observe.Check{Name: "the volumes", Every: time.Minute, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
+func (k containerChecks) volumes(name string, every time.Duration, volumes *checks.Volumes) observe.Check {
+	return observe.Check{Name: name, Every: every, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
 		containers, noContainers := k.running(ctx)
 		held, noVolumes := k.held(ctx)
 		if err := errors.Join(noContainers, noVolumes); err != nil {

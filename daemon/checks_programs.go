@@ -51,7 +51,8 @@ func (k containerChecks) details(output *checks.Output) observe.Check {
 		unopened := func(c checks.Container, m pod.Mount) []string { return files(c.Setup.Data, m.Name) }
 		crashes, err := k.crashes(ctx)
 		return slices.Concat(crashes, checks.FileLocks(containers, checks.CgroupOf), output.Complaints(containers), checks.Databases(containers),
-			checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers), output.Buffered(containers)), err
+			checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers), output.LogFiles(containers),
+			output.Buffered(containers)), err
 	}}
 }
 

@@ -58,3 +58,17 @@ func TestWhyNamesAMountedFileThatWasNeverOpened(t *testing.T) {
 		t.Errorf("status has the hint:\n%s", status)
 	}
 }
+
+func TestWhyReadsLogFilesAndMeasuresVolumes(t *testing.T) {
+	c := need(t)
+	c.remove(t, "pod/hoarder", "volume/hoard")
+	c.apply(t, 1, "alice", "{kind: Volume, name: hoard}\n---\n"+having(app("mounts: {d: {volume: hoard, path: /d}}"))("pod/hoarder"))
+	root := fmt.Sprintf("/proc/%d/root", c.awaitReady(t, 1, "hoarder").number("containers.app.pid"))
+
+	writeFile(t, root+"/d/dump", make([]byte, 12<<20))
+	until(t, "why quotes the log file", func() bool {
+		writeFile(t, root+"/app.log", []byte("ERROR no table orders\n"))
+		return strings.Contains(c.ask(t, 2, "", "why", "hoarder").out, `its log file "/app.log": "ERROR no table orders"`)
+	})
+	c.awaitSaid(t, 2, `its files take 12Mi, and "dump" has 12Mi of that`, "why", "volume/hoard")
+}

@@ -24,6 +24,10 @@ type Explainer struct {
 	Cause func(s *Scene, of Subject, step StepState, general finding.Finding) finding.Finding
 	// Describe summarizes a converged object in a few clauses.
 	Describe func(*Scene, Subject) []string
+	// LeadsTo reports whether an object with some fields passes requests to another one of its namespace.
+	LeadsTo func(s *Scene, f api.Fields, to api.Key) bool
+	// Remains is a clause that says what outlasts the deletion of an object, if that may surprise people.
+	Remains string
 	// Phase returns one or two words for an object's state, or "" if the general ones will do.
 	Phase func(Subject) string
 	// Serves reports whether an object does its work, although a step holds it up. That is then a warning, and not critical.

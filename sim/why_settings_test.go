@@ -210,3 +210,24 @@ func TestWhatALoopWritesForItselfIsNotCalledUnused(t *testing.T) {
 	s.runFor(time.Minute)
 	says(t, s.why(s.machines[1], "deployment/web"), "!SourceUnused")
 }
+
+func TestWhyNamesDeletionsBesideTheWorkload(t *testing.T) {
+	s := newScenario(t, 3, web+"{kind: Config, name: old}\n---\n{kind: Namespace, name: default}\n---\n"+webSite)
+	s.runFor(time.Minute)
+	for _, name := range []string{"site/shop", "config/old", "namespace/default"} {
+		s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, name)})
+	}
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/web"), "user:alice deleted site/shop", "it passed requests to deployment/web", "!config/old")
+
+	gone, _ := s.machines[1].explainer().Missing(keyOf(t, "namespace/default"))
+	says(t, gone.Sentence, "user:alice deleted", "none of the objects in it")
+
+	s.apply(s.machines[0], strings.Replace(webSite, "name: shop", "name: store", 1))
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/web"), "!DeletedBeside")
+
+	s.apply(s.machines[0], webWith("require: {rack: none}"))
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/web"), "user:alice deleted config/old")
+}

@@ -1,9 +1,10 @@
 package text
 
 import (
-	"fmt"
 	"strconv"
 	"time"
+
+	"starling.dev/starling/api"
 )
 
 // age returns how long ago a time was, given in Unix milliseconds.
@@ -61,21 +62,7 @@ func Took(d time.Duration) string {
 
 func tookMs(ms int64) string { return Took(time.Duration(ms) * time.Millisecond) }
 
-// size formats a number of bytes with two digits, in binary units.
-func size(n int64) string {
-	const units = "KMGTPE"
-	if n < 1024 {
-		return strconv.FormatInt(n, 10)
-	}
-	value, unit := float64(n)/1024, 0
-	for value >= 1000 && unit < len(units)-1 {
-		value, unit = value/1024, unit+1
-	}
-	if value < 10 {
-		return fmt.Sprintf("%.1f%ci", value, units[unit])
-	}
-	return fmt.Sprintf("%.0f%ci", value, units[unit])
-}
+func size(n int64) string { return api.FormatBytesRounded(n) }
 
 // clock formats a time. It omits the date within the last day.
 func (s Style) clock(ms int64) string {

@@ -193,7 +193,8 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	if len(own) > 0 || len(a.Chain) > 0 {
 		a.Findings = append(a.Findings, failedJobs(e, related)...)
 	}
-	if len(a.Chain) > 0 || slices.ContainsFunc(own, isTrouble) {
+	inTrouble := len(a.Chain) > 0 || slices.ContainsFunc(own, isTrouble)
+	if inTrouble {
 		a.Findings = append(a.Findings, stoppedWorkloads(e, related, a.Chain)...)
 	}
 	if i := slices.IndexFunc(own, isTrouble); i >= 0 {
@@ -225,6 +226,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 	}
 
 	a.Cause.Object = key
+	a.Findings = append(a.Findings, deletedBeside(e, related, inTrouble, append([]finding.Finding{a.Cause}, a.Findings...))...)
 	return a, true
 }
 

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -21,21 +22,31 @@ const maxHints = 2
 // known holds the findings so far.
 func observedHints(scene *lifecycle.Scene, related []engine.Seen, known []finding.Finding) (list []finding.Finding) {
 	const most = 2 * maxHints // they are of several kinds
-	told := map[string]bool{}
-	for _, s := range related {
-		parent := s.Object.Fields.String(engine.FieldParent)
-		if parent != "" && told[parent] {
-			continue
-		}
+	type group struct {
+		owner  api.Key
+		quotes bool // a quote counts even if a sibling has another hint
+	}
 
+	var requests []finding.Finding // each machine reports its own, so they could take all places
+	speaker := map[group]api.Key{}
+	for _, s := range related {
 		for _, f := range scene.Observed(s.Object.Key) {
 			same := func(other finding.Finding) bool { return other.Sentence == f.Sentence }
-			if isHint(scene, f) && !isNoise(f, known) && !isUnrelated(f, known) && len(list) < most && !slices.ContainsFunc(list, same) {
-				list, told[parent] = append(list, f), true
+			if !isHint(scene, f) || isNoise(f, known) || isUnrelated(f, known) || slices.ContainsFunc(slices.Concat(list, requests), same) {
+				continue
+			}
+
+			g := group{OwnerOf(s), f.Figures["line"] != ""}
+			if f.Figures["request"] != "" {
+				requests = append(requests, f)
+			} else if len(list) < most && cmp.Or(speaker[g], s.Object.Key) == s.Object.Key {
+				list, speaker[g] = append(list, f), s.Object.Key
 			}
 		}
 	}
-	return list
+
+	requests = finding.Rank(requests)
+	return append(requests[:min(len(requests), maxHints)], list...)
 }
 
 // isNoise reports whether a hint names no problem while another finding names a cause, and none mentions the hint's path.

@@ -87,13 +87,21 @@ func (e *Explainer) switchedOff(s engine.Seen) (act, bool) {
 	return a, ok
 }
 
+// lastDeletion returns the last incarnation of an object and the act that has deleted it, or false.
+func lastDeletion(c *peer.Core, key api.Key) (*crdt.Object, act, bool) {
+	lives := c.Incarnations(key)
+	if len(lives) == 0 || !lives[len(lives)-1].Deleted() {
+		return nil, act{}, false
+	}
+
+	last := lives[len(lives)-1]
+	a, ok := lastAct(last, func(r crdt.Rev) bool { return r.Deletes })
+	return last, a, ok
+}
+
 // deleted says who deleted an object, or returns false if the log does not know of that.
 func (e *Explainer) deleted(key api.Key) (finding.Finding, bool) {
-	lives := e.core.Incarnations(key)
-	if len(lives) == 0 || !lives[len(lives)-1].Deleted() {
-		return finding.Finding{}, false
-	}
-	a, ok := lastAct(lives[len(lives)-1], func(r crdt.Rev) bool { return r.Deletes })
+	_, a, ok := lastDeletion(e.core, key)
 	if !ok {
 		return finding.Finding{}, false
 	}
@@ -128,7 +136,12 @@ func (e *Explainer) Missing(key api.Key) (finding.Finding, bool) {
 		f.Remedy = finding.Remedy{}
 		return f, true
 	}
-	return e.deleted(key)
+
+	f, known := e.deleted(key)
+	if remains := explainerOf(key.Kind).Remains; known && remains != "" {
+		f.Sentence += "; " + remains
+	}
+	return f, known
 }
 
 // Expelled reports whether the object describes a machine that is no longer a member.

@@ -5,6 +5,7 @@ import "starling.dev/starling/api"
 // The codes of findings that belong to no single kind. A kind declares its own in its folder.
 const (
 	ChecksUnavailable = "ChecksUnavailable"
+	DeletedBeside     = "DeletedBeside"
 	EditsAlternate    = "EditsAlternate"
 	HeldUp            = "HeldUp"
 	ErrorBeside       = "ErrorBeside"
@@ -49,6 +50,8 @@ func General() []Doc {
 	return []Doc{
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
+		{DeletedBeside, "In the last 24 hours, a person deleted a workload's site, or any object beside one with problems. " +
+			"Only `why` shows that."},
 		{EditsAlternate, "Within 24 hours, a field was set back 3 times in a row, or 8 times by one author. Only `why` shows that."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
 		{ErrorBeside, "A workload that shares a server with one that has problems has written an error. Only `why` shows that."},

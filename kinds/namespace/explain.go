@@ -19,6 +19,7 @@ func explainer() lifecycle.Explainer {
 			{Code: quotaUsed, Means: "How much of its quota the namespace uses."},
 			{Code: overQuota, Means: "The namespace uses more than its quota, or has workloads without a limit. They keep running."},
 		},
+		Remains:  "that removed only its settings, and none of the objects in it",
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding { return usageOf(s.Cluster, of.Object) },
 	}
 }

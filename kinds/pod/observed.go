@@ -32,6 +32,8 @@ const (
 	LastComplaint         = "LastComplaint"
 	MountHidesFiles       = "MountHidesFiles"
 	OpenFilesExhausted    = "OpenFilesExhausted"
+	ErrorInLogFile        = "ErrorInLogFile"
+	LogsToFile            = "LogsToFile"
 	OutputBuffered        = "OutputBuffered"
 	OutputStopped         = "OutputStopped"
 	ProcessOOMKilled      = "ProcessOOMKilled"
@@ -73,6 +75,8 @@ var containerDocs = []finding.Doc{
 	{Code: MountEmpty, Means: "A mounted directory of the machine is empty. A container that may write to it gets 5 minutes to fill it."},
 	{Code: LastComplaint, Means: "A container has lately written a warning or a single error. Only `why` shows that."},
 	{Code: MountHidesFiles, Means: "A mount hides files that the image has at its path. For a volume, only `why` shows that."},
+	{Code: ErrorInLogFile, Means: "A log file that a container has lately written has an error near its end. Only `why` shows that."},
+	{Code: LogsToFile, Means: "A container writes a log file, and has written no output since its start. Only `why` shows that."},
 	{Code: OutputBuffered, Means: "A container runs Python, Ruby or Perl, and has never written output. Only `why` shows that."},
 	{Code: OpenFilesExhausted, Means: "A process of a container has 95 % of the open files that its limit permits."},
 	{Code: OutputStopped, Means: "A running container of a job has written nothing for a minute. The finding quotes its last line."},

@@ -4,23 +4,25 @@ import "starling.dev/starling/internal/finding"
 
 // The codes of the findings that follow from the requests that a machine has passed to pods.
 const (
-	AnswersSlow       = "AnswersSlow"
-	ConnectionsFail   = "ConnectionsFail"
-	AnswersIncomplete = "AnswersIncomplete"
-	ErrorPage         = "ErrorPage"
-	HostUnknown       = "HostUnknown"
-	LoginsFail        = "LoginsFail"
-	PodsDisagree      = "PodsDisagree"
-	RedirectInternal  = "RedirectInternal"
-	RedirectLoop      = "RedirectLoop"
-	RequestsRejected  = "RequestsRejected"
-	ProtocolWrong     = "ProtocolWrong"
-	RequestsTimeOut   = "RequestsTimeOut"
-	RequestsTooLarge  = "RequestsTooLarge"
-	RequestsTooSlow   = "RequestsTooSlow"
-	ServerErrors      = "ServerErrors"
-	SomeRequestsFail  = "SomeRequestsFail"
-	VisitorsRefused   = "VisitorsRefused"
+	AnswersSlow         = "AnswersSlow"
+	ConnectionsFail     = "ConnectionsFail"
+	AnswersIncomplete   = "AnswersIncomplete"
+	AnswersDiscarded    = "AnswersDiscarded"
+	RequestKeepsFailing = "RequestKeepsFailing"
+	ErrorPage           = "ErrorPage"
+	HostUnknown         = "HostUnknown"
+	LoginsFail          = "LoginsFail"
+	PodsDisagree        = "PodsDisagree"
+	RedirectInternal    = "RedirectInternal"
+	RedirectLoop        = "RedirectLoop"
+	RequestsRejected    = "RequestsRejected"
+	ProtocolWrong       = "ProtocolWrong"
+	RequestsTimeOut     = "RequestsTimeOut"
+	RequestsTooLarge    = "RequestsTooLarge"
+	RequestsTooSlow     = "RequestsTooSlow"
+	ServerErrors        = "ServerErrors"
+	SomeRequestsFail    = "SomeRequestsFail"
+	VisitorsRefused     = "VisitorsRefused"
 )
 
 var requestDocs = []finding.Doc{
@@ -42,5 +44,8 @@ var requestDocs = []finding.Doc{
 		"`why` reports it sooner, after 10 such redirects of the request that they served last."},
 	{Code: RedirectInternal, Means: "A pod has redirected 5 requests to its own port or address. It ends 5 minutes after the last one."},
 	{Code: AnswersIncomplete, Means: "A pod has broken off 5 answers, or exceeded their Content-Length. It ends 5 minutes after the last."},
+	{Code: RequestKeepsFailing, Means: "Pods have answered one method and path with the same error 5 times. Only `why` shows that."},
+	{Code: AnswersDiscarded, Means: "Pods have sent 5 answers that break a browser's rules for CORS, cookies, media types or HTTPS. " +
+		"Only `why` shows that."},
 	{Code: HostUnknown, Means: "Visitors keep asking for a host that no site has, and that is nearly one of this site's."},
 }

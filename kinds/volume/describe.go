@@ -20,7 +20,7 @@ func describeUse(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		backup = fmt.Sprintf("its last backup began %s ago", s.Ago(at))
 	}
 
-	clauses := append([]string{copies, backup}, describeProtection(of.Object.Fields)...)
+	clauses := slices.Concat(describeContents(s, of), []string{copies, backup}, describeProtection(of.Object.Fields))
 	if len(s.Cluster.Users(of.Object.Key)) == 0 {
 		return slices.Insert(clauses, 0, "nothing uses it")
 	}

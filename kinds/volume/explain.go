@@ -25,7 +25,7 @@ const (
 func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
-			almostFullDoc,
+			almostFullDoc, contentsDoc,
 			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
@@ -53,7 +53,7 @@ func serves(of lifecycle.Subject) bool {
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, v := of.Object, Of(of.Object)
-	list := append(replaced(o), oneZone(s.Cluster, v)...)
+	list := slices.Concat(replaced(o), oneZone(s.Cluster, v), contentsIfFull(s, of))
 	if v.Target() != v.Home() {
 		for _, key := range Unsent(o, s.In(table.Name, o.Key.Namespace)) {
 			if key != o.Key {

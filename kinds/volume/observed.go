@@ -1,10 +1,50 @@
 package volume
 
-import "starling.dev/starling/internal/finding"
+import (
+	"slices"
 
-// AlmostFull is the code of the finding that a volume's home observes.
-const AlmostFull = "VolumeAlmostFull"
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/lifecycle"
+)
 
-var almostFullDoc = finding.Doc{
-	Code: AlmostFull, Means: "The data takes 90 % of the volume's size, or less for a volume below 500Mi.",
+// The codes of the findings that a volume's home observes.
+const (
+	AlmostFull = "VolumeAlmostFull"
+	Contents   = "VolumeContents"
+)
+
+var (
+	almostFullDoc = finding.Doc{Code: AlmostFull, Means: "The data takes 90 % of the volume's size, or less for a volume below 500Mi."}
+	contentsDoc   = finding.Doc{Code: Contents, Means: "What takes the space of a volume that is full, or almost. Only `why` shows that."}
+)
+
+// observedAtHome returns a fresh finding of a volume's home.
+func observedAtHome(s *lifecycle.Scene, o *lifecycle.Object, code string) (finding.Finding, bool) {
+	for _, f := range s.Observed(o.Key) {
+		if f.Code == code && f.Machine == Of(o).Home() && s.Fresh(f) {
+			return f, true
+		}
+	}
+	return finding.Finding{}, false
+}
+
+// contentsIfFull says what takes the space of a volume that has little left.
+func contentsIfFull(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	contents, known := observedAtHome(s, of.Object, Contents)
+	_, almost := observedAtHome(s, of.Object, AlmostFull)
+	isFull := func(step lifecycle.StepState) bool { return step.Code == api.VolumeFull }
+	if !known || (!almost && !slices.ContainsFunc(of.Eval.Steps, isFull)) {
+		return nil
+	}
+	return []finding.Finding{finding.Hint(Contents, contents.Sentence, finding.Remedy{})}
+}
+
+// describeContents returns a clause with the size of a volume's files, unless a finding has it.
+func describeContents(s *lifecycle.Scene, of lifecycle.Subject) []string {
+	contents, known := observedAtHome(s, of.Object, Contents)
+	if !known || contentsIfFull(s, of) != nil {
+		return nil
+	}
+	return []string{contents.Figures["contents"]}
 }

@@ -55,16 +55,9 @@ func databaseIn(layer string) string {
 	}
 	defer root.Close()
 
-	search := layerSearch{root, layerEntries}
-	for todo := []string{"."}; len(todo) > 0; todo = todo[1:] {
-		for _, info := range search.read(todo[0]) {
-			name := path.Join(todo[0], info.Name())
-			switch {
-			case info.Mode().IsRegular() && info.Size() > 0 && isDatabase(info.Name()):
-				return "/" + name
-			case info.IsDir() && !slices.Contains(cacheDirs, info.Name()) && strings.Count(name, "/") < layerDepth:
-				todo = append(todo, name)
-			}
+	for name := range filesIn(root, cacheDirs) {
+		if isDatabase(path.Base(name)) {
+			return "/" + name
 		}
 	}
 	return ""

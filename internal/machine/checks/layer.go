@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"iter"
 	"os"
 	"path"
 	"slices"
@@ -27,10 +28,12 @@ func holdsData(dir string) bool {
 		!slices.ContainsFunc([]string{"/var/lib/apt", "/var/lib/dpkg", "/var/lib/logrotate", "/var/lib/nginx", "/var/lib/php"}, below)
 }
 
-// layerSearch measures a part of a layer.
+// layerSearch measures a part of a layer or of a volume.
 type layerSearch struct {
 	root *os.Root // the container may replace a directory with a link at any time
-	left int      // of layerEntries
+	left int      // of the entries that it may read
+	// partial says that entries may have been left out.
+	partial bool
 }
 
 // busiestDir returns the deepest directory that has most of the bytes in a container's layer, as the container names it, and its
@@ -42,7 +45,7 @@ func busiestDir(layer string) (dir string, bytes int64) {
 	}
 	defer root.Close()
 
-	search := layerSearch{root, layerEntries}
+	search := layerSearch{root: root, left: layerEntries}
 	_, busiest := search.measure(".")
 	return path.Join("/", busiest.dir), busiest.bytes
 }
@@ -76,9 +79,29 @@ func (s *layerSearch) measure(dir string) (total int64, busiest dirSize) {
 	return total, dirSize{dir, total}
 }
 
+// filesIn yields some regular files of a layer that are not empty, by relative path, the shallowest first. It skips the directories with
+// some names.
+func filesIn(root *os.Root, skipped []string) iter.Seq2[string, os.FileInfo] {
+	return func(yield func(string, os.FileInfo) bool) {
+		search := layerSearch{root: root, left: layerEntries}
+		for todo := []string{"."}; len(todo) > 0; todo = todo[1:] {
+			for _, info := range search.read(todo[0]) {
+				name := path.Join(todo[0], info.Name())
+				if info.Mode().IsRegular() && info.Size() > 0 && !yield(name, info) {
+					return
+				}
+				if info.IsDir() && !slices.Contains(skipped, info.Name()) && strings.Count(name, "/") < layerDepth {
+					todo = append(todo, name)
+				}
+			}
+		}
+	}
+}
+
 // read returns entries of a directory. It takes only half of those that are left, so that one directory does not hide all others.
 func (s *layerSearch) read(dir string) []os.FileInfo {
 	if s.left < 2 {
+		s.partial = true
 		return nil
 	}
 	d, err := s.root.OpenFile(dir, os.O_RDONLY|unix.O_DIRECTORY, 0)
@@ -88,6 +111,7 @@ func (s *layerSearch) read(dir string) []os.FileInfo {
 	defer d.Close()
 
 	infos, _ := d.Readdir(s.left / 2) // those before an error count
+	s.partial = s.partial || len(infos) == s.left/2
 	s.left -= len(infos) + 1
 	return infos
 }

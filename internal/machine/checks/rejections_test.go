@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
@@ -62,4 +63,18 @@ func TestARouteThatHasServedNeedsNoStripPath(t *testing.T) {
 		report := site.Report{Rejecting: []site.RejectingRoute{{Path: "/static", Status: 404, Served: served}}}
 		mentions(t, Rejections(report, service.NewDirectory(), nil), "that the program has the", want)
 	}
+}
+
+func TestFrequentFailureIsNamedUnlessItsRouteSaysTheSame(t *testing.T) {
+	key := api.Key{Kind: "Site", Namespace: "default", Name: "shop"}
+	report := site.Report{Frequent: []site.FrequentFailure{{Site: key, Path: "/", Request: "GET /", Status: 404}}}
+	reads(t, FrequentFailures(report), `notice: site/shop: its pods keep answering "GET /" with 404 Not Found. `+
+		"The program sends these answers itself; `peer logs site/shop` shows the requests.")
+
+	report.Rejecting = []site.RejectingRoute{{Site: key, Path: "/"}}
+	reads(t, FrequentFailures(report))
+
+	report.Frequent[0].Status, report.Frequent[0].Defect = 200, site.DefectCookieDomain
+	reads(t, FrequentFailures(report), `notice: site/shop: its pods keep answering "GET /" with 200 OK, `+
+		"setting a cookie for another domain, which browsers drop. Correct the program's domain for cookies, or leave it out.")
 }

@@ -43,6 +43,8 @@ const hungAfter = time.Minute
 type Volumes struct {
 	Now func() time.Time
 
+	// inspect replaces the function of that name, unless it is nil.
+	inspect     func(Volume, []mount, volumeReport, time.Time) volumeReport
 	inspections map[api.Key]*inspection // the latest of each volume
 }
 
@@ -59,6 +61,7 @@ type volumeReport struct {
 	space    []finding.Finding
 	mounts   []mountFinding
 	contents contents
+	measured time.Time // by [VolumeSizes]
 }
 
 // mountFinding is a finding about a container's mount.
@@ -104,6 +107,11 @@ func (c *Volumes) Check(ctx context.Context, volumes []Volume, containers []Cont
 
 // begin starts an inspection of each volume that has none running, and returns the new ones.
 func (c *Volumes) begin(volumes []Volume, mounts map[api.Key][]mount) (begun []*inspection) {
+	inspect := inspect
+	if c.inspect != nil {
+		inspect = c.inspect
+	}
+
 	before := c.inspections
 	c.inspections = map[api.Key]*inspection{}
 	for _, v := range volumes {

@@ -182,3 +182,22 @@ func TestReplicasOnOneDatabase(t *testing.T) {
 		}
 	}
 }
+
+func TestVolumeSizeNamesTheLargestPartByItsDiskSpace(t *testing.T) {
+	dir := t.TempDir()
+	err := errors.Join(os.MkdirAll(dir+"/pg/wal", 0o700), os.WriteFile(dir+"/sparse", nil, 0o600), os.Truncate(dir+"/sparse", 1<<30))
+	for _, name := range []string{"pg/table", "pg/wal/1", "pg/wal/2", "pg/wal/3"} {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), make([]byte, 4<<20), 0o600))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	volumes := volumeWith(0, &Usage{Dir: dir})
+	reads(t, checkVolumes(t, VolumeSizes(time.Now), volumes), `notice: volume/db: its files take 16Mi, and "pg/wal" has 12Mi of that. `)
+
+	if err := os.MkdirAll(dir+"/1/2/3/4/5/6/7/8/9", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	reads(t, checkVolumes(t, VolumeSizes(time.Now), volumes))
+}
