@@ -26,7 +26,8 @@ type Runtime struct {
 	pods  keyed.Mutex
 	board exitBoard
 	// resumed holds a resumption for each container that has been suspended, by ID.
-	resumed sync.Map
+	resumed  sync.Map
+	overruns overruns
 
 	diskLimits diskLimits
 }

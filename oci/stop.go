@@ -43,6 +43,7 @@ func (r *Runtime) stop(ctx context.Context, rec record) error {
 	if err := endTask(ctx, task, &rec); err != nil {
 		return errors.Join(fmt.Errorf("stop container %s: %w", rec.ID, err), noteSignal(ctx, r, rec))
 	}
+	r.overruns.note(rec)
 	return nil
 }
 

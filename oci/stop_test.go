@@ -49,3 +49,25 @@ func TestLaterAttemptsNeitherKillNorSignalDuringTheGrace(t *testing.T) {
 		t.Errorf("its log is %q", got)
 	}
 }
+
+func TestRuntimeRemembersWhetherTheLastStopOutlastedItsGrace(t *testing.T) {
+	f := newFixture(t)
+	overran := func() bool {
+		at, _ := Running{PodID: f.pod.ID, Container: "app"}.Overran(f.Runtime)
+		return !at.IsZero()
+	}
+
+	f.pod.Stop.Grace = time.Millisecond
+	f.ensure(app("stubborn"))
+	f.await("app", "ignoring")
+	f.ensure(app())
+	if !overran() {
+		t.Error("the kill was not recorded")
+	}
+
+	f.pod.Stop.Grace = time.Hour
+	f.overruns.note(record{PodID: f.pod.ID, Container: "app", Stop: f.pod.Stop, Signalled: BootTime()})
+	if overran() {
+		t.Error("the kill is still reported after a stop in time")
+	}
+}
