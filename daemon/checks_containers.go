@@ -129,6 +129,7 @@ func (k containerChecks) containersOf(ctx context.Context, o *lifecycle.Object) 
 				program, err := r.Program()
 				return checks.Program(program), err
 			},
+			Overran:  func() (time.Time, time.Duration) { return r.Overran(k.d.runtime) },
 			LayerDir: r.LayerDir, Setup: pod.SetupOf(o, name), Output: k.outputOf(r), Mask: masked, WorkDir: spec.String(wants + ".workdir"),
 		}
 		if !woke.IsZero() { // to the checks, each wake is a new run

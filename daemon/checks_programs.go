@@ -52,7 +52,7 @@ func (k containerChecks) details(output *checks.Output) observe.Check {
 		crashes, err := k.crashes(ctx)
 		return slices.Concat(crashes, checks.FileLocks(containers, checks.CgroupOf), output.Complaints(containers), checks.Databases(containers),
 			checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers), output.LogFiles(containers),
-			output.Buffered(containers)), err
+			output.Buffered(containers), checks.Overruns(containers, time.Now())), err
 	}}
 }
 

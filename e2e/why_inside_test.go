@@ -71,4 +71,7 @@ func TestWhyReadsLogFilesAndMeasuresVolumes(t *testing.T) {
 		return strings.Contains(c.ask(t, 2, "", "why", "hoarder").out, `its log file "/app.log": "ERROR no table orders"`)
 	})
 	c.awaitSaid(t, 2, `its files take 12Mi, and "dump" has 12Mi of that`, "why", "volume/hoard")
+	if why := c.must(t, 2, "why", "hoarder"); strings.Contains(why, "its files take") {
+		t.Errorf("the pod has a finding about a volume with room:\n%s", why)
+	}
 }

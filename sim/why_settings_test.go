@@ -82,6 +82,8 @@ func TestWhyDescribesSettingsThatSurprise(t *testing.T) {
 		"in use": {webWith("require: {node.hostname: m1}"), "machine/m1", []string{"!it has no pods"}},
 		"index":  {"{kind: Job, name: j, spec: {manual: true, completions: 3, " + plain + "}}", "job/j", []string{"3 pods, 1 at a time"}},
 		"allow":  {"{kind: Allow, name: a, spec: {ports: {p: {port: 53}}}}", "allow/a", []string{"all pods of default, at 53/tcp"}},
+		"cached": {web + strings.Replace(webSite, "hosts:", "headers: {response: {Cache-Control: max-age=9, X-Team: a}}, hosts:", 1), "site/shop",
+			[]string{`with cache-control "max-age=9"`, "!x-team"}},
 		"step": {"{kind: Step, name: s, spec: {kind: Config, loop: audit, by: [user:ci]}}", "step/s",
 			[]string{"only at their next edit", "only edits by user:ci"}},
 	} {

@@ -29,7 +29,7 @@ func observedHints(scene *lifecycle.Scene, related []engine.Seen, known []findin
 
 	var requests []finding.Finding // each machine reports its own, so they could take all places
 	speaker := map[group]api.Key{}
-	for _, s := range related {
+	for _, s := range withoutOutdatedRuns(related) {
 		for _, f := range scene.Observed(s.Object.Key) {
 			same := func(other finding.Finding) bool { return other.Sentence == f.Sentence }
 			if !isHint(scene, f) || isNoise(f, known) || isUnrelated(f, known) || slices.ContainsFunc(slices.Concat(list, requests), same) {
@@ -47,6 +47,21 @@ func observedHints(scene *lifecycle.Scene, related []engine.Seen, known []findin
 
 	requests = finding.Rank(requests)
 	return append(requests[:min(len(requests), maxHints)], list...)
+}
+
+// withoutOutdatedRuns leaves out the pods of a job that has since run with another spec.
+func withoutOutdatedRuns(related []engine.Seen) []engine.Seen {
+	const revision = "spec.parent.revision"
+	newest, isJob := map[api.Key]int64{}, map[api.Key]bool{}
+	for _, s := range related {
+		newest[OwnerOf(s)] = max(newest[OwnerOf(s)], s.Object.Fields.Int(revision))
+		isJob[s.Object.Key] = s.Kind.Explainer.Batch
+	}
+
+	return slices.DeleteFunc(slices.Clone(related), func(s engine.Seen) bool {
+		owner := OwnerOf(s)
+		return owner != s.Object.Key && isJob[owner] && s.Object.Fields.Int(revision) < newest[owner]
+	})
 }
 
 // isNoise reports whether a hint names no problem while another finding names a cause, and none mentions the hint's path.

@@ -251,6 +251,8 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 			"with %s, and pass it to `peer rollback "+key+" --to`. If the cause was elsewhere, run `peer roll "+key+" retry`.", "peer history "+key)
 		if spec := of.Object.Fields; spec.Has("spec.apart") && boundsOf(spec, pod.HasVolumes(spec)).unavailable == 0 {
 			f.Remedy.Text += " With spec.apart, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
+		} else if len(pod.HostPorts(spec)) > 0 && boundsOf(spec, pod.HasVolumes(spec)).unavailable == 0 {
+			f.Remedy.Text += " With a host port, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
 		}
 	case step.State == lifecycle.StateRunning && of.Object.Derived.Has(awaited):
 		f.Because, _ = s.Parse(of.Object.Derived.String(awaited))

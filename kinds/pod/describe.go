@@ -75,6 +75,9 @@ func commandOf(o *lifecycle.Object) []string {
 	return []string{fmt.Sprintf("its command is %q", s.CommandLine)}
 }
 
+// FigureMessage is a figure of [LastLine]: the last line before the records of requests, or "".
+const FigureMessage = "message"
+
 // LastLineOf returns a clause that quotes the latest line of some pods, or nil.
 func LastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
 	var last finding.Finding
@@ -88,7 +91,12 @@ func LastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
 	if last.Code == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("its last output, %s ago, was %q", s.Ago(last.Since), last.Figures["line"])}
+
+	clause := fmt.Sprintf("its last output, %s ago, was %q", s.Ago(last.Since), last.Figures["line"])
+	if message := last.Figures[FigureMessage]; message != "" {
+		clause += fmt.Sprintf(", and apart from requests %q", message)
+	}
+	return []string{clause}
 }
 
 func distinct(list []string) []string {

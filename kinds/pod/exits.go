@@ -30,7 +30,7 @@ var exitDocs = []finding.Doc{
 // exitMeanings has the exit codes that mean the same for most programs. Those above 128 stand for signals.
 var exitMeanings = map[int64]string{
 	0:   "without an error; a server must stay in the foreground, and a task that ends belongs in a Job",
-	126: "its command is not executable",
+	126: "usually a command was found, but could not be executed",
 	127: "usually a command or a library was not found",
 	132: "SIGILL: it was built for a processor with other instructions",
 	134: "SIGABRT: it aborted itself",

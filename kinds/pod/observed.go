@@ -33,6 +33,7 @@ const (
 	MountHidesFiles       = "MountHidesFiles"
 	OpenFilesExhausted    = "OpenFilesExhausted"
 	ErrorInLogFile        = "ErrorInLogFile"
+	KilledAtStop          = "KilledAtStop"
 	LogsToFile            = "LogsToFile"
 	OutputBuffered        = "OutputBuffered"
 	OutputStopped         = "OutputStopped"
@@ -76,6 +77,7 @@ var containerDocs = []finding.Doc{
 	{Code: LastComplaint, Means: "A container has lately written a warning or a single error. Only `why` shows that."},
 	{Code: MountHidesFiles, Means: "A mount hides files that the image has at its path. For a volume, only `why` shows that."},
 	{Code: ErrorInLogFile, Means: "A log file that a container has lately written has an error near its end. Only `why` shows that."},
+	{Code: KilledAtStop, Means: "In the last hour, a container outlasted its grace at a restart in place. Only `why` shows that."},
 	{Code: LogsToFile, Means: "A container writes a log file, and has written no output since its start. Only `why` shows that."},
 	{Code: OutputBuffered, Means: "A container runs Python, Ruby or Perl, and has never written output. Only `why` shows that."},
 	{Code: OpenFilesExhausted, Means: "A process of a container has 95 % of the open files that its limit permits."},

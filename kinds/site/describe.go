@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/routing"
@@ -45,7 +46,8 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		if r.redirects() {
 			clause = fmt.Sprintf("%s redirects to %s", r.Path, f.String(r.At+".to"))
 		}
-		clauses = append(clauses, clause+admitted(Options(of.Object.Key, f, r)))
+		options := Options(of.Object.Key, f, r)
+		clauses = append(clauses, clause+admitted(options)+browserPolicies(options))
 	}
 	return clauses
 }
@@ -63,6 +65,24 @@ func admitted(o *routing.Options) (clause string) {
 	}
 	if o.Forward != nil && o.Redirect == nil {
 		clause += " if " + o.Forward.Service + " consents"
+	}
+	return clause
+}
+
+// browserPolicies returns a clause with the headers of a route that make browsers keep or block its pages, or "".
+func browserPolicies(o *routing.Options) (clause string) {
+	const longest = 60
+	if o == nil {
+		return ""
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.ResponseHeaders)) {
+		isPolicy := slices.Contains([]string{"cache-control", "content-security-policy", "x-frame-options"}, strings.ToLower(name))
+		if value := o.ResponseHeaders[name]; isPolicy && value != "" {
+			clause += ", with " + name
+			if len(value) <= longest {
+				clause += fmt.Sprintf(" %q", value)
+			}
+		}
 	}
 	return clause
 }

@@ -1,10 +1,12 @@
 package site
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/internal/backend"
@@ -32,6 +34,8 @@ func causesAtPods(s *lifecycle.Scene, site *lifecycle.Object, to end, pods backe
 			list = append(list, forWhy([]finding.Finding{f.Confirmed()})...)
 		case f.Code == RequestsRejected:
 			list = slices.Concat(list, hiddenPages(s, f, pods[0]), lastWords(s, to, pods))
+		case f.Code == ConnectionsFail && f.Figures[finding.FigureCause] == "refused":
+			list = append(list, withoutProbe(s, f, pods)...)
 		case f.Code == RequestsTimeOut:
 			list = append(list, awaited(s, pods)...)
 		case (f.Code == AnswersSlow || f.Code == SomeRequestsFail) && s.Fresh(f) && !told[about]:
@@ -39,6 +43,27 @@ func causesAtPods(s *lifecycle.Scene, site *lifecycle.Object, to end, pods backe
 		}
 	}
 	return list
+}
+
+// withoutProbe reports a pod that may have refused requests only because it got them during its start.
+func withoutProbe(s *lifecycle.Scene, refused finding.Finding, pods backend.Pods) []finding.Finding {
+	const lately = 10 * time.Minute
+	isClosed := func(f finding.Finding) bool { return f.Code == pod.PortClosed || f.Code == pod.PortUnreachable }
+	for _, o := range pods {
+		isProbed := slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
+			return slices.ContainsFunc(pod.Probes(o.Fields, name), func(p pod.Probe) bool { return p.Name != pod.ProbeLiveness })
+		})
+		isBlamed, started := cmp.Or(refused.Figures["pod"], o.Key.String()) == o.Key.String(), o.Results["container"].Finished
+		if !isBlamed || isProbed || s.Now.Sub(started) > lately || slices.ContainsFunc(s.Observed(o.Key), isClosed) {
+			continue
+		}
+
+		sentence := fmt.Sprintf("%s started %s ago and has no readiness probe, so it got requests whether it listened or not",
+			o.Key, s.Ago(started))
+		return []finding.Finding{finding.Hint(readyTooSoon, sentence,
+			finding.Run("If requests fail only after a start, add a readiness probe with %s.", "peer edit "+pod.Owner(o)))}
+	}
+	return nil
 }
 
 // servesBadly turns the evidence about a route's requests into a finding. If they are slow, it adds what may hold up the pods.

@@ -9,6 +9,7 @@ const (
 	AnswersIncomplete   = "AnswersIncomplete"
 	AnswersDiscarded    = "AnswersDiscarded"
 	RequestKeepsFailing = "RequestKeepsFailing"
+	RequestOftenSlow    = "RequestOftenSlow"
 	ErrorPage           = "ErrorPage"
 	HostUnknown         = "HostUnknown"
 	LoginsFail          = "LoginsFail"
@@ -24,6 +25,8 @@ const (
 	SomeRequestsFail    = "SomeRequestsFail"
 	VisitorsRefused     = "VisitorsRefused"
 )
+
+const readyTooSoon = "ReadyTooSoon"
 
 var requestDocs = []finding.Doc{
 	{Code: ConnectionsFail, Means: "Ready pods of a route refuse the site's connections, close them without an answer, or are unreachable."},
@@ -45,7 +48,9 @@ var requestDocs = []finding.Doc{
 	{Code: RedirectInternal, Means: "A pod has redirected 5 requests to its own port or address. It ends 5 minutes after the last one."},
 	{Code: AnswersIncomplete, Means: "A pod has broken off 5 answers, or exceeded their Content-Length. It ends 5 minutes after the last."},
 	{Code: RequestKeepsFailing, Means: "Pods have answered one method and path with the same error 5 times. Only `why` shows that."},
-	{Code: AnswersDiscarded, Means: "Pods have sent 5 answers that break a browser's rules for CORS, cookies, media types or HTTPS. " +
+	{Code: AnswersDiscarded, Means: "Pods have sent 5 answers that break a browser's rules for CORS, cookies, media types or redirects. " +
 		"Only `why` shows that."},
+	{Code: RequestOftenSlow, Means: "Pods have taken 2 seconds for one method and path 5 times. Only `why` shows that."},
+	{Code: readyTooSoon, Means: "A pod without a readiness probe has refused requests soon after its start. Only `why` shows that."},
 	{Code: HostUnknown, Means: "Visitors keep asking for a host that no site has, and that is nearly one of this site's."},
 }

@@ -134,11 +134,13 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 		}
 
 		for _, observed := range s.Observed(key) {
-			if observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
+			isProblem := observed.Figures[finding.FigureEvidence] == ""
+			if isProblem && observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
 				observed.Severity = min(observed.Severity, finding.Warning)
 				list = append(list, observed)
 			}
 		}
+		list = append(list, contentsIfFull(s, v)...)
 		if s.Now.Sub(v.Object.Results[StepHold].Finished) < Kept {
 			list = append(list, replaced(v.Object)...)
 		}

@@ -37,7 +37,10 @@ func contentsIfFull(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding 
 	if !known || (!almost && !slices.ContainsFunc(of.Eval.Steps, isFull)) {
 		return nil
 	}
-	return []finding.Finding{finding.Hint(Contents, contents.Sentence, finding.Remedy{})}
+
+	f := finding.Hint(Contents, contents.Sentence, finding.Remedy{})
+	f.Object = of.Object.Key
+	return []finding.Finding{f}
 }
 
 // describeContents returns a clause with the size of a volume's files, unless a finding has it.

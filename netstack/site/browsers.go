@@ -16,6 +16,7 @@ const (
 	DefectCookieDomain Defect = "cookieDomain" // it sets a cookie for another domain
 	DefectMediaType    Defect = "mediaType"    // a script or a style sheet has another type
 	DefectDowngrade    Defect = "downgrade"    // it redirects from HTTPS to HTTP
+	DefectPostMoved    Defect = "postMoved"    // it redirects a POST with 301, which clients repeat as a GET
 )
 
 // browserDefect returns why a browser can't use an answer, or "". sent is the header that the visitor got.
@@ -30,6 +31,8 @@ func browserDefect(r *http.Request, status int, sent http.Header) Defect {
 		return DefectCrossOrigin
 	case status == http.StatusOK && hasWrongType(r, sent):
 		return DefectMediaType
+	case status == http.StatusMovedPermanently && r.Method == http.MethodPost:
+		return DefectPostMoved
 	case status/100 == 3 && downgrades(r, sent.Get("Location")):
 		return DefectDowngrade
 	}

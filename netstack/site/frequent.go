@@ -20,6 +20,14 @@ const (
 	countedFailures, reportedFailures = 16, 2
 	// failureAge is how long a failure is counted after its last occurrence.
 	failureAge = time.Minute
+	// largeBody is the size from which an upload may explain a slow answer.
+	largeBody = 64 << 10
+)
+
+// DefectSlow is that of an answer that began only after SlowAnswer.
+const (
+	DefectSlow Defect = "slow"
+	SlowAnswer        = 2 * time.Second
 )
 
 // FrequentFailure describes a request that the pods of a site keep answering with an error, or with a defect.
@@ -33,9 +41,9 @@ type FrequentFailure struct {
 	Defect  Defect `json:",omitempty"`
 }
 
-// IsRejection reports whether the status blames the visitor. Healthy sites send many such answers.
-func (f FrequentFailure) IsRejection() bool {
-	return f.Defect == "" && f.Status < http.StatusInternalServerError
+// IsRoutine reports whether healthy sites send many such answers: the status blames the visitor, or it may be a long poll.
+func (f FrequentFailure) IsRoutine() bool {
+	return f.Defect == DefectSlow || (f.Defect == "" && f.Status < http.StatusInternalServerError)
 }
 
 type failureCount struct {
@@ -52,11 +60,14 @@ type failureCounts struct {
 	of map[api.Key][]failureCount // the most recent comes last
 }
 
-// note counts an answer of a pod if it is a failure. sent is the header that the visitor got.
-func (c *failureCounts) note(v visit, r *http.Request, status int, sent http.Header, now time.Time) {
+// note counts an answer of a pod if it is a failure. sent is the header that the visitor got, and took the wait for it.
+func (c *failureCounts) note(v visit, r *http.Request, status int, sent http.Header, took time.Duration, now time.Time) {
 	f := FrequentFailure{Site: v.site, Path: v.route.Path, Status: status}
 	if v.caller == nil { // otherwise the visitor is a pod
 		f.Defect = browserDefect(r, status, sent)
+	}
+	if f.Defect == "" && status < http.StatusBadRequest && took >= SlowAnswer && r.ContentLength >= 0 && r.ContentLength < largeBody {
+		f.Defect = DefectSlow
 	}
 	if f.Defect == "" && (status < http.StatusBadRequest || (status == http.StatusNotFound && isOptional(r.URL.Path))) {
 		return
@@ -81,12 +92,12 @@ func (c *failureCounts) note(v visit, r *http.Request, status int, sent http.Hea
 	c.of[v.site] = append(list, next)
 }
 
-// byWeight sorts the rejections first, and otherwise the rarest.
+// byWeight sorts the routine failures first, and otherwise the rarest.
 func byWeight(a, b failureCount) int {
 	switch {
-	case a.IsRejection() == b.IsRejection():
+	case a.IsRoutine() == b.IsRoutine():
 		return cmp.Compare(a.rate, b.rate)
-	case a.IsRejection():
+	case a.IsRoutine():
 		return -1
 	}
 	return 1

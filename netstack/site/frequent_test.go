@@ -60,6 +60,8 @@ func TestAnswersThatBrowsersDiscard(t *testing.T) {
 		{"GET https://a/", "Sec-Fetch-Mode: navigate", 302, "Location: http://a/login", ""},
 		{"GET http://a/", "", 200, "Set-Cookie: s=gone; Secure; Expires=Thu, 01 Jan 1970 00:00:01 GMT", ""},
 		{"POST http://a/", from, 200, "", ""},
+		{"POST http://a/hook", "", 301, "Location: /hook/", DefectPostMoved},
+		{"POST http://a/form", "", 302, "Location: /done", ""},
 		{"PUT http://b/", from, 200, "", ""},
 		{"GET http://a/", "", 200, "Set-Cookie: s=1; Secure", DefectCookieSecure},
 		{"GET https://a/", "", 200, "Set-Cookie: s=1; Secure", ""},
@@ -114,7 +116,7 @@ func TestNewServerErrorsComeBeforeRoutineRejections(t *testing.T) {
 	var counts failureCounts
 	now := time.Now()
 	note := func(path string, status int) {
-		counts.note(visit{route: &Route{}}, httptest.NewRequest(http.MethodGet, path, nil), status, nil, now)
+		counts.note(visit{route: &Route{}}, httptest.NewRequest(http.MethodGet, path, nil), status, nil, 0, now)
 	}
 	for i := range 100 * countedFailures {
 		note(fmt.Sprintf("/%c", 'a'+i%countedFailures), http.StatusNotFound)
@@ -125,6 +127,21 @@ func TestNewServerErrorsComeBeforeRoutineRejections(t *testing.T) {
 	}
 
 	if got := counts.frequent([]Site{{}}, now); len(got) != 2 || got[0].Request != "GET /cart" || got[1].Request != "GET /pay" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestSlowRequestIsNamedUnlessItUploads(t *testing.T) {
+	var counts failureCounts
+	v, now := visit{route: &Route{}}, time.Now()
+	for range minFailures {
+		upload := httptest.NewRequest(http.MethodPut, "/file", strings.NewReader(strings.Repeat("x", largeBody)))
+		counts.note(v, upload, http.StatusOK, nil, SlowAnswer, now)
+		counts.note(v, httptest.NewRequest(http.MethodGet, "/search", nil), http.StatusOK, nil, SlowAnswer, now)
+	}
+
+	want := []FrequentFailure{{Request: "GET /search", Status: http.StatusOK, Defect: DefectSlow}}
+	if got := counts.frequent([]Site{{}}, now); !slices.Equal(got, want) {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -67,7 +67,8 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	if failed {
 		p.failed.Add(1)
 	}
-	p.outcomes.countRoute(v.key(), failed || (err != nil && !byVisitor(r, err)), p.now().Sub(began))
+	took := p.now().Sub(began)
+	p.outcomes.countRoute(v.key(), failed || (err != nil && !byVisitor(r, err)), took)
 
 	if err != nil {
 		p.log.Debug("could not answer a request", "host", r.Host, "path", r.URL.Path, "error", err)
@@ -78,7 +79,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	}
 
 	err = answer.Relay()
-	p.failures.note(v, r, answer.StatusCode, w.Header(), p.now())
+	p.failures.note(v, r, answer.StatusCode, w.Header(), took, p.now())
 	if defect := defectOf(r, answer, pod); defect != "" {
 		p.outcomes.recordDefect(targetOf(v.site, *v.route, pod), defect, p.now())
 	}

@@ -35,6 +35,8 @@ type Container struct {
 	// Counters and Program fail if the container has ended. Program also fails if a sandbox hides the process.
 	Counters func() (Counters, error)
 	Program  func() (Program, error)
+	// Overran returns when its last stop ended with SIGKILL, and the grace that it had. The time is zero if that did not happen.
+	Overran func() (time.Time, time.Duration)
 	// LayerDir returns the directory with the files that it has written outside of its mounts, or "".
 	LayerDir func() string
 

@@ -51,6 +51,19 @@ func Unopened(containers []Container, unopened func(Container, pod.Mount) []stri
 	return found
 }
 
+// Overruns reports the containers whose previous run was lately killed at the end of its grace.
+func Overruns(containers []Container, now time.Time) (found []*apiv1.Finding) {
+	for _, c := range containers {
+		if at, grace := c.Overran(); now.Sub(at) < time.Hour {
+			f := finding.Hint(pod.KilledAtStop, fmt.Sprintf("was killed at its last stop, since it had not exited within its grace of %s", grace),
+				c.edit("If it needs longer to finish its work, raise spec.stop.grace with %s. Otherwise make it exit at its stop signal."))
+			f.Since, f.Figures[finding.FigureAdvice] = at, "true"
+			found = append(found, c.report(f))
+		}
+	}
+	return found
+}
+
 func openAdvice(c Container) finding.Remedy {
 	r := finding.Advise("If the program should have read that, check that it expects this path and name, may read " +
 		"the file, and needs no restart.")
@@ -159,11 +172,20 @@ func (o *Output) LastLines(containers []Container) (found []*apiv1.Finding) {
 		if line := quoted(c, l.latest); line != "" {
 			found = append(found, c.report(finding.Finding{
 				Code: pod.LastLine, Severity: finding.Notice, Since: l.written, Sentence: "has written output",
-				Figures: map[string]string{finding.FigureEvidence: "true", "line": line},
+				Figures: map[string]string{finding.FigureEvidence: "true", "line": line, pod.FigureMessage: l.hiddenMessage(c, o.Now())},
 			}))
 		}
 	}
 	return found
+}
+
+// hiddenMessage quotes a recent line that only records of requests have followed, or returns "". Findings quote the complaints.
+func (l *log) hiddenMessage(c Container, now time.Time) string {
+	isRecent := now.Sub(l.said) < complaintAge && l.said.Sub(c.Started) >= localStart
+	if !isRecent || !accessLog.MatchString(l.latest) || isComplaint(l.message) || finding.MayShowCredential(l.message) {
+		return ""
+	}
+	return quoted(c, l.message)
 }
 
 // idlePrograms only wait, for other programs or for ever.

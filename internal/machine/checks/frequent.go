@@ -31,6 +31,10 @@ var browserRules = map[site.Defect]struct{ clause, advice string }{
 		"but not with the Content-Type of a script or style sheet, so browsers may refuse it",
 		"Check that the file exists, since a fallback may send index.html in its place, and that the program knows its media type.",
 	},
+	site.DefectPostMoved: {
+		"which clients follow with a GET, and without the body",
+		"Give the clients the final URL, or redirect with 308.",
+	},
 	site.DefectDowngrade: {
 		"redirecting it from HTTPS to HTTP, which browsers block within a page",
 		"The pods get plain HTTP. Make the program trust the header X-Forwarded-Proto, or give it its public URL.",
@@ -45,6 +49,9 @@ func FrequentFailures(report site.Report) (found []*apiv1.Finding) {
 			finding.Run("The program sends these answers itself; %s shows the requests.", "peer logs "+r.Site.String()))
 		if rule, known := browserRules[r.Defect]; known {
 			f = finding.Hint(sitekind.AnswersDiscarded, sentence+", "+rule.clause, finding.Remedy{Text: rule.advice})
+		} else if r.Defect == site.DefectSlow {
+			f.Code, f.Sentence = sitekind.RequestOftenSlow, fmt.Sprintf("its pods often take %s or more to answer %q", site.SlowAnswer, r.Request)
+			f.Remedy = finding.Run("Unless that is a long poll, see with %s who asks for it, and how often.", "peer logs "+r.Site.String())
 		} else if failsWhole(report, r) {
 			if r.Request == "GET "+r.Path {
 				continue // the route's finding says as much
@@ -52,7 +59,7 @@ func FrequentFailures(report site.Report) (found []*apiv1.Finding) {
 			f.Remedy = finding.Remedy{}
 		}
 
-		if r.IsRejection() {
+		if r.IsRoutine() {
 			f.Figures[finding.FigureAside] = "true"
 		}
 		f.Object, f.Figures["request"] = r.Site, r.Request

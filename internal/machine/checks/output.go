@@ -57,6 +57,9 @@ type log struct {
 	// latest is the last line, not masked, and written its time.
 	latest  string
 	written time.Time
+	// message is the last line that is no part of an access log, not masked, and said its time.
+	message string
+	said    time.Time
 	// complaint is the last line that complains, not masked, and complained its time.
 	complaint  string
 	complained time.Time
@@ -121,6 +124,9 @@ func (l *log) add(at time.Time, text string) {
 		return
 	}
 
+	if !strings.Contains(text, " HTTP/") {
+		l.message, l.said = text, at
+	}
 	if l.inTraceback && !failed && raised().MatchString(text) {
 		line, failed = failureLine{shape: shapeOf(strings.ToLower(text))}, true
 	}

@@ -334,3 +334,28 @@ func TestRemediesThatDependOnTheSpec(t *testing.T) {
 		}
 	}
 }
+
+func TestQuoteOfPHPKeepsTheMessage(t *testing.T) {
+	const message = "PHP Fatal error:  Uncaught mysqli_sql_exception: Table 'shop.Orders' doesn't exist in /var/www/html/index.php:1"
+	line := "[Thu Dec 31 15:57:07.842593 2026] [php:error] [pid 21:tid 21] [client fd00::1:4242] " + message +
+		`\nStack trace:` + strings.Repeat(`\n#0 /var/www/html/index.php(1): mysqli->query()`, 4)
+	if got := quoted(newTalker(0).Container, line); got != "... "+message+"..." {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestLastLineAlsoQuotesWhatTheAccessLogHides(t *testing.T) {
+	k := newTalker(time.Hour)
+	hidden := func() string { return k.check.LastLines([]Container{k.Container})[0].GetFigures()[pod.FigureMessage] }
+	const access = `::1 - - "POST /order HTTP/1.1" 200 2`
+
+	k.says(1, "dry run: mail not sent", access)
+	if got := hidden(); got != "dry run: mail not sent" {
+		t.Errorf("got %q", got)
+	}
+	k.pass(complaintAge)
+	k.says(1, access)
+	if got := hidden(); got != "" {
+		t.Errorf("later, got %q", got)
+	}
+}
