@@ -38,18 +38,24 @@ func (s Session) Restart(ctx context.Context, key *apiv1.Key, applied func(*apiv
 		request := s.patch("restart", p.GetKey(), api.Fields{restartField: api.Int(api.Fields(p.GetFields()).Int(restartField) + 1)})
 		request.Edits[0].MustExist = true
 		done, err := s.Peer.Apply(ctx, request)
+		if !single && isGone(err) {
+			continue
+		}
 		if err != nil {
 			return err
 		}
 		applied(done)
 		if !single && p.GetVerdict() == "converged" {
-			if err := s.awaitSteady(ctx, p.GetKey()); err != nil {
+			if err := s.awaitSteady(ctx, p.GetKey()); err != nil && !isGone(err) {
 				return err
 			}
 		}
 	}
 	return nil
 }
+
+// isGone reports whether an error says that a pod no longer exists, as the additional one after a rollout.
+func isGone(err error) bool { return client.Is(err, api.NotFound) }
 
 // awaitSteady waits until a pod has been ready for a second. It gives up after a minute of trouble.
 func (s Session) awaitSteady(ctx context.Context, key *apiv1.Key) error {
