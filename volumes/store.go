@@ -297,7 +297,8 @@ func (s *Store) Limit(_ context.Context, v host.Volume) error {
 			return err
 		}
 		if k.full(v.Size) {
-			return &lifecycle.Error{Code: api.VolumeFull, Message: fmt.Sprintf("it is full: its size is %s", api.FormatBytes(v.Size))}
+			size, least := api.FormatBytes(v.Size), api.FormatBytesRounded(fullBelow(v.Size))
+			return &lifecycle.Error{Code: api.VolumeFull, Message: fmt.Sprintf("it is full: its size is %s, and less than %s is free", size, least)}
 		}
 		return nil
 	})
