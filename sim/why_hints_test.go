@@ -5,25 +5,18 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
 )
 
-// sentencesWith returns the findings of `why`, given some fresh observations of m1.
-func sentencesWith(t *testing.T, s scenario, object string, observed ...finding.Finding) (text string) {
-	t.Helper()
-	at := s.machines[0]
+// whyWithFresh returns the answer of `why`, given findings that a machine has just observed.
+func whyWithFresh(s scenario, object string, observed ...finding.Finding) string {
+	at := s.machines[1]
 	for i := range observed {
-		observed[i].Machine, observed[i].Observed = at.name, at.clock()
+		observed[i].Observed = at.clock()
 	}
-
-	a, _ := explain.New(at.core, explain.Input{Now: at.clock(), Observed: observed}).Why(keyOf(t, object))
-	for _, f := range a.Findings {
-		text += f.Sentence + "\n"
-	}
-	return text
+	return s.why(at, object, observed...)
 }
 
 func TestWhyKeepsRoomForQuotesBesideOtherHints(t *testing.T) {
@@ -39,7 +32,7 @@ func TestWhyKeepsRoomForQuotesBesideOtherHints(t *testing.T) {
 	pods := s.machines[0].core.Objects("Pod")
 	advice, quote := finding.Hint(pod.LogsToFile, "advice", finding.Remedy{}), finding.Hint(pod.ErrorInLogFile, "quote", finding.Remedy{})
 	advice.Object, quote.Object, quote.Figures["line"] = pods[0].Key, pods[1].Key, "error"
-	says(t, sentencesWith(t, s, "site/shop", append(observed, advice, quote)...), "request 1", "!request 2", "advice", "quote")
+	says(t, whyWithFresh(s, "site/shop", append(observed, advice, quote)...), "request 1", "!request 2", "advice", "quote")
 }
 
 func TestWhyNamesTheMissingProbeOnlyAfterTheStart(t *testing.T) {
@@ -51,10 +44,30 @@ func TestWhyNamesTheMissingProbeOnlyAfterTheStart(t *testing.T) {
 		Object: keyOf(t, "site/shop"), Code: site.ConnectionsFail, Severity: finding.Warning, Sentence: "refused",
 		Figures: map[string]string{"path": "/", finding.FigureCause: "refused"},
 	}
-	closed := finding.Finding{Object: s.machines[0].core.Objects("Pod")[0].Key, Code: pod.PortClosed, Sentence: "closed"}
-	says(t, sentencesWith(t, s, "site/shop", refused), "has no readiness probe")
-	says(t, sentencesWith(t, s, "site/shop", refused, closed), "!probe")
+	some := refused
+	some.Code, some.Figures = site.SomeRequestsFail, map[string]string{"path": "/", finding.FigureEvidence: "true"}
+	says(t, whyWithFresh(s, "site/shop", refused), "has no readiness probe")
+	says(t, whyWithFresh(s, "site/shop", some), "has no readiness probe")
 
 	s.runFor(10 * time.Minute)
-	says(t, sentencesWith(t, s, "site/shop", refused), "!probe")
+	says(t, whyWithFresh(s, "site/shop", refused), "!probe")
+}
+
+func TestWhyGivesNoAdviceForRunsOfAnEarlierSpec(t *testing.T) {
+	const job = `{kind: Job, name: j, spec: {containers: {app: {image: "localhost/crash:1", args: [%s]}}}}`
+	s := newScenario(t, 3, fmt.Sprintf(job, "old"))
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], fmt.Sprintf(job, "new"))
+	s.runFor(time.Minute)
+
+	var hints []finding.Finding
+	for _, o := range s.machines[1].core.Objects("Pod") {
+		f := finding.Hint(pod.ErrorsInOutput, "advice for "+o.Fields.Strings("spec.containers.app.args")[0], finding.Remedy{})
+		f.Object = o.Key
+		hints = append(hints, f)
+	}
+	if len(hints) != 2 {
+		t.Fatalf("the job has %d pods", len(hints))
+	}
+	says(t, whyWithFresh(s, "job/j", hints...), "advice for new", "!advice for old")
 }

@@ -47,14 +47,20 @@ func causesAtPods(s *lifecycle.Scene, site *lifecycle.Object, to end, pods backe
 
 // withoutProbe reports a pod that may have refused requests only because it got them during its start.
 func withoutProbe(s *lifecycle.Scene, refused finding.Finding, pods backend.Pods) []finding.Finding {
-	const lately = 10 * time.Minute
-	isClosed := func(f finding.Finding) bool { return f.Code == pod.PortClosed || f.Code == pod.PortUnreachable }
+	const lately = 3 * time.Minute
+	isAnswered := func(f finding.Finding) bool {
+		return f.Code == RequestKeepsFailing && f.Figures[finding.FigureAside] == ""
+	}
+	if slices.ContainsFunc(s.Observed(refused.Object), isAnswered) {
+		return nil // the program sends the errors, so it listens
+	}
+
 	for _, o := range pods {
 		isProbed := slices.ContainsFunc(o.Fields.Keys("spec.containers"), func(name string) bool {
 			return slices.ContainsFunc(pod.Probes(o.Fields, name), func(p pod.Probe) bool { return p.Name != pod.ProbeLiveness })
 		})
 		isBlamed, started := cmp.Or(refused.Figures["pod"], o.Key.String()) == o.Key.String(), o.Results["container"].Finished
-		if !isBlamed || isProbed || s.Now.Sub(started) > lately || slices.ContainsFunc(s.Observed(o.Key), isClosed) {
+		if !isBlamed || isProbed || s.Now.Sub(started) > lately {
 			continue
 		}
 
@@ -71,7 +77,7 @@ func servesBadly(s *lifecycle.Scene, f finding.Finding, pods backend.Pods) []fin
 	f = f.Confirmed()
 	f.Remedy = finding.Run("See which requests with %s.", "peer logs "+f.Object.String())
 	if f.Code != AnswersSlow {
-		return []finding.Finding{f}
+		return append([]finding.Finding{f}, withoutProbe(s, f, pods)...)
 	}
 
 	var machine []finding.Finding

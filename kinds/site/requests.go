@@ -51,6 +51,6 @@ var requestDocs = []finding.Doc{
 	{Code: AnswersDiscarded, Means: "Pods have sent 5 answers that break a browser's rules for CORS, cookies, media types or redirects. " +
 		"Only `why` shows that."},
 	{Code: RequestOftenSlow, Means: "Pods have taken 2 seconds for one method and path 5 times. Only `why` shows that."},
-	{Code: readyTooSoon, Means: "A pod without a readiness probe has refused requests soon after its start. Only `why` shows that."},
+	{Code: readyTooSoon, Means: "Requests fail soon after the start of a pod without a readiness probe. Only `why` shows that."},
 	{Code: HostUnknown, Means: "Visitors keep asking for a host that no site has, and that is nearly one of this site's."},
 }

@@ -35,7 +35,7 @@ type FrequentFailure struct {
 	Site api.Key
 	// Path is that of the route.
 	Path string
-	// Request has the method, and the path that the pods got, with * for each part that may be an ID or a secret.
+	// Request has the method, and the path that the pods got, with * for each part that looks like an ID or a secret.
 	Request string
 	Status  int
 	Defect  Defect `json:",omitempty"`
@@ -142,12 +142,15 @@ func isOptional(asked string) bool {
 func patternOf(r *http.Request) string {
 	const mostParts = 6
 	parts := strings.SplitN(r.URL.Path, "/", mostParts)
+	private := false // whether an earlier part announces a secret
 	for i, part := range parts {
-		if isWord(part) {
+		if isWord(part) && !private {
+			has := func(word string) bool { return strings.Contains(part, word) }
+			private = slices.ContainsFunc([]string{"token", "key", "hook", "reset", "invit", "confirm", "verif", "share"}, has)
 			continue
 		}
 		parts[i] = "*"
-		if ext := path.Ext(part); len(ext) <= len(".woff2") && isWord(ext) {
+		if ext := path.Ext(part); len(ext) <= len(".woff2") && isWord(ext) && !private {
 			parts[i] += ext
 		}
 	}
@@ -161,7 +164,7 @@ func patternOf(r *http.Request) string {
 
 // isWord reports whether a part of a path is short, in lower case, and has at most one digit, which does not begin it.
 func isWord(part string) bool {
-	const longest = 20
+	const longest = 15
 	digits := 0
 	for i, c := range part {
 		switch {

@@ -145,3 +145,11 @@ func TestSlowRequestIsNamedUnlessItUploads(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestPatternHidesTokensInLowerCase(t *testing.T) {
+	for path, want := range map[string]string{"/reset/jane.doe/abc": "GET /reset/*/*", "/d/kqzvtxwp7mnbrdha/view": "GET /d/*/view"} {
+		if got := patternOf(httptest.NewRequest(http.MethodGet, path, nil)); got != want {
+			t.Errorf("%s: got %q", path, got)
+		}
+	}
+}

@@ -57,6 +57,8 @@ func FrequentFailures(report site.Report) (found []*apiv1.Finding) {
 				continue // the route's finding says as much
 			}
 			f.Remedy = finding.Remedy{}
+		} else if r.IsRoutine() {
+			f.Remedy = finding.Remedy{} // it may be intended
 		}
 
 		if r.IsRoutine() {

@@ -67,8 +67,8 @@ func errorInFiles(c Container, files []logFile) (finding.Finding, bool) {
 			f := finding.Hint(pod.ErrorInLogFile, fmt.Sprintf("has an error near the end of its log file %q: %q", "/"+file.name, quote),
 				finding.Advise("Read that file with `peer exec` or `peer cp`, since `peer logs` does not show it."))
 			line, _ := classify(quote)
-			if later := len(file.lines) - 1 - i; later > chainLines {
-				f.Sentence += fmt.Sprintf("; %d lines follow it, so it may be over", later)
+			if i < len(file.lines)-1 {
+				f.Sentence += "; other lines follow it, so it may be over"
 			} else if line.symptom != nil {
 				f.Remedy = line.symptom.remedy(c, quote)
 			}

@@ -15,7 +15,8 @@ func TestLogFilesAreNamedAndTheirErrorsQuoted(t *testing.T) {
 	named := []string{"notice: pod/web-0: container app writes the log file \"/app.log\", which `peer logs` does not show. " +
 		"To keep and ship those lines, make the program write them to /dev/stdout."}
 	quoted := []string{`notice: pod/web-0: container app has an error near the end of its log file "/app.log": ` +
-		"\"ERROR no table orders for ***\". Read that file with `peer exec` or `peer cp`, since `peer logs` does not show it."}
+		"\"ERROR no table orders for ***\"; other lines follow it, so it may be over. " +
+		"Read that file with `peer exec` or `peer cp`, since `peer logs` does not show it."}
 
 	for name, c := range map[string]struct {
 		file, text string

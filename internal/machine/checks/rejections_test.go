@@ -68,8 +68,7 @@ func TestARouteThatHasServedNeedsNoStripPath(t *testing.T) {
 func TestFrequentFailureIsNamedUnlessItsRouteSaysTheSame(t *testing.T) {
 	key := api.Key{Kind: "Site", Namespace: "default", Name: "shop"}
 	report := site.Report{Frequent: []site.FrequentFailure{{Site: key, Path: "/", Request: "GET /", Status: 404}}}
-	reads(t, FrequentFailures(report), `notice: site/shop: its pods keep answering "GET /" with 404 Not Found. `+
-		"The program sends these answers itself; `peer logs site/shop` shows the requests.")
+	reads(t, FrequentFailures(report), `notice: site/shop: its pods keep answering "GET /" with 404 Not Found. `)
 
 	report.Rejecting = []site.RejectingRoute{{Site: key, Path: "/"}}
 	reads(t, FrequentFailures(report))
