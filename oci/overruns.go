@@ -27,13 +27,13 @@ func (o *overruns) note(rec record) {
 	defer o.mu.Unlock()
 
 	o.list = slices.DeleteFunc(o.list, func(old overrun) bool { return old.podID == rec.PodID && old.container == rec.Container })
-	if rec.Signalled != 0 && BootTime()-rec.Signalled >= rec.Stop.Grace {
+	if rec.Overran {
 		o.list = append(o.list[max(len(o.list)+1-keptOverruns, 0):], overrun{rec.PodID, rec.Container, rec.Stop.Grace, now()})
 	}
 }
 
 // Overran returns when the container's last stop ended with SIGKILL, and the grace that it had. The time is zero if it exited by itself,
-// or if another process has stopped it.
+// or if an earlier peer stopped it.
 func (c Running) Overran(r *Runtime) (at time.Time, grace time.Duration) {
 	r.overruns.mu.Lock()
 	defer r.overruns.mu.Unlock()

@@ -61,6 +61,7 @@ type record struct {
 	Given        givenLabel
 	Started      time.Time // zero if no start was recorded
 	Stopping     bool
+	Overran      bool          // it was killed at the end of its grace; no label stores that
 	Signalled    time.Duration // the [BootTime] at which it got its stop signal, or 0
 	Exit         *exitLabel
 	Flaw         string // see labelFlaw

@@ -98,7 +98,7 @@ func (r *Runtime) drain(ctx context.Context, rec record) error {
 }
 
 // endTask sends the stop signal, waits, and then kills the task. It kills a task that was
-// never started at once, because there is no program that could handle a signal. It sets rec.Signalled.
+// never started at once, because there is no program that could handle a signal. It sets rec.Signalled and rec.Overran.
 func endTask(ctx context.Context, task containerd.Task, rec *record) error {
 	ended, err := task.Wait(ctx)
 	if err != nil {
@@ -118,13 +118,16 @@ func endTask(ctx context.Context, task containerd.Task, rec *record) error {
 	}
 	patience := time.NewTimer(grace)
 	defer patience.Stop()
+	graceOver := false
 	for {
 		select {
 		case exit := <-ended:
+			rec.Overran = graceOver && exit.ExitCode() == 128+uint32(syscall.SIGKILL)
 			return exit.Error()
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-patience.C:
+			graceOver = rec.Signalled != 0
 			if err := kill(ctx, task, syscall.SIGKILL, rec.Phase == phaseRunning); err != nil {
 				return err
 			}

@@ -65,9 +65,8 @@ func TestRuntimeRemembersWhetherTheLastStopOutlastedItsGrace(t *testing.T) {
 		t.Error("the kill was not recorded")
 	}
 
-	f.pod.Stop.Grace = time.Hour
-	f.overruns.note(record{PodID: f.pod.ID, Container: "app", Stop: f.pod.Stop, Signalled: BootTime()})
+	f.overruns.note(record{PodID: f.pod.ID, Container: "app", Stop: f.pod.Stop, Signalled: BootTime() - time.Second})
 	if overran() {
-		t.Error("the kill is still reported after a stop in time")
+		t.Error("the kill is still reported after a clean exit that containerd was slow to report")
 	}
 }
