@@ -193,6 +193,10 @@ func (e *Explainer) related(key api.Key) (list []engine.Seen) {
 	return list
 }
 
+func includesPod(objects []engine.Seen) bool {
+	return slices.ContainsFunc(objects, func(s engine.Seen) bool { return s.Kind.Table.HasContainers })
+}
+
 // involved returns the other servers that the errors of some objects may concern, with the objects that do their work.
 func involved(e *Explainer, clients []engine.Seen) (list []engine.Seen) {
 	known := map[api.Key]bool{}

@@ -14,10 +14,10 @@ import (
 // maxDeleted bounds the deleted objects that are searched. Each may have to be read from the disk.
 const maxDeleted = 1000
 
-// deletedBeside reports the objects that a person has lately deleted in the namespace of a workload, the latest first. Unless the
-// workload is in trouble, their specs must have led to it, as that of its site did. told holds the findings so far.
+// deletedBeside reports the objects that a person has lately deleted in the namespace of a workload, the latest first. For a healthy
+// workload, it reports only an object that passed requests to it, such as its site. told holds the findings so far.
 func deletedBeside(e *Explainer, related []engine.Seen, inTrouble bool, told []finding.Finding) (list []finding.Finding) {
-	if !slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers }) {
+	if !includesPod(related) {
 		return nil
 	}
 

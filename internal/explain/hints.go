@@ -132,7 +132,7 @@ func busyMachines(scene *lifecycle.Scene, related []engine.Seen, told []finding.
 
 // failedJobs reports the jobs beside some pods that have lately failed. The pods may lack their results, as those of a migration.
 func failedJobs(e *Explainer, related []engine.Seen) (list []finding.Finding) {
-	if !slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers }) {
+	if !includesPod(related) {
 		return nil
 	}
 

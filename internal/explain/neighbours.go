@@ -16,7 +16,7 @@ import (
 
 // neighbours returns the other pods in the namespace of some objects, if those include a pod.
 func neighbours(e *Explainer, related []engine.Seen) (list []*lifecycle.Object) {
-	if !slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers }) {
+	if !includesPod(related) {
 		return nil
 	}
 

@@ -20,7 +20,7 @@ import (
 func unusedSources(c *peer.Core, scene *lifecycle.Scene, related []engine.Seen) (list []finding.Finding) {
 	const lately, searched = time.Hour, 10 // the search for users reads all workloads
 	asked := related[0].Object.Key
-	hasPods := slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers })
+	hasPods := includesPod(related)
 
 	var changes []change
 	for _, k := range kinds.All() {

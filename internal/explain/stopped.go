@@ -20,7 +20,7 @@ func isTrouble(f finding.Finding) bool {
 // stoppedWorkloads reports the workloads beside some pods that a person has lately stopped or scaled to 0, the latest first.
 // The pods may need one without ever connecting to it, as with the worker of a queue.
 func stoppedWorkloads(e *Explainer, related []engine.Seen, chain []Link) (list []finding.Finding) {
-	if !slices.ContainsFunc(related, func(s engine.Seen) bool { return s.Kind.Table.HasContainers }) {
+	if !includesPod(related) {
 		return nil
 	}
 

@@ -44,23 +44,12 @@ var browserRules = map[site.Defect]struct{ clause, advice string }{
 // FrequentFailures reports the requests of sites that fail most often. One visitor can cause that, so only `why` shows it.
 func FrequentFailures(report site.Report) (found []*apiv1.Finding) {
 	for _, r := range report.Frequent {
-		sentence := strings.TrimSpace(fmt.Sprintf("its pods keep answering %q with %d %s", r.Request, r.Status, http.StatusText(r.Status)))
-		f := finding.Hint(sitekind.RequestKeepsFailing, sentence,
-			finding.Run("The program sends these answers itself; %s shows the requests.", "peer logs "+r.Site.String()))
-		if rule, known := browserRules[r.Defect]; known {
-			f = finding.Hint(sitekind.AnswersDiscarded, sentence+", "+rule.clause, finding.Remedy{Text: rule.advice})
-		} else if r.Defect == site.DefectSlow {
-			f.Code, f.Sentence = sitekind.RequestOftenSlow, fmt.Sprintf("its pods often take %s or more to answer %q", site.SlowAnswer, r.Request)
-			f.Remedy = finding.Run("Unless that is a long poll, see with %s who asks for it, and how often.", "peer logs "+r.Site.String())
-		} else if failsWhole(report, r) {
-			if r.Request == "GET "+r.Path {
-				continue // the route's finding says as much
-			}
-			f.Remedy = finding.Remedy{}
-		} else if r.IsRoutine() {
-			f.Remedy = finding.Remedy{} // it may be intended
+		routeFails := failsWhole(report, r)
+		if routeFails && r.Defect == "" && r.Request == "GET "+r.Path {
+			continue // the route's finding says as much
 		}
 
+		f := requestHint(r, routeFails)
 		if r.IsRoutine() {
 			f.Figures[finding.FigureAside] = "true"
 		}
@@ -68,6 +57,23 @@ func FrequentFailures(report site.Report) (found []*apiv1.Finding) {
 		found = append(found, observe.ForDoctor(f))
 	}
 	return found
+}
+
+func requestHint(r site.FrequentFailure, routeFails bool) finding.Finding {
+	sentence := strings.TrimSpace(fmt.Sprintf("its pods keep answering %q with %d %s", r.Request, r.Status, http.StatusText(r.Status)))
+	logs := "peer logs " + r.Site.String()
+
+	switch rule, breaksRule := browserRules[r.Defect]; {
+	case breaksRule:
+		return finding.Hint(sitekind.AnswersDiscarded, sentence+", "+rule.clause, finding.Remedy{Text: rule.advice})
+	case r.Defect == site.DefectSlow:
+		return finding.Hint(sitekind.RequestOftenSlow, fmt.Sprintf("its pods often take %s or more to answer %q", site.SlowAnswer, r.Request),
+			finding.Run("Unless that is a long poll, see with %s who asks for it, and how often.", logs))
+	case routeFails || r.IsRoutine(): // the route's finding has the remedy, or the answer may be intended
+		return finding.Hint(sitekind.RequestKeepsFailing, sentence, finding.Remedy{})
+	}
+	remedy := finding.Run("The program sends these answers itself; %s shows the requests.", logs)
+	return finding.Hint(sitekind.RequestKeepsFailing, sentence, remedy)
 }
 
 // failsWhole reports whether the route of a request has a finding of its own.
