@@ -94,7 +94,7 @@ func LastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
 
 	clause := fmt.Sprintf("its last output, %s ago, was %q", s.Ago(last.Since), last.Figures["line"])
 	if message := last.Figures[FigureMessage]; message != "" {
-		clause += fmt.Sprintf(", and apart from requests %q", message)
+		clause += fmt.Sprintf("; before the requests, it wrote %q", message)
 	}
 	return []string{clause}
 }

@@ -50,7 +50,7 @@ var requestDocs = []finding.Doc{
 	{Code: RequestKeepsFailing, Means: "Pods have answered one method and path with the same error 5 times. Only `why` shows that."},
 	{Code: AnswersDiscarded, Means: "Pods have sent 5 answers that break a browser's rules for CORS, cookies, media types or redirects. " +
 		"Only `why` shows that."},
-	{Code: RequestOftenSlow, Means: "Pods have taken 2 seconds for one method and path 5 times. Only `why` shows that."},
+	{Code: RequestOftenSlow, Means: "5 requests with the same method and path have each taken 2 seconds. Only `why` shows that."},
 	{Code: readyTooSoon, Means: "Requests fail soon after the start of a pod without a readiness probe. Only `why` shows that."},
 	{Code: HostUnknown, Means: "Visitors keep asking for a host that no site has, and that is nearly one of this site's."},
 }

@@ -24,7 +24,7 @@ const (
 	largeBody = 64 << 10
 )
 
-// DefectSlow is that of an answer that began only after SlowAnswer.
+// DefectSlow marks an answer whose latency is SlowAnswer or more.
 const (
 	DefectSlow Defect = "slow"
 	SlowAnswer        = 2 * time.Second
@@ -49,7 +49,7 @@ func (f FrequentFailure) IsRoutine() bool {
 type failureCount struct {
 	FrequentFailure
 	count int
-	// rate is like count, but halves with each failureAge before last, so that a new failure can overtake an old one.
+	// rate is a count that decays with a half-life of failureAge, so that a new failure can overtake an old one.
 	rate float64
 	last time.Time
 }
@@ -60,7 +60,7 @@ type failureCounts struct {
 	of map[api.Key][]failureCount // the most recent comes last
 }
 
-// note counts an answer of a pod if it is a failure. sent is the header that the visitor got, and took the wait for it.
+// note counts an answer of a pod if it is a failure. sent is the header that the visitor got. took is the pod's latency.
 func (c *failureCounts) note(v visit, r *http.Request, status int, sent http.Header, took time.Duration, now time.Time) {
 	f := FrequentFailure{Site: v.site, Path: v.route.Path, Status: status}
 	if v.caller == nil { // otherwise the visitor is a pod
