@@ -18,8 +18,6 @@ const (
 	// socketBuffer is the size of the buffers for the messages of one transaction and their
 	// acknowledgements.
 	socketBuffer = 16 << 20
-	// perMessage is the maximum number of elements in one message.
-	perMessage = 500
 	// maxComment is the length of the longest comment that nft(8) loads. The kernel takes longer ones.
 	maxComment = 128
 )
@@ -227,13 +225,8 @@ func (c *Content) write(conn *nftables.Conn, table *nftables.Table) error {
 		conn.AddChain(chain)
 	}
 	for _, s := range c.Sets {
-		if err := conn.AddSet(s.Set, nil); err != nil {
-			return fmt.Errorf("make set %s: %w", s.Name, err)
-		}
-		for part := range slices.Chunk(s.Elements, perMessage) {
-			if err := conn.SetAddElements(s.Set, part); err != nil {
-				return fmt.Errorf("fill set %s: %w", s.Name, err)
-			}
+		if err := AddSet(conn, s.Set, s.Elements); err != nil {
+			return err
 		}
 	}
 	for _, r := range c.Rules {

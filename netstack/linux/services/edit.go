@@ -90,6 +90,7 @@ func (c *content) unwanted(want []service.Forward) []service.Where {
 func (c *content) diff(set []service.Forward, gone []service.Where) []edit {
 	var steps [3][]edit
 	for _, f := range set {
+		f.Endpoints = c.arrange(f)
 		now := classOf(f)
 		e := forwardEdit{forward: f, join: !slices.Contains(c.members[f.Where], now)}
 		for i, to := range f.Endpoints {
@@ -114,6 +115,38 @@ func (c *content) diff(set []service.Forward, gone []service.Where) []edit {
 		steps[2] = appendTrim(steps[2], c, w, 0)
 	}
 	return inTurn(steps[:])
+}
+
+// arrange returns the endpoints of a forward in the order that changes the fewest slots. With affinity it keeps the given order,
+// so that all machines choose the same endpoint for a client.
+func (c *content) arrange(f service.Forward) []netip.AddrPort {
+	if f.Affinity {
+		return f.Endpoints
+	}
+
+	unplaced := map[netip.AddrPort]int{}
+	for _, to := range f.Endpoints {
+		unplaced[to]++
+	}
+
+	arranged := make([]netip.AddrPort, len(f.Endpoints))
+	var free []int
+	for i := range arranged {
+		if to, ok := c.endpoints[slot{f.Where, uint32(i)}]; ok && unplaced[to] > 0 {
+			arranged[i] = to
+			unplaced[to]--
+		} else {
+			free = append(free, i)
+		}
+	}
+
+	for _, to := range f.Endpoints {
+		if unplaced[to] > 0 {
+			arranged[free[0]], free = to, free[1:]
+			unplaced[to]--
+		}
+	}
+	return arranged
 }
 
 // inTurn concatenates steps, with a barrier between those that are not empty.

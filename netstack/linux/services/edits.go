@@ -1,12 +1,12 @@
 package services
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 
 	"github.com/google/nftables"
 
+	"starling.dev/starling/netstack/linux/nft"
 	"starling.dev/starling/netstack/service"
 )
 
@@ -40,14 +40,14 @@ func (e forwardEdit) write(conn *nftables.Conn, have *content) error {
 			drop = []nftables.SetElement{endpointElement(f.Where, old)}
 		}
 		add := []nftables.SetElement{endpointElement(f.Where, f.Endpoints[n])}
-		if err := changeElements(conn, endpointsMap(n), add, drop); err != nil {
+		if err := nft.ChangeElements(conn, endpointsMap(n), add, drop); err != nil {
 			return err
 		}
 	}
 	if !e.join {
 		return nil
 	}
-	return changeElements(conn, classSet(classOf(f)), []nftables.SetElement{{Key: whereKey(f.Where)}}, nil)
+	return nft.ChangeElements(conn, classSet(classOf(f)), []nftables.SetElement{{Key: whereKey(f.Where)}}, nil)
 }
 
 func (e forwardEdit) note(have *content) {
@@ -69,7 +69,7 @@ type leaveEdit struct {
 func (leaveEdit) cost() int { return 1 }
 
 func (e leaveEdit) write(conn *nftables.Conn, _ *content) error {
-	return changeElements(conn, classSet(e.class), nil, []nftables.SetElement{{Key: whereKey(e.where)}})
+	return nft.ChangeElements(conn, classSet(e.class), nil, []nftables.SetElement{{Key: whereKey(e.where)}})
 }
 
 func (e leaveEdit) note(have *content) {
@@ -92,7 +92,7 @@ func (e trimEdit) cost() int { return int(e.to - e.from) }
 func (e trimEdit) write(conn *nftables.Conn, have *content) error {
 	for n := e.from; n < e.to; n++ {
 		drop := []nftables.SetElement{endpointElement(e.where, have.endpoints[slot{e.where, n}])}
-		if err := changeElements(conn, endpointsMap(n), nil, drop); err != nil {
+		if err := nft.ChangeElements(conn, endpointsMap(n), nil, drop); err != nil {
 			return err
 		}
 	}
@@ -123,7 +123,7 @@ func (e localEdit) write(conn *nftables.Conn, _ *content) error {
 	for _, a := range e.drop {
 		drop = append(drop, e.element(a))
 	}
-	return changeElements(conn, e.set, add, drop)
+	return nft.ChangeElements(conn, e.set, add, drop)
 }
 
 func (e localEdit) note(*content) {
@@ -153,17 +153,3 @@ func (e elsewhereEdit) write(conn *nftables.Conn, _ *content) error {
 }
 
 func (elsewhereEdit) note(*content) {}
-
-func changeElements(conn *nftables.Conn, set *nftables.Set, add, drop []nftables.SetElement) error {
-	if len(drop) > 0 {
-		if err := conn.SetDeleteElements(set, drop); err != nil {
-			return fmt.Errorf("remove elements of %s: %w", set.Name, err)
-		}
-	}
-	if len(add) > 0 {
-		if err := conn.SetAddElements(set, add); err != nil {
-			return fmt.Errorf("add elements to %s: %w", set.Name, err)
-		}
-	}
-	return nil
-}

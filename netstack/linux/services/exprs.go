@@ -194,7 +194,7 @@ func ensureClass(conn *nftables.Conn, c class, have *content) error {
 	}
 	have.classes = append(have.classes, c)
 	numbers, elements := c.numbers()
-	if err := conn.AddSet(numbers, elements); err != nil {
+	if err := nft.AddSet(conn, numbers, elements); err != nil {
 		return fmt.Errorf("make chain %s: %w", c.chain(), err)
 	}
 	chain := conn.AddChain(&nftables.Chain{Name: c.chain(), Table: ourTable()})

@@ -60,7 +60,15 @@ func (t *Table) Update(set []service.Forward, gone []service.Where) error {
 	if t.have == nil {
 		return errUnread
 	}
-	return t.change(t.have.diff(set, gone))
+
+	classes := len(t.have.classes)
+	if err := t.change(t.have.diff(set, gone)); err != nil {
+		return err
+	}
+	if len(t.have.classes) == classes {
+		return nil // the search for unused ones visits all services
+	}
+	return t.change(t.have.unusedClasses())
 }
 
 // SetLocal sets the addresses of the pods on this machine.
@@ -102,6 +110,9 @@ func (t *Table) Sync(ctx context.Context, want []service.Forward, local []netip.
 	}
 	t.have = have
 	if err := t.change(append(edits, have.diff(want, have.unwanted(want))...)); err != nil {
+		return err
+	}
+	if err := t.change(have.unusedClasses()); err != nil {
 		return err
 	}
 	return t.change(have.diffLocal(local))
