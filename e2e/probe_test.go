@@ -67,6 +67,9 @@ func TestLivenessRestartsTheContainer(t *testing.T) {
 	if before.number("containers.app.pid") == after.number("containers.app.pid") {
 		t.Error("the container was not restarted")
 	}
+	if after.number("containers.app.restarts") == 0 {
+		t.Error("the restart was not counted")
+	}
 	if before.status("address") != after.status("address") || before.status("machine") != after.status("machine") {
 		t.Error("the pod was moved; it should be restarted in place")
 	}

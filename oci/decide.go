@@ -51,6 +51,8 @@ func decide(want, restart string, have []record) decision {
 // judge decides about a single generation made from the desired spec.
 func judge(r record, restart string) decision {
 	switch {
+	case r.Condemned:
+		return decision{restarts: r.Restarts + 1}
 	case r.Stopping || r.Stale:
 		return decision{restarts: r.Restarts}
 	case r.Phase == phaseRunning || r.Suspended != nil:

@@ -28,6 +28,7 @@ const (
 	labelGiven      = "starling.dev/given"      // JSON of givenLabel
 	labelStarted    = "starling.dev/started"    // RFC 3339, set once it runs
 	labelStopping   = "starling.dev/stopping"   // set before we stop it
+	labelCondemned  = "starling.dev/condemned"  // set with labelStopping if it is replaced for a fault of its own
 	labelSignalled  = "starling.dev/signalled"  // a duration, see record.Signalled; set if the grace outlasts an attempt to stop it
 	labelFlaw       = "starling.dev/flaw"       // why its program will probably not run, if that is known
 	labelExit       = "starling.dev/exit"       // JSON of exitLabel, set once settled
@@ -61,6 +62,7 @@ type record struct {
 	Given        givenLabel
 	Started      time.Time // zero if no start was recorded
 	Stopping     bool
+	Condemned    bool
 	Overran      bool          // it was killed at the end of its grace; no label stores that
 	Signalled    time.Duration // the [BootTime] at which it got its stop signal, or 0
 	Exit         *exitLabel
@@ -136,6 +138,7 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 		Restarts:     uint32(restarts),
 		ImageSignal:  labels[containerd.StopSignalLabel],
 		Stopping:     labels[labelStopping] != "",
+		Condemned:    labels[labelCondemned] != "",
 		Flaw:         labels[labelFlaw],
 	}
 	var stop stopLabel
