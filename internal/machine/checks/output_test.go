@@ -175,6 +175,7 @@ func TestRemedyNamesTheFieldThatCausesTheError(t *testing.T) {
 		"open /data/x: read-only file system":                     "errors of the disk",
 		"write /data/up/x: no space left on device":               "raise mounts.up.tmpfs",
 		"write /data/upper: no space left on device":              "the volume of mounts.data",
+		"open /host/x: no space left on device":                   `"/srv" on the pod's machine is out of space or of inodes`,
 		"could not resize shared memory: No space left on device": "tmpfs with the path /dev/shm",
 		"dial tcp 127.0.0.1:5432: connection refused":             "localhost is the pod itself",
 		"ERROR:  permission denied for table orders":              "with GRANT",
@@ -186,6 +187,7 @@ func TestRemedyNamesTheFieldThatCausesTheError(t *testing.T) {
 			Mounts: []pod.Mount{
 				{Field: "mounts.conf", Path: "/etc/app", Type: pod.MountValues}, {Field: "mounts.data", Path: "/data"},
 				{Field: "mounts.up", Path: "/data/up", Type: pod.MountTmpfs},
+				{Field: "mounts.host", Path: "/host", Type: pod.MountMachine, Source: "/srv"},
 			},
 		}
 		if got := observe.Decode(k.says(3, line)[0]).Remedy.Text; !strings.Contains(got, want) {

@@ -70,6 +70,9 @@ func makeSpace(c Container, line string) finding.Remedy {
 		return growTmpfs(c, m)
 	case mounted && m.Type == pod.MountVolume:
 		return c.edit("Delete some data, or raise the size of the volume of " + m.Field + " with %s.")
+	case mounted && m.Type == pod.MountMachine:
+		return finding.Advise("The file system of %q on the pod's machine is out of space or of inodes; `df` and `df -i` there show which. "+
+			"Delete some files, or enlarge it.", m.Source)
 	case !mounted && (strings.HasPrefix(file, sharedMemory+"/") || strings.Contains(line, "shared memory")):
 		return growTmpfs(c, pod.Mount{})
 	case file == "" && len(c.Mounts) == 1:
