@@ -19,7 +19,8 @@
 // A change of a service only adds and removes elements of maps. Its cost depends on the number of
 // its endpoints, not on the number of services ([Table.Update]). A chain per service with a verdict
 // in a map would be simpler. But when a verdict is added, the kernel walks all verdicts of all maps
-// and the chains behind them.
+// and the chains behind them. Only a new number of endpoints adds rules, and then the unused
+// ones are removed if there are many.
 //
 // [Table.Sync] compares the whole table with the kernel and writes only what differs. So it adopts
 // what an earlier run left, and repairs what others have changed.

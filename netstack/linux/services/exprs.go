@@ -156,11 +156,19 @@ func numberExprs(n uint32) []expr.Any {
 
 // why returns the comment that identifies the class's rules.
 func (c class) why() string {
+	format := whyAny
 	if c.affinity {
-		return fmt.Sprintf(whyClient, c.size)
+		format = whyClient
 	}
-	return fmt.Sprintf(whyAny, c.size)
+	if c.size > largeClass {
+		format += " (large)"
+	}
+	return fmt.Sprintf(format, c.size)
 }
+
+// largeClass is the size above which an earlier release left out numbers, since they did not fit one message. Such a class has
+// another comment, so that Sync does not adopt that release's table.
+const largeClass = 1365
 
 const (
 	whyAny    = "one of %d pods at random"

@@ -1,11 +1,12 @@
 package services_test
 
 import (
-	"fmt"
+	"context"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"starling.dev/starling/netstack/service"
@@ -24,7 +25,7 @@ func (w *world) toPorts(ports ...uint16) []service.Forward {
 // numbered lists the ports of the endpoints in the kernel, in the order of their numbers.
 func (w *world) numbered() string {
 	var ports []string
-	for _, m := range regexp.MustCompile(`tcp \. 80 : \S+ \. (\d+)`).FindAllStringSubmatch(w.ruleset(), -1) {
+	for _, m := range regexp.MustCompile(` \. 80 : \S+ \. (\d+)`).FindAllStringSubmatch(w.ruleset(), -1) {
 		ports = append(ports, m[1])
 	}
 	return strings.Join(ports, " ")
@@ -68,14 +69,25 @@ func TestAGrowingServiceLeavesFewRulesBehind(t *testing.T) {
 	other := w.service(2, 2)
 	w.sync(other)
 
+	var client sync.WaitGroup
+	connecting, stop := context.WithCancel(t.Context())
+	defer client.Wait()
+	defer stop()
+	client.Go(func() {
+		for connecting.Err() == nil {
+			if _, _, err := w.Ask(w.Pods[0].Space, at(other)); err != nil {
+				t.Errorf("another service meanwhile: %v", err)
+				return
+			}
+		}
+	})
+
 	var forwards []service.Forward
 	for n := 1; n <= size; n++ {
 		forwards = w.toPorts(slices.Repeat([]uint16{8080}, n)...)
 		check(t, w.table.Update(forwards, nil))
-		for pod, s := range map[int]service.Service{1: w.service(1), 2: other} {
-			if name, _, err := w.Ask(w.Pods[0].Space, at(s)); err != nil || name != fmt.Sprint("pod", pod) {
-				t.Fatalf("with %d endpoints, %s is answered by %q, %v", n, s.Key, name, err)
-			}
+		if name, _, err := w.Ask(w.Pods[0].Space, at(w.service(1))); err != nil || name != "pod1" {
+			t.Fatalf("with %d endpoints, the service is answered by %q, %v", n, name, err)
 		}
 	}
 	for _, part := range []string{"goto any-", "chain any-", "set any-"} {
@@ -109,5 +121,27 @@ func TestAServiceWithThousandsOfEndpoints(t *testing.T) {
 				t.Fatalf("%d endpoints: %v", size, err)
 			}
 		}
+	}
+}
+
+func TestALargeClassOfAnEarlierReleaseIsWrittenAgain(t *testing.T) {
+	w := newWorld(t, 2)
+	w.Serve(1, 8080)
+	forwards := w.toPorts(slices.Repeat([]uint16{8080}, 1400)...)
+	check(t, w.table.Sync(t.Context(), forwards, w.Addresses()))
+	w.Sh(`table='ip6 starling-services' comment='comment "one of 1400 pods at random"'
+		nft "flush chain $table classes; add rule $table classes ip6 daddr . meta l4proto . th dport @any-1400 goto any-1400 $comment"
+		nft "flush chain $table any-1400; add rule $table any-1400 numgen random mod 1400 vmap { 0 : goto number-0 } $comment"`)
+
+	w.open()
+	check(t, w.table.Sync(t.Context(), forwards, w.Addresses()))
+	if _, _, err := w.Ask(w.Pods[0].Space, at(w.service(1))); err != nil {
+		t.Error(err)
+	}
+
+	w.open()
+	check(t, w.table.Sync(t.Context(), forwards, w.Addresses()))
+	if n := w.table.Writes(); n != 0 {
+		t.Errorf("the new table was written %d times after a restart", n)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/netstack/service"
 )
 
-// chunk is the maximum number of elements in one transaction.
+// chunk is the maximum number of elements in one transaction, unless a single edit has more.
 const chunk = 2000
 
 // errUnread means that the table was changed before the first Sync.

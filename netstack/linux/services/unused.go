@@ -11,7 +11,7 @@ import (
 const spareClasses = 16
 
 // unusedClasses returns the edits that remove the classes without a port, if there are too many.
-func (c *content) unusedClasses() (edits []edit) {
+func (c *content) unusedClasses() []edit {
 	if len(c.classes) <= spareClasses {
 		return nil
 	}
