@@ -21,6 +21,7 @@ func TestDecide(t *testing.T) {
 	done := with(func(r *record) { r.Phase = phaseNone; r.Exit = &exitLabel{} })
 	lost := with(func(r *record) { r.Phase = phaseNone })
 	never := with(func(r *record) { r.Phase = phaseNone; r.Started = time.Time{} })
+	condemned := with(func(r *record) { r.Stopping, r.Condemned = true, true })
 	stopping := with(func(r *record) { r.Stopping = true })
 	stale := with(func(r *record) { r.Stale = true })
 	for _, c := range []struct {
@@ -39,6 +40,7 @@ func TestDecide(t *testing.T) {
 		{"it runs beside an older one", host.RestartAlways, []record{older, running}, "running", false, -1, 0, 1},
 		{"made but not started: the peer died between", host.RestartAlways, []record{older, created}, "running", true, -1, 0, 1},
 		{"never made completely", host.RestartNever, []record{never}, "", false, -1, 4, 1},
+		{"it failed a probe", host.RestartAlways, []record{condemned}, "", false, -1, 5, 1},
 		{"we were stopping it", host.RestartNever, []record{stopping}, "", false, -1, 4, 1},
 		{"in a network namespace that is gone", host.RestartAlways, []record{stale}, "", false, -1, 4, 1},
 		{"failed, always", host.RestartAlways, []record{failed}, "", false, -1, 5, 1},

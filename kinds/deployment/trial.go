@@ -25,7 +25,7 @@ const (
 	crashes = 3
 	// minUptime is how long a container without probes has to run before the rollout goes on. It is ready from its start.
 	minUptime = time.Second
-	// minUptimeAgain replaces minUptime for a container that has crashed before.
+	// minUptimeAgain replaces minUptime for a container that has failed before.
 	minUptimeAgain = 10 * time.Second
 	// stranded is the derived field with the number of pods that wait for silent machines.
 	stranded = "machines.stranded"

@@ -152,7 +152,7 @@ func afterCrash(o *lifecycle.Object, code string) finding.Remedy {
 // afterEarlierAttempts adds to the wait for a pod's probes why its container has ended before. That is likely to happen again.
 func afterEarlierAttempts(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {
 	code, message := s.LastFailure(o.Key, "container")
-	if code == api.LivenessFailed || code == api.ContainerExited { // status.restarts may still be 0
+	if code == api.LivenessFailed || code == api.ContainerExited {
 		f.Sentence, f.Remedy = f.Sentence+"; an earlier attempt has failed: "+message, afterCrash(o, code)
 		f = withHidingMount(o, message, f)
 	}

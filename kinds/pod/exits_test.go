@@ -34,3 +34,14 @@ func TestAContainerThatIsSlowToStopIsQuoted(t *testing.T) {
 		}
 	}
 }
+
+func TestARestartForAFullDiskAdvisesAVolume(t *testing.T) {
+	s := &lifecycle.Scene{LastFailure: func(api.Key, string) (string, string) { return api.DiskFull, "it wrote much" }}
+	o := &lifecycle.Object{
+		Fields:  api.Fields{"spec.containers.app.image": api.Str("web")},
+		Results: map[string]lifecycle.Result{"container": {Outputs: api.Fields{"status.containers.app.restarts": "1"}}},
+	}
+	if found := restarts(s, o); len(found) != 1 || !strings.Contains(found[0].Remedy.Text, "in a volume") {
+		t.Errorf("got %v", found)
+	}
+}

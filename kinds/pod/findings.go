@@ -143,7 +143,11 @@ func restarts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	code, message := s.LastFailure(o.Key, "container")
 	if code != "" {
 		f.Sentence += "; the last failure: " + message
-		if code != api.ContainerExited && code != api.LivenessFailed {
+		switch code {
+		case api.ContainerExited, api.LivenessFailed:
+		case api.DiskFull:
+			f.Remedy = finding.Advise("Keep its files in a volume, or limit them with resources.disk.")
+		default:
 			f.Remedy = finding.ForCode(code)
 		}
 	}

@@ -22,7 +22,7 @@ type Container struct {
 	// ID changes at each restart.
 	Name, ID string
 	Started  time.Time
-	// Restarts counts its restarts after an exit.
+	// Restarts counts its restarts after an exit or a failure.
 	Restarts int64
 	// CPU (thousandths of a core) and Memory (bytes) are its limits; 0 means no limit.
 	CPU, Memory int64

@@ -38,7 +38,7 @@ type contents struct {
 	// lost is when all files were last found gone, or zero. lostDatabase is the value that database had then.
 	lost         time.Time
 	lostDatabase bool
-	// unplanned says that the writer had run for writerStart, or had crashed. At a planned start, a replica may copy its database again.
+	// unplanned says that the writer had run for writerStart, or had failed. At a planned start, a replica may copy its database again.
 	unplanned bool
 }
 
