@@ -67,16 +67,18 @@ func TestAGrowingServiceLeavesFewRulesBehind(t *testing.T) {
 	w.Serve(1, 8080)
 	w.Serve(2, 8080)
 	other := w.service(2, 2)
-	w.sync(other)
+	both := []service.Service{w.service(1, 1), other}
+	w.sync(both...)
 
 	var client sync.WaitGroup
 	connecting, stop := context.WithCancel(t.Context())
 	defer client.Wait()
 	defer stop()
 	client.Go(func() {
-		for connecting.Err() == nil {
-			if _, _, err := w.Ask(w.Pods[0].Space, at(other)); err != nil {
-				t.Errorf("another service meanwhile: %v", err)
+		for i := 0; connecting.Err() == nil; i++ {
+			s := both[i%len(both)]
+			if _, _, err := w.Ask(w.Pods[0].Space, at(s)); err != nil {
+				t.Errorf("%s during a change: %v", s.Key, err)
 				return
 			}
 		}

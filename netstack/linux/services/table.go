@@ -66,7 +66,7 @@ func (t *Table) Update(set []service.Forward, gone []service.Where) error {
 		return err
 	}
 	if len(t.have.classes) == classes {
-		return nil // the search for unused ones visits all services
+		return nil // finding unused classes visits all services, so it is done only after one was added
 	}
 	return t.change(t.have.unusedClasses())
 }
