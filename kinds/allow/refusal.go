@@ -40,7 +40,7 @@ func (r Refusal) Finding(machine string) finding.Finding {
 	f.Remedy = finding.Advise("If it should connect, add or correct an Allow in namespace %s, with from: %s, to: %s and %s port %d.",
 		strings.Join(r.Namespaces, " and one in namespace "), sideOf(r.From), sideOf(r.To), r.Port.Protocol, r.Port.Port)
 	if len(r.From.Labels) == 0 || len(r.To.Labels) == 0 {
-		f.Remedy.Text += " An end without labels selects its whole namespace; label the pods to allow less."
+		f.Remedy.Text += " Without labels, a rule covers the whole namespace; label the pods to narrow it."
 	}
 	return f
 }
