@@ -38,6 +38,9 @@ func parts(objects []int, o versus.Options) []part {
 		{"steady", "an hour of pods that come and go on five machines (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Steady(ctx, o)
 		}},
+		{"pending", "three machines with 10,000 pods that fit none (root)", func(ctx context.Context) ([]report.Row, error) {
+			return versus.Pending(ctx, o)
+		}},
 		{"sites", "a site beside Caddy, Traefik, nginx and HAProxy (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Sites(ctx, o)
 		}},
@@ -71,11 +74,11 @@ func main() {
 	sizes := flag.String("objects", "0,10000,100000", "numbers of objects that memory and restart are measured with")
 	profile := flag.String("cpuprofile", "", "write a CPU profile of this process to `FILE`, and of the last peer that it starts to FILE.peer")
 	var o versus.Options
-	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines and sites")
-	flag.DurationVar(&o.Rest, "rest", 30*time.Second, "how long the parts peers and machines measure the processor at rest")
+	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines, pending and sites")
+	flag.DurationVar(&o.Rest, "rest", 30*time.Second, "how long the parts peers, machines and pending measure the processor at rest")
 	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
 	flag.DurationVar(&o.Turn, "turn", 5*time.Second, "how long the part sites sends requests to one proxy at a time")
-	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, which the parts peers and machines measure too")
+	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, which the parts peers, machines and pending measure too")
 	flag.Parse()
 	if *profile != "" {
 		exit(os.Setenv(profileEnv, *profile+".peer"))

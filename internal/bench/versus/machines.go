@@ -125,22 +125,15 @@ func (t labTrial) measure(seconds, processor string, do func() error) error {
 
 // atRest records the means of all peers.
 func (t labTrial) atRest(ctx context.Context) error {
-	l, err := lab.Open(lab.Config{Name: labName, Program: t.lab.program})
-	if err != nil {
-		return err
-	}
 	pause := settleTime
 	if t.lab.nodes > small {
 		pause = lingerTime
 	}
 	wake.After(ctx, pause)
 
-	var peers []int
-	for n := 1; n <= l.Nodes(); n++ {
-		if l.PID(n) == 0 {
-			return fmt.Errorf("the peer of %s has ended", lab.Name(n))
-		}
-		peers = append(peers, l.PID(n))
+	peers, err := t.lab.peers()
+	if err != nil {
+		return err
 	}
 	received := func() (sum float64) {
 		for _, pid := range peers {
@@ -155,4 +148,21 @@ func (t labTrial) atRest(ctx context.Context) error {
 	t.samples.add(restCPU, 100*(cpuTime(peers...)-used).Seconds()/peerSeconds)
 	t.samples.add(restPackets, (received()-got)/peerSeconds)
 	return ctx.Err()
+}
+
+// peers returns the process IDs of the peers.
+func (s starling) peers() ([]int, error) {
+	l, err := lab.Open(lab.Config{Name: labName, Program: s.program})
+	if err != nil {
+		return nil, err
+	}
+
+	var peers []int
+	for n := 1; n <= l.Nodes(); n++ {
+		if l.PID(n) == 0 {
+			return nil, fmt.Errorf("the peer of %s has ended", lab.Name(n))
+		}
+		peers = append(peers, l.PID(n))
+	}
+	return peers, nil
 }
