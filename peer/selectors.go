@@ -26,9 +26,9 @@ func effectsOfSelectors(c *Core, next preview, edited api.Key, together map[api.
 		return edited == api.Key{Kind: selector.NamespaceKind, Name: namespace} || edited == api.Key{Kind: "Machine", Name: machine}
 	}
 
-	for _, o := range now.Objects("Pod") {
+	for o := range lifecycle.Find(now, "Pod", func(o lifecycle.Outline) bool { return concerns(o.Key.Namespace, o.Machine) }) {
 		machine := o.Select("status.machine").String("status.machine")
-		if concerns(o.Key.Namespace, machine) && !o.Deleted && podkind.MustLeave(o, then) && !podkind.MustLeave(o, now) {
+		if !o.Deleted && podkind.MustLeave(o, then) && !podkind.MustLeave(o, now) {
 			list = append(list, fmt.Sprintf("%s has to leave %s%s", o.Key, machine, obstacle(c, next, o, together)))
 		}
 	}

@@ -27,12 +27,13 @@ func (c *Core) users(source api.Key, changed func(name string) bool, visit func(
 	if !kinds.Catalog().Table(source.Kind).HoldsValues {
 		return
 	}
+	isWorkload := func(o lifecycle.Outline) bool { return o.Key.Namespace == source.Namespace && o.Parent == "" }
 	for _, k := range kinds.All() {
 		if k.Uses == nil {
 			continue
 		}
-		for _, o := range c.Objects(k.Table.Name) {
-			if o.Deleted || o.Key.Namespace != source.Namespace || o.Fields.Has(engine.FieldParent) {
+		for o := range lifecycle.Find(c.Cluster(nil), k.Table.Name, isWorkload) {
+			if o.Deleted {
 				continue
 			}
 			if effects := k.Uses(o.Fields, source, changed); len(effects) > 0 {

@@ -91,15 +91,11 @@ func whyNoLog(c *peer.Core, q logs.Query) (_ *api.Error, expected bool) {
 }
 
 func selectedPods(c *peer.Core, q logs.Query) (list []*lifecycle.Object) {
-	for _, o := range c.Objects("Pod") {
-		if o.Key.Namespace != q.Key.Namespace {
-			continue
-		}
-		pod := logs.Pod{Namespace: o.Key.Namespace, Name: o.Key.Name, Parent: o.Fields.String("spec.parent.object")}
-		if len(q.Labels) > 0 {
-			pod = logs.PodOf(o.Key, o.Fields)
-		}
-		if q.Selects(pod) {
+	byName := func(o lifecycle.Outline) bool { // an outline has no labels
+		return logs.Query{Key: q.Key}.Selects(logs.Pod{Namespace: o.Key.Namespace, Name: o.Key.Name, Parent: o.Parent})
+	}
+	for o := range lifecycle.Find(c.Cluster(nil), "Pod", byName) {
+		if len(q.Labels) == 0 || q.Selects(logs.PodOf(o.Key, o.Fields)) {
 			list = append(list, o)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/internal/measure"
 	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
 
@@ -155,7 +156,7 @@ func unanswered(ctx context.Context, s *Server, v *apiv1.View) (measure.Result, 
 			return nil
 		}
 
-		for _, o := range c.Objects("Pod") {
+		for o := range lifecycle.Find(c.Cluster(nil), "Pod", func(o lifecycle.Outline) bool { return r.Members[o.Machine] != nil }) {
 			if own, untrusted := r.Members[o.Select("status.machine").String("status.machine")]; untrusted {
 				own[o.Key] = measure.Parent{Object: o.Fields.String("spec.parent.object"), Revision: o.Fields.Int("spec.parent.revision")}
 			}

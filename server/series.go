@@ -12,7 +12,6 @@ import (
 	"starling.dev/starling/internal/measure"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/engine"
 )
 
 // Series returns the history of an object, summed over the machines that answer.
@@ -79,10 +78,9 @@ func subjectOf(c *peer.Core, key api.Key, readsAll bool) (measure.Subject, *api.
 // hostsOf returns the machines on which the pods of a workload are placed.
 func hostsOf(c *peer.Core, workload api.Key) map[string]bool {
 	hosts, name := map[string]bool{}, workload.String()
-	for _, o := range c.Objects("Pod") {
-		if o.Key.Namespace == workload.Namespace && o.Fields.String(engine.FieldParent) == name {
-			hosts[placedOn(o)] = true
-		}
+	isChild := func(o lifecycle.Outline) bool { return o.Key.Namespace == workload.Namespace && o.Parent == name }
+	for o := range lifecycle.Find(c.Cluster(nil), "Pod", isChild) {
+		hosts[placedOn(o)] = true
 	}
 	return hosts
 }

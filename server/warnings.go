@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -57,8 +58,13 @@ type readable struct {
 }
 
 func (r readable) Objects(kind string) []*lifecycle.Object {
-	return slices.DeleteFunc(slices.Clone(r.cluster.Objects(kind)), func(o *lifecycle.Object) bool {
-		return !r.caller.Has(access.NeedFor(access.Read, o.Key))
+	return slices.Collect(r.Find(kind, func(lifecycle.Outline) bool { return true }))
+}
+
+// Find implements [lifecycle.Finder].
+func (r readable) Find(kind string, wanted func(lifecycle.Outline) bool) iter.Seq[*lifecycle.Object] {
+	return lifecycle.Find(r.cluster, kind, func(o lifecycle.Outline) bool {
+		return wanted(o) && r.caller.Has(access.NeedFor(access.Read, o.Key))
 	})
 }
 

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -12,6 +14,8 @@ func (m *machine) explainer() *explain.Explainer {
 
 // explained checks the rest of invariant 10: `why` has an answer for every object, with a cause unless it has converged.
 func (c *checker) explained(m *machine) {
+	checkOutlines(c.w, m)
+
 	list, e := m.core.List(""), m.explainer()
 	e.Know(list)
 	for _, o := range list {
@@ -26,6 +30,23 @@ func (c *checker) explained(m *machine) {
 		for _, f := range a.Findings {
 			if f.Code == "" || f.Sentence == "" || f.Object.Name == "" {
 				c.w.fail(10, "%s has an incomplete finding about %s: %+v", m.name, o.Object.Key, f)
+			}
+		}
+	}
+}
+
+// checkOutlines checks that the outlines by which `why` finds objects agree with the objects.
+func checkOutlines(w *World, m *machine) {
+	for _, kind := range kinds.Catalog().Kinds() {
+		outlines := map[api.Key]lifecycle.Outline{}
+		record := func(o lifecycle.Outline) bool {
+			outlines[o.Key] = o
+			return true
+		}
+
+		for o := range lifecycle.Find(m.core.Cluster(nil), kind.Name, record) {
+			if want := lifecycle.OutlineOf(o); outlines[o.Key] != want {
+				w.fail(10, "%s has the outline %+v instead of %+v", m.name, outlines[o.Key], want)
 			}
 		}
 	}

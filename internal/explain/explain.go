@@ -37,7 +37,7 @@ type Explainer struct {
 	affects  []func(*lifecycle.Scene, lifecycle.Subject) []finding.Finding
 
 	seen   map[api.Key]*engine.Seen                  // nil for an object that does not exist
-	lists  map[string]map[string][]*lifecycle.Object // by kind and namespace
+	lists  map[api.Key][]*lifecycle.Object           // by kind and namespace
 	labels map[string]map[string][]*lifecycle.Object // the pods, by namespace and label
 	faults map[api.Key]*finding.Finding              // nil for an object without one
 	revs   map[api.Key][]crdt.Rev
@@ -51,7 +51,7 @@ func New(c *peer.Core, in Input) *Explainer {
 	e := &Explainer{
 		core: c, unsaved: in.Unsaved, observed: map[api.Key][]finding.Finding{}, revs: map[api.Key][]crdt.Rev{},
 		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]*finding.Finding{},
-		seen: map[api.Key]*engine.Seen{}, lists: map[string]map[string][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
+		seen: map[api.Key]*engine.Seen{}, lists: map[api.Key][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
 		pending: map[api.Key]bool{}, hidden: in.Hidden,
 	}
 	if e.hidden == nil {
@@ -124,15 +124,17 @@ func (e *Explainer) see(key api.Key) (engine.Seen, bool) {
 }
 
 func (e *Explainer) in(kind, namespace string) []*lifecycle.Object {
-	if e.lists[kind] == nil {
-		e.lists[kind] = map[string][]*lifecycle.Object{}
-		for _, o := range e.core.Objects(kind) {
+	key := api.Key{Kind: kind, Namespace: namespace}
+	list, known := e.lists[key]
+	if !known {
+		for o := range lifecycle.Find(e.scene.Cluster, kind, lifecycle.InNamespace(namespace)) {
 			if !o.Deleted {
-				e.lists[kind][o.Key.Namespace] = append(e.lists[kind][o.Key.Namespace], o)
+				list = append(list, o)
 			}
 		}
+		e.lists[key] = list
 	}
-	return e.lists[kind][namespace]
+	return list
 }
 
 func (e *Explainer) labelled(namespace string) map[string][]*lifecycle.Object {

@@ -24,8 +24,14 @@ func neighbours(e *Explainer, related []engine.Seen) (list []*lifecycle.Object) 
 	for _, s := range related {
 		known[OwnerOf(s).String()] = true
 	}
-	for _, o := range e.in("Pod", related[0].Object.Key.Namespace) {
-		if len(list) < maxRelated && !known[cmp.Or(o.Fields.String(engine.FieldParent), o.Key.String())] && !e.hidden(o.Key) {
+	isOther := func(o lifecycle.Outline) bool {
+		return o.Key.Namespace == related[0].Object.Key.Namespace && !known[cmp.Or(o.Parent, o.Key.String())] && !e.hidden(o.Key)
+	}
+	for o := range lifecycle.Find(e.scene.Cluster, "Pod", isOther) {
+		if len(list) == maxRelated {
+			break
+		}
+		if !o.Deleted {
 			list = append(list, o)
 		}
 	}

@@ -38,8 +38,11 @@ func stoppedWorkloads(e *Explainer, related []engine.Seen, chain []Link) (list [
 		if k.Table.Children == "" && !k.Table.HasContainers {
 			continue
 		}
-		for _, o := range e.in(k.Table.Name, related[0].Object.Key.Namespace) {
-			if told[o.Key] || e.hidden(o.Key) || o.Fields.Has(engine.FieldParent) {
+		mayBeOff := func(o lifecycle.Outline) bool {
+			return o.Key.Namespace == related[0].Object.Key.Namespace && o.Parent == "" && (o.Stopped || k.Table.Children != "")
+		}
+		for o := range lifecycle.Find(e.scene.Cluster, k.Table.Name, mayBeOff) {
+			if o.Deleted || told[o.Key] || e.hidden(o.Key) {
 				continue
 			}
 			if a, what := lastStop(e, o); isPerson(a.author) && e.scene.Now.Sub(a.at) < recentChange {

@@ -98,7 +98,7 @@ func mirrored(s *lifecycle.Scene) (list []finding.Finding) {
 		return nil
 	}
 
-	for _, o := range s.Cluster.Objects("Pod") {
+	for o := range backend.Reporting(s, ConnectionRefused) {
 		for _, seen := range s.Observed(o.Key) {
 			if seen.Code != ConnectionRefused || seen.Figures["to"] == "" { // a connection to the outside has no other pod
 				continue

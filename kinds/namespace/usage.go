@@ -80,11 +80,7 @@ func newLedger(c lifecycle.Cluster, namespace string) ledger {
 	l := ledger{cluster: c, pods: map[string][]*lifecycle.Object{}}
 	parents := map[string]bool{}
 	for _, kind := range counted { // parents come before pods
-		for _, o := range c.Objects(kind) {
-			if o.Key.Namespace != namespace {
-				continue
-			}
-
+		for o := range lifecycle.Find(c, kind, lifecycle.InNamespace(namespace)) {
 			parents[o.Key.String()] = true
 			switch parent := o.Fields.String("spec.parent.object"); {
 			case o.Deleted:

@@ -119,14 +119,14 @@ func rotatedPasswords(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 		return nil
 	}
 
+	isWorkload := func(o lifecycle.Outline) bool { return o.Key.Namespace == r.Key.Namespace && o.Parent == "" }
 	for _, kind := range slices.Sorted(maps.Keys(d.Kinds)) {
 		uses := d.Kinds[kind].Uses
 		if uses == nil {
 			continue
 		}
-		for _, o := range d.Cluster.Objects(kind) {
-			own := !o.Deleted && o.Key.Namespace == r.Key.Namespace && !o.Fields.Has("spec.parent.object")
-			if own && HasVolumes(o.Fields) && len(uses(o.Fields, r.Key, changed)) > 0 {
+		for o := range lifecycle.Find(d.Cluster, kind, isWorkload) {
+			if !o.Deleted && HasVolumes(o.Fields) && len(uses(o.Fields, r.Key, changed)) > 0 {
 				list = append(list, fmt.Sprintf("%s has data, and uses a password of %s that changes; %s", o.Key, r.Key, keepsPassword))
 			}
 		}

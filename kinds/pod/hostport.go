@@ -86,10 +86,7 @@ func portHolders(v lifecycle.View, machine string, pod api.Key, want []uint16, r
 	if len(byPods) == 0 {
 		return holders
 	}
-	for _, o := range v.Objects("Pod") {
-		if o.Key == pod || o.Status().String("status.machine") != machine {
-			continue
-		}
+	for o := range lifecycle.Find(v, "Pod", func(o lifecycle.Outline) bool { return o.Key != pod && o.Machine == machine }) {
 		for _, p := range HostPorts(o.Fields) {
 			if byPods[p.Host] {
 				delete(byPods, p.Host)

@@ -95,9 +95,8 @@ func rivals(v lifecycle.View, pod api.Key, group string) []*lifecycle.Object {
 	if group == "" {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(v.Objects("Pod")), func(o *lifecycle.Object) bool {
-		return o.Key == pod || o.Key.Namespace != pod.Namespace || o.Deleted || o.Fields.String(fieldApart) != group ||
-			Finished(o, v.Cluster())
+	return slices.DeleteFunc(slices.Collect(lifecycle.Find(v, "Pod", lifecycle.InNamespace(pod.Namespace))), func(o *lifecycle.Object) bool {
+		return o.Key == pod || o.Deleted || o.Fields.String(fieldApart) != group || Finished(o, v.Cluster())
 	})
 }
 

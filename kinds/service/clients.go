@@ -193,7 +193,7 @@ func relayedCause(s *lifecycle.Scene, client *lifecycle.Object, sv server) strin
 // errorsOfClients returns the errors in the output of all pods, each as a finding of the servers that it may concern: those that the
 // line names, or else the pod's only one.
 func errorsOfClients(s *lifecycle.Scene) (list []finding.Finding) {
-	for _, o := range s.Cluster.Objects("Pod") {
+	for o := range backend.Reporting(s, pod.ErrorsInOutput) {
 		errs := errorsOf(s, o)
 		if o.Deleted || len(errs) == 0 || errs[0].Figures["line"] == "" || errs[0].Figures[pod.FigureOngoing] == "" {
 			continue

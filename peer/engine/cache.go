@@ -59,6 +59,7 @@ func (e *table) cache(t *tracked) bool {
 	t.warm = e.snapshot(t, o, t.warm)
 	e.standing(t.warm)
 	t.warm.used, t.warm.creator = true, o.Creator()
+	t.stopped = t.warm.snap.Fields.String("lifecycle.target") == api.TargetStopped
 	if !t.evictable && (e.catalog.evicts(t.ref.Kind) || e.departed(t)) {
 		t.evictable = true
 		e.evictable = append(e.evictable, t)
@@ -160,9 +161,14 @@ func (e *table) byID(id string) *tracked {
 
 // tracked returns the objects of a kind, sorted by key.
 func (e *table) tracked(kind string) []*tracked {
+	return e.trackedIf(kind, func(*tracked) bool { return true })
+}
+
+// trackedIf is like tracked, for the objects that match.
+func (e *table) trackedIf(kind string, matches func(*tracked) bool) []*tracked {
 	var list []*tracked
 	for _, t := range e.objects {
-		if t.ref.Kind == kind && t.life != 0 && !t.gone {
+		if t.ref.Kind == kind && t.life != 0 && !t.gone && matches(t) {
 			list = append(list, t)
 		}
 	}

@@ -2,10 +2,12 @@
 package backend
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
@@ -57,6 +59,13 @@ next:
 		list = append(list, o)
 	}
 	return list
+}
+
+// Reporting yields the pods of all namespaces about which a machine has a finding with this code, including deleted ones.
+func Reporting(s *lifecycle.Scene, code string) iter.Seq[*lifecycle.Object] {
+	return lifecycle.Find(s.Cluster, "Pod", func(o lifecycle.Outline) bool {
+		return slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Code == code })
+	})
 }
 
 // Serving returns the pods that accept connections, with whichever spec.
