@@ -13,15 +13,15 @@ type Outline struct {
 	Parent string
 	// Machine is its status.machine, or "".
 	Machine string
-	// Stopped says that its own lifecycle.target is stopped.
-	Stopped bool
+	// MayBeStopped is false if its own lifecycle.target is known not to be stopped.
+	MayBeStopped bool
 }
 
 // OutlineOf returns the outline of a decoded object.
 func OutlineOf(o *Object) Outline {
 	return Outline{
 		Key: o.Key, Parent: o.Fields.String("spec.parent.object"), Machine: o.Select("status.machine").String("status.machine"),
-		Stopped: o.Fields.String("lifecycle.target") == api.TargetStopped,
+		MayBeStopped: o.Fields.String("lifecycle.target") == api.TargetStopped,
 	}
 }
 
@@ -45,9 +45,4 @@ func Find(v View, kind string, wanted func(Outline) bool) iter.Seq[*Object] {
 			}
 		}
 	}
-}
-
-// InNamespace selects the objects of a namespace for [Find].
-func InNamespace(namespace string) func(Outline) bool {
-	return func(o Outline) bool { return o.Key.Namespace == namespace }
 }

@@ -157,7 +157,7 @@ func unanswered(ctx context.Context, s *Server, v *apiv1.View) (measure.Result, 
 		}
 
 		for o := range lifecycle.Find(c.Cluster(nil), "Pod", func(o lifecycle.Outline) bool { return r.Members[o.Machine] != nil }) {
-			if own, untrusted := r.Members[o.Select("status.machine").String("status.machine")]; untrusted {
+			if own := r.Members[placedOn(o)]; own != nil {
 				own[o.Key] = measure.Parent{Object: o.Fields.String("spec.parent.object"), Revision: o.Fields.Int("spec.parent.revision")}
 			}
 		}

@@ -54,7 +54,7 @@ func get(c *peer.Core, key api.Key, req *apiv1.GetRequest, out *apiv1.GetRespons
 	if len(paths) > maxPaths {
 		return api.Errorf(api.Invalid, "the request has %d paths; give at most %d, or none for all fields", len(paths), maxPaths)
 	}
-	for _, seen := range selected(c, key.Kind, key.Namespace, key.Name) {
+	for _, seen := range selected(c, key.Kind, key.Namespace, key.Name, req.GetParent()) {
 		out.Objects = append(out.Objects, objectTo(seen, paths...))
 	}
 	if key.Name != "" && len(out.Objects) == 0 {
@@ -65,17 +65,21 @@ func get(c *peer.Core, key api.Key, req *apiv1.GetRequest, out *apiv1.GetRespons
 
 // selected lists the objects that a request selects. It looks up an object that is named in full, so that the
 // cost doesn't grow with the number of objects. Lists omit removed machines.
-func selected(c *peer.Core, kind, namespace, name string) []engine.Seen {
+func selected(c *peer.Core, kind, namespace, name, parent string) []engine.Seen {
 	if k, ok := c.Catalog().KindByName(kind); ok && name != "" && (namespace != "" || !k.Namespaced) {
 		if s, ok := c.See(api.Key{Kind: k.Name, Namespace: namespace, Name: name}); ok {
 			return []engine.Seen{s}
 		}
 		return nil
 	}
-	return slices.DeleteFunc(c.List(kind), func(s engine.Seen) bool {
-		k := s.Object.Key
-		return (namespace != "" && k.Namespace != namespace) || (name != "" && k.Name != name) ||
-			(name == "" && explain.Expelled(c, k))
+	return engine.ListIf(c.Queries, kind, func(k api.Key, itsParent string) bool {
+		switch {
+		case namespace != "" && k.Namespace != namespace:
+			return false
+		case name != "":
+			return k.Name == name
+		}
+		return (parent == "" || itsParent == parent) && !explain.Expelled(c, k)
 	})
 }
 
@@ -110,7 +114,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 	}
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View = view(c)
-		list, e := selected(c, key.Kind, key.Namespace, key.Name), s.explainer(ctx, c)
+		list, e := selected(c, key.Kind, key.Namespace, key.Name, ""), s.explainer(ctx, c)
 		e.Know(list)
 		for _, seen := range list {
 			state, found := stateTo(seen), e.Findings(seen.Object.Key)

@@ -44,7 +44,7 @@ func (s *Server) Watch(ctx context.Context, req *apiv1.WatchRequest, out *connec
 		now := map[api.Key]watched{}
 		if err := s.read(ctx, func(c *peer.Core) *api.Error {
 			began := time.Now()
-			for _, o := range selected(c, req.GetKind(), req.GetNamespace(), req.GetName()) {
+			for _, o := range selected(c, req.GetKind(), req.GetNamespace(), req.GetName(), "") {
 				now[o.Object.Key] = watch(o, c.Catalog(), seen[o.Object.Key], authors)
 			}
 			costs[0], costs[1] = costs[1], time.Since(began)

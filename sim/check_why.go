@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/kinds"
@@ -44,7 +46,11 @@ func checkOutlines(w *World, m *machine) {
 			return true
 		}
 
-		for o := range lifecycle.Find(m.core.Cluster(nil), kind.Name, record) {
+		found, all := slices.Collect(lifecycle.Find(m.core.Cluster(nil), kind.Name, record)), m.core.Objects(kind.Name)
+		if !slices.EqualFunc(found, all, func(a, b *lifecycle.Object) bool { return a.Key == b.Key }) {
+			w.fail(10, "%s finds other objects of the kind %s than it lists", m.name, kind.Name)
+		}
+		for _, o := range all {
 			if want := lifecycle.OutlineOf(o); outlines[o.Key] != want {
 				w.fail(10, "%s has the outline %+v instead of %+v", m.name, outlines[o.Key], want)
 			}

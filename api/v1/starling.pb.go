@@ -1851,7 +1851,10 @@ type GetRequest struct {
 	At        string                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`               // a revision, or a time (RFC 3339)
 	// Limits the fields and the status of a list's objects to those at or below these paths. Empty: all.
 	// It has no effect with a name, or on an older peer.
-	Paths         []string `protobuf:"bytes,5,rep,name=paths,proto3" json:"paths,omitempty"`
+	Paths []string `protobuf:"bytes,5,rep,name=paths,proto3" json:"paths,omitempty"`
+	// Limits a list to the objects with exactly this spec.parent.object, as in deployment/web. Empty: all.
+	// It has no effect with a name, or on an older peer.
+	Parent        string `protobuf:"bytes,6,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1919,6 +1922,13 @@ func (x *GetRequest) GetPaths() []string {
 		return x.Paths
 	}
 	return nil
+}
+
+func (x *GetRequest) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
 }
 
 type Object struct {
@@ -10312,14 +10322,15 @@ const file_starling_proto_rawDesc = "" +
 	"\x06halted\x18\x04 \x03(\v2\x10.starling.v1.KeyR\x06halted\x12\x15\n" +
 	"\x06now_ms\x18\x05 \x01(\x03R\x05nowMs\x124\n" +
 	"\aapplied\x18\x06 \x01(\v2\x1a.starling.v1.ApplyResponseR\aapplied\x12\x1a\n" +
-	"\bwarnings\x18\a \x03(\tR\bwarnings\"x\n" +
+	"\bwarnings\x18\a \x03(\tR\bwarnings\"\x90\x01\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\tR\x02at\x12\x14\n" +
-	"\x05paths\x18\x05 \x03(\tR\x05paths\"\xf0\x03\n" +
+	"\x05paths\x18\x05 \x03(\tR\x05paths\x12\x16\n" +
+	"\x06parent\x18\x06 \x01(\tR\x06parent\"\xf0\x03\n" +
 	"\x06Object\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +

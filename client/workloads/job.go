@@ -84,7 +84,8 @@ func (s Session) Cancel(ctx context.Context, key *apiv1.Key) error {
 
 // pods returns the pods of a deployment or a job.
 func (s Session) pods(ctx context.Context, parent *apiv1.Object) ([]*apiv1.Object, error) {
-	got, err := s.Peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: parent.GetKey().GetNamespace()})
+	key := client.KeyOf(parent.GetKey())
+	got, err := s.Peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: key.Namespace, Parent: key.String()})
 	return slices.DeleteFunc(got.GetObjects(), func(p *apiv1.Object) bool { return client.ParentID(p) != parent.GetId() }), err
 }
 

@@ -68,10 +68,8 @@ func (f *Follower) endDrains() {
 }
 
 func (f *Follower) byID(podID string) (netip.Addr, api.Key, bool) {
-	for _, p := range f.directory.Pods() {
-		if p.ID == podID {
-			return p.Address, p.Key, p.Address.IsValid()
-		}
+	if found := f.directory.PodsIf(func(p service.Pod) bool { return p.ID == podID }); len(found) > 0 {
+		return found[0].Address, found[0].Key, found[0].Address.IsValid()
 	}
 	return netip.Addr{}, api.Key{}, false
 }

@@ -27,11 +27,7 @@ func (c Config) identify(attempts []policy.Attempt, directory *service.Directory
 	}
 
 	owners := map[netip.Addr]netip.Addr{} // by IPv4 address
-	for _, p := range directory.Pods() {
-		if p.Home != c.Self {
-			continue
-		}
-
+	for _, p := range directory.PodsIf(func(p service.Pod) bool { return p.Home == c.Self }) {
 		own, _ := c.PodIPv4(p.ID, p.IPv4)
 		owners[own] = p.Address
 		for _, a := range c.source(p).NAT64 {

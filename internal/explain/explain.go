@@ -37,6 +37,7 @@ type Explainer struct {
 	affects  []func(*lifecycle.Scene, lifecycle.Subject) []finding.Finding
 
 	seen   map[api.Key]*engine.Seen                  // nil for an object that does not exist
+	keys   map[string]map[string][]api.Key           // by kind and namespace
 	lists  map[api.Key][]*lifecycle.Object           // by kind and namespace
 	labels map[string]map[string][]*lifecycle.Object // the pods, by namespace and label
 	faults map[api.Key]*finding.Finding              // nil for an object without one
@@ -52,7 +53,7 @@ func New(c *peer.Core, in Input) *Explainer {
 		core: c, unsaved: in.Unsaved, observed: map[api.Key][]finding.Finding{}, revs: map[api.Key][]crdt.Rev{},
 		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]*finding.Finding{},
 		seen: map[api.Key]*engine.Seen{}, lists: map[api.Key][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
-		pending: map[api.Key]bool{}, hidden: in.Hidden,
+		keys: map[string]map[string][]api.Key{}, pending: map[api.Key]bool{}, hidden: in.Hidden,
 	}
 	if e.hidden == nil {
 		e.hidden = func(api.Key) bool { return false }
@@ -124,16 +125,23 @@ func (e *Explainer) see(key api.Key) (engine.Seen, bool) {
 }
 
 func (e *Explainer) in(kind, namespace string) []*lifecycle.Object {
-	key := api.Key{Kind: kind, Namespace: namespace}
-	list, known := e.lists[key]
-	if !known {
-		for o := range lifecycle.Find(e.scene.Cluster, kind, lifecycle.InNamespace(namespace)) {
-			if !o.Deleted {
-				list = append(list, o)
-			}
-		}
-		e.lists[key] = list
+	scope := api.Key{Kind: kind, Namespace: namespace}
+	list, known := e.lists[scope]
+	if known {
+		return list
 	}
+
+	if e.keys[kind] == nil {
+		e.keys[kind] = engine.KeysByNamespace(e.core.Queries, kind)
+	}
+	keys := e.keys[kind][namespace]
+	slices.SortFunc(keys, api.Key.Compare)
+	for _, key := range keys {
+		if o, ok := e.scene.Cluster.Object(key); ok && !o.Deleted {
+			list = append(list, o)
+		}
+	}
+	e.lists[scope] = list
 	return list
 }
 

@@ -39,7 +39,7 @@ func stoppedWorkloads(e *Explainer, related []engine.Seen, chain []Link) (list [
 			continue
 		}
 		mayBeOff := func(o lifecycle.Outline) bool {
-			return o.Key.Namespace == related[0].Object.Key.Namespace && o.Parent == "" && (o.Stopped || k.Table.Children != "")
+			return o.Key.Namespace == related[0].Object.Key.Namespace && o.Parent == "" && (o.MayBeStopped || k.Table.Children != "")
 		}
 		for o := range lifecycle.Find(e.scene.Cluster, k.Table.Name, mayBeOff) {
 			if o.Deleted || told[o.Key] || e.hidden(o.Key) {

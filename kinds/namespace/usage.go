@@ -80,7 +80,7 @@ func newLedger(c lifecycle.Cluster, namespace string) ledger {
 	l := ledger{cluster: c, pods: map[string][]*lifecycle.Object{}}
 	parents := map[string]bool{}
 	for _, kind := range counted { // parents come before pods
-		for o := range lifecycle.Find(c, kind, lifecycle.InNamespace(namespace)) {
+		for o := range lifecycle.Find(c, kind, func(o lifecycle.Outline) bool { return o.Key.Namespace == namespace }) {
 			parents[o.Key.String()] = true
 			switch parent := o.Fields.String("spec.parent.object"); {
 			case o.Deleted:

@@ -90,12 +90,13 @@ func machineOf(o *lifecycle.Object) string {
 	return text(name)
 }
 
-// rivals returns the other pods of a pod's group of spec.apart.
+// rivals returns the other placed pods of a pod's group of spec.apart.
 func rivals(v lifecycle.View, pod api.Key, group string) []*lifecycle.Object {
 	if group == "" {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Collect(lifecycle.Find(v, "Pod", lifecycle.InNamespace(pod.Namespace))), func(o *lifecycle.Object) bool {
+	placed := func(o lifecycle.Outline) bool { return o.Key.Namespace == pod.Namespace && o.Machine != "" }
+	return slices.DeleteFunc(slices.Collect(lifecycle.Find(v, "Pod", placed)), func(o *lifecycle.Object) bool {
 		return o.Key == pod || o.Deleted || o.Fields.String(fieldApart) != group || Finished(o, v.Cluster())
 	})
 }

@@ -84,10 +84,20 @@ func (d *Directory) Services() []Service {
 }
 
 // Pods returns all pods, sorted by key.
-func (d *Directory) Pods() []Pod {
+func (d *Directory) Pods() []Pod { return d.PodsIf(func(Pod) bool { return true }) }
+
+// PodsIf returns the wanted pods, sorted by key. wanted must not call the directory.
+func (d *Directory) PodsIf(wanted func(Pod) bool) (list []Pod) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return slices.SortedFunc(maps.Values(d.pods), func(a, b Pod) int { return a.Compare(b.Key) })
+
+	for _, p := range d.pods {
+		if wanted(p) {
+			list = append(list, p)
+		}
+	}
+	slices.SortFunc(list, func(a, b Pod) int { return a.Compare(b.Key) })
+	return list
 }
 
 // PodsOn returns the addresses of a machine's pods, also the second ones, sorted.

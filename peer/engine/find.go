@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"iter"
 
 	"starling.dev/starling/api"
@@ -9,12 +8,9 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// outline returns the outline of a live object.
+// outline returns the outline of a live object. Until its first evaluation, that rests on its note, which lacks the target.
 func (t *tracked) outline() lifecycle.Outline {
-	if t.unseen { // its note is incomplete, and not yet checked
-		return lifecycle.OutlineOf(t.snap())
-	}
-	return lifecycle.Outline{Key: api.Key(t.ref), Parent: t.parent, Machine: t.placed, Stopped: t.stopped}
+	return lifecycle.Outline{Key: api.Key(t.ref), Parent: t.parent, Machine: t.placed, MayBeStopped: t.stopped || t.unseen}
 }
 
 // Find implements [lifecycle.Finder].
@@ -38,7 +34,11 @@ func find(e *table, kind string, wanted func(lifecycle.Outline) bool, edited map
 
 	return func(yield func(*lifecycle.Object) bool) {
 		for _, t := range matching(e, kind, matches) {
-			if !yield(cmp.Or(edited[api.Key(t.ref)], t.snap())) {
+			o := edited[api.Key(t.ref)]
+			if o == nil {
+				o = t.snap()
+			}
+			if !yield(o) {
 				return
 			}
 		}
@@ -57,4 +57,15 @@ func matching(e *table, kind string, matches func(*tracked) bool) (list []*track
 		}
 	}
 	return list
+}
+
+// KeysByNamespace returns the keys of [Queries.Objects], in no particular order. It decodes no object.
+func KeysByNamespace(q Queries, kind string) map[string][]api.Key {
+	keys := map[string][]api.Key{}
+	for ref, t := range q.e.table.objects {
+		if ref.Kind == kind && t.life != 0 && !t.gone {
+			keys[ref.Namespace] = append(keys[ref.Namespace], api.Key(ref))
+		}
+	}
+	return keys
 }

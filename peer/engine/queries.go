@@ -48,9 +48,14 @@ func (q Queries) see(t *tracked) Seen {
 // List returns the objects of a kind, or of all kinds for "", sorted by key. It leaves out
 // objects that are gone.
 func (q Queries) List(kind string) []Seen {
+	return ListIf(q, kind, func(api.Key, string) bool { return true })
+}
+
+// ListIf is like [Queries.List], and evaluates only the wanted objects. Their parent is as in [lifecycle.Outline].
+func ListIf(q Queries, kind string, wanted func(key api.Key, parent string) bool) []Seen {
 	var seen []Seen
 	for _, t := range q.e.table.objects {
-		if t.life == 0 || t.stillGone() || (kind != "" && t.ref.Kind != kind) {
+		if t.life == 0 || t.stillGone() || (kind != "" && t.ref.Kind != kind) || !wanted(api.Key(t.ref), t.parent) {
 			continue
 		}
 		if s := q.see(t); !s.Eval.Gone {

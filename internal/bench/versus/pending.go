@@ -139,7 +139,7 @@ func (t pendingTrial) atRest(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// timeCommand records the milliseconds of several runs of a command. exitCode does not count as a failure.
+// timeCommand records the milliseconds of several runs of a command. Each must end with exitCode.
 func (t pendingTrial) timeCommand(ctx context.Context, name string, exitCode int, args ...string) error {
 	const runs = 15
 	for range runs {
@@ -147,8 +147,13 @@ func (t pendingTrial) timeCommand(ctx context.Context, name string, exitCode int
 		err := t.lab.first().run(ctx, args...)
 		t.samples.add(name, 1000*time.Since(began).Seconds())
 
-		if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != exitCode) {
+		exit, exited := errors.AsType[*exec.ExitError](err)
+		switch {
+		case exited && exit.ExitCode() == exitCode:
+		case err != nil:
 			return err
+		case exitCode != 0:
+			return fmt.Errorf("peer %s exited with 0 instead of %d", strings.Join(args, " "), exitCode)
 		}
 	}
 	return nil

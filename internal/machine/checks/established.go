@@ -36,11 +36,7 @@ type Sockets interface {
 // only evidence, since a subscriber waits too.
 func Established(directory *service.Directory, self string, socketsOf func(podID string) Sockets) (found []*apiv1.Finding) {
 	owner := owners(directory)
-	for _, p := range directory.Pods() {
-		if p.Machine != self || !p.Running {
-			continue
-		}
-
+	for _, p := range directory.PodsIf(func(p service.Pod) bool { return p.Machine == self && p.Running }) {
 		sockets := socketsOf(p.ID)
 		for _, f := range append(awaitedServers(p, owner, sockets), heldConnections(owner, sockets.Clients())...) {
 			f.Object, f.Severity = p.Key, finding.Notice

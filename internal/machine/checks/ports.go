@@ -33,12 +33,7 @@ type Pods struct {
 // Ports reports the ports of this machine's ready pods that accept nothing from outside the pod: those that the pod declares,
 // and those that a service leads to.
 func (c Pods) Ports() (found []*apiv1.Finding) {
-	pods := c.Directory.Pods()
-	slices.SortFunc(pods, func(a, b service.Pod) int { return a.Key.Compare(b.Key) })
-	for _, p := range pods {
-		if p.Machine != c.Self || !p.Serving {
-			continue
-		}
+	for _, p := range c.Directory.PodsIf(func(p service.Pod) bool { return p.Machine == c.Self && p.Serving }) {
 		services := c.Directory.ServicesOf(p.Key)
 		if len(p.Ports) == 0 && len(services) == 0 {
 			continue
