@@ -125,9 +125,9 @@ func (s *State) discard(sl *slot) {
 		s.count--
 		*sl.hash = ID{}
 	}
-	if sl.listed {
-		s.kinds[sl.ref.Kind].discarded++
-	}
 	sl.discarded = true
+	if sl.listed {
+		s.kinds[sl.ref.Kind].noteDiscarded()
+	}
 	delete(s.slots, sl.ref)
 }

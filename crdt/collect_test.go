@@ -182,3 +182,24 @@ func TestCollectedNamesAreForgotten(t *testing.T) {
 
 // trusted takes a stamp for the time of its change.
 func trusted(stamp uint64) uint64 { return stamp }
+
+// A peer never lists its pods through the state.
+func TestCollectedNamesLeaveAnIndexThatIsNeverRead(t *testing.T) {
+	s := newState(t, rules())
+	const kept = 3
+	for i := range 100 {
+		ref := Ref{"Child", "", fmt.Sprint("c", i)}
+		created := sealed(t, Change{Object: ref, Author: "loop:roll", Level: 1, HLC: 1, Ops: []Op{{Kind: OpCreate}}})
+		applyAll(s, created)
+		if i >= kept && !s.Collect(ref, created.id) {
+			t.Fatalf("%s is not collected", ref)
+		}
+	}
+
+	if x := s.kinds["Child"]; len(x.sorted)+len(x.fresh) > 2*kept {
+		t.Errorf("the index has %d names for %d objects", len(x.sorted)+len(x.fresh), kept)
+	}
+	if got := len(s.Objects("Child")); got != kept {
+		t.Errorf("%d objects are listed, want %d", got, kept)
+	}
+}

@@ -177,11 +177,23 @@ type index struct {
 
 func compareSlots(a, b *slot) int { return a.ref.Compare(b.ref) }
 
+// noteDiscarded counts a discarded slot. It drops those once they are the majority, since some kinds are never read.
+func (x *index) noteDiscarded() {
+	x.discarded++
+	if 2*x.discarded > len(x.sorted)+len(x.fresh) {
+		x.dropDiscarded()
+	}
+}
+
+func (x *index) dropDiscarded() {
+	gone := func(sl *slot) bool { return sl.discarded }
+	x.sorted, x.fresh = slices.DeleteFunc(x.sorted, gone), slices.DeleteFunc(x.fresh, gone)
+	x.discarded = 0
+}
+
 func (x *index) all() []*slot {
 	if x.discarded > 0 {
-		gone := func(sl *slot) bool { return sl.discarded }
-		x.sorted, x.fresh = slices.DeleteFunc(x.sorted, gone), slices.DeleteFunc(x.fresh, gone)
-		x.discarded = 0
+		x.dropDiscarded()
 	}
 	if len(x.fresh) == 0 {
 		return x.sorted

@@ -26,11 +26,11 @@ func (e *Engine) Collectable(o *crdt.Object) bool {
 // Ended implements [replica.Lifecycles]. Only children are collected.
 func (e *Engine) Ended(visit func(crdt.Ref)) {
 	for ref, t := range e.table.objects { // the order has no effect
-		if t.life == 0 || t.parent == "" || !t.gone && !e.propagator.reused[ref] {
+		if t.life == 0 || t.parent == "" || !t.gone && !t.reused {
 			continue
 		}
 		if len(e.replica.State().Incarnations(ref)) == 1 {
-			delete(e.propagator.reused, ref)
+			t.reused = false
 		}
 		visit(ref)
 	}

@@ -67,7 +67,6 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.propagator = &propagator{
 		zones:   &zoneFeed{table: e.table, voting: v},
 		replica: log, agenda: e.agenda, catalog: e.catalog, table: e.table, membership: e.membership, router: router,
-		reused: map[crdt.Ref]bool{},
 	}
 	e.loader = &loader{turn: t, replica: log, catalog: e.catalog, table: e.table, router: router, propagator: e.propagator}
 

@@ -19,9 +19,6 @@ type propagator struct {
 	membership *membership
 	router     *router
 	zones      *zoneFeed
-
-	// reused holds names that had an earlier incarnation, which may have ended.
-	reused map[crdt.Ref]bool
 }
 
 // Record appends a change to the own log, and handles its effect on the object.
@@ -69,7 +66,7 @@ func (e *propagator) refresh(t *tracked) {
 	}
 	if t.life != before {
 		if before != 0 {
-			e.reused[t.ref] = true
+			t.reused = true
 		}
 		t.tries, t.queued, t.feedback, t.othersReleased = nil, nil, nil, false
 	}

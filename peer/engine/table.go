@@ -63,6 +63,8 @@ type tracked struct {
 
 	// othersReleased says that the reservations of the name's other incarnations were checked since this one got it.
 	othersReleased bool
+	// reused says that the name had an earlier incarnation, which may have ended.
+	reused bool
 
 	executor string // as of era
 	era      uint64
