@@ -130,4 +130,8 @@ func (s *State) discard(sl *slot) {
 		s.kinds[sl.ref.Kind].noteDiscarded()
 	}
 	delete(s.slots, sl.ref)
+
+	if len(s.dirty) > 2*len(s.slots) { // Hash may never be called again
+		s.dirty = slices.DeleteFunc(s.dirty, func(sl *slot) bool { return sl.discarded })
+	}
 }

@@ -186,6 +186,7 @@ func trusted(stamp uint64) uint64 { return stamp }
 // A peer never lists its pods through the state.
 func TestCollectedNamesLeaveAnIndexThatIsNeverRead(t *testing.T) {
 	s := newState(t, rules())
+	s.Hash()
 	const kept = 3
 	for i := range 100 {
 		ref := Ref{"Child", "", fmt.Sprint("c", i)}
@@ -198,6 +199,9 @@ func TestCollectedNamesLeaveAnIndexThatIsNeverRead(t *testing.T) {
 
 	if x := s.kinds["Child"]; len(x.sorted)+len(x.fresh) > 2*kept {
 		t.Errorf("the index has %d names for %d objects", len(x.sorted)+len(x.fresh), kept)
+	}
+	if len(s.dirty) > 2*kept {
+		t.Errorf("%d names wait for the next hash of %d objects", len(s.dirty), kept)
 	}
 	if got := len(s.Objects("Child")); got != kept {
 		t.Errorf("%d objects are listed, want %d", got, kept)

@@ -177,7 +177,7 @@ type index struct {
 
 func compareSlots(a, b *slot) int { return a.ref.Compare(b.ref) }
 
-// noteDiscarded counts a discarded slot. It drops those once they are the majority, since some kinds are never read.
+// noteDiscarded counts a discarded slot. It drops all such slots once they are the majority, since some kinds are never read.
 func (x *index) noteDiscarded() {
 	x.discarded++
 	if 2*x.discarded > len(x.sorted)+len(x.fresh) {

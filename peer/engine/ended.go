@@ -26,7 +26,7 @@ func (e *Engine) Collectable(o *crdt.Object) bool {
 // Ended implements [replica.Lifecycles]. Only children are collected.
 func (e *Engine) Ended(visit func(crdt.Ref)) {
 	for ref, t := range e.table.objects { // the order has no effect
-		if t.life == 0 || t.parent == "" || !t.gone && !t.reused {
+		if t.life == 0 || t.parent == "" || (!t.gone && !t.reused) {
 			continue
 		}
 		if len(e.replica.State().Incarnations(ref)) == 1 {
@@ -38,7 +38,9 @@ func (e *Engine) Ended(visit func(crdt.Ref)) {
 
 // Collected implements [replica.Lifecycles].
 func (e *Engine) Collected(o *crdt.Object) {
-	if id := ShortID(o); !e.effects.any(id) {
+	id := ShortID(o)
+	delete(e.evaluator.health, id) // a probe's result may have arrived after the end
+	if !e.effects.any(id) {
 		e.runner.strike(id)
 	}
 	e.propagator.Changed(o.Ref())

@@ -87,3 +87,14 @@ func TestDeletedPodsDoNotCountTowardsTheLimitOfKin(t *testing.T) {
 		t.Errorf("%d kin, want the one live pod", len(kin))
 	}
 }
+
+func TestALateProbeGoesWithItsCollectedPod(t *testing.T) {
+	e := alone(t)
+	pod := gonePods(t, e, 1)[0]
+	e.runner.probed(Probed{Key: api.Key(pod.ref), ID: pod.snap().ID, Container: "app"})
+
+	o, _ := e.replica.State().Object(pod.ref)
+	if e.Collected(o); len(e.Probes()) > 0 {
+		t.Errorf("left: %v", e.Probes())
+	}
+}
