@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/peer"
 )
 
 // problems returns the warnings and worse that a machine sees: the severity, the ID, and the number of affected objects.
@@ -179,5 +180,21 @@ func TestAnEditThatKeepsAPodDownOffersItsRollback(t *testing.T) {
 		if got := s.problem(t, m, key+":DownAndWaits").Remedy; got.Command != "peer rollback "+key {
 			t.Errorf("%s: the remedy is %+v", key, got)
 		}
+	}
+}
+
+func TestAnExaminationDoesNotMissPodsThatAreReplacedMeanwhile(t *testing.T) {
+	elsewhere := strings.ReplaceAll(web+webService, ", spec:", ", namespace: shop, spec:")
+	s := newScenario(t, 3, web+webService+elsewhere)
+	s.runFor(time.Minute)
+	at := s.machines[0]
+	x := explain.NewExamination(at.explainer())
+	x.Findings(keyOf(t, "service/front"))
+
+	s.apply(at, strings.Replace(elsewhere, "name: web,", "name: next,", 1))
+	s.write(at, peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "deployment/shop/web")})
+	s.runFor(time.Minute)
+	if found := x.Findings(keyOf(t, "service/shop/front")); len(found) > 0 {
+		t.Errorf("the service has a new pod, and yet: %+v", found)
 	}
 }

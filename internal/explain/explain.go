@@ -38,6 +38,7 @@ type Explainer struct {
 
 	seen   map[api.Key]*engine.Seen                  // nil for an object that does not exist
 	keys   map[string]map[string][]api.Key           // by kind and namespace
+	keysAt uint64                                    // the engine's version as of keys
 	lists  map[api.Key][]*lifecycle.Object           // by kind and namespace
 	labels map[string]map[string][]*lifecycle.Object // the pods, by namespace and label
 	faults map[api.Key]*finding.Finding              // nil for an object without one
@@ -53,7 +54,7 @@ func New(c *peer.Core, in Input) *Explainer {
 		core: c, unsaved: in.Unsaved, observed: map[api.Key][]finding.Finding{}, revs: map[api.Key][]crdt.Rev{},
 		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]*finding.Finding{},
 		seen: map[api.Key]*engine.Seen{}, lists: map[api.Key][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
-		keys: map[string]map[string][]api.Key{}, pending: map[api.Key]bool{}, hidden: in.Hidden,
+		pending: map[api.Key]bool{}, hidden: in.Hidden,
 	}
 	if e.hidden == nil {
 		e.hidden = func(api.Key) bool { return false }
@@ -131,6 +132,9 @@ func (e *Explainer) in(kind, namespace string) []*lifecycle.Object {
 		return list
 	}
 
+	if version := engine.Version(e.core.Queries); version != e.keysAt { // an examination lasts for many turns
+		e.keys, e.keysAt = map[string]map[string][]api.Key{}, version
+	}
 	if e.keys[kind] == nil {
 		e.keys[kind] = engine.KeysByNamespace(e.core.Queries, kind)
 	}

@@ -24,12 +24,15 @@ func (f *feed) changed(t *tracked) {
 	f.list = append(f.list, t)
 }
 
+// Version returns a number that changes whenever an object does. It is never 0.
+func Version(q Queries) uint64 { return q.e.table.feed.base + uint64(len(q.e.table.feed.list)) + 1 }
+
 // Changes visits the objects of a kind that changed since the version that an earlier call
 // returned. It visits each once, with nil for one that is gone. If the version is 0 or too old, it
 // visits every existing object, and all is true. Objects are immutable and may be kept.
 func (q Queries) Changes(kind string, since uint64, visit func(api.Key, *lifecycle.Object)) (version uint64, all bool) {
 	f := &q.e.table.feed
-	version = f.base + uint64(len(f.list)) + 1
+	version = Version(q)
 	if since <= f.base || since > version {
 		for _, t := range q.e.table.tracked(kind) {
 			if o := t.shown(); o != nil {
