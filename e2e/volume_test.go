@@ -121,7 +121,7 @@ func TestDatabasesKeepTheirRows(t *testing.T) {
 // A database continues from its copy when its machine is cut off with a dead peer, and when it loses power and
 // all data that was not synced.
 func TestFailover(t *testing.T) {
-	c, _ := withDisks(t, int64(3*bulk()+2048)<<20)
+	c, _ := withDisks(t, int64(5*bulk()+2048)<<20) // for the volume, and for the data that each failover sets aside
 	c.apply(t, 1, "alice", postgres.spec(fmt.Sprintf("size: %dMi, copies: 1, every: 10s, onLoss: failover, grace: 1s", 2*bulk()+200)))
 	pg := c.writer(t, postgres, 1)
 	pg.keepsAll(t, "the start")
