@@ -38,7 +38,7 @@ type Explainer struct {
 
 	seen   map[api.Key]*engine.Seen                  // nil for an object that does not exist
 	keys   map[string]map[string][]api.Key           // by kind and namespace
-	keysAt uint64                                    // the engine's version as of keys
+	keysAt uint64                                    // the engine's version when keys was filled
 	lists  map[api.Key][]*lifecycle.Object           // by kind and namespace
 	labels map[string]map[string][]*lifecycle.Object // the pods, by namespace and label
 	faults map[api.Key]*finding.Finding              // nil for an object without one

@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// outline returns the outline of a live object. Until its first evaluation, that rests on its note, which lacks the target.
+// outline returns the outline of a live object. An unseen object is known only by its note, which lacks the target.
 func (t *tracked) outline() lifecycle.Outline {
 	return lifecycle.Outline{Key: api.Key(t.ref), Parent: t.parent, Machine: t.placed, MayBeStopped: t.stopped || t.unseen}
 }

@@ -58,7 +58,7 @@ type tracked struct {
 	unseen    bool            // not evaluated since the start; a note is believed
 	verdict   lifecycle.State // of the last evaluation; "" if this peer has not evaluated it
 	gone      bool            // deleted, and all its steps undone
-	stopped   bool            // its own target, as of the last decoding
+	stopped   bool            // its lifecycle.target was stopped when it was last decoded
 	left      bool            // at the last evaluation nothing of it concerned this peer
 
 	// othersReleased says that the reservations of the name's other incarnations were checked since this one got it.

@@ -61,7 +61,7 @@ next:
 	return list
 }
 
-// Reporting yields the pods of all namespaces about which a machine has a finding with this code, including deleted ones.
+// Reporting yields the pods that have an observed finding with this code. It covers all namespaces, and pods that are being deleted.
 func Reporting(s *lifecycle.Scene, code string) iter.Seq[*lifecycle.Object] {
 	return lifecycle.Find(s.Cluster, "Pod", func(o lifecycle.Outline) bool {
 		return slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool { return f.Code == code })
