@@ -4,12 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -18,6 +21,9 @@ import (
 
 // frozen holds the sample objects, and what each release made of them. scripts/freeze writes it.
 const frozen = "../internal/compat/testdata"
+
+// withoutLevels is the last release without feature levels. It has no users, members, alerts or snapshots.
+const withoutLevels = "b16180a"
 
 // applySample creates an object of each kind, and a Compose project.
 func (c *cluster) applySample(t *testing.T) {
@@ -31,15 +37,9 @@ func (c *cluster) applySample(t *testing.T) {
 }
 
 // scaleInAMixedCluster adds pods to deployments with various executors, and removes them. Each of the five machines has
-// to see them converge, whichever program it runs. A field that the old program lacks is refused.
+// to see them converge, whichever program it runs.
 func (c *cluster) scaleInAMixedCluster(t *testing.T) {
 	t.Helper()
-	aliased := podSpec{name: "aliased", more: "  network: {alias: true}\n"}.String()
-	refuses(t, shared.program(t, aliased, "--socket", c.lab.Socket(2), "apply", "-f", "-"), "is too old for spec.network.alias")
-	refuses(t, shared.program(t, "", "--socket", c.lab.Socket(2), "invite", "--member"), "m1 is too old for a cluster with members")
-	refuses(t, shared.program(t, "", "--socket", c.lab.Socket(2), "machine", "demote", "m4"), "m1 is too old for a cluster with members")
-	refuses(t, shared.program(t, "", "--socket", c.lab.Socket(1), "invite", "--member"), "the peer is too old")
-
 	for _, name := range []string{"mixed-a", "mixed-b", "mixed-c", "mixed-d"} {
 		key := "deployment/" + name
 		c.apply(t, 2, "alice", "{kind: Deployment, name: "+name+`, spec: {containers: {app: {image: "localhost/sample:1"}}}}`)
@@ -75,11 +75,16 @@ func TestReleasedMachineBoots(t *testing.T) {
 			c.checkReleasedObjects(t, release)
 			c.checkReleasedData(t)
 			c.checkReleasedOutput(t, release)
+			if release != filepath.Join(frozen, withoutLevels) {
+				c.checkReleasedAccess(t)
+				c.checkReleasedAlert(t)
+				c.checkReleasedSnapshots(t)
+			}
 		})
 	}
 }
 
-// bootReleased starts a lab of one machine on a release's data directory.
+// bootReleased starts a lab on a release's data directories: that of a manager, and that of a member if it has one.
 func bootReleased(t *testing.T, release string) *cluster {
 	const name = "frozen" // a data directory is bound to the name of its lab
 	unlock, err := lock(name)
@@ -87,7 +92,9 @@ func bootReleased(t *testing.T, release string) *cluster {
 	t.Cleanup(func() { check(t, unlock()) })
 	check(t, shared.command(t.Context(), "lab", "down", "--name", name))
 
-	l, err := lab.Open(lab.Config{Name: name, Nodes: 1, Program: shared.peer})
+	archives, err := filepath.Glob(release + "/*.tar.gz") // the manager's comes first
+	check(t, err)
+	l, err := lab.Open(lab.Config{Name: name, Nodes: len(archives), Program: shared.peer})
 	check(t, err)
 	c := &cluster{dir: shared.dir, peer: shared.peer, name: name, lab: l}
 	t.Cleanup(func() {
@@ -97,10 +104,13 @@ func bootReleased(t *testing.T, release string) *cluster {
 		check(t, l.Down(context.Background()))
 	})
 
-	data := filepath.Join(lab.DataDir, name, "1", "data")
-	check(t, os.MkdirAll(data, 0o700))
-	if a := finish(t, exec.Command("tar", "-C", data, "--xattrs", "--xattrs-include=*", "-xf", release+"/data.tar.gz")); a.code != 0 {
-		t.Fatal(a)
+	for i, archive := range archives {
+		machine := filepath.Join(lab.DataDir, name, strconv.Itoa(i+1))
+		writeFile(t, machine+"/member", nil) // tells the lab that it has joined
+		check(t, os.Mkdir(machine+"/data", 0o700))
+		if a := finish(t, exec.Command("tar", "-C", machine+"/data", "--xattrs", "--xattrs-include=*", "-xf", archive)); a.code != 0 {
+			t.Fatal(a)
+		}
 	}
 	check(t, l.Up(t.Context()))
 
@@ -111,6 +121,7 @@ func bootReleased(t *testing.T, release string) *cluster {
 		return len(decodeJSON[answer](t, c.must(t, 1, "top", "--for=10ms", "-o", "json")).Containers) == 5
 	})
 	c.awaitSample(t)
+	until(t, "no machine is silent", func() bool { return !strings.Contains(c.must(t, 1, "machine", "ls"), "silent") })
 	return c
 }
 
@@ -150,10 +161,16 @@ func (c *cluster) checkReleasedObjects(t *testing.T, release string) {
 func (c *cluster) checkReleasedData(t *testing.T) {
 	const note = "written before the release\n"
 	blog := strings.TrimSpace(c.must(t, 1, "get", "pods", "-n", "blog", "-o", "name"))
-	files := map[string]string{
+	c.checkFiles(t, map[string]string{
 		"keeper:/archive/note": note, "keeper:/data/note": note, blog + ":/posts/note": note,
 		"keeper:/etc/app/conf.d/app.conf": "workers 4\n", blog + ":/etc/blog/blog.ini": "title = Frozen\n",
-	}
+	})
+	says(t, c.must(t, 1, "secret", "reveal", "door", "word"), "frozen-in-time")
+}
+
+// checkFiles checks the contents of files in containers.
+func (c *cluster) checkFiles(t *testing.T, files map[string]string) {
+	t.Helper()
 	for file, want := range files {
 		copied := filepath.Join(t.TempDir(), "copy")
 		c.must(t, 1, "cp", file, copied)
@@ -161,7 +178,41 @@ func (c *cluster) checkReleasedData(t *testing.T) {
 			t.Errorf("%s holds %q, want %q", file, got, want)
 		}
 	}
-	says(t, c.must(t, 1, "secret", "reveal", "door", "word"), "frozen-in-time")
+}
+
+// checkReleasedAccess checks that the users have their roles, and that the member has its rank and follows the manager.
+func (c *cluster) checkReleasedAccess(t *testing.T) {
+	c.must(t, 1, "can", "alice", "delete", "deployment/front")
+	c.must(t, 1, "can", "bob", "delete", "deployment/blog/blog")
+	says(t, c.ask(t, 1, "", "can", "bob", "delete", "deployment/front").String(), "exit code 1", "operator")
+	says(t, c.must(t, 1, "history", "--audit"), "user add")
+
+	refuses(t, c.ask(t, 2, "", "delete", "deployment/front"), "member")
+	c.must(t, 1, "user", "remove", "bob")
+	until(t, "the member knows of the removal", func() bool { return !strings.Contains(c.must(t, 2, "user", "ls"), "bob") })
+}
+
+// checkReleasedAlert sends a message to the URL in the alert's secret.
+func (c *cluster) checkReleasedAlert(t *testing.T) {
+	var listener net.Listener
+	check(t, c.lab.Within(1, func() (err error) {
+		listener, err = net.Listen("tcp", "127.0.0.1:9099")
+		return err
+	}))
+	routes := http.NewServeMux()
+	routes.HandleFunc("POST /frozen", func(http.ResponseWriter, *http.Request) {})
+	receiver := &http.Server{Handler: routes}
+	defer receiver.Close()
+	go receiver.Serve(listener)
+
+	c.must(t, 1, "alert", "test", "ops")
+}
+
+func (c *cluster) checkReleasedSnapshots(t *testing.T) {
+	const note = "written before the snapshot\n"
+	c.must(t, 1, "rollback", "keeper", "--with-data", "--yes")
+	c.awaitReady(t, 1, "pod/keeper")
+	c.checkFiles(t, map[string]string{"keeper:/archive/note": note, "keeper:/data/note": note})
 }
 
 var metricType = regexp.MustCompile(`(?m)^# TYPE .*\n`)
@@ -180,6 +231,7 @@ func (c *cluster) checkReleasedOutput(t *testing.T, release string) {
 		addKeys(was, "", decodeJSON[any](t, string(readFile(t, file))))
 		addKeys(is, "", decodeJSON[any](t, c.must(t, 1, strings.Fields(command)...)))
 
+		delete(was, ".lastEdit") // `why` prints it only for a day
 		maps.DeleteFunc(was, func(path string, _ bool) bool { return is[path] })
 		if len(was) > 0 {
 			t.Errorf("`peer %s` no longer prints %q", command, slices.Sorted(maps.Keys(was)))

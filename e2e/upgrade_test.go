@@ -152,10 +152,31 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	}
 }
 
+// While one machine runs a release that would ignore a field or a rank, the upgraded machine refuses them.
+func TestAnOlderMachineHoldsBackNewFeatures(t *testing.T) {
+	need(t)
+	older := filepath.Join(t.TempDir(), "peer")
+	check(t, compat.Build(t.Context(), "..", withoutLevels, older))
+	c, dir := shared.another(t, older, 2)
+	c.peer = older
+	c.boot(t)
+	public, key := releasetest.Keys(t)
+	writeFile(t, filepath.Join(dir, "2/data/release.pub"), []byte(public.String()))
+	c.must(t, 2, "upgrade", releaseOf(t, key, "dev", readFile(t, shared.peer)), "--only=m2", "--check=1s")
+
+	c.peer = shared.peer
+	until(t, "m2 reaches m1", func() bool { return !strings.Contains(c.must(t, 2, "machine", "ls"), "silent") })
+	aliased := podSpec{name: "aliased", more: "  network: {alias: true}\n"}.String()
+	refuses(t, c.ask(t, 2, aliased, "apply", "-f", "-"), "is too old for spec.network.alias")
+	refuses(t, c.ask(t, 2, "", "invite", "--member"), "m1 is too old for a cluster with members")
+	refuses(t, c.ask(t, 2, "", "machine", "demote", "m1"), "m1 is too old for a cluster with members")
+	refuses(t, c.ask(t, 1, "", "invite", "--member"), "the peer is too old")
+}
+
 // addFirstUser turns users on, and waits until all machines have that. It returns the user's laptop.
 func (c *cluster) addFirstUser(t *testing.T) *laptop {
 	t.Helper()
-	c.peer = shared.peer // the previous release has no such command
+	c.peer = shared.peer
 	alice := c.laptop(t, "ed25519")
 	key := alice.publicKey()
 	until(t, "all machines are up, and accept users", func() bool { return c.ask(t, 3, "", "user", "add", "alice", "--key", key).code == 0 })

@@ -1,12 +1,13 @@
 // Package compat tests the two promises of a release: programs that were written against it keep working, and its
 // stored data opens.
 //
-// Each directory in testdata that is named after a commit holds the surface of that release, one fact a line, and a
-// machine's data that the release wrote. Never change these files. scripts/freeze adds a release.
+// Each directory in testdata that is named after a commit holds the surface of that release, one fact a line, and the
+// machines' data that the release wrote. Never change these files. scripts/freeze adds a release.
 //
 //   - Exported Go names are compared with the release's source, which [Checkout] takes from the history.
-//   - Fields, defaults, error codes and the wire API are tested here, and commands in internal/cli, with [Hold].
-//   - Package e2e boots the stored machine, which also shows JSON keys and metric names, and upgrades a lab from the
+//   - Fields, defaults, the codes of errors and findings, and the wire API are tested here, and commands in
+//     internal/cli, with [Hold].
+//   - Package e2e boots the stored machines, which also shows JSON keys and metric names, and upgrades a lab from the
 //     program that [Build] makes.
 //   - Release d3bf48a has format 1. Package format1 migrates its two frozen machines, and kinds/legacy translates its specs.
 package compat

@@ -9,7 +9,7 @@ import (
 )
 
 // Latest is the commit of the latest frozen release.
-const Latest = "b16180a"
+const Latest = "3c434b5"
 
 // Checkout writes the files of a commit of the repository at root into the existing directory dir.
 func Checkout(ctx context.Context, root, commit, dir string) error {

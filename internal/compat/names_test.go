@@ -17,17 +17,20 @@ import (
 var generatedInterfaces = []string{"./api/v1/apiv1connect.StarlingClient.", "./api/v1/apiv1connect.StarlingHandler."}
 
 func TestExportedNamesStay(t *testing.T) {
-	released := t.TempDir()
-	if err := Checkout(t.Context(), "../..", Latest, released); err != nil {
-		t.Fatal(err)
-	}
+	today := importable(t, "../..")
+	for _, release := range frozenReleases(t) {
+		released := t.TempDir()
+		if err := Checkout(t.Context(), "../..", release, released); err != nil {
+			t.Fatal(err)
+		}
 
-	before := importable(t, released)
-	if len(before.Packages) < 90 {
-		t.Fatalf("found only %d packages in release %s", len(before.Packages), Latest)
-	}
-	for _, change := range breaking(before, importable(t, "../..")) {
-		t.Errorf("this breaks programs that were written against release %s: %s", Latest, change)
+		before := importable(t, released)
+		if len(before.Packages) < 90 {
+			t.Fatalf("found only %d packages in release %s", len(before.Packages), release)
+		}
+		for _, change := range breaking(before, today) {
+			t.Errorf("this breaks programs that were written against release %s: %s", release, change)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package compat
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,8 +12,22 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds"
 )
+
+// frozenReleases returns the commits that scripts/freeze has recorded.
+func frozenReleases(t *testing.T) (commits []string) {
+	t.Helper()
+	files, err := filepath.Glob("testdata/*/fields.txt")
+	for _, file := range files {
+		commits = append(commits, filepath.Base(filepath.Dir(file)))
+	}
+	if !slices.Contains(commits, Latest) {
+		t.Fatalf("release %s is not among the frozen ones, %q (%v)", Latest, commits, err)
+	}
+	return commits
+}
 
 func TestAddingPassesAndRemovingFails(t *testing.T) {
 	got := missing("a\nb 1\nc\n", []string{"a", "b 2", "d"})
@@ -27,6 +42,19 @@ func TestErrorCodesStay(t *testing.T) {
 		facts = append(facts, code.Name)
 	}
 	Hold(t, "testdata", "errors.txt", facts)
+}
+
+func TestFindingCodesStay(t *testing.T) {
+	docs := finding.General()
+	for _, kind := range kinds.All() {
+		docs = append(docs, kind.Explainer.Codes...)
+	}
+
+	var facts []string
+	for _, doc := range docs {
+		facts = append(facts, doc.Code)
+	}
+	Hold(t, "testdata", "findings.txt", facts)
 }
 
 func TestFieldsAndDefaultsStay(t *testing.T) {
@@ -124,7 +152,13 @@ func enumFacts(enums protoreflect.EnumDescriptors) (facts []string) {
 // The peers of a release refuse a result with an output that their tables lack, unless it is below status.loops and
 // the name of its loop. A cluster of two releases would then disagree about the result.
 func TestReleasedPeersAcceptNewOutputs(t *testing.T) {
-	released, err := os.ReadFile("testdata/" + Latest + "/fields.txt")
+	for _, release := range frozenReleases(t) {
+		t.Run(release, func(t *testing.T) { checkNewOutputs(t, release) })
+	}
+}
+
+func checkNewOutputs(t *testing.T, release string) {
+	released, err := os.ReadFile("testdata/" + release + "/fields.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

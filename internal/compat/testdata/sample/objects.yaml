@@ -85,3 +85,18 @@ spec: {kind: Note, doc: The note is filed.}
 kind: Step
 name: file
 spec: {kind: Note, loop: clerk, requiredBy: [filed]}
+---
+kind: Namespace
+name: guarded
+spec:
+  quota: {memory: 1Gi, pods: 2}
+  defaults: {memory: 64Mi}
+  machines: {managersOnly: true}
+---
+kind: Secret
+name: alerts
+spec: {values: {url: "http://127.0.0.1:9099/frozen"}}
+---
+kind: Alert
+name: ops
+spec: {webhook: "${secret/alerts:url}", severity: critical}
