@@ -202,7 +202,7 @@ func (g *mesh) imageMembers(ctx context.Context) []imagestore.Member {
 		for _, m := range c.Members() {
 			if m.ID != c.Self().ID && (m.Alive || m.Connected) {
 				list = append(list, imagestore.Member{
-					Host: m.Name, Client: g.transport.HTTPClient(m.ID), Untrusted: !c.Trust().IsManager(m.ID),
+					Host: m.Name, Client: gossip.PathsOf(g.transport).BulkClient(m.ID), Untrusted: !c.Trust().IsManager(m.ID),
 					Far: gossip.IsFar(g.membership, m.ID), Near: gossip.IsNear(g.membership, m.ID),
 				})
 			}

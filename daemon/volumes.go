@@ -94,5 +94,5 @@ func (v *volumePeers) dialVolume(ctx context.Context, machine string) (*volumes.
 	if err := v.core.Query(ctx, func(c *peer.Core) { id, _ = c.IDOf(machine) }); err != nil {
 		return nil, err
 	}
-	return server.NewMemberClient(v.transport.HTTPClient(id), machine).SendVolume(ctx)
+	return server.NewMemberClient(gossip.PathsOf(v.transport).BulkClient(id), machine).SendVolume(ctx)
 }

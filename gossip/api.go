@@ -130,21 +130,36 @@ func (t *Transport) dialMember(ctx context.Context, id crdt.MachineID, proto str
 
 // HTTPClient returns the client for another member's API. All requests go to that machine,
 // whatever host their URL names. The client has no timeout; requests carry contexts.
-func (t *Transport) HTTPClient(id crdt.MachineID) *http.Client {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if c := t.clients[id]; c != nil {
-		return c
+func (t *Transport) HTTPClient(id crdt.MachineID) *http.Client { return t.paths.clients(id).calls }
+
+// BulkClient is like [Transport.HTTPClient], for long transfers. It has its own connection, since a call would wait behind all the
+// data that a transfer has queued on a slow link.
+func (p *Paths) BulkClient(id crdt.MachineID) *http.Client { return p.clients(id).bulk }
+
+// apiClients are the clients for one member's API.
+type apiClients struct{ calls, bulk *http.Client }
+
+func (p *Paths) clients(id crdt.MachineID) apiClients {
+	p.t.mu.Lock()
+	defer p.t.mu.Unlock()
+
+	c, known := p.t.clients[id]
+	if !known {
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return p.t.DialAPI(ctx, id) }
+		c = apiClients{calls: newAPIClient(dial), bulk: newAPIClient(dial)}
+		p.t.clients[id] = c
 	}
-	c := &http.Client{Transport: &http.Transport{
+	return c
+}
+
+func newAPIClient(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Client {
+	return &http.Client{Transport: &http.Transport{
 		ForceAttemptHTTP2: true,
 		IdleConnTimeout:   time.Minute,
 		HTTP2:             &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second},
-		DialTLSContext:    func(ctx context.Context, _, _ string) (net.Conn, error) { return t.DialAPI(ctx, id) },
+		DialTLSContext:    dial,
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
 			return nil, errors.New("call another machine's API: the URL must begin with https://")
 		},
 	}}
-	t.clients[id] = c
-	return c
 }

@@ -86,6 +86,21 @@ func TestAPICarriesTheCallersIdentity(t *testing.T) {
 	}
 }
 
+func TestCallsDoNotShareAConnectionWithTransfers(t *testing.T) {
+	b, trust := &book{}, admit(1, 2)
+	s1, s2 := startStream(t, 1, b, trust, nil), startStream(t, 2, b, trust, nil)
+	serveAPI(t, s1)
+	transfer, err := s2.paths.BulkClient(keyID(1)).Get("https://any.host/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer transfer.Body.Close()
+
+	if _, err := call(t, s2, keyID(1)); err != nil || s1.openConns() != 2 {
+		t.Errorf("a call and a transfer took %d connections; error: %v", s1.openConns(), err)
+	}
+}
+
 func TestAPIOfARemovedMachineIsClosed(t *testing.T) {
 	b, trust := &book{}, admit(1, 2)
 	s1, s2 := startStream(t, 1, b, trust, nil), startStream(t, 2, b, trust, nil)

@@ -256,10 +256,11 @@ func (p *Paths) closeWhere(matches func(via, peer crdt.MachineID) bool) {
 
 func (p *Paths) closeIdleCalls(id crdt.MachineID) {
 	p.t.mu.Lock()
-	client := p.t.clients[id]
+	clients, known := p.t.clients[id]
 	p.t.mu.Unlock()
 
-	if client != nil {
-		client.CloseIdleConnections()
+	if known {
+		clients.calls.CloseIdleConnections()
+		clients.bulk.CloseIdleConnections()
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,7 +40,7 @@ type Transport struct {
 	open     map[*rawConn]ed25519.PublicKey // all members' connections, API included
 	spawn    func(func())                   // starts a goroutine that Run waits for; nil while not running
 	ctx      context.Context                // Run's context, for the goroutines that spawn starts
-	clients  map[crdt.MachineID]*http.Client
+	clients  map[crdt.MachineID]apiClients
 	reason   string                    // why this machine has withdrawn; empty if it has not
 	reasons  map[crdt.MachineID]string // the same for other machines, as they told it
 }
@@ -69,7 +68,7 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 		clones:  newClones(),
 		peers:   map[crdt.MachineID]*peer{},
 		open:    map[*rawConn]ed25519.PublicKey{},
-		clients: map[crdt.MachineID]*http.Client{},
+		clients: map[crdt.MachineID]apiClients{},
 		reasons: map[crdt.MachineID]string{},
 	}
 	t.refuseGossipWhenWithdrawn(tls.server)
