@@ -24,6 +24,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p.Home, _, _ = Home(o)
 	p.Outdated = !p.Serving && readyOn(o, p.Home)
 	p.Slot, p.Revision = int(o.Fields.Int("spec.parent.slot")), o.Fields.Int("spec.parent.revision")
+	p.Stateless = !HasVolumes(o.Fields) && o.Fields.String("spec.onLoss") != LossFailover
 	p.Sleeps = o.Fields.Has(FieldSleep)
 	return p
 }

@@ -106,6 +106,21 @@ func TestAnOutdatedPodServesWhileNoOtherDoes(t *testing.T) {
 	}
 }
 
+func TestAStatelessPodIsTheLastResortWhileItFailsOver(t *testing.T) {
+	moving := samplePod("shop/a", "m2", 1, false)
+	moving.Home, moving.Outdated, moving.Stateless = "m1", true, true
+	d := NewDirectory()
+	d.Update(Change{Pods: []Pod{moving}, Services: []Spec{sampleSpec("shop/web")}, Machines: []Machine{{Name: "m1", Doubtful: true}}})
+	if s, _ := d.Service(key("Service", "shop/web")); names(s) != "a" {
+		t.Errorf("alone, the service leads to %q", names(s))
+	}
+
+	d.Update(Change{Pods: []Pod{samplePod("shop/b", "m2", 2, true)}})
+	if s, _ := d.Service(key("Service", "shop/web")); names(s) != "b" || len(s.Fallback) != 1 {
+		t.Errorf("beside a ready pod, the service leads to %q, and falls back on %v", names(s), s.Fallback)
+	}
+}
+
 func names(s Service) string {
 	var list []string
 	for _, e := range s.Endpoints {

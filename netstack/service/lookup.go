@@ -132,3 +132,15 @@ func (d *Directory) ServicesOf(k api.Key) []Service {
 	}
 	return list
 }
+
+// Snapshot returns the change that makes an empty directory a copy of this one.
+func (d *Directory) Snapshot() Change {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+
+	all := Change{Synced: d.synced, Pods: slices.Collect(maps.Values(d.pods)), Machines: slices.Collect(maps.Values(d.machines))}
+	for _, s := range d.services {
+		all.Services = append(all.Services, s.Spec)
+	}
+	return all
+}

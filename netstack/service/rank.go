@@ -27,8 +27,10 @@ func (d *Directory) rank(p Pod, wanted bool) Rank {
 		return Doubtful
 	case wanted:
 		return Fit
-	case p.Outdated && isMember && !home.Doubtful: // a pod that fails over must get nothing at its old place
+	case p.Outdated && isMember && !home.Doubtful:
 		return Outdated
+	case p.Outdated && isMember && p.Stateless: // any other pod that fails over must get nothing at its old place
+		return Doubtful
 	}
 	return Unfit
 }

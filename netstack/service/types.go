@@ -29,6 +29,8 @@ type Pod struct {
 	// Outdated reports whether it is ready on Home, but an edit or a move will replace its containers. That may take long,
 	// or never happen if the new image is missing.
 	Outdated bool
+	// Stateless reports whether it has neither volumes nor a lease, so that it may serve on a silent machine while it is replaced.
+	Stateless bool
 	// Running reports whether its containers run and are not about to stop.
 	Running bool
 	// Alias is its IPv4 alias, or zero. Home is the machine that has connected it; see [Directory.Second].
