@@ -39,7 +39,7 @@ func causeOf(answer *http.Response, err error, http2 bool) Cause {
 		return CauseRefused
 	case errors.Is(err, forward.ErrHandshake):
 		return CauseProtocol
-	case forward.Unsent(err):
+	case forward.Unsent(err) || errors.Is(err, errDoubted):
 		return CauseUnreachable
 	case http2:
 		return CauseProtocol // a server for HTTP/1 closes the connection when it gets the preface of HTTP/2

@@ -115,7 +115,10 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 	}
 
 	ask := func(w http.ResponseWriter, r *http.Request) (*forward.Response, error) {
-		answer, _, err := h.ask(w, r, v.authentication())
+		answer, a, err := h.ask(w, r, v.authentication())
+		if err == nil {
+			h.attempts.end(a)
+		}
 		return answer, err
 	}
 	began, passed := h.now(), false

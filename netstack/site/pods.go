@@ -2,6 +2,7 @@ package site
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -34,6 +35,8 @@ type pods struct {
 	now       func() time.Time
 
 	client   forward.Client
+	attempts attempts
+	changes  broadcast // of the results of endpoints and traits
 	outcomes outcomes
 	breakers breakers
 	limits   limitHits
@@ -57,7 +60,7 @@ func (v visit) key() routeKey { return routeKey{v.site, v.route.Path} }
 func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	p.requests.Add(1)
 	began := p.now()
-	answer, pod, err := p.ask(w, r, v)
+	answer, a, err := p.ask(w, r, v)
 
 	failed := err == nil && isServerError(answer.StatusCode)
 	if err != nil {
@@ -78,10 +81,15 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 		return
 	}
 
+	defer p.attempts.end(a)
+	if isEndless(answer.Response) {
+		p.attempts.end(a) // no drain waits for it
+	}
+
 	err = answer.Relay()
 	p.failures.note(v, r, answer.StatusCode, w.Header(), took, p.now())
-	if defect := defectOf(r, answer, pod); defect != "" {
-		p.outcomes.recordDefect(targetOf(v.site, *v.route, pod), defect, p.now())
+	if defect := defectOf(r, answer, a.pod); defect != "" {
+		p.outcomes.recordDefect(targetOf(v.site, *v.route, a.pod), defect, p.now())
 	}
 	if err != nil {
 		panic(http.ErrAbortHandler) // the server breaks the connection, and logs nothing
@@ -109,27 +117,35 @@ func refusal(err error) (status int, reason string) {
 	return http.StatusBadGateway, "no pod accepted the request"
 }
 
-// ask tries pods until one answers, or until a retry could do something twice. It also returns the pod that has answered.
-func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Response, netip.AddrPort, error) {
+// ask tries pods until one answers, or until a retry could do something twice. The caller must end the attempt of an answer.
+func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Response, *attempt, error) {
 	var tried []netip.AddrPort
 	var last error
+	suspected := false
 	for left := v.route.Retries; left >= 0; left-- {
+		changed := p.changes.next()
 		to, ok := p.pick(v, tried)
 		if !ok && last == nil && v.caller != nil && p.hasOther(visit{site: v.site, route: v.route}, nil) {
-			return nil, netip.AddrPort{}, errors.Join(errRefused, forward.ErrClient)
+			return nil, nil, errors.Join(errRefused, forward.ErrClient)
+		}
+		if !ok && (failover{p}).awaitReplacement(r.Context(), v, suspected) {
+			tried = nil
+			to, ok = p.pick(v, tried)
 		}
 		if !ok {
-			return nil, netip.AddrPort{}, cmp.Or(last, errNoPod) // after a failure, there is a ready pod
+			return nil, nil, cmp.Or(last, errNoPod) // after a failure, there is a ready pod
 		}
-		tried = append(tried, to.pod)
+		tried, suspected = append(tried, to.pod), to.traits.Doubted
 
 		began := p.now()
 		trial := p.breakers.admit(v.key(), to.pod, began)
 		p.outcomes.countStart(targetOf(v.site, *v.route, to.pod))
-		answer, err := p.client.Send(w, r, backendOf(v, to), v.route.Timeout)
+		a := &attempt{visit: v, pod: to.pod, tried: tried, doubted: suspected, repeatable: left > 0 && forward.Repeatable(r)}
+		answer, err := p.send(w, r, a, to, changed)
 		p.record(v, to.pod, r, answer, err, began)
 
 		if err != nil {
+			p.attempts.end(a)
 			last = fmt.Errorf("pod at %s: %w", to.pod, err)
 			if !mayRepeat(r, err) {
 				break
@@ -138,16 +154,41 @@ func (p *pods) ask(w http.ResponseWriter, r *http.Request, v visit) (*forward.Re
 		}
 
 		// The visitor need not suffer for the trial of a pod that was known to fail.
-		if trial && left > 0 && isServerError(answer.StatusCode) && forward.Repeatable(r) && p.hasOther(v, tried) {
+		if trial && a.repeatable && isServerError(answer.StatusCode) && p.hasOther(v, tried) {
 			answer.Discard()
+			p.attempts.end(a)
 			continue
 		}
-		return answer, to.pod, nil
+		return answer, a, nil
 	}
-	return nil, netip.AddrPort{}, last
+	return nil, nil, last
 }
 
-// hasOther reports whether a pod is left to try whose machine is not in doubt.
+// send begins an attempt, and returns when the response begins. changed is closed if the pods have changed since the choice.
+func (p *pods) send(w http.ResponseWriter, r *http.Request, a *attempt, to choice, changed <-chan struct{}) (*forward.Response, error) {
+	if a.repeatable {
+		var ctx context.Context
+		ctx, a.abort = context.WithCancel(r.Context()) // the end of the request releases it
+		r = r.WithContext(ctx)
+	}
+	p.attempts.begin(a)
+	select {
+	case <-changed:
+		p.attempts.abortIf(func(open *attempt) bool { return open == a && failover{p}.isStranded(a) })
+	default:
+	}
+
+	answer, err := p.client.Send(w, r, backendOf(a.visit, to), a.visit.route.Timeout)
+	if p.attempts.commit(a) {
+		return answer, err
+	}
+	if err == nil {
+		answer.Discard()
+	}
+	return nil, errDoubted
+}
+
+// hasOther reports whether a pod is left to try, apart from the fallback.
 func (p *pods) hasOther(v visit, tried []netip.AddrPort) bool {
 	_, ok := p.pickFrom(v, tried, p.regular)
 	return ok

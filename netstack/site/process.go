@@ -1,8 +1,8 @@
 package site
 
 import (
-	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,13 +34,14 @@ type Process struct {
 	start func() *exec.Cmd
 	cfg   Settings
 	log   *slog.Logger
-	news  chan struct{} // holds one signal: the state has changed
+	news  chan struct{} // holds one signal: the state has changed, or there is a new drain
 
 	accesses traffic.AccessLog
+	drains   pendingDrains
 
 	mu     sync.Mutex // guards the fields below
-	state  []byte     // in JSON
-	wanted bool       // whether there are sites
+	state  State
+	digest [sha256.Size]byte // of the state in JSON
 	report Report
 }
 
@@ -49,18 +50,20 @@ func NewProcess(start func() *exec.Cmd, cfg Settings, log *slog.Logger) *Process
 	return &Process{start: start, cfg: cfg, log: log, news: make(chan struct{}, 1)}
 }
 
-// Set sets the sites to serve. Open requests continue.
+// Set sets the sites to serve. Open requests continue. The caller must not change the state afterwards.
 func (p *Process) Set(s State) error {
 	raw, err := json.Marshal(s)
 	if err != nil {
 		return fmt.Errorf("describe the sites: %w", err)
 	}
+	digest := sha256.Sum256(raw)
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if bytes.Equal(raw, p.state) {
+	if digest == p.digest {
 		return nil
 	}
-	p.state, p.wanted = raw, len(s.Sites) > 0
+	p.state, p.digest = s, digest
 	wake.Signal(p.news)
 
 	served := map[api.Key]bool{}
@@ -87,10 +90,10 @@ func (p *Process) setReport(r Report) {
 	p.report = r
 }
 
-func (p *Process) current() (state []byte, wanted bool) {
+func (p *Process) current() (state State, wanted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.state, p.wanted
+	return p.state, len(p.state.Sites) > 0
 }
 
 // Run keeps the process running while there are sites, until the context ends.
@@ -143,6 +146,8 @@ func (p *Process) runOnce(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("start the process that serves sites: %w", err)
 	}
+	p.drains.open()
+	defer p.drains.close()
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -152,6 +157,7 @@ func (p *Process) runOnce(ctx context.Context) error {
 				return
 			}
 			p.setReport(m.Report)
+			p.drains.finish(m.Drained...)
 			for _, a := range m.Accesses {
 				p.accesses.Add(a.Site, a.Skipped, a.Entries...)
 			}
@@ -187,10 +193,14 @@ func (p *Process) feed(ctx context.Context, in *os.File, ended <-chan struct{}) 
 	defer recheck.Stop()
 	for {
 		state, wanted := p.current()
+		next, err := json.Marshal(order{state, p.drains.list()})
+		if err != nil {
+			return err
+		}
 		if err := in.SetWriteDeadline(time.Now().Add(takeTime)); err != nil {
 			return err
 		}
-		if _, err := in.Write(append(first, state...)); err != nil {
+		if _, err := in.Write(append(first, next...)); err != nil {
 			return fmt.Errorf("send the sites to their process: %w", err)
 		}
 		if !wanted {

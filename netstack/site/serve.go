@@ -55,7 +55,8 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 	if err := states.Decode(&cfg); err != nil {
 		return fmt.Errorf("read the addresses for sites: %w", err)
 	}
-	var pods atomic.Pointer[map[servicePort]Pods]
+	var pods atomic.Pointer[index]
+	pods.Store(&index{})
 	changed := make(chan struct{}, 1)
 	s, err := New(Config{
 		HTTP: cfg.HTTP, HTTPS: cfg.HTTPS, Socket: cfg.Socket, Cluster: cfg.Cluster, Log: log,
@@ -72,29 +73,39 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, log *slog.Logger) e
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	drains := &runningDrains{attempts: &s.handler.attempts, changed: s.cfg.Changed, cancels: map[uint64]context.CancelFunc{}}
 	// These two can block on the peer's pipes. They end with the process.
-	go s.tell(ctx, out, changed)
+	go s.tell(ctx, out, changed, drains)
 	go func() {
-		for first := true; ; first = false {
-			var state State
-			if err := states.Decode(&state); err != nil && !first {
-				return
-			}
-			if len(state.Sites) == 0 {
-				cancel()
-				return
-			}
-			index := state.podsByPort()
-			s.handler.callers.Store(newCallers(state.Callers))
-			pods.Store(&index)
-			s.Set(state.Sites)
+		if !s.obey(ctx, states, &pods, drains) {
+			cancel()
+		} else if wake.After(ctx, orphanTime) {
+			pods.Store(new(pods.Load().orphaned()))
 		}
 	}()
 	return s.Run(ctx)
 }
 
+// obey applies the peer's orders until the peer is gone or has no sites. It reports whether sites are left to serve.
+func (s *Server) obey(ctx context.Context, orders *json.Decoder, pods *atomic.Pointer[index], drains *runningDrains) bool {
+	for first := true; ; first = false {
+		var o order
+		if orders.Decode(&o) != nil {
+			return !first
+		}
+		if len(o.Sites) == 0 {
+			return false
+		}
+
+		s.handler.callers.Store(newCallers(o.Callers))
+		pods.Store(new(pods.Load().next(o.State, time.Now())))
+		s.Set(o.Sites)
+		drains.set(ctx, o.Drains)
+	}
+}
+
 // tell writes a report whenever its content changes, until the peer is gone.
-func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{}) {
+func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{}, drains *runningDrains) {
 	last, reports := Report{}, json.NewEncoder(out)
 	for {
 		select {
@@ -109,8 +120,9 @@ func (s *Server) tell(ctx context.Context, out io.Writer, changed <-chan struct{
 		if err := s.keptPrivileges(); err != nil {
 			now.Unconfined = err.Error()
 		}
-		accesses := s.handler.accesses.Take()
-		if (accesses != nil || !reflect.DeepEqual(last, now)) && reports.Encode(message{now, accesses}) != nil {
+		m := message{now, s.handler.accesses.Take(), drains.take()}
+		isNews := m.Accesses != nil || m.Drained != nil || !reflect.DeepEqual(last, now)
+		if isNews && reports.Encode(m) != nil {
 			return
 		}
 		last = now

@@ -2,6 +2,7 @@ package site
 
 import (
 	"net/netip"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/traffic"
@@ -38,6 +39,13 @@ type Traits struct {
 	Far map[netip.AddrPort]bool `json:",omitempty"`
 	// Fallback lists further pods, whose machines may be lost. They get a request when no other pod is left to try.
 	Fallback []netip.AddrPort `json:",omitempty"`
+	// Doubted says that the machines of all pods may be lost. Fallback is empty then.
+	Doubted bool `json:",omitempty"`
+	// Local lists the pods of this machine.
+	Local []netip.AddrPort `json:",omitempty"`
+
+	// replacedBy is until when requests wait for a service without pods; see [replaceTime].
+	replacedBy time.Time
 }
 
 // servicePort is a port of a service, by name or number.
@@ -46,13 +54,11 @@ type servicePort struct {
 	port string
 }
 
-// podsByPort returns an index of the pods.
-func (s State) podsByPort() map[servicePort]Pods {
-	index := map[servicePort]Pods{}
-	for _, p := range s.Pods {
-		index[servicePort{p.Service, p.Port}] = p
-	}
-	return index
+// order is one update from the peer to the process.
+type order struct {
+	State
+	// Drains holds the addresses of the pods for whose open requests the peer waits, by the ID of the drain.
+	Drains map[uint64][]netip.Addr `json:",omitempty"`
 }
 
 // message is one update from the process to the peer.
@@ -60,6 +66,8 @@ type message struct {
 	Report
 	// Accesses holds the entries of the access log since the last message.
 	Accesses []traffic.Accesses `json:",omitempty"`
+	// Drained lists the drains that have finished since the last message.
+	Drained []uint64 `json:",omitempty"`
 }
 
 // Report is the status of a server for sites.

@@ -1,0 +1,48 @@
+package site
+
+import (
+	"maps"
+	"net/netip"
+	"time"
+)
+
+// orphanTime is how long the process serves without a peer before it avoids the pods of its own machine. A restart takes less.
+const orphanTime = 10 * time.Second
+
+// index holds the pods of each port. It is immutable.
+type index map[servicePort]Pods
+
+// next returns the index of the following state. It marks the services whose last pods have left while they were in doubt.
+func (old index) next(s State, now time.Time) index {
+	next := index{}
+	for _, p := range s.Pods {
+		key := servicePort{p.Service, p.Port}
+		switch {
+		case len(p.At) > 0:
+		case old[key].Traits.Doubted:
+			p.Traits.replacedBy = now.Add(replaceTime)
+		default:
+			p.Traits.replacedBy = old[key].Traits.replacedBy
+		}
+		next[key] = p
+	}
+	return next
+}
+
+// orphaned returns an index that prefers the pods of other machines. The cluster replaces the pods of a machine without a peer.
+// They still answer this process then, but the replies to their own calls go to their replacements.
+func (old index) orphaned() index {
+	next := maps.Clone(old)
+	for key, p := range old {
+		if len(p.Traits.Local) == 0 {
+			continue
+		}
+
+		p.Traits.Far = map[netip.AddrPort]bool{}
+		for _, at := range p.Traits.Local {
+			p.Traits.Far[at] = true
+		}
+		next[key] = p
+	}
+	return next
+}
