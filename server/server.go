@@ -109,6 +109,8 @@ type Config struct {
 	// Traffic and Accesses hold the recent requests of this machine's sites.
 	Traffic  *traffic.Recorder
 	Accesses *traffic.AccessLog
+	// AwaitRequests returns when the requests that those sites have open at a pod have ended. Optional.
+	AwaitRequests func(ctx context.Context, podID string) error
 	// Logs has the output of this machine's pods, also of those that have ended. Without it, a merged stream lacks this machine.
 	Logs *podlogs.Store
 	// Meter measures this machine, and has its history. It requires Sites.

@@ -10155,6 +10155,86 @@ func (x *CanResponse) GetView() *View {
 	return nil
 }
 
+type AwaitRequestsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PodId         string                 `protobuf:"bytes,1,opt,name=pod_id,json=podId,proto3" json:"pod_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitRequestsRequest) Reset() {
+	*x = AwaitRequestsRequest{}
+	mi := &file_starling_proto_msgTypes[138]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitRequestsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitRequestsRequest) ProtoMessage() {}
+
+func (x *AwaitRequestsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[138]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitRequestsRequest.ProtoReflect.Descriptor instead.
+func (*AwaitRequestsRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{138}
+}
+
+func (x *AwaitRequestsRequest) GetPodId() string {
+	if x != nil {
+		return x.PodId
+	}
+	return ""
+}
+
+type AwaitRequestsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitRequestsResponse) Reset() {
+	*x = AwaitRequestsResponse{}
+	mi := &file_starling_proto_msgTypes[139]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitRequestsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitRequestsResponse) ProtoMessage() {}
+
+func (x *AwaitRequestsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[139]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitRequestsResponse.ProtoReflect.Descriptor instead.
+func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{139}
+}
+
 var File_starling_proto protoreflect.FileDescriptor
 
 const file_starling_proto_rawDesc = "" +
@@ -11053,13 +11133,16 @@ const file_starling_proto_rawDesc = "" +
 	"\vCanResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12%\n" +
-	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view*{\n" +
+	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"-\n" +
+	"\x14AwaitRequestsRequest\x12\x15\n" +
+	"\x06pod_id\x18\x01 \x01(\tR\x05podId\"\x17\n" +
+	"\x15AwaitRequestsResponse*{\n" +
 	"\bEditKind\x12\x19\n" +
 	"\x15EDIT_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\x9e\x1d\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xf6\x1d\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -11098,7 +11181,8 @@ const file_starling_proto_rawDesc = "" +
 	"\n" +
 	"RoundTrips\x12\x1e.starling.v1.RoundTripsRequest\x1a\x1f.starling.v1.RoundTripsResponse\x12A\n" +
 	"\x06Doctor\x12\x1a.starling.v1.DoctorRequest\x1a\x1b.starling.v1.DoctorResponse\x12A\n" +
-	"\aObserve\x12\x1b.starling.v1.ObserveRequest\x1a\x19.starling.v1.Observations\x12D\n" +
+	"\aObserve\x12\x1b.starling.v1.ObserveRequest\x1a\x19.starling.v1.Observations\x12V\n" +
+	"\rAwaitRequests\x12!.starling.v1.AwaitRequestsRequest\x1a\".starling.v1.AwaitRequestsResponse\x12D\n" +
 	"\aAnalyze\x12\x1b.starling.v1.AnalyzeRequest\x1a\x1c.starling.v1.AnalyzeResponse\x12A\n" +
 	"\x06Verify\x12\x1a.starling.v1.VerifyRequest\x1a\x1b.starling.v1.VerifyResponse\x12D\n" +
 	"\aExplain\x12\x1b.starling.v1.ExplainRequest\x1a\x1c.starling.v1.ExplainResponse\x12=\n" +
@@ -11132,7 +11216,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 154)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 156)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(*Key)(nil),                      // 1: starling.v1.Key
@@ -11273,28 +11357,30 @@ var file_starling_proto_goTypes = []any{
 	(*UsersResponse)(nil),            // 136: starling.v1.UsersResponse
 	(*CanRequest)(nil),               // 137: starling.v1.CanRequest
 	(*CanResponse)(nil),              // 138: starling.v1.CanResponse
-	nil,                              // 139: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 140: starling.v1.Edit.FieldsEntry
-	nil,                              // 141: starling.v1.Object.FieldsEntry
-	nil,                              // 142: starling.v1.Object.StatusEntry
-	nil,                              // 143: starling.v1.Traffic.MissingEntry
-	nil,                              // 144: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 145: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 146: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 147: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 148: starling.v1.Finding.FiguresEntry
-	nil,                              // 149: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 150: starling.v1.StepCall.FieldsEntry
-	nil,                              // 151: starling.v1.StepCall.PreviousEntry
-	nil,                              // 152: starling.v1.StepResult.OutputsEntry
-	nil,                              // 153: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 154: starling.v1.HealthResponse.ChecksEntry
+	(*AwaitRequestsRequest)(nil),     // 139: starling.v1.AwaitRequestsRequest
+	(*AwaitRequestsResponse)(nil),    // 140: starling.v1.AwaitRequestsResponse
+	nil,                              // 141: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 142: starling.v1.Edit.FieldsEntry
+	nil,                              // 143: starling.v1.Object.FieldsEntry
+	nil,                              // 144: starling.v1.Object.StatusEntry
+	nil,                              // 145: starling.v1.Traffic.MissingEntry
+	nil,                              // 146: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 147: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 148: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 149: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 150: starling.v1.Finding.FiguresEntry
+	nil,                              // 151: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 152: starling.v1.StepCall.FieldsEntry
+	nil,                              // 153: starling.v1.StepCall.PreviousEntry
+	nil,                              // 154: starling.v1.StepResult.OutputsEntry
+	nil,                              // 155: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 156: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	139, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	141, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	140, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	142, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -11323,8 +11409,8 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 29: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	7,   // 30: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	1,   // 31: starling.v1.Object.key:type_name -> starling.v1.Key
-	141, // 32: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	142, // 33: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	143, // 32: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	144, // 33: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	25,  // 34: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	24,  // 35: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	2,   // 36: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -11336,7 +11422,7 @@ var file_starling_proto_depIdxs = []int32{
 	2,   // 42: starling.v1.StatusResponse.view:type_name -> starling.v1.View
 	31,  // 43: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
 	32,  // 44: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	143, // 45: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	145, // 45: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	1,   // 46: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	27,  // 47: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	34,  // 48: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
@@ -11364,7 +11450,7 @@ var file_starling_proto_depIdxs = []int32{
 	53,  // 70: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
 	94,  // 71: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	1,   // 72: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	144, // 73: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	146, // 73: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	58,  // 74: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	61,  // 75: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	1,   // 76: starling.v1.ExecStart.key:type_name -> starling.v1.Key
@@ -11372,7 +11458,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 78: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	59,  // 79: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	1,   // 80: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	145, // 81: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	147, // 81: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	65,  // 82: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	2,   // 83: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	2,   // 84: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -11387,12 +11473,12 @@ var file_starling_proto_depIdxs = []int32{
 	84,  // 93: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	1,   // 94: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
 	88,  // 95: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	146, // 96: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	148, // 96: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	2,   // 97: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	1,   // 98: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	1,   // 99: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	1,   // 100: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	147, // 101: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	149, // 101: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
 	89,  // 102: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
 	92,  // 103: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
 	83,  // 104: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
@@ -11400,23 +11486,23 @@ var file_starling_proto_depIdxs = []int32{
 	88,  // 106: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	1,   // 107: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	1,   // 108: starling.v1.Finding.object:type_name -> starling.v1.Key
-	148, // 109: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	150, // 109: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
 	96,  // 110: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	94,  // 111: starling.v1.Observations.findings:type_name -> starling.v1.Finding
 	94,  // 112: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	2,   // 113: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	149, // 114: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	151, // 114: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	2,   // 115: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	101, // 116: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	1,   // 117: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	150, // 118: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	151, // 119: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	152, // 120: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	152, // 118: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	153, // 119: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	154, // 120: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	104, // 121: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	153, // 122: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	155, // 122: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	2,   // 123: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	2,   // 124: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	154, // 125: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	156, // 125: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	1,   // 126: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	1,   // 127: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	2,   // 128: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
@@ -11474,80 +11560,82 @@ var file_starling_proto_depIdxs = []int32{
 	40,  // 180: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
 	93,  // 181: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
 	95,  // 182: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	12,  // 183: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	108, // 184: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	106, // 185: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	100, // 186: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	103, // 187: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	75,  // 188: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	110, // 189: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	111, // 190: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	114, // 191: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	115, // 192: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	117, // 193: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	119, // 194: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	121, // 195: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	75,  // 196: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	127, // 197: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	123, // 198: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	124, // 199: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	98,  // 200: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 201: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 202: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 203: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 204: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	22,  // 205: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	26,  // 206: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	30,  // 207: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	35,  // 208: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	45,  // 209: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	47,  // 210: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	28,  // 211: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	50,  // 212: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	56,  // 213: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	62,  // 214: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	60,  // 215: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	63,  // 216: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	66,  // 217: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	68,  // 218: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	70,  // 219: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	72,  // 220: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	74,  // 221: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	133, // 222: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	133, // 223: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	136, // 224: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	138, // 225: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	81,  // 226: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	81,  // 227: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	77,  // 228: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	81,  // 229: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	85,  // 230: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	87,  // 231: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	91,  // 232: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	38,  // 233: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	41,  // 234: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	97,  // 235: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	96,  // 236: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	15,  // 237: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	109, // 238: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	107, // 239: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	102, // 240: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	105, // 241: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	110, // 242: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	75,  // 243: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	112, // 244: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	75,  // 245: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	116, // 246: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	118, // 247: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	120, // 248: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	122, // 249: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	75,  // 250: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	128, // 251: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	126, // 252: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	125, // 253: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	99,  // 254: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	201, // [201:255] is the sub-list for method output_type
-	147, // [147:201] is the sub-list for method input_type
+	139, // 183: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	12,  // 184: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	108, // 185: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	106, // 186: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	100, // 187: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	103, // 188: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	75,  // 189: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	110, // 190: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	111, // 191: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	114, // 192: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	115, // 193: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	117, // 194: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	119, // 195: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	121, // 196: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	75,  // 197: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	127, // 198: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	123, // 199: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	124, // 200: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	98,  // 201: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 202: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 203: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 204: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 205: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	22,  // 206: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	26,  // 207: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	30,  // 208: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	35,  // 209: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	45,  // 210: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	47,  // 211: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	28,  // 212: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	50,  // 213: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	56,  // 214: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	62,  // 215: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	60,  // 216: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	63,  // 217: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	66,  // 218: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	68,  // 219: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	70,  // 220: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	72,  // 221: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	74,  // 222: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	133, // 223: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	133, // 224: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	136, // 225: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	138, // 226: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	81,  // 227: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	81,  // 228: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	77,  // 229: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	81,  // 230: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	85,  // 231: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	87,  // 232: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	91,  // 233: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	38,  // 234: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	41,  // 235: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	97,  // 236: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	96,  // 237: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	140, // 238: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	15,  // 239: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	109, // 240: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	107, // 241: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	102, // 242: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	105, // 243: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	110, // 244: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	75,  // 245: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	112, // 246: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	75,  // 247: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	116, // 248: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	118, // 249: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	120, // 250: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	122, // 251: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	75,  // 252: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	128, // 253: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	126, // 254: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	125, // 255: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	99,  // 256: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	202, // [202:257] is the sub-list for method output_type
+	147, // [147:202] is the sub-list for method input_type
 	147, // [147:147] is the sub-list for extension type_name
 	147, // [147:147] is the sub-list for extension extendee
 	0,   // [0:147] is the sub-list for field type_name
@@ -11564,7 +11652,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   154,
+			NumMessages:   156,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

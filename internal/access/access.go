@@ -93,6 +93,8 @@ var table = map[string]rule{
 	"Observe":    machines("exchange findings"),
 	"Measure":    {callers: Manager, action: "reading a machine's measurements"},
 
+	"AwaitRequests": machines("wait for the requests of sites"),
+
 	// Membership.
 	"Invite":        people("inviting a machine", Manage, everywhere),
 	"RemoveMachine": people("removing a machine", Manage, everywhere),

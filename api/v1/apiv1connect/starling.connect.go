@@ -110,6 +110,8 @@ const (
 	StarlingDoctorProcedure = "/starling.v1.Starling/Doctor"
 	// StarlingObserveProcedure is the fully-qualified name of the Starling's Observe RPC.
 	StarlingObserveProcedure = "/starling.v1.Starling/Observe"
+	// StarlingAwaitRequestsProcedure is the fully-qualified name of the Starling's AwaitRequests RPC.
+	StarlingAwaitRequestsProcedure = "/starling.v1.Starling/AwaitRequests"
 	// StarlingAnalyzeProcedure is the fully-qualified name of the Starling's Analyze RPC.
 	StarlingAnalyzeProcedure = "/starling.v1.Starling/Analyze"
 	// StarlingVerifyProcedure is the fully-qualified name of the Starling's Verify RPC.
@@ -212,6 +214,9 @@ type StarlingClient interface {
 	Doctor(context.Context, *v1.DoctorRequest) (*v1.DoctorResponse, error)
 	// Observe exchanges what two members have observed on their machines.
 	Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error)
+	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
+	// The pod's machine calls it before it sends the stop signal.
+	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
 	// Analyze sums up the latest results of steps: how long each took over the cluster, and
 	// which loops wrote most.
 	Analyze(context.Context, *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error)
@@ -481,6 +486,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("Observe")),
 			connect.WithClientOptions(opts...),
 		),
+		awaitRequests: connect.NewClient[v1.AwaitRequestsRequest, v1.AwaitRequestsResponse](
+			httpClient,
+			baseURL+StarlingAwaitRequestsProcedure,
+			connect.WithSchema(starlingMethods.ByName("AwaitRequests")),
+			connect.WithClientOptions(opts...),
+		),
 		analyze: connect.NewClient[v1.AnalyzeRequest, v1.AnalyzeResponse](
 			httpClient,
 			baseURL+StarlingAnalyzeProcedure,
@@ -630,6 +641,7 @@ type starlingClient struct {
 	roundTrips       *connect.Client[v1.RoundTripsRequest, v1.RoundTripsResponse]
 	doctor           *connect.Client[v1.DoctorRequest, v1.DoctorResponse]
 	observe          *connect.Client[v1.ObserveRequest, v1.Observations]
+	awaitRequests    *connect.Client[v1.AwaitRequestsRequest, v1.AwaitRequestsResponse]
 	analyze          *connect.Client[v1.AnalyzeRequest, v1.AnalyzeResponse]
 	verify           *connect.Client[v1.VerifyRequest, v1.VerifyResponse]
 	explain          *connect.Client[v1.ExplainRequest, v1.ExplainResponse]
@@ -938,6 +950,15 @@ func (c *starlingClient) Observe(ctx context.Context, req *v1.ObserveRequest) (*
 	return nil, err
 }
 
+// AwaitRequests calls starling.v1.Starling.AwaitRequests.
+func (c *starlingClient) AwaitRequests(ctx context.Context, req *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error) {
+	response, err := c.awaitRequests.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Analyze calls starling.v1.Starling.Analyze.
 func (c *starlingClient) Analyze(ctx context.Context, req *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error) {
 	response, err := c.analyze.CallUnary(ctx, connect.NewRequest(req))
@@ -1144,6 +1165,9 @@ type StarlingHandler interface {
 	Doctor(context.Context, *v1.DoctorRequest) (*v1.DoctorResponse, error)
 	// Observe exchanges what two members have observed on their machines.
 	Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error)
+	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
+	// The pod's machine calls it before it sends the stop signal.
+	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
 	// Analyze sums up the latest results of steps: how long each took over the cluster, and
 	// which loops wrote most.
 	Analyze(context.Context, *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error)
@@ -1409,6 +1433,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("Observe")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingAwaitRequestsHandler := connect.NewUnaryHandlerSimple(
+		StarlingAwaitRequestsProcedure,
+		svc.AwaitRequests,
+		connect.WithSchema(starlingMethods.ByName("AwaitRequests")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingAnalyzeHandler := connect.NewUnaryHandlerSimple(
 		StarlingAnalyzeProcedure,
 		svc.Analyze,
@@ -1591,6 +1621,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingDoctorHandler.ServeHTTP(w, r)
 		case StarlingObserveProcedure:
 			starlingObserveHandler.ServeHTTP(w, r)
+		case StarlingAwaitRequestsProcedure:
+			starlingAwaitRequestsHandler.ServeHTTP(w, r)
 		case StarlingAnalyzeProcedure:
 			starlingAnalyzeHandler.ServeHTTP(w, r)
 		case StarlingVerifyProcedure:
@@ -1778,6 +1810,10 @@ func (UnimplementedStarlingHandler) Doctor(context.Context, *v1.DoctorRequest) (
 
 func (UnimplementedStarlingHandler) Observe(context.Context, *v1.ObserveRequest) (*v1.Observations, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.Observe is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.AwaitRequests is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Analyze(context.Context, *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error) {
