@@ -29,11 +29,11 @@ func (n serverNetwork) checkTraffic(ctx context.Context, ports *tlsPorts, qualit
 	found = append(found, checks.Refusals(report)...)
 	found = append(found, checks.RouteLimits(report)...)
 	found = append(found, checks.UnknownHosts(d.follower.Sites(), report)...)
-	found = append(found, checks.Lookups(d.names.MissingNames(now))...)
-	found = append(found, checks.IPv4Lookups(d.names.IPv6Names(now))...)
+	found = append(found, checks.Lookups(d.names.Server.MissingNames(now))...)
+	found = append(found, checks.IPv4Lookups(d.names.Server.IPv6Names(now))...)
 
-	suffering := d.names.Unanswered(now)
-	if outage, ok := d.upstream.Outage(now); ok {
+	suffering := d.names.Server.Unanswered(now)
+	if outage, ok := d.names.Upstream.Outage(now); ok {
 		found = append(found, checks.Resolvers(outage, filepath.Join(d.cfg.Data, resolvers), suffering)...)
 	}
 	return found, nil

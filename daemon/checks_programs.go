@@ -166,5 +166,5 @@ func (k containerChecks) contacts(ctx context.Context) ([]*apiv1.Finding, error)
 	if err != nil {
 		return nil, err
 	}
-	return checks.Contacts(k.d.names.Contacts(), started, time.Now()), nil
+	return checks.Contacts(k.d.names.Server.Contacts(), started, time.Now()), nil
 }

@@ -69,6 +69,8 @@ type Config struct {
 	Process    upgrade.Process
 	// Ready, if set, is called once the peer answers commands.
 	Ready func() error
+	// Watchdog, if set, asks for a restart of the peer unless it is called again within the limit. 0 withdraws the request.
+	Watchdog func(limit time.Duration) error
 	// Shutdown, if set, returns how long the pods may take to stop after the peer's end, or 0 if they keep running.
 	Shutdown func() time.Duration
 	Logger   *slog.Logger // required

@@ -29,8 +29,8 @@ import (
 	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/internal/metrics"
 	"starling.dev/starling/internal/podsocket"
+	"starling.dev/starling/internal/standby"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/dns"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
@@ -71,8 +71,7 @@ type Daemon struct {
 	programs   *server.Programs
 	// scanned says whether the startup scan has finished in this process.
 	scanned  atomic.Bool
-	names    *dns.Server
-	upstream *dns.Forwarder
+	names    *standby.Primary
 	api      *server.Server
 	volumes  *volumes.Store
 	vault    *vault.Follower
@@ -296,7 +295,7 @@ func (d *Daemon) serverConfig() server.Config {
 		Releases: d.cfg.releases(), Backup: backups.write, Vault: d.vault, Volumes: d.volumes, Checks: serverNetwork{d}.checks(),
 		Warn: settingFaults, Entrances: d.mesh.entrances, Trust: d.verifier.Snapshot,
 		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
-		Meter: d.meter, Sites: d.follower.Sites,
+		Meter: d.meter, Sites: d.follower.Sites, AwaitRequests: d.follower.Requests.AwaitHere,
 		BeforeDemotion: func(ctx context.Context) error {
 			return prepareDemotion(ctx, d.cfg.Data, d.home.selfKey().Name, d.runtime.Images())
 		},

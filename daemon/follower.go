@@ -7,12 +7,14 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server"
 )
 
 // buildFollower creates the part that applies the core's state to this machine's network.
@@ -45,6 +47,8 @@ func (d *Daemon) followerConfig() follower.Config {
 		Far:         serverNetwork{d}.IsFar,
 		Near:        serverNetwork{d}.isNear,
 		OnLost:      d.mesh.lost,
+		OnDirectory: func() { d.names.Changed() },
+		AwaitAt:     d.mesh.awaitRequests,
 		Listening:   d.inventory.setListening,
 		SitesSocket: site.Socket(d.cfg.Socket),
 		TunnelPort: func() uint16 {
@@ -52,6 +56,12 @@ func (d *Daemon) followerConfig() follower.Config {
 			return facts.Port
 		},
 	}
+}
+
+// awaitRequests waits for the requests that the sites of another machine have open at a pod.
+func (g *mesh) awaitRequests(ctx context.Context, id crdt.MachineID, podID string) error {
+	_, err := server.NewMemberClient(g.transport.HTTPClient(id), id.String()).AwaitRequests(ctx, &apiv1.AwaitRequestsRequest{PodId: podID})
+	return err
 }
 
 // Behind implements server.Network.

@@ -39,7 +39,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	d.apparmor.Profile() // so that the log and `peer doctor` know of a failure before the first container
 
 	d.podSockets, d.logs = newPodSockets(d), newLogStore(d)
-	d.runtime, err = oci.New(oci.Config{
+	cfg := oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
 		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile, LogOpened: d.logs.Opened, KeepLogs: d.logs.Keep,
 		Sources: imagestore.Sources{
@@ -47,7 +47,11 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers, Untrusted: d.mesh.isMember,
 		},
 		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check, Memory: memory, NoMemoryCgroup: !hasMemoryCgroup(os.DirFS(cgroupRoot)),
-	})
+	}
+	if d.names != nil { // a peer that only cleans up has neither names nor sites
+		cfg.NamesSocket, cfg.AwaitRequests = d.names.Socket(), d.follower.Requests.Await
+	}
+	d.runtime, err = oci.New(cfg)
 	if err != nil {
 		return err
 	}

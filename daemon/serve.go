@@ -50,6 +50,8 @@ type sockets struct {
 	pods       net.Listener
 	// listening is closed once the socket for commands is open.
 	listening chan struct{}
+	// reported is closed when reportReady has returned.
+	reported chan struct{}
 }
 
 func (s *sockets) serveCommands(ctx context.Context) error {
@@ -98,6 +100,7 @@ func withRegistry(calls, registry http.Handler) http.Handler {
 
 // reportReady calls Config.Ready once the socket, the core and the membership answer.
 func (s *sockets) reportReady(ctx context.Context) error {
+	defer close(s.reported)
 	if s.ready == nil {
 		return nil
 	}

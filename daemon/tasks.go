@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/internal/machine/mask"
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/peer"
 	"starling.dev/starling/store"
 )
 
@@ -72,8 +73,6 @@ func (d *Daemon) podTasks() []Task {
 
 // networkTasks returns the tasks for other machines, and for this machine's network.
 func (d *Daemon) networkTasks() []Task {
-	names := &nameServer{names: d.names, follower: d.follower, log: d.cfg.Logger}
-
 	return []Task{
 		d.mesh.transport,
 		d.mesh.membership,
@@ -88,7 +87,7 @@ func (d *Daemon) networkTasks() []Task {
 		named("carried tunnels", tunnelPaths{&d.mesh}.serve),
 		named("network repair", d.network.Run),
 		named(d.nat64.translator.String(), d.nat64.Run),
-		named(d.names.String(), names.Run),
+		named("names", d.names.Run),
 	}
 }
 
@@ -97,8 +96,11 @@ func (d *Daemon) apiTasks() []Task {
 	s := &sockets{
 		path: d.cfg.Socket, ready: d.cfg.Ready, api: d.api, images: d.runtime.Images(), core: d.core,
 		transport: d.mesh.transport, membership: d.mesh.membership, door: d.mesh.door, pods: d.podSockets,
-		trust: d.verifier.Snapshot, listening: make(chan struct{}),
+		trust: d.verifier.Snapshot, listening: make(chan struct{}), reported: make(chan struct{}),
 	}
+	dog := watchdog{set: d.cfg.Watchdog, ready: s.reported, log: d.cfg.Logger, probe: func(ctx context.Context) {
+		_ = d.core.Query(peer.Impatient(ctx), func(*peer.Core) {})
+	}}
 
 	return []Task{
 		named("local API", s.serveCommands),
@@ -107,6 +109,7 @@ func (d *Daemon) apiTasks() []Task {
 		named("pods' sockets", d.podSockets.Run),
 		named("pods' API", s.servePods),
 		named("readiness", s.reportReady),
+		named("watchdog", dog.Run),
 		named("checks", d.api.RunChecks),
 		named("advice", d.advisor.Run),
 		named("metrics", d.metrics.Run),

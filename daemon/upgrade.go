@@ -79,7 +79,7 @@ func (u upgradePeers) releaseSources(ctx context.Context, want *apiv1.Release) i
 				continue
 			}
 			ctx, cancel := context.WithTimeout(ctx, releaseTime)
-			in, err := server.NewMemberClient(u.transport.HTTPClient(m.ID), m.ID.String()).ExportRelease(ctx, want)
+			in, err := server.NewMemberClient(gossip.PathsOf(u.transport).BulkClient(m.ID), m.ID.String()).ExportRelease(ctx, want)
 			enough := err == nil && in.Receive() && !yield(io.MultiReader(bytes.NewReader(in.Msg().GetData()), apiv1.ReadChunks(in)))
 			cancel()
 			if enough {
@@ -107,7 +107,7 @@ func (n serverNetwork) Health() *apiv1.HealthResponse {
 	services, sites := n.d.follower.Health()
 	names := ""
 	select {
-	case <-n.d.names.Ready():
+	case <-n.d.names.Server.Ready():
 	default:
 		names = "the server does not listen"
 	}

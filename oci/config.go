@@ -34,6 +34,11 @@ type Config struct {
 	// BeforeStop is called before a running container of a pod is asked to stop, and the
 	// stop waits for it. It can remove the pod from services that send it work. Optional.
 	BeforeStop func(ctx context.Context, podID string) error
+	// AwaitRequests is called after BeforeStop, and returns when the pod has finished its work. Its context ends after the pod's
+	// grace, which then begins again with the stop signal. Optional.
+	AwaitRequests func(ctx context.Context, podID string)
+	// NamesSocket is the socket of the peer's name server, for which the keeper of logs stands by. Optional.
+	NamesSocket string
 	// CheckMount returns an error if access to the source of a mount would block. It is asked before a container starts, and
 	// before files are copied there. Optional.
 	CheckMount func(ctx context.Context, source string) error

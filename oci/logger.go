@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/keeper"
+	"starling.dev/starling/internal/standby"
 	"starling.dev/starling/oci/datadir"
 )
 
@@ -55,15 +56,23 @@ func RunLogger(args []string) error {
 		}
 	}
 
-	relays, large := &relays{}, make(pipeBudget, maxLargePipes)
+	shared := &logKeeper{large: make(pipeBudget, maxLargePipes)}
 	return keeper.Run(keeper.Config{
 		Command: "logger", Scope: os.Getenv("CONTAINER_NAMESPACE"), Files: []int{fdStdout, fdStderr}, Ready: fdReady,
-		Start: func(job keeper.Job) (func(context.Context), error) { return startLogging(job, relays, large) },
+		Start: shared.start,
 	}, args[0])
 }
 
-// startLogging opens the log of a container's run, and starts the relay of its pod.
-func startLogging(job keeper.Job, relays *relays, large pipeBudget) (run func(context.Context), err error) {
+// logKeeper is the state that the jobs of one keeper share.
+type logKeeper struct {
+	relays relays
+	large  pipeBudget
+	// standby starts the standby name server, which ends with the process.
+	standby sync.Once
+}
+
+// start opens the log of a container's run, and starts the relay of its pod.
+func (k *logKeeper) start(job keeper.Job) (run func(context.Context), err error) {
 	arg, err := parseLoggerArg(job.Arg)
 	if err != nil {
 		return nil, err
@@ -73,11 +82,14 @@ func startLogging(job keeper.Job, relays *relays, large pipeBudget) (run func(co
 	if job.Resumed {
 		writer.write(codeStderr, []byte(resumeNote), false)
 	}
-	release := relays.use(arg.network, arg.resolv)
+	release := k.relays.use(arg.network, arg.resolv)
+	if arg.names != "" {
+		k.standby.Do(func() { go standby.Run(context.Background(), arg.names) })
+	}
 
 	return func(asked context.Context) {
 		defer release()
-		copyStreams(asked, map[byte]*os.File{codeStdout: job.Files[0], codeStderr: job.Files[1]}, writer, large)
+		copyStreams(asked, map[byte]*os.File{codeStdout: job.Files[0], codeStderr: job.Files[1]}, writer, k.large)
 	}, nil
 }
 
@@ -124,6 +136,7 @@ type loggerArg struct {
 	envFile string // "" if the container has no further variables
 	network string // the path of the pod's network namespace, or ""
 	resolv  string // the pod's resolv.conf
+	names   string // [Config].NamesSocket
 }
 
 func parseLoggerArg(text string) (loggerArg, error) {
@@ -133,6 +146,7 @@ func parseLoggerArg(text string) (loggerArg, error) {
 	}
 	query := target.Query()
 	arg := loggerArg{dir: target.Path, envFile: query.Get("env"), network: query.Get("relay"), resolv: query.Get("resolv")}
+	arg.names = query.Get("names")
 	arg.run, err = strconv.ParseUint(query.Get("run"), 10, 64)
 	if err != nil {
 		return loggerArg{}, fmt.Errorf("read the logger's run %q: %w", query.Get("run"), err)

@@ -25,6 +25,8 @@ type Runtime struct {
 	// pods serialises the changes of a pod, by pod ID.
 	pods  keyed.Mutex
 	board exitBoard
+	// awaited holds how long the stop of a container has waited for open requests, as a time.Duration by ID.
+	awaited sync.Map
 	// resumed holds a resumption for each container that has been suspended, by ID.
 	resumed  sync.Map
 	overruns overruns

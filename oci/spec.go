@@ -173,6 +173,7 @@ func (r *Runtime) loggerArgs(rec record, pod host.PodSandbox, spec host.Containe
 		"env":      {spec.EnvFile},
 		"relay":    {pod.NetNS},
 		"resolv":   {pod.Resolv},
+		"names":    {r.cfg.NamesSocket},
 		"run":      {strconv.FormatUint(rec.Generation, 10)},
 		"bytes":    {strconv.FormatInt(cmp.Or(spec.Logs/int64(r.cfg.Log.withDefaults().Segments), r.cfg.Log.SegmentBytes), 10)},
 		"segments": {strconv.Itoa(r.cfg.Log.Segments)},

@@ -85,14 +85,31 @@ func (r *Runtime) Shutdown(ctx context.Context) error {
 	return errors.Join(append(errs, err)...)
 }
 
-// drain calls BeforeStop for a container that has a grace period, so that it gets no new
-// work.
+// drain prepares a container with a grace period for its stop signal: it gets no new work, and finishes the open requests.
 func (r *Runtime) drain(ctx context.Context, rec record) error {
-	if r.cfg.BeforeStop == nil || rec.Phase != phaseRunning || rec.Stop.Grace == 0 {
+	if rec.Phase != phaseRunning || rec.Stop.Grace == 0 {
 		return nil
 	}
-	if err := r.cfg.BeforeStop(ctx, rec.PodID); err != nil {
-		return fmt.Errorf("take pod %s out of its services: %w", rec.PodName, err)
+	if r.cfg.BeforeStop != nil {
+		if err := r.cfg.BeforeStop(ctx, rec.PodID); err != nil {
+			return fmt.Errorf("take pod %s out of its services: %w", rec.PodName, err)
+		}
+	}
+	if r.cfg.AwaitRequests == nil || rec.Signalled != 0 {
+		return nil
+	}
+
+	// A grace may be longer than any attempt, so the waits of all attempts add up.
+	earlier, _ := r.awaited.Load(rec.ID)
+	waited, _ := earlier.(time.Duration)
+	began := time.Now()
+	waiting, cancel := context.WithTimeout(ctx, rec.Stop.Grace-waited)
+	defer cancel()
+	r.cfg.AwaitRequests(waiting, rec.PodID)
+
+	if err := ctx.Err(); err != nil {
+		r.awaited.Store(rec.ID, waited+time.Since(began))
+		return fmt.Errorf("wait for the open requests of pod %s: %w", rec.PodName, err)
 	}
 	return nil
 }
@@ -173,6 +190,7 @@ func (r *Runtime) remove(ctx context.Context, rec record) error {
 	}
 	r.board.forget(rec.ID)
 	r.resumed.Delete(rec.ID)
+	r.awaited.Delete(rec.ID)
 	return nil
 }
 

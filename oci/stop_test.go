@@ -30,6 +30,22 @@ func TestGraceEndsAfterSeveralAttempts(t *testing.T) {
 	}
 }
 
+func TestTheSignalWaitsForOpenRequestsUpToTheGrace(t *testing.T) {
+	f := newFixture(t, func(c *Config) { c.AwaitRequests = func(ctx context.Context, _ string) { <-ctx.Done() } })
+	f.pod.Stop.Grace = 3 * shortAttempt
+	pid := f.ensure(app("stubborn"))[0].PID
+	f.await("app", "ignoring")
+
+	if f.tryToRemove() == nil || slices.Contains(f.lines("app", LogOptions{}), "signalled") {
+		t.Fatal("it got its signal although a request was open")
+	}
+	for attempts := 0; alive(pid); attempts++ {
+		if err := f.tryToRemove(); attempts == 60 {
+			t.Fatalf("it still runs: %v", err)
+		}
+	}
+}
+
 func TestLaterAttemptsNeitherKillNorSignalDuringTheGrace(t *testing.T) {
 	f := newFixture(t)
 	f.pod.Stop.Grace = time.Hour

@@ -12,7 +12,12 @@ type aliases struct {
 
 // note records whether a change of the directory can concern aliases.
 func (a *aliases) note(c service.Change) {
-	a.stale = a.stale || len(c.Pods)+len(c.GonePods)+len(c.Services)+len(c.GoneServices)+len(c.Machines)+len(c.GoneMachines) > 0
+	a.stale = a.stale || hasObjects(c)
+}
+
+// hasObjects reports whether a change adds, edits or removes anything.
+func hasObjects(c service.Change) bool {
+	return len(c.Pods)+len(c.GonePods)+len(c.Services)+len(c.GoneServices)+len(c.Machines)+len(c.GoneMachines) > 0
 }
 
 // translate passes the aliases to the kernel.

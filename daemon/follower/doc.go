@@ -7,7 +7,7 @@
 // repeated at any time.
 //
 // The state may be late. Steps that connect or stop pods therefore call the follower first: [Follower.Guard] and
-// [Follower.AdmitPorts] before a pod is connected, [Follower.Drain] before it is stopped.
+// [Follower.AdmitPorts] before a pod is connected, [Follower.Drain] and [Requests.Await] before it is stopped.
 //
 // Start reading at follower.go, then directory.go. Each of the other files holds one concern, such as host ports.
 package follower

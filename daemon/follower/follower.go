@@ -28,6 +28,9 @@ import (
 // Follower applies the core's state to this machine. It keeps the directory of names, the sites, and the
 // kernel's tables of services, policies and host ports up to date.
 type Follower struct {
+	// Requests waits for the open requests of a pod that is about to stop.
+	Requests *Requests
+
 	cfg       Config
 	graph     *lifecycle.Graph // of kind Pod
 	directory *service.Directory
@@ -90,6 +93,7 @@ func New(cfg Config) (*Follower, error) {
 	f.balancer.holder, f.balancer.watch = cfg.Holder, newWatcher(cfg.Probe, cfg.Heard, f.Nudge)
 	f.balancer.watch.onLost = cfg.OnLost
 	f.meter = newMeter(sites, f.directory)
+	f.Requests = &Requests{self: cfg.Self, directory: f.directory, sites: sites, lost: f.balancer.watch.Lost, ask: cfg.AwaitAt}
 	f.subscribe()
 	return f, nil
 }
@@ -199,7 +203,11 @@ func (f *Follower) stepLocked(ctx context.Context) error {
 	f.updateMachines(members)
 	f.departed = append(f.departed, addressesOf(f.directory, f.change.GonePods)...)
 	f.aliases.note(f.change)
+	changed := hasObjects(f.change) || f.change.Synced != f.directory.Synced()
 	effect := f.directory.Update(f.change)
+	if changed && f.cfg.OnDirectory != nil {
+		f.cfg.OnDirectory()
+	}
 	f.change = service.Change{}
 	select {
 	case <-f.loaded:
@@ -341,6 +349,10 @@ type Config struct {
 	Near func(crdt.MachineID) bool
 	// OnLost receives a watched member that has stopped answering, so that other machines can [Suspect] it. Optional; must not block.
 	OnLost func(crdt.MachineID)
+	// OnDirectory is called after each change of the directory. Optional; must not block.
+	OnDirectory func()
+	// AwaitAt calls [Requests.AwaitHere] on another machine. Only [Requests.Await] needs it.
+	AwaitAt func(ctx context.Context, machine crdt.MachineID, podID string) error
 	// PodIPv4 returns a pod's IPv4 address behind this machine. own is false if the NAT64 has to provide one.
 	PodIPv4 func(podID, mode string) (a netip.Addr, own bool)
 	// Scope is the scope of the names of the pods' links; see netstack.HostLink.

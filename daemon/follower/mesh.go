@@ -70,7 +70,7 @@ func meshOf(f *Follower) (m mesh) {
 
 		m.directory = f.directory
 		for _, p := range portsBehind(s) {
-			pods := sitePods(f.directory, p.Key, p.port)
+			pods := sitePods(f.directory, f.cfg.Self, p.Key, p.port)
 			for _, at := range slices.Concat(pods.At, pods.Traits.Fallback) {
 				behind[at] = true
 			}

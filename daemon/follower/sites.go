@@ -35,8 +35,8 @@ func newSites(cfg Config) (*site.Process, error) {
 	}, cfg.Log.With("part", "sites")), nil
 }
 
-// sitePods returns where the pods of a service or deployment accept connections to one of its ports.
-func sitePods(directory *service.Directory, k api.Key, port string) site.Pods {
+// sitePods returns where the pods of a service or deployment accept connections to one of its ports. self names this machine.
+func sitePods(directory *service.Directory, self string, k api.Key, port string) site.Pods {
 	pods := site.Pods{Service: k, Port: port}
 	s, ok := directory.Named(k.Namespace, k.Name)
 	if !ok {
@@ -55,6 +55,12 @@ func sitePods(directory *service.Directory, k api.Key, port string) site.Pods {
 	pods.Traits.Cohorts = cohorts(directory, s, pods.At)
 	pods.Traits.Fallback = service.Service{Endpoints: s.Fallback}.SiteTargets(i)
 	for n, e := range s.Endpoints {
+		p, _ := directory.Pod(api.Key{Kind: "Pod", Namespace: k.Namespace, Name: e.Pod})
+		pods.Traits.Doubted = directory.Rank(p) == service.Doubtful // all endpoints have one rank
+		if p.Home == self {
+			pods.Traits.Local = append(pods.Traits.Local, pods.At[n])
+		}
+
 		if !e.Far {
 			continue
 		}
@@ -103,11 +109,12 @@ func (f *Follower) serveSites() error {
 			}
 
 			known[p] = true
-			pods := sitePods(f.directory, p.Key, p.port)
+			pods := sitePods(f.directory, f.cfg.Self, p.Key, p.port)
 			mesh.describe(&pods)
 			now.Pods = append(now.Pods, pods)
 		}
 	}
+	f.Requests.set(f.members, now.Pods)
 	f.meter.enable(len(now.Sites) > 0)
 	return f.sites.Set(now)
 }

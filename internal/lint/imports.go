@@ -113,7 +113,7 @@ func outerRules() []Rule {
 		{Of: "gossip/join", Own: []string{"api", "crdt", "gossip", "identity", "internal/lobby"}},
 		{Of: "oci", Libraries: runtimes, Own: []string{
 			"api", "crdt", "host", "identity", "internal/keeper", "internal/keyed", "internal/printable",
-			"internal/wake", "lifecycle", "netstack/relay",
+			"internal/standby", "internal/wake", "lifecycle", "netstack/relay",
 			"oci/confine", "oci/datadir", "oci/declared", "oci/fault", "oci/imagestore", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
 		}},
 		{Of: "internal/apparmor", Libraries: runtimes},
@@ -182,7 +182,7 @@ func programRules() []Rule {
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/advisor", "internal/measure", "internal/history", "internal/metrics", "kinds/machine",
-			"internal/logs", "kinds/features", "kinds/selector",
+			"internal/logs", "internal/standby", "kinds/features", "kinds/selector",
 			"internal/alerting", "internal/explain", "internal/keyproof", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
 			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
@@ -203,6 +203,7 @@ func programRules() []Rule {
 		{Of: "internal/fsync"},
 		{Of: "internal/heap", Own: []string{"internal/wake"}},
 		{Of: "internal/keeper", Own: []string{"internal/heap", "internal/wake"}, Libraries: system},
+		{Of: "internal/standby", Own: []string{"host", "internal/wake", "netstack/dns", "netstack/linux", "netstack/service"}, Libraries: system},
 		{Of: "internal/keyed"},
 		{Of: "internal/lobby"},
 		{Of: "internal/progress", Own: []string{"api", "internal/printable", "internal/wake"}},

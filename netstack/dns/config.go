@@ -31,7 +31,7 @@ type Upstream func(ctx context.Context, query *dns.Msg) (*dns.Msg, error)
 
 // Config configures a Server. All fields but Machine, Port, Search and PodNamespace are required.
 type Config struct {
-	// Machine is the path of the network namespace to listen in; the process's own if empty.
+	// Machine is the path of the network namespace to listen in and to ask from; the process's own if empty.
 	Machine string
 	// Address is the machine's address in the cluster. It need not exist yet. Port is 53 if 0.
 	Address netip.Addr

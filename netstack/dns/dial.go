@@ -12,23 +12,29 @@ import (
 // dialer opens a connection to a resolver.
 type dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
-func fromMachine(ctx context.Context, network, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, network, address)
-}
-
-// dialerOf returns the dialer for the name servers that a pod names.
-func (s *Server) dialerOf(p service.Pod) dialer {
+// dialFrom returns a dialer for the network namespace at a path, or for that of the process if the path is empty.
+func dialFrom(namespace string) dialer {
+	if namespace == "" {
+		return new(net.Dialer).DialContext
+	}
 	return func(ctx context.Context, network, address string) (conn net.Conn, err error) {
-		server, _ := netip.ParseAddrPort(address)
-		if s.cfg.PodNamespace == nil || !s.asksItself(p, server.Addr().Unmap()) {
-			return fromMachine(ctx, network, address)
-		}
-
-		err = linux.In(s.cfg.PodNamespace(p.ID), func() error {
+		err = linux.In(namespace, func() error {
 			conn, err = new(net.Dialer).DialContext(ctx, network, address)
 			return err
 		})
 		return conn, err
+	}
+}
+
+// dialerOf returns the dialer for the name servers that a pod names.
+func (s *Server) dialerOf(p service.Pod) dialer {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		namespace := s.cfg.Machine
+		server, _ := netip.ParseAddrPort(address)
+		if s.cfg.PodNamespace != nil && s.asksItself(p, server.Addr().Unmap()) {
+			namespace = s.cfg.PodNamespace(p.ID)
+		}
+		return dialFrom(namespace)(ctx, network, address)
 	}
 }
 

@@ -29,6 +29,8 @@ const (
 	burstBytes = 1 << 20
 	// patience is the timeout for an answer from upstream.
 	patience = 5 * time.Second
+	// finishTime is the timeout for open queries when the server stops.
+	finishTime = time.Second
 )
 
 // Server is a name server. It is a task that runs until its context ends.
@@ -77,24 +79,21 @@ const maxConns = 128
 
 // Run answers queries until the context ends. It may be called again after an error.
 func (s *Server) Run(ctx context.Context) error {
-	udp, tcp, err := s.listen(ctx)
+	udp, tcp, err := s.Listen(ctx)
 	if err != nil {
-		return fmt.Errorf("listen for names at %s: %w", netip.AddrPortFrom(s.cfg.Address, s.cfg.Port), err)
+		return err
 	}
+	return s.Serve(ctx, udp, tcp)
+}
+
+// Serve is like Run, on sockets from [Server.Listen]. It finishes the queries that it has read, and closes the sockets.
+func (s *Server) Serve(ctx context.Context, udp net.PacketConn, tcp net.Listener) error {
+	defer udp.Close()
+	defer tcp.Close()
+
 	group, ctx := errgroup.WithContext(ctx)
-	handler := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) { s.serve(ctx, w, q) })
-	for _, server := range []*dns.Server{{PacketConn: udp, Handler: handler}, {Listener: lobby.New(maxConns).Listen(tcp), Handler: handler}} {
-		stop := context.AfterFunc(ctx, func() {
-			udp.Close()
-			tcp.Close()
-		})
-		defer stop()
-		group.Go(func() error {
-			if err := server.ActivateAndServe(); err != nil && ctx.Err() == nil {
-				return fmt.Errorf("answer for names: %w", err)
-			}
-			return nil
-		})
+	for _, server := range []*dns.Server{{PacketConn: udp}, {Listener: lobby.New(maxConns).Listen(tcp)}} {
+		group.Go(func() error { return s.serveSocket(ctx, server) })
 	}
 	select {
 	case <-s.ready:
@@ -104,9 +103,27 @@ func (s *Server) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// listen opens both sockets. The address need not exist yet: the machine's network is set up only
+// serveSocket runs the server of one socket until the context ends, and gives open queries finishTime more.
+func (s *Server) serveSocket(ctx context.Context, server *dns.Server) error {
+	answering, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	defer abandon()
+
+	server.Handler = dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) { s.serve(answering, w, q) })
+	server.NotifyStartedFunc = func() {
+		context.AfterFunc(ctx, func() {
+			time.AfterFunc(finishTime, abandon)
+			_ = server.ShutdownContext(answering) // clients repeat the queries that are left
+		})
+	}
+	if err := server.ActivateAndServe(); err != nil && ctx.Err() == nil {
+		return fmt.Errorf("answer for names: %w", err)
+	}
+	return nil
+}
+
+// Listen opens both sockets. The address need not exist yet: the machine's network is set up only
 // after the cluster's state is known.
-func (s *Server) listen(ctx context.Context) (udp net.PacketConn, tcp net.Listener, err error) {
+func (s *Server) Listen(ctx context.Context) (udp net.PacketConn, tcp net.Listener, err error) {
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		var failed error
 		err := c.Control(func(fd uintptr) {
@@ -125,7 +142,10 @@ func (s *Server) listen(ctx context.Context) (udp net.PacketConn, tcp net.Listen
 		}
 		return nil
 	})
-	return udp, tcp, err
+	if err != nil {
+		return nil, nil, fmt.Errorf("listen for names at %s: %w", at, err)
+	}
+	return udp, tcp, nil
 }
 
 func (s *Server) serve(ctx context.Context, w dns.ResponseWriter, q *dns.Msg) {

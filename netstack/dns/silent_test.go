@@ -32,7 +32,7 @@ func TestADeadResolverIsAskedLastUntilItReturns(t *testing.T) {
 	stop()
 
 	var r resolvers
-	if _, err := r.ask(t.Context(), q, servers, fromMachine); err != nil {
+	if _, err := r.ask(t.Context(), q, servers, dialFrom("")); err != nil {
 		t.Fatal(err)
 	}
 	if order, due := r.plan(servers); !slices.Equal(order, []string{second, first}) || !slices.Equal(due, servers[:1]) {
@@ -40,7 +40,7 @@ func TestADeadResolverIsAskedLastUntilItReturns(t *testing.T) {
 	}
 
 	resolverAt(t, first)
-	r.probe(t.Context(), q, first, fromMachine)
+	r.probe(t.Context(), q, first, dialFrom(""))
 	if order, due := r.plan(servers); !slices.Equal(order, servers) || len(due) > 0 {
 		t.Errorf("after its return, the order is %v, and %v are probed", order, due)
 	}

@@ -18,6 +18,9 @@ const oneServer = 2 * time.Second
 
 // Forwarder forwards queries to the machine's resolvers and caches their answers.
 type Forwarder struct {
+	// Machine is the path of the network namespace to ask from; the process's own if empty. Set it before the first query.
+	Machine string
+
 	files  []string
 	own    netip.Addr
 	cache  *cache
@@ -65,7 +68,7 @@ func (f *Forwarder) Ask(ctx context.Context, q *dns.Msg) (*dns.Msg, error) {
 		return nil, err // no fault of the resolvers
 	}
 
-	m, err := f.asked.ask(ctx, q, servers, fromMachine)
+	m, err := f.asked.ask(ctx, q, servers, dialFrom(f.Machine))
 	f.failed.note(servers, q.Question[0].Name, err, time.Now())
 	if err == nil {
 		f.cache.put(q, m)

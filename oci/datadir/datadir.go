@@ -54,6 +54,17 @@ const pipes = ".pipes"
 // Pipes returns a place for the pipes of commands that run in containers. It works while the machine's disk is full.
 func (d Dir) Pipes() (string, error) { return filepath.Join(string(d), pipes), d.create() }
 
+// names is the name of the socket for standby name servers. No pod has this ID.
+const names = ".names"
+
+// NamesSocket returns the path at which the keepers of logs reach the peer's name server.
+func (d Dir) NamesSocket() (string, error) {
+	if err := d.create(); err != nil {
+		return "", err
+	}
+	return filepath.Join(string(d), names), nil
+}
+
 func (d Dir) path(id host.DataID) string {
 	return filepath.Join(string(d), id.PodID, filepath.Base(id.Container+"."+id.Version))
 }
@@ -92,7 +103,7 @@ func (d Dir) Prune(podID string, keep []host.DataID) error {
 
 // Sweep removes the data of all other pods.
 func (d Dir) Sweep(keep func(podID string) bool) error {
-	return d.removeOthers(string(d), func(name string) bool { return name == pipes || keep(name) })
+	return d.removeOthers(string(d), func(name string) bool { return name == pipes || name == names || keep(name) })
 }
 
 // Remove removes the directory.

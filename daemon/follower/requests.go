@@ -1,0 +1,94 @@
+package follower
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/netstack/service"
+	"starling.dev/starling/netstack/site"
+)
+
+// Requests waits for the requests that sites have open at a pod.
+type Requests struct {
+	self      string
+	directory *service.Directory
+	sites     *site.Process
+	lost      func(crdt.MachineID) bool
+	ask       func(ctx context.Context, machine crdt.MachineID, podID string) error
+
+	mu      sync.Mutex                // guards the fields below; their values are immutable
+	members map[string]crdt.MachineID // by name
+	served  []site.Pods
+}
+
+func (r *Requests) set(members map[string]crdt.MachineID, served []site.Pods) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.members, r.served = members, served
+}
+
+// Await returns when the requests that the sites of all machines have open at a pod have ended, or when the context ends. Call it
+// after [Follower.Drain]. It skips machines that don't answer, or that run a release without the call.
+func (r *Requests) Await(ctx context.Context, podID string) {
+	r.mu.Lock()
+	members, served := r.members, r.served
+	r.mu.Unlock()
+
+	// The pod's labels and services may have changed since it got its requests, but its namespace has not.
+	key, _ := r.find(podID)
+	if !slices.ContainsFunc(served, func(p site.Pods) bool { return p.Service.Namespace == key.Namespace }) {
+		return
+	}
+
+	var others sync.WaitGroup
+	for name, id := range members {
+		if name != r.self && r.answers(name, id) {
+			others.Go(func() { r.awaitAt(ctx, name, id, podID) })
+		}
+	}
+	_ = r.AwaitHere(ctx, podID) // fails only with the context
+	others.Wait()
+}
+
+// AwaitHere is like Await, for the sites of this machine. It returns the context's error if that ends first.
+func (r *Requests) AwaitHere(ctx context.Context, podID string) error {
+	_, addresses := r.find(podID)
+	if len(addresses) == 0 {
+		return nil
+	}
+	return r.sites.AwaitRequests(ctx, addresses)
+}
+
+// awaitAt waits for another machine for as long as that answers.
+func (r *Requests) awaitAt(ctx context.Context, name string, id crdt.MachineID, podID string) {
+	ctx, cancel := context.WithCancel(ctx)
+	var call sync.WaitGroup
+	call.Go(func() {
+		defer cancel()
+		_ = r.ask(ctx, id, podID) // no failure may hold up the stop
+	})
+
+	for wake.After(ctx, watchEvery) && r.answers(name, id) {
+	}
+	cancel()
+	call.Wait()
+}
+
+func (r *Requests) answers(name string, id crdt.MachineID) bool {
+	m, known := r.directory.Machine(name)
+	return known && !m.Silent && !r.lost(id)
+}
+
+// find returns the key and the addresses of a pod, or zero values.
+func (r *Requests) find(podID string) (api.Key, []netip.Addr) {
+	found := r.directory.PodsIf(func(p service.Pod) bool { return p.ID == podID })
+	if len(found) == 0 {
+		return api.Key{}, nil
+	}
+	return found[0].Key, addressesOf(r.directory, []api.Key{found[0].Key})
+}
