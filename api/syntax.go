@@ -36,7 +36,7 @@ func (d *document) body() (body *yaml.Node) {
 		return nil
 	}
 
-	if spaced := spaceColons(text, mask); spaced != text {
+	if spaced := spaceColons(spaceComments(text, mask), mask); spaced != text {
 		text, d.lines = spaced, strings.Split(spaced, "\n") // the parser's columns refer to these lines
 	}
 

@@ -44,6 +44,31 @@ func TestTextAsWritten(t *testing.T) {
 	}
 }
 
+func TestACommentMayFollowAQuoteOrABracketDirectly(t *testing.T) {
+	specs, err := builtin.ParseYAML("x", []byte(`kind: Config
+name: a
+spec:
+  files: {f: "é]#"}#one
+  values:
+    double: "a'#b"#two
+    single: 'c'#three
+    plain: d"#e
+    block: |
+      "f"#g
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for path, want := range map[string]string{
+		"files.f": "é]#", "values.double": "a'#b", "values.single": "c", "values.plain": `d"#e`, "values.block": "\"f\"#g\n",
+	} {
+		if got := specs[0].Fields.String("spec." + path); got != want {
+			t.Errorf("%s is %q, want %q", path, got, want)
+		}
+	}
+}
+
 func encodings(text string) map[string][]byte {
 	wide := func(order binary.AppendByteOrder, text string) (data []byte) {
 		for _, unit := range utf16.Encode([]rune(text)) {
@@ -69,6 +94,7 @@ func TestAgreesWithJSON(t *testing.T) {
 
 	// These have wrongly indented brackets, quotes or comments, a directive without a document, or - between brackets.
 	tolerated := []string{"9C9N", "QB6E", "S98Z", "DK95/01", "Y79Y/003", "9MMA", "G5U8", "YJV2"}
+	tolerated = append(tolerated, "SU5Z", "9JBA") // a comment right after a quote or a bracket
 	const suite = "../../shared/yaml-test-suite/"
 
 	_ = fs.WalkDir(os.DirFS(suite), ".", func(path string, _ fs.DirEntry, err error) error {
