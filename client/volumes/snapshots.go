@@ -39,8 +39,8 @@ func Plan(ctx context.Context, peer *client.Client, req *apiv1.ApplyRequest) (*a
 
 // AwaitRestore waits until the volume continues from the data that a rollback has asked for.
 func (v Volume) AwaitRestore(ctx context.Context) error {
-	say := v.Say
-	v.Say = func(format string, args ...any) { say(v.Key.String()+": "+format, args...) } // a rollback may have several volumes
+	say, key := v.Say, client.KeyOf(v.Key)
+	v.Say = func(format string, args ...any) { say(key.String()+": "+format, args...) } // a rollback may have several volumes
 
 	s, err := v.await(ctx, volume.StepHold, func(s state) bool {
 		_, pending := s.Restoring()
