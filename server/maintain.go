@@ -89,6 +89,20 @@ func checkOf(s engine.Seen) *apiv1.Check {
 	for _, name := range status.Keys("status.containers") {
 		out.Processes = append(out.Processes, status.Int(api.Child("status.containers", name)+".pid"))
 	}
-	out.Spec = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, o.GetId(), o.GetFields())))
+	out.Spec = checkDigest(o)
 	return out
+}
+
+// checkDigest changes when an object has a good reason for other processes: it was edited, or a main container has finished its work.
+// The previous release judges an upgrade by comparing this digest with its own, so it must stay the same otherwise.
+func checkDigest(o *apiv1.Object) string {
+	text := fmt.Append(nil, o.GetId(), o.GetFields())
+	spec, status := api.Fields(o.GetFields()), api.Fields(o.GetStatus())
+	for _, name := range status.Keys("status.containers") {
+		isMain := spec.String(api.Child("spec.containers", name)+".role") == ""
+		if isMain && status[api.Child("status.containers", name)+".exit"] == api.Int(0) {
+			text = fmt.Append(text, " ", name)
+		}
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }
