@@ -18,6 +18,9 @@ func (k disk) isThin() bool {
 	return err == nil
 }
 
+// reservesSpace reports whether trim has anything to give back.
+func (k disk) reservesSpace() bool { return k.sized() && (!k.isThin() || k.length("fs/reserve") > 0) }
+
 func (k disk) markThin() error { return fsync.Replace(k.at("thin"), nil) }
 
 // createThin is like create, but reserves no space.

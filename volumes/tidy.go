@@ -54,6 +54,12 @@ func (k Known) role(d *record.Data) record.Role {
 	return d.Role
 }
 
+// isRetired reports whether no pod will write to data, unless a person brings it back.
+func (k Known) isRetired(d *record.Data) bool {
+	role := k.role(d)
+	return (role == record.Aside || role == deleted) && d.Volume != "" && len(d.Users) == 0
+}
+
 // surplusKept is how long a copy stays that is no longer needed.
 const surplusKept = 10 * time.Minute
 
@@ -84,7 +90,7 @@ func (s *Store) Run(ctx context.Context) error {
 }
 
 // Tidy sets aside the data that a volume has left behind, and deletes data that has been useless for long enough.
-// passed is the time since the last call.
+// Data that was set aside, or whose volume was deleted, gives its unused space back. passed is the time since the last call.
 func (s *Store) Tidy(ctx context.Context, passed time.Duration) (err error) {
 	for _, key := range s.keys() {
 		n := s.name(key)
@@ -111,7 +117,7 @@ func (n *volumeDir) tidy(passed time.Duration, k Known) error {
 			} else if d.Unwanted >= k.keeps(d) || k.isSurplus(r, d) {
 				expired = append(expired, d.Name)
 			}
-			if d.Role == record.Aside && d.Volume != "" && len(d.Users) == 0 && n.disk(d).length("fs/reserve") > 0 {
+			if k.isRetired(d) && n.disk(d).reservesSpace() {
 				_ = n.disk(d).trim() // it only saves space
 			}
 		}
