@@ -60,7 +60,8 @@ func withDefaults(w *writes, edits []Edit) []Edit {
 	return edits
 }
 
-// checkQuotas refuses valid edits that would take a namespace beyond its quota.
+// checkQuotas refuses valid edits that would take a namespace beyond its quota. The return from a failed rollout may take as much
+// as the namespace had before that.
 func checkQuotas(w *writes, edits []Edit) *api.Error {
 	all := limited(w, edits)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -70,7 +71,14 @@ func checkQuotas(w *writes, edits []Edit) *api.Error {
 				after[e.Key] = fieldsAfter(w, e)
 			}
 		}
-		if fault := namespace.Check(w.c.Cluster(nil), name, all[name], after); fault != nil {
+		fault := namespace.Check(w.c.Cluster(nil), name, all[name], after)
+		if fault == nil {
+			continue
+		}
+
+		history := newRollouts(w.c, name, edits)
+		failure, undone := history.undoneFailure(edits)
+		if !undone || !namespace.WithinEarlier(w.c.Cluster(nil), name, all[name], after, history.before(failure)) {
 			return fault
 		}
 	}
