@@ -29,6 +29,7 @@ import (
 // capabilities, no new privileges, and masked paths.
 func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec record, image containerd.Image) []oci.SpecOpts {
 	options := []oci.SpecOpts{
+		withVersion,
 		users.With(image, spec),
 		oci.WithEnv(environment(pod, spec)),
 		withPath,
@@ -59,6 +60,13 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 		options = append(options, withNetwork(pod.NetNS))
 	}
 	return append(options, confine.With(spec.Isolation), confine.WithAppArmor(spec.Isolation, r.cfg.AppArmorProfile))
+}
+
+// withVersion declares a version of the OCI specification that every runtime accepts. containerd would declare the newest,
+// which the crun of Debian 12 refuses.
+func withVersion(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+	s.Version = "1.0.2"
+	return nil
 }
 
 // withPath adds the usual PATH if neither the image nor the spec sets one.

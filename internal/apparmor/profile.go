@@ -21,7 +21,8 @@ func rules() []string {
 		"signal receive", // the runtime may have any profile, and a sender's own profile decides whether it may send
 	}
 
-	for _, label := range []string{Name, Name + "//&unconfined"} { // some kernels stack the profile on the runtime's label
+	// The kernel may stack the profile on the runtime's label, and sorts the names of a stack. AppArmor 4 has labels for crun and runc.
+	for _, label := range []string{Name, Name + "//&unconfined", "crun//&" + Name, "runc//&" + Name} {
 		list = append(list, "ptrace peer="+label, "signal send peer="+label)
 	}
 

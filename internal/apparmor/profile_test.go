@@ -72,3 +72,13 @@ func TestProfileLeavesTheContainersOwnFilesWritable(t *testing.T) {
 		}
 	}
 }
+
+func TestProcessesMaySignalEachOtherUnderTheLabelOfTheirRuntime(t *testing.T) {
+	for peer, allowed := range map[string]bool{"crun//&" + Name: true, "runc//&" + Name: true, "crun": false, "unconfined": false} {
+		for _, rule := range []string{"signal send peer=" + peer, "ptrace peer=" + peer} {
+			if covers(t, rule) != allowed {
+				t.Errorf("%s: allowed is %t", rule, !allowed)
+			}
+		}
+	}
+}
