@@ -51,6 +51,9 @@ func (c *Containers) Ensure(ctx context.Context, pod host.PodSandbox, specs []ho
 	var group sync.WaitGroup
 	group.Go(func() { retired = c.retire(ctx, unlisted) })
 	statuses, err := c.ensureInOrder(ctx, pod, specs, listed)
+	if err := weightsOfSpecs(specs).apply(podCgroup(c.cfg.Namespace, pod.ID)); err != nil {
+		c.cfg.Logger.Warn("a pod may not get its share of a busy processor", "pod", pod.Name, "error", err)
+	}
 	group.Wait()
 	return statuses, c.explain(errors.Join(err, retired))
 }

@@ -76,6 +76,13 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 	}
 	spec.Mounts = append(volumes, spec.Mounts...)
 	pod.NetNS = networkOf(pod, spec)
+
+	release, err := c.turns.take(ctx)
+	if err != nil {
+		return nil, startFailure(rec, err)
+	}
+	defer release()
+
 	container, err := c.define(ctx, withMachineNames(pod), spec, rec, image)
 	if spec.Disk > 0 { // even after an error, since the container may exist
 		c.diskLimits.created.Add(1)

@@ -184,9 +184,7 @@ func (l *Leases) start(ctx context.Context, podID string) error {
 	// The guard is independent of this program. This goroutine only reaps it if it ends
 	// first.
 	go func() { _ = cmd.Wait() }()
-	if deadline, ok := ctx.Deadline(); ok {
-		_ = ready.SetReadDeadline(deadline) // pipes support deadlines
-	}
+	defer context.AfterFunc(ctx, func() { ready.Close() })()
 	if _, err := ready.Read(make([]byte, 1)); err != nil {
 		return fmt.Errorf("start the guard of a lease: it ended before the pod was guarded: %w", err)
 	}

@@ -38,7 +38,7 @@ func oomScore(spec host.ContainerSpec) int {
 }
 
 // resources converts a container's limits for the OCI runtime. The quota is the most that a
-// container may use. The shares are its part when the machine is full. runc translates both
+// container may use. The shares only inform its programs; see [cpuWeights]. runc translates both
 // for cgroup v2. swap says whether the kernel can limit swap.
 func resources(spec host.ContainerSpec, swap bool) *specs.LinuxResources {
 	processes := cmp.Or(spec.Processes, defaultProcesses)

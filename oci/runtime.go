@@ -3,6 +3,7 @@ package oci
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -32,6 +33,7 @@ type Runtime struct {
 	overruns overruns
 
 	diskLimits diskLimits
+	turns      startTurns
 }
 
 // New returns a Runtime. It does not connect. containerd may stop and start at any time,
@@ -49,7 +51,7 @@ func New(cfg Config) (*Runtime, error) {
 		return nil, fmt.Errorf("prepare the connection to containerd at %s: %w", cfg.Socket, err)
 	}
 	images := imagestore.New(client, imagestore.Config{Logger: cfg.Logger, Socket: cfg.Socket, Sources: cfg.Sources})
-	return &Runtime{cfg: cfg, client: client, images: images, board: newExitBoard()}, nil
+	return &Runtime{cfg: cfg, client: client, images: images, turns: newStartTurns(runtime.NumCPU()), board: newExitBoard()}, nil
 }
 
 // Close closes the connection. Containers keep running.

@@ -49,6 +49,8 @@ func container() lifecycle.Loop {
 			Do:       host.Do(apply),
 			Undo:     host.Undo(stop),
 			Expect:   started,
+
+			UntilStalled: true, // a machine starts only a few containers at once, and the wait for a turn must not count
 		}},
 	}
 }
