@@ -45,14 +45,15 @@ func (f *Follower) takeLost() []lostPods {
 	return lost
 }
 
-// giveUp makes the kernel forget connections to lost pods. If the machine still answers, only its peer is gone:
-// the pods still serve, and giveUp does nothing. A client whose connection was forgotten learns at its next
-// packet that it has ended. Otherwise it would learn this only when the pod runs elsewhere.
+// giveUp makes the kernel forget connections to lost pods. Clients that are still connecting then reach another pod. The others
+// learn at their next packet that their connection has ended, instead of when the pod runs elsewhere. If the machine still
+// answers, only its peer is gone: the pods still serve, and their open connections stay.
 func (f *Follower) giveUp(ctx context.Context, l lostPods) error {
-	if answers(ctx, l.machine) {
-		return nil
+	_, err := f.table.ForgetUnanswered(l.pods)
+	if !answers(ctx, l.machine) {
+		_, err = f.table.Forget(l.pods, false)
 	}
-	if _, err := f.table.Forget(l.pods, false); err != nil {
+	if err != nil {
 		f.cfg.Log.Warn("could not close the connections to a lost machine", "machine", l.machine, "error", err)
 	}
 	return nil

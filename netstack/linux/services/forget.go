@@ -7,6 +7,7 @@ import (
 	"net/netip"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 )
@@ -16,6 +17,19 @@ import (
 // with a pod that accepts no new connections. Forget reads all connections of the machine, so pass
 // all pods in one call.
 func (t *Table) Forget(pods []netip.Addr, udpOnly bool) (int, error) {
+	return t.forget(pods, func(flow *netlink.ConntrackFlow) bool { return !udpOnly || flow.Forward.Protocol == unix.IPPROTO_UDP })
+}
+
+// ForgetUnanswered is like Forget, for the TCP connections that the pods have not accepted. When a client repeats its first
+// packet, the service chooses a pod again.
+func (t *Table) ForgetUnanswered(pods []netip.Addr) (int, error) {
+	return t.forget(pods, func(flow *netlink.ConntrackFlow) bool {
+		tcp, ok := flow.ProtoInfo.(*netlink.ProtoInfoTCP)
+		return ok && tcp.State == nl.TCP_CONNTRACK_SYN_SENT
+	})
+}
+
+func (t *Table) forget(pods []netip.Addr, selected func(*netlink.ConntrackFlow) bool) (int, error) {
 	if len(pods) == 0 {
 		return 0, nil
 	}
@@ -24,7 +38,7 @@ func (t *Table) Forget(pods []netip.Addr, udpOnly bool) (int, error) {
 		return 0, fmt.Errorf("open a conntrack socket: %w", err)
 	}
 	defer h.Close()
-	f := forgotten{pods: make(map[netip.Addr]struct{}, len(pods)), prefix: t.cfg.Prefix, udpOnly: udpOnly, external: t.externals()}
+	f := forgotten{pods: make(map[netip.Addr]struct{}, len(pods)), prefix: t.cfg.Prefix, selected: selected, external: t.externals()}
 	for _, a := range pods {
 		f.pods[a] = struct{}{}
 	}
@@ -37,9 +51,9 @@ func (t *Table) Forget(pods []netip.Addr, udpOnly bool) (int, error) {
 
 // forgotten matches connections to a service or load balancer that one of the pods answers.
 type forgotten struct {
-	pods    map[netip.Addr]struct{}
-	prefix  netip.Prefix
-	udpOnly bool
+	pods     map[netip.Addr]struct{}
+	prefix   netip.Prefix
+	selected func(*netlink.ConntrackFlow) bool
 	// external holds the addresses of load balancers.
 	external map[netip.Addr]struct{}
 }
@@ -55,7 +69,7 @@ func (t *Table) externals() map[netip.Addr]struct{} {
 
 // MatchConntrackFlow implements netlink.CustomConntrackFilter.
 func (f forgotten) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
-	if f.udpOnly && flow.Forward.Protocol != unix.IPPROTO_UDP {
+	if !f.selected(flow) {
 		return false
 	}
 	to := address(flow.Forward.DstIP)

@@ -128,6 +128,38 @@ func TestEndpointsLeaveAndJoin(t *testing.T) {
 	}
 }
 
+func TestAnUnansweredConnectionMovesToAnotherPod(t *testing.T) {
+	w := newWorld(t, 3)
+	w.Serve(1, 8080)
+	w.Serve(2, 8080)
+	s, lost := w.service(1, 1), []netip.Addr{w.Pods[1].Address}
+	w.sync(s)
+	accepted, err := w.Dial(w.Pods[0].Space, "tcp", at(s))
+	check(t, err)
+	defer accepted.Close()
+	if forgot, err := w.table.ForgetUnanswered(lost); err != nil || forgot != 0 {
+		t.Errorf("forgot %d accepted connections, %v", forgot, err)
+	}
+
+	w.ShIn(w.Pods[1].Space, "nft 'table inet dead { chain in { type filter hook input priority 0; tcp dport 8080 drop; }; }'")
+	connected := make(chan error, 1) // the only result
+	go func() {
+		connected <- w.In(w.Pods[0].Space, func() error {
+			conn, err := net.DialTimeout("tcp", at(s).String(), 15*patience)
+			if err != nil {
+				return err
+			}
+			return conn.Close()
+		})
+	}()
+	w.Sh("timeout 30 sh -c 'until conntrack -L -f ipv6 2>&1 | grep -q SYN_SENT; do :; done'")
+
+	w.sync(w.service(1, 2))
+	_, err = w.table.ForgetUnanswered(lost)
+	check(t, err)
+	check(t, <-connected)
+}
+
 func say(t *testing.T, conn net.Conn) string {
 	t.Helper()
 	answer, err := linuxtest.Say(conn)
