@@ -61,15 +61,6 @@ func TestNames(t *testing.T) {
 	for q, answer := range want {
 		until(t, q, func() bool { return client.resolve(t, own, q) == answer })
 	}
-
-	// Names also resolve without the machine's peer.
-	machine := fmt.Sprint(client.machine(t))
-	c.whole(t)
-	c.laboratory(t, "kill", machine, "--peer")
-	const q = "m1.machine.cluster. AAAA"
-	if got := client.resolve(t, own, q); got != want[q] {
-		t.Errorf("while the peer is dead, %s is %q, want %s", q, got, want[q])
-	}
 }
 
 // During a partition, the names of unreachable pods remain, because those pods may still run.

@@ -197,8 +197,8 @@ func (l *laptop) upgrades(t *testing.T, release string) {
 	says(t, l.c.must(t, 2, "user", "ls"), "alice")
 }
 
-// A pod's query gets no refusal while the peer is down. So its resolver repeats the query, and doesn't fail.
-func TestNamesWaitForARestartingPeer(t *testing.T) {
+// The keeper of logs answers a pod's queries while the peer is down.
+func TestNamesOutliveThePeer(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/client")
 	c.whole(t)
@@ -208,7 +208,7 @@ func TestNamesWaitForARestartingPeer(t *testing.T) {
 	if err := c.lab.Stop(client.machine(t)); err != nil {
 		t.Fatal(err)
 	}
-	says(t, client.resolve(t, own, "client.default.pod.cluster. AAAA"), "timeout")
+	says(t, client.resolve(t, own, "client.default.pod.cluster. AAAA"), client.status("address"))
 }
 
 // A machine is upgraded although all others are silent, also at the second try.

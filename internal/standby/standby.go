@@ -116,7 +116,7 @@ func (s *standby) takeOver(ctx context.Context) {
 	}
 	server, err := s.load()
 	if err != nil {
-		s.replace(nil) // clients are refused at once then, and any peer can open the port
+		s.replace(nil) // so that any peer can open the port
 		return
 	}
 
