@@ -35,7 +35,7 @@ func (p *Project) fitPeers(ctx context.Context, c Cluster) error {
 	}
 
 	for _, m := range machines.GetObjects() {
-		if !features.Lacks(m.GetStatus(), features.Current) || m.GetDeleting() {
+		if !features.Lacks(m.GetStatus(), features.Latest()) || m.GetDeleting() {
 			continue
 		}
 		if len(p.restrictions) > 0 && features.Lacks(m.GetStatus(), features.Docker) {

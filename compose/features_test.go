@@ -24,7 +24,7 @@ func TestAnOlderPeerGetsNoNewField(t *testing.T) {
 	const field = "spec.network.alias"
 	key := api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}
 
-	for _, level := range []int{0, features.Current} {
+	for _, level := range []int{0, features.Latest()} {
 		p := &Project{Namespace: "p", Objects: map[api.Key]api.Fields{key: {field: "true", app + "image": `"a"`}}}
 		if _, err := p.Track(t.Context(), oneMachine{"status.version": `"1"`, features.Field: api.Int(level)}, false); err != nil {
 			t.Fatal(err)
@@ -49,7 +49,7 @@ func TestAnOlderPeerLosesNoStatedRestriction(t *testing.T) {
 		`secrets: [{source: s, mode: 0444}]`:                        "",
 		`secrets: [s]`:                                              "",
 	} {
-		for _, level := range []int{0, features.Current} {
+		for _, level := range []int{0, features.Latest()} {
 			p, err := read(t, "a: {image: a, "+settings+"}}\nsecrets: {s: {file: ./tls.key}", Options{})
 			if err != nil {
 				t.Fatal(err)

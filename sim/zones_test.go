@@ -175,7 +175,7 @@ func TestZonesWaitForAManagerOfTheEarlierRelease(t *testing.T) {
 	s.setZones(letters)
 	s.wantVoters(letters, letters)
 
-	s.reportLevel(s.machines[3], features.Current)
+	s.reportLevel(s.machines[3], int64(features.Latest()))
 	s.wantVoters(letters, "abc")
 }
 

@@ -8,6 +8,8 @@ import (
 
 // Options holds the filters for the requests of a route. The fields are in the order in which they apply.
 type Options struct {
+	// Partial says that the route's path may end within a segment of the request's.
+	Partial bool `json:",omitempty"`
 	// ResponseHeaders replaces headers of each response, refusals included. An empty value removes the header.
 	ResponseHeaders map[string]string `json:",omitempty"`
 	// Allow lists the visitors that are admitted. Without any range, all are.

@@ -1,7 +1,3 @@
-// Package features says which spec fields the peers of a cluster know.
-//
-// A peer ignores a field that its release lacks, and would run the pod without it. So each peer reports its feature level,
-// a field names the level that added it ([api.Field.Since]), and nothing writes the field while a machine is behind.
 package features
 
 import (
@@ -30,9 +26,12 @@ const (
 	Zones = 8
 	// Data adds snapshots, rollbacks with data, and shared storage.
 	Data = 9
-	// Current is the level of this program.
-	Current = Data
+	// Maintenance adds turns for planned moves, pods that stay on a drained machine, and partial paths of routes.
+	Maintenance = 10
 )
+
+// Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
+func Latest() int { return Maintenance }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"

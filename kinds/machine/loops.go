@@ -73,7 +73,7 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 		"status.version":         api.Str(inv.Version),
 		"status.level":           api.Int(inv.Level),
 		digests.FieldSupported:   "true",
-		features.Field:           api.Int(features.Current),
+		features.Field:           api.Int(features.Latest()),
 		"status.address":         api.Str(address),
 	}
 	if u := inv.Upgrade; u.Phase != "" {

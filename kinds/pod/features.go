@@ -14,7 +14,7 @@ import (
 func avoidOldPeers(v lifecycle.View, spec api.Fields, machines []sched.Machine) {
 	for _, o := range v.Objects("Machine") {
 		status := o.Select("status.version", features.Field)
-		if !features.Lacks(status, features.Current) {
+		if !features.Lacks(status, features.Latest()) {
 			continue
 		}
 

@@ -31,7 +31,7 @@ func TestAPodAvoidsAPeerThatWouldIgnoreItsFields(t *testing.T) {
 		t.Errorf("its volume goes to %s, where the pod can't run", home)
 	}
 
-	c.All[1].Results["inventory"].Outputs[features.Field] = api.Int(features.Current)
+	c.All[1].Results["inventory"].Outputs[features.Field] = api.Int(features.Latest())
 	if out, err := schedule(c, in); err != nil || out.String("status.machine") != "b" {
 		t.Errorf("after the upgrade of b: %v, %v", out, err)
 	}

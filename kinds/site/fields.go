@@ -48,6 +48,9 @@ func optionFields() []api.Field {
 		fields[i].Since = features.Traffic
 	}
 	return append(fields, api.Field{
+		Path: "spec.routes.*.partial", Type: api.TypeBool, Since: features.Maintenance,
+		Doc: "Whether the route's path may end within a segment, so that /admin also matches /admin.php.",
+	}, api.Field{
 		Path: fieldExternal, Type: api.TypeStrings, Owner: LoopSites, Doc: "The site's addresses from its pool.",
 	})
 }

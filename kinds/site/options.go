@@ -27,6 +27,7 @@ func Options(site api.Key, f api.Fields, r Route) *routing.Options {
 	o := routing.Options{
 		ResponseHeaders: headers(f, r.At, ".headers.response"), RequestHeaders: headers(f, r.At, ".headers.request"),
 		Allow: Ranges(f, from(".allow")), MaxBody: f.Bytes(from(".maxBody")), Compress: f.Bool(from(".compress")), Reserved: reserved(f),
+		Partial: f.Bool(r.At + ".partial"),
 	}
 	if r.redirects() {
 		o.Redirect = &routing.Redirect{From: prefix, To: f.String(r.At + ".to"), Permanent: f.Bool(r.At + ".permanent")}

@@ -313,3 +313,13 @@ func TestTLSIsPassedThroughByName(t *testing.T) {
 	}
 	eventually(t, "all connections have ended", func() bool { return w.server.conns.Len() == 0 })
 }
+
+func TestAPartialPathGuardsLongerSegments(t *testing.T) {
+	for partial, want := range map[bool]int{true: http.StatusForbidden, false: http.StatusOK} {
+		admin := with("/admin", routing.Options{Partial: partial, Allow: ranges("10.0.0.0/8")})
+		f := newFront(t, Site{Routes: []Route{to("/", "web"), admin}})
+		if got := f.send("GET a.test/admin.php").Code; got != want {
+			t.Errorf("partial: %t gives %d, want %d", partial, got, want)
+		}
+	}
+}

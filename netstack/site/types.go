@@ -143,7 +143,8 @@ func (s Site) match(path string, fold bool) (Route, bool) {
 		}
 
 		rest, ok := strings.CutPrefix(path, prefix)
-		if ok && (rest == "" || rest[0] == '/') {
+		partial := r.Options != nil && r.Options.Partial
+		if ok && (partial || rest == "" || rest[0] == '/') {
 			return r, true
 		}
 	}
