@@ -45,7 +45,6 @@ func TestSettingsThatIsolateAreRefusedWithoutACounterpart(t *testing.T) {
 		`a: {image: a, runtime: sysbox-runc}`:                                      "a.runtime: sysbox-runc has no",
 		`a: {image: a, userns_mode: auto}`:                                         "a.userns_mode: auto has no",
 		`a: {image: a, sysctls: {net.ipv6.conf.all.disable_ipv6: 1}}`:              "without this protection",
-		"a: {image: a, networks: [n]}}\nnetworks: {n: {internal: true}":            "n is internal",
 		onNetwork(`driver: "null"`):                                                "write `network_mode: none`",
 		onNetwork(`external: true, name: none`):                                    "write `network_mode: none`",
 		onNetwork(`driver_opts: {encrypted: ""}`):                                  "n is encrypted",
@@ -251,4 +250,29 @@ networks: {x: {}, y: {}`, map[string]string{
 		"Allow/clients-a spec.ports.tcp-80.lastPort":    "",
 		"Allow/clients-a spec.ports.tcp-81.port":        "81",
 	})
+}
+
+func TestAServiceWithOnlyInternalNetworksReachesNothingOutside(t *testing.T) {
+	p := converts(t, `db: {image: a, networks: [n], ports: ["81:81"]}, web: {image: a, networks: [n, default], ports: ["80:80"]}}
+networks: {n: {internal: true, driver_opts: {`+bridgeOption+`gateway_mode_ipv4: isolated}}`, map[string]string{
+		"Allow/internal-networks spec.from.labels.compose-internal": `"member"`,
+		"Deployment/db spec.labels.compose-internal":                `"member"`,
+		"Deployment/web spec.labels.compose-internal":               "",
+		"Deployment/db spec.containers.app.hostPorts.p81":           "",
+		"Deployment/web spec.containers.app.hostPorts.p80":          "80",
+	})
+
+	// An older peer then refuses the project. Without the field, the Allow would mean something else.
+	_, err := p.Track(t.Context(), oneMachine{"status.version": `"1"`}, false)
+	if allow := p.Objects[api.Key{Kind: "Allow", Namespace: "p", Name: "internal-networks"}]; err != nil || allow["spec.to.outside"] != "[]" {
+		t.Errorf("got %v, %v", allow, err)
+	}
+}
+
+func TestSettingsThatNameTheDefaultsAreAccepted(t *testing.T) {
+	p := converts(t, `a: {image: a, runtime: io.containerd.runc.v2, security_opt: ["apparmor=docker-default", "seccomp=builtin"],
+  deploy: {placement: {constraints: ["node.role != worker", "node.platform.os != windows", "node.platform.os == Linux"]}}}`, nil)
+	if len(p.Omitted) > 0 {
+		t.Errorf("left out: %q", p.Omitted)
+	}
 }

@@ -6,56 +6,35 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/lazy"
 )
 
 // A router that can't be converted is left out. That is not safe if it guards some paths of a host, and another router serves them.
 
-const traefikServices = "traefik.http.services."
+const (
+	traefikServices = "traefik.http.services."
+	// noService is the target of a router that only redirects or refuses.
+	noService = "noop@internal"
+)
 
 var (
 	// harmless matches the settings of middleware that refuses nobody for who they are.
 	harmless = lazy.Regexp(`(?i)^(addprefix|buffering|circuitbreaker|compress|errors|headers|inflightreq|ratelimit|redirect\w+|` +
 		`replacepath\w*|retry|stripprefix\w*)\b`)
-	// harmlessInCaddy matches the like among Caddy's directives, also within a handle or a route. A matcher does nothing by itself.
-	harmlessInCaddy = lazy.Regexp(`^((\d+_)?(handle|handle_path|route)(_\d+)?(\.|$))*` +
-		`((\d+_)?(encode|file_server|header|log|php_fastcgi|request_body|reverse_proxy|rewrite|root|try_files|uri)(_\d+)?(\.|$)|` +
-		`@|tls($|\.(dns|issuer|on_demand|protocols|resolvers))|$)`)
-	// unconditional matches the arguments of Caddy's redir if they have no matcher.
-	unconditional = lazy.Regexp(`^(\*\s|https?://)`)
-	// byAddress matches a matcher of Caddy that tells visitors apart. Any directive may turn them away with it.
-	byAddress   = lazy.Regexp(`@.*\b(remote|client)_ip\b`)
-	routerLabel = lazy.Regexp(`(?i)^(traefik\.(?:http|tcp)\.routers\.)([^.]+)(\..*)$`)
-	hostMatcher = lazy.Regexp(`Host\([^)]*\)`)
+	// diverting matches those of them that can keep a path from its service.
+	diverting   = lazy.Regexp(`(?i)^(redirectregex|replacepath)`)
+	hostMatcher = lazy.Regexp(`Host(SNI)?\([^)]*\)`)
+	quoted      = lazy.Regexp("[`\"]([^`\"]+)[`\"]")
 )
-
-// foldRouters returns labels with the settings of routers in lower case, since Traefik ignores that.
-func foldRouters(labels map[string]string) map[string]string {
-	folded := map[string]string{}
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		name := key
-		if m := routerLabel().FindStringSubmatch(key); m != nil {
-			name = strings.ToLower(m[1]) + m[2] + strings.ToLower(m[3])
-		}
-		folded[name] = labels[key]
-	}
-	return folded
-}
-
-// usesTLS reports whether a router is for HTTPS.
-func usesTLS(router string, labels map[string]string) bool {
-	entry := labels[router+".entrypoints"]
-	secure := strings.Contains(entry, "websecure") || strings.Contains(entry, "https")
-	return secure || labels[router+".tls"] == "true" || labels[router+".tls.certresolver"] != ""
-}
 
 // mayGuard reports whether a list of middlewares could refuse visitors. undefined says whether one that the project doesn't
 // define could.
 func mayGuard(project map[string]string, list string, undefined bool) bool {
-	return slices.ContainsFunc(commaList(list), func(name string) bool {
+	return slices.ContainsFunc(proxy.List(list), func(name string) bool {
 		defined := false
 		for key := range project {
-			setting, ok := strings.CutPrefix(key, middlewares+middlewareName(name)+".")
+			setting, ok := strings.CutPrefix(key, middlewares+localName(name)+".")
 			if ok && !harmless().MatchString(setting) {
 				return true
 			}
@@ -72,74 +51,83 @@ func hostsOf(rule string) (hosts []string) {
 	return hosts
 }
 
-// routers describes the HTTP routers of one service.
-type routers struct {
-	labels    map[string]string // see foldRouters
-	converted []string          // as the part of their labels before ".rule"
-	serving   []string          // those of them that have made a route
-	hosts     []string          // for which they have made one
-}
-
 // refuseLostGuards refuses a project if a router was left out with its guard, and a converted one gets those requests instead.
 // In doubt, a router may lead to any service, since Traefik has many ways to name one.
 func refuseLostGuards(p *conversion) {
-	services, project := p.source.AllServices(), projectLabels(p)
-	for _, owner := range slices.Sorted(maps.Keys(services)) {
-		r := cmp.Or(p.routers[owner], &routers{labels: foldRouters(labelsOf(services[owner]))}) // it may be left out itself
-		for _, router := range r.guarding(project) {
-			if p.routers[owner] == nil && r.leavesWith(p, owner, router, project) {
-				continue
+	for _, owner := range slices.Sorted(maps.Keys(p.proxies.routers)) {
+		r := p.proxies.routers[owner]
+		_, selected := p.source.Services[owner]
+		for _, router := range r.names() {
+			if selected || !r.leavesWith(p, owner, router, p.proxies.middlewares) {
+				r.refuseIfLost(place{p, "services." + owner + ".labels"}, router)
 			}
+		}
+	}
 
-			for _, heir := range slices.Sorted(maps.Keys(p.routers)) {
-				if heir != owner && r.redirectsBeside(p.routers[heir], router, project) {
-					continue
-				}
-				if !r.isLost(router, heir == owner) || !p.routers[heir].servesAny(hostsOf(r.labels[router+".rule"])) {
-					continue
-				}
-
-				place{p, "services." + owner}.refuse("labels."+router+".middlewares", "a site has no counterpart for this router, and "+
-					"one of service %s would serve its requests without %s; remove the labels, and write a Site with auth or allow "+
-					"(see `peer explain site`)", heir, r.labels[router+".middlewares"])
-				break
-			}
+	for _, t := range p.proxies.traefiks {
+		r := routersOfFiles(t)
+		for _, router := range r.names() {
+			r.refuseIfLost(place{p, "services." + t.Name()}, router)
 		}
 	}
 }
 
-// guarding returns the routers whose middlewares could refuse visitors.
-func (r *routers) guarding(project map[string]string) (list []string) {
-	for _, key := range slices.Sorted(maps.Keys(r.labels)) {
-		m := traefikRouter().FindStringSubmatch(key)
-		if m == nil || r.labels["traefik.enable"] == "false" {
-			continue
+// refuseIfLost is refuseLostGuards for one router.
+func (r *routers) refuseIfLost(at place, router string) {
+	if slices.Contains(r.converted, router) || r.access[router].Private {
+		return
+	}
+
+	project := at.of.proxies.middlewares
+	guards := r.guards(router, project)
+	for _, name := range at.of.source.ServiceNames() {
+		heir := at.of.proxies.routers[name]
+		loses := guards || r.diverts(router, project)
+		if heir != r {
+			loses = guards && !r.leadsToProxy(router) && !r.redirectsBeside(heir, router, project)
 		}
 
-		// The twin for HTTP of a converted router for HTTPS usually redirects, by a middleware of the proxy's own files.
-		twinWorks := slices.ContainsFunc(twins(m[1], r.labels), func(twin string) bool {
-			twin = strings.TrimSuffix(twin, ".rule")
-			return slices.Contains(r.converted, twin) && usesTLS(twin, r.labels)
-		})
-		if mayGuard(project, r.labels[m[1]+".middlewares"], !twinWorks || usesTLS(m[1], r.labels)) {
-			list = append(list, m[1])
+		if loses && slices.ContainsFunc(heir.hosts, func(host string) bool { return proxy.MayMatch(r.labels[router+".rule"], host) }) {
+			at.refuse(router, "a site has no counterpart for this router, and one of service %s would serve its requests without %s; "+
+				"remove the labels, and write a Site with auth or allow (see `peer explain site`)",
+				name, cmp.Or(r.labels[router+".middlewares"], "its restrictions"))
+			return
 		}
 	}
-	return list
 }
 
-// isLost reports whether a service would lack a router. own says that it is the service with the router's labels.
-func (r *routers) isLost(router string, own bool) bool {
-	converted, target := slices.Contains(r.converted, router), r.labels[router+".service"]
-	if own {
-		return !converted
+// guards reports whether a router could refuse visitors.
+func (r *routers) guards(router string, project map[string]string) bool {
+	list := r.labels[router+".middlewares"]
+	switch {
+	case r.access[router].Restricted:
+		return true
+	case r.labels[router+".service"] == noService:
+		return list == "" || r.isForSomePaths(router) || mayGuard(project, list, r.usesTLS(router))
 	}
 
-	// A converted router leads to the service with its labels, even if it names another one.
-	staysHome := target == "" || slices.ContainsFunc(slices.Collect(maps.Keys(r.labels)), func(key string) bool {
-		return strings.HasPrefix(key, traefikServices+target+".")
+	// The twin for HTTP of a converted router for HTTPS usually redirects, by a middleware of the proxy's own files.
+	twinWorks := slices.ContainsFunc(r.twins(router), func(twin string) bool { return slices.Contains(r.converted, twin) && r.usesTLS(twin) })
+	return mayGuard(project, list, !twinWorks || r.usesTLS(router))
+}
+
+// isForSomePaths reports whether a router's rule names paths. The well-known ones don't count, since they are public by design.
+func (r *routers) isForSomePaths(router string) bool {
+	rule := strings.ToLower(r.labels[router+".rule"])
+	return strings.Contains(rule, "path") && !strings.Contains(rule, "(`/`)") && !strings.Contains(rule, ".well-known")
+}
+
+// diverts reports whether a router sends the requests for some paths elsewhere.
+func (r *routers) diverts(router string, project proxy.Settings) bool {
+	return r.isForSomePaths(router) && slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
+		return slices.ContainsFunc(project.Names(middlewares+localName(name)), diverting().MatchString)
 	})
-	return !strings.HasSuffix(target, "@internal") && (!converted || !staysHome)
+}
+
+// leadsToProxy reports whether a router is for a page of Traefik itself, such as its dashboard.
+func (r *routers) leadsToProxy(router string) bool {
+	target := r.labels[router+".service"]
+	return strings.HasSuffix(target, "@internal") && target != noService
 }
 
 // leavesWith reports whether a router guards only its owner, a service that is left out.
@@ -150,14 +138,14 @@ func (r *routers) leavesWith(p *conversion, owner, router string, project map[st
 	}
 
 	// Traefik would run this router with the others, and nothing tells what its middleware does for the host.
-	unknown := slices.ContainsFunc(commaList(r.labels[router+".middlewares"]), func(name string) bool {
-		return !hasSetting(project, middlewares+middlewareName(name)+".")
+	unknown := slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
+		return !hasSetting(project, middlewares+localName(name)+".")
 	})
 	if unknown && len(services[owner].Profiles) == 0 && hostsOf(r.labels[router+".rule"]) != nil {
 		return false
 	}
 
-	targets := commaList(strings.TrimSuffix(r.labels[router+".service"], "@docker"))
+	targets := proxy.List(strings.TrimSuffix(r.labels[router+".service"], "@docker"))
 	if len(targets) == 0 { // Traefik takes the one that the labels declare, or else the container
 		for key := range r.labels {
 			if rest, ok := strings.CutPrefix(strings.ToLower(key), traefikServices); ok {
@@ -188,8 +176,8 @@ func hasSetting(labels map[string]string, prefix string) bool {
 // redirectsBeside reports whether a router is the usual redirect of all hosts to HTTPS, by a middleware of the proxy's own files, and
 // gets none of the requests that another service's routers serve.
 func (r *routers) redirectsBeside(heir *routers, router string, project map[string]string) bool {
-	entries := commaList(r.labels[router+".entrypoints"])
-	if len(entries) == 0 || usesTLS(router, r.labels) || hostsOf(r.labels[router+".rule"]) != nil ||
+	entries := proxy.List(r.labels[router+".entrypoints"])
+	if len(entries) == 0 || r.usesTLS(router) || hostsOf(r.labels[router+".rule"]) != nil ||
 		mayGuard(project, r.labels[router+".middlewares"], false) {
 		return false
 	}
@@ -199,8 +187,8 @@ func (r *routers) redirectsBeside(heir *routers, router string, project map[stri
 	}
 
 	for _, other := range heir.serving {
-		theirs := commaList(heir.labels[other+".entrypoints"]) // none stands for all
-		onlyTLS := heir.labels[other+".tls"] == "true" || heir.labels[other+".tls.certresolver"] != ""
+		theirs := proxy.List(heir.labels[other+".entrypoints"]) // none stands for all
+		onlyTLS := heir.onlyTLS(other)
 		for _, entry := range entries {
 			shared := len(theirs) == 0 || slices.Contains(theirs, entry)
 			plain := entry == "web" || entry == "http" // another entry point may turn TLS on for all its routers
@@ -210,70 +198,4 @@ func (r *routers) redirectsBeside(heir *routers, router string, project map[stri
 		}
 	}
 	return true
-}
-
-// servesAny reports whether the routers have made a route for one of some hosts. Nil stands for all hosts.
-func (r *routers) servesAny(hosts []string) bool {
-	return slices.ContainsFunc(r.hosts, func(host string) bool { return hosts == nil || slices.Contains(hosts, host) })
-}
-
-// mayGuardInCaddy reports whether a setting of the block for some addresses could refuse visitors.
-func mayGuardInCaddy(addresses, setting, value string) bool {
-	if setting == "redir" {
-		hasPath := strings.Contains(strings.ReplaceAll(addresses, "://", ""), "/")
-		return hasPath || !unconditional().MatchString(value)
-	}
-	return !harmlessInCaddy().MatchString(setting) || byAddress().MatchString(setting+" "+value)
-}
-
-// refuseGuardElsewhere refuses a site of Caddy if another block may guard some of its requests, and this one lacks that guard.
-func refuseGuardElsewhere(s *service, block string, own map[string]string) {
-	services := s.source.AllServices()
-	for _, name := range slices.Sorted(maps.Keys(services)) {
-		labels := labelsOf(services[name])
-		for _, key := range slices.Sorted(maps.Keys(labels)) {
-			other, setting, _ := strings.Cut(key, ".")
-			if !caddySite().MatchString(other) || setting == "" || !mayGuardInCaddy(labels[other], setting, labels[key]) {
-				continue
-			}
-			if value, has := own[block+"."+setting]; has && value == labels[key] && own[block] == labels[other] { // twins
-				continue
-			}
-
-			_, active := s.source.Services[name]
-			options, _ := caddyOptions(name, other, labels)
-			served := active && options.problem == "" && caddyUpstream().MatchString(labels[other+".reverse_proxy"])
-			if takesRequests(own[block], labels[other], served) {
-				s.refuse("labels."+block, "the label %s of service %s also applies to %s, and would be lost; move it to this block",
-					key, name, own[block])
-				return
-			}
-		}
-	}
-}
-
-// takesRequests reports whether the site for some addresses would get requests that Caddy gives to a block for others. A wildcard takes
-// none from a host that has a site of its own.
-func takesRequests(addresses, others string, othersServed bool) bool {
-	for _, address := range commaList(addresses) {
-		for _, other := range commaList(others) {
-			host, otherHost := caddyHost(address), caddyHost(other)
-			domain, wildcard := strings.CutPrefix(host, "*")
-			if host == otherHost || (wildcard && !othersServed && strings.HasSuffix(otherHost, domain)) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// caddyHost returns an address of Caddy without its scheme, port and path.
-func caddyHost(address string) string {
-	if _, rest, found := strings.Cut(address, "://"); found {
-		address = rest
-	}
-	if end := strings.IndexAny(address, ":/"); end >= 0 {
-		address = address[:end]
-	}
-	return strings.ToLower(address)
 }

@@ -13,11 +13,15 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/proxy"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/routing"
 	"starling.dev/starling/kinds/secret"
 )
 
 const middlewares = "traefik.http.middlewares."
+
+var headerName = lazy.Regexp(`^[\w-]+$`)
 
 // routeOptions holds the options that a proxy's labels give a route.
 type routeOptions struct {
@@ -58,16 +62,6 @@ func (o *routeOptions) addUser(from, user, hash string) {
 	o.users[user], o.usersFrom = hash, from
 }
 
-// projectLabels returns the labels of all services, also of those that are left out. A proxy's own service often defines middleware.
-func projectLabels(p *conversion) map[string]string {
-	all := map[string]string{}
-	services := p.source.AllServices()
-	for _, name := range slices.Sorted(maps.Keys(services)) {
-		maps.Copy(all, labelsOf(services[name]))
-	}
-	return all
-}
-
 func labelsOf(s types.ServiceConfig) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, s.Labels)
@@ -77,15 +71,13 @@ func labelsOf(s types.ServiceConfig) map[string]string {
 	return all
 }
 
-func commaList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
-
 // compareFolded orders labels regardless of their case, which Traefik ignores.
 func compareFolded(a, b string) int {
 	return cmp.Or(cmp.Compare(strings.ToLower(a), strings.ToLower(b)), cmp.Compare(a, b))
 }
 
-// middlewareName returns the name of a middleware as labels define it.
-func middlewareName(text string) string {
+// localName returns the name of a middleware or service as labels define it.
+func localName(text string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(text, "@docker"), "@swarm")
 }
 
@@ -94,9 +86,9 @@ const maxChain = 4
 
 // middleware adds Traefik's middlewares in a list to a route's options.
 func (o *routeOptions) middleware(p *conversion, list string, depth int) {
-	labels := projectLabels(p)
-	for _, name := range commaList(list) {
-		name = middlewareName(name)
+	labels := p.proxies.middlewares
+	for _, name := range proxy.List(list) {
+		name = localName(name)
 		defined := false
 		for _, key := range slices.SortedFunc(maps.Keys(labels), compareFolded) {
 			setting, ok := strings.CutPrefix(key, middlewares+name+".")
@@ -111,8 +103,14 @@ func (o *routeOptions) middleware(p *conversion, list string, depth int) {
 				o.check(o.traefikSetting(p, name, setting, labels[key]), "a site has no counterpart for %s", key)
 			}
 		}
-		o.check(defined, "no label of the project defines the middleware %s", name)
+		o.check(defined, "the project does not define the middleware %s, or does so in two ways", name)
+		o.check(!lacksGuard(labels.Below(middlewares+name).LowerCase()), "the middleware %s has no users or address", name)
 	}
+}
+
+// lacksGuard reports whether the settings of a middleware for authentication lack the one that decides.
+func lacksGuard(s proxy.Settings) bool {
+	return (s.Enabled("basicauth") && s["basicauth.users"] == "") || (s.Enabled("forwardauth") && s["forwardauth.address"] == "")
 }
 
 // traefikSetting converts one setting of a middleware, and reports whether it has a counterpart.
@@ -124,13 +122,13 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 
 	switch strings.ToLower(setting) {
 	case "basicauth.users":
-		for _, entry := range commaList(value) {
+		for _, entry := range proxy.List(value) {
 			user, hash, _ := strings.Cut(entry, ":")
 			o.addUser(middleware, user, hash)
 		}
 		return len(o.users) > 0
 	case "basicauth.removeheader":
-		if value == "true" {
+		if proxy.IsTrue(value) {
 			o.set("headers.request.Authorization", api.Str(""))
 		}
 	case "forwardauth.address":
@@ -140,12 +138,13 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 		}
 		o.set("auth.forward", api.Str(nameOf(u.Hostname())+":"+cmp.Or(u.Port(), "80")+u.RequestURI()))
 	case "forwardauth.authresponseheaders":
-		o.set("auth.copyHeaders", api.List(commaList(value)...))
+		o.set("auth.copyHeaders", api.List(proxy.List(value)...))
 	case "ipallowlist.sourcerange", "ipwhitelist.sourcerange":
-		o.set("allow", api.List(masked(commaList(value))...))
+		o.set("allow", api.List(masked(proxy.List(value))...))
+		return len(proxy.List(value)) > 0 // a site without ranges admits everyone
 	case "stripprefix.prefixes":
 		o.set("stripPath", "true")
-		return slices.ContainsFunc(commaList(value), func(prefix string) bool { return strings.TrimSuffix(prefix, "/") == o.prefix })
+		return slices.ContainsFunc(proxy.List(value), func(prefix string) bool { return strings.TrimSuffix(prefix, "/") == o.prefix })
 	case "buffering.maxrequestbodybytes":
 		return o.maxBody(value)
 	case "compress":
@@ -189,7 +188,7 @@ func (o *routeOptions) traefikHeader(setting, value string) bool {
 	}
 
 	if part, ok := map[string]string{"stsincludesubdomains": "; includeSubDomains", "stspreload": "; preload"}[group]; ok {
-		if value == "true" {
+		if proxy.IsTrue(value) && !strings.Contains(o.stsOptions, part) {
 			o.stsOptions += part
 		}
 		return true

@@ -154,19 +154,17 @@ func TestLeavingOutARouterOpensNoPath(t *testing.T) {
 		{[]string{"R.b.rule=Host(`a.test`)", "R.b.middlewares=to-https@file", "R.a.tls=true"}, false},
 		{[]string{"R.b.rule=Host(`a.test`)", "R.b.middlewares=auth@file"}, true},
 		{[]string{"R.b.rule=Host(`b.test`)", "R.b.middlewares=auth@file"}, false},
-		{[]string{admin, "R.b.middlewares=m", "M.m.redirectregex.regex=a"}, false},
+		{[]string{admin, "R.b.middlewares=m", "M.m.redirectregex.regex=a"}, true},
+		{[]string{strings.Replace(admin, "admin", ".well-known", 1), "R.b.middlewares=m", "M.m.redirectregex.regex=a"}, false},
 	} {
 		if _, err := readLabels(t, append(slices.Clone(c.labels), hostRule)); (err != nil) != c.refused {
 			t.Errorf("%v: %v", c.labels, err)
 		}
 	}
 
-	site, p := withLabels(t, admin, "R.b.middlewares=office", strings.NewReplacer("R.b", "R.c", "admin", "Admin").Replace(admin))
+	site, _ := withLabels(t, admin, "R.b.middlewares=office", strings.NewReplacer("R.b", "R.c", "admin", "Admin").Replace(admin))
 	if !strings.Contains(site, `admin.path="/admin"`) || !strings.Contains(site, `admin-2.path="/Admin"`) {
 		t.Errorf("two paths with one name give\n%s", site)
-	}
-	if omitted := strings.Join(p.Omitted, "\n"); !strings.Contains(omitted, "not /admin.php") {
-		t.Errorf("omitted: %s", omitted)
 	}
 }
 
@@ -251,7 +249,7 @@ func TestARouterThatGuardsNoOtherServiceRefusesNothing(t *testing.T) {
 	}{
 		{"", "", catchAll, true, false},
 		{`"R.a.entrypoints=websecure"`, "", catchAll, false, false},
-		{`"R.a.entrypoints=other"`, "", catchAll, false, false},
+		{`"R.a.entrypoints=http"`, "", catchAll, false, false},
 		{`"R.a.tls=true"`, "", catchAll, false, false},
 		{`"R.a.tls=true", "R.a.entrypoints=web,websecure"`, "", catchAll, false, false},
 		{`"R.a.entrypoints=web,websecure"`, "", catchAll, false, true},
@@ -260,8 +258,8 @@ func TestARouterThatGuardsNoOtherServiceRefusesNothing(t *testing.T) {
 		{`"R.a.tls=true"`, "", catchAll + `, "R.b.tls=true"`, false, true},
 		{`"R.a.tls=true"`, "", strings.Replace(catchAll, `"R.b.entrypoints=web", `, "", 1), false, true},
 		{"", "", catchAll + `, "R.b.service=web-shop"`, true, true},
-		{`"R.a.entrypoints=other"`, "", catchAll + `, "R.b.service=web-shop"`, false, true},
-		{`"R.a.entrypoints=other", ` + catchAll, "", "", false, true},
+		{`"R.a.entrypoints=http"`, "", catchAll + `, "R.b.service=web-shop"`, false, true},
+		{`"R.a.entrypoints=http", ` + catchAll, "", "", false, true},
 		{"", debug, admin, false, false},
 		{"", "", admin, true, false},
 		{"", debug, strings.Replace(admin, "middlewares=m", "middlewares=auth@file", 1), false, false},

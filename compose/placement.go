@@ -11,7 +11,7 @@ import (
 var (
 	constraint = lazy.Regexp(`^(?:node\.labels\.([^\s=!]+)|node\.hostname)\s*([=!]=)\s*(.+)$`)
 	// universal matches the constraints that every machine meets.
-	universal = lazy.Regexp(`^(node\.role\s*==\s*manager|node\.platform\.os\s*==\s*linux)$`)
+	universal = lazy.Regexp(`(?i)^\s*node\.(role\s*(==\s*manager|!=\s*worker)|platform\.os\s*(==\s*linux|!=\s*windows))\s*$`)
 )
 
 func (s *service) placement() {

@@ -11,6 +11,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -24,10 +25,6 @@ type mapping struct{ host, target int }
 func mappingOf(p types.ServicePortConfig) (m mapping, ok bool) {
 	host, err := strconv.Atoi(p.Published)
 	return mapping{host, int(p.Target)}, err == nil && host > 0
-}
-
-func isAllAddresses(address string) bool {
-	return slices.Contains([]string{"", "0.0.0.0", "::"}, address)
 }
 
 // ports converts `ports`. The loader has split ranges into single ports, of which a spec can't hold thousands.
@@ -50,15 +47,18 @@ const maxChosen = 1000
 
 // publishable returns the ports that can be published, and omits or refuses the others.
 func (s *service) publishable(all []types.ServicePortConfig) (list []types.ServicePortConfig) {
-	bound, chosen := s.boundTo(), 0
+	written := s.source.AllServices()[s.in.Name]
+	bound, internal, chosen := boundTo(s.source, written), isInternal(s.source, written), 0
 	private, sctp := map[string][]int{}, []int(nil) // private holds ports by the address that they are bound to
 	for _, p := range all {
 		switch address := cmp.Or(p.HostIP, bound); {
 		case !isPortOrRange(p.Published):
 			s.refuse("ports", "published: %q is neither a port nor a range such as 8000-8010", p.Published)
+		case internal:
+			private["internal networks"] = append(private["internal networks"], int(p.Target))
 		case strings.EqualFold(p.Protocol, "sctp"):
 			sctp = append(sctp, int(p.Target))
-		case !isAllAddresses(address):
+		case !proxy.IsAllAddresses(address):
 			private[address] = append(private[address], int(p.Target))
 		default:
 			list = append(list, p)

@@ -30,8 +30,8 @@ func holdsData(key api.Key) bool { return secret.Is(key) || volume.Is(key) }
 
 // Track adds the project's inventory to its objects. With prune, it returns the objects that have left the files, for
 // the caller to delete. Without, they stay in the inventory and get a note. It always returns the former workload of a
-// service that has joined the pod of another, or has changed between job and deployment. Images that were not built stay as
-// deployed, and volumes keep their settings.
+// service that has joined the pod of another, or has changed between job and deployment, and a site whose labels are left out.
+// Images that were not built stay as deployed, and volumes keep their settings.
 func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.Key, err error) {
 	own := config.Key(p.Namespace, inventory)
 	old, err := get(ctx, c, own)
@@ -61,6 +61,9 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		case slices.Contains(p.dormant, key):
 			lines = append(lines, line)
 			p.note("%s is not selected, and stays as it is", key)
+		case slices.Contains(p.labelled, key): // it may publish what the labels now restrict
+			gone = append(gone, key)
+			p.note("%s is deleted, since the routes of its host are left out", key)
 		case prune:
 			gone, lines = append(gone, key), append(lines, line) // a rollback may bring it back
 		default:

@@ -49,6 +49,8 @@ type Project struct {
 	unbuilt []string // images with a build that did not run
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
+	// labelled lists the sites for the hosts in the labels of the selected services, whether they are served or not.
+	labelled []api.Key
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
 	// superseded maps the workloads that guests would have alone to the deployments that run them now.
@@ -135,8 +137,8 @@ type conversion struct {
 	published map[int]string     // services by port
 	awaiting  map[awaiting]bool
 	guests    map[string]api.Fields // by service; see hostOf
-	routers   map[string]*routers   // by service
-	separated bool                  // see isSeparated
+	proxies   *proxies
+	separated bool // see isSeparated
 	lines     settingLines
 	errs      []error
 	building  bool
@@ -147,7 +149,6 @@ func newConversion() *conversion {
 	project := &Project{Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}}
 	return &conversion{
 		Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
-		routers: map[string]*routers{},
 	}
 }
 
@@ -157,7 +158,7 @@ func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 	for _, name := range names {
 		trial := newConversion()
 		trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
-		trial.separated = p.separated
+		trial.separated, trial.proxies = p.separated, p.proxies
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
 		s.convert()
 		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
@@ -173,6 +174,7 @@ func (p *conversion) convert(without []string) error {
 		}
 	}
 	p.awaiting = awaitingIn(p.source.AllServices()) // first, so that a service that is not selected changes none that it waits for
+	p.proxies = readProxies(p)
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
 	p.separated = isSeparated(p.source)

@@ -10,6 +10,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -40,13 +41,24 @@ func isSeparated(project *types.Project) bool {
 	return false
 }
 
+// internalLabel marks the pods that may connect to nothing outside the cluster.
+const internalLabel = "compose-internal"
+
+// isInternal reports whether a service has only internal networks.
+func isInternal(project *types.Project, s types.ServiceConfig) bool {
+	own := networksOf(s)
+	return len(own) > 0 && !slices.ContainsFunc(own, func(name string) bool { return !project.Networks[name].Internal })
+}
+
 // separation converts the service's networks. If they keep any services apart, each becomes an Allow among its members.
 func (s *service) separation() {
 	written := s.source.AllServices()[s.in.Name]
 	own := networksOf(written)
 
-	if len(own) > 0 && !slices.ContainsFunc(own, func(name string) bool { return !s.source.Networks[name].Internal }) {
-		s.refuse("networks", "%s is internal, but every pod can connect to the world outside the cluster; %s", own[0], withoutIsolation)
+	if isInternal(s.source, written) {
+		allow := s.object(s.key("Allow", "internal-networks"), "networks")
+		allow["spec.from.labels."+internalLabel], allow["spec.to.outside"] = api.Str("member"), api.List()
+		s.out["spec.labels."+internalLabel] = api.Str("member")
 	}
 
 	for _, name := range own {
@@ -97,6 +109,7 @@ func (s *service) refuseIsolatedNetwork(name string, n types.NetworkConfig) {
 			s.refuse("networks", "%s keeps its own members apart, which has no counterpart; give each a network of its own", name)
 		case short == "encrypted":
 			s.refuse("networks", "%s is encrypted, but here only WireGuard encrypts traffic; if it is on, remove the option", name)
+		case n.Internal: // its Allow closes all that the remaining options do
 		case short == "enable_ip_masquerade" && !on, short == "inhibit_ipv4" && on,
 			strings.HasPrefix(short, "gateway_mode_") && text == "isolated":
 			s.refuse("networks", "%s has %s: %s, which has no counterpart here; %s", name, short, text, withoutIsolation)
@@ -104,10 +117,10 @@ func (s *service) refuseIsolatedNetwork(name string, n types.NetworkConfig) {
 	}
 }
 
-// boundTo returns the address to which a network of the service binds published ports, or "" for all addresses.
-func (s *service) boundTo() string {
-	for _, name := range networksOf(s.source.AllServices()[s.in.Name]) {
-		if address := s.source.Networks[name].DriverOpts[defaultBinding]; !isAllAddresses(address) {
+// boundTo returns the address to which a network of a service binds published ports, or "" for all addresses.
+func boundTo(project *types.Project, s types.ServiceConfig) string {
+	for _, name := range networksOf(s) {
+		if address := project.Networks[name].DriverOpts[defaultBinding]; !proxy.IsAllAddresses(address) {
 			return address
 		}
 	}

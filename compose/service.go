@@ -117,6 +117,7 @@ func (s *service) program() {
 	s.set(app+"workdir", api.Str(take(&in.WorkingDir)))
 	s.set(app+"user", api.Str(strings.Trim(take(&in.User), ":")))
 	s.set(app+"groups", api.List(take(&in.GroupAdd)...))
+	accept(&in.Runtime, "io.containerd.runc.v2") // the default
 	if runtime := in.Runtime; accept(&in.Runtime, "crun", "kata", "runc", "runsc", "youki") {
 		s.set("spec.runtime", api.Str(runtime))
 	} else if accept(&in.Runtime, "nvidia") { // unlike others, it isolates nothing
@@ -150,7 +151,7 @@ func (s *service) isolation() {
 	s.set(app+"security.readonly", api.Bool(take(&in.ReadOnly)))
 	for _, option := range take(&in.SecurityOpt) {
 		switch strings.Replace(option, "=", ":", 1) {
-		case "no-new-privileges", "no-new-privileges:true", "label:disable": // the defaults
+		case "no-new-privileges", "no-new-privileges:true", "label:disable", "apparmor:docker-default", "seccomp:builtin": // the defaults
 		case "no-new-privileges:false":
 			s.set(app+"security.setuid", "true")
 		case "seccomp:unconfined":

@@ -44,7 +44,7 @@ func coreRules() []Rule {
 		// Decisions: pure packages, and the core that consists of them.
 		{Of: "identity", Own: []string{"api", "crdt", "internal/fsync"}},
 		{Of: "lifecycle", Own: []string{"api", "internal/finding"}},
-		{Of: "internal/finding", Own: []string{"api"}},
+		{Of: "internal/finding", Own: []string{"api", "internal/lazy"}},
 		{Of: "internal/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
 		{Of: "internal/explain", Own: []string{"api", "crdt", "internal/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
@@ -274,7 +274,7 @@ func machineRules() []Rule {
 			"api", "host", "internal/wake", "oci", "oci/imagestore", "peer", "peer/engine",
 		}},
 		{Of: "internal/machine/probes", Libraries: probes, Own: []string{
-			"api", "host", "internal/machine/mask", "internal/wake", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine",
+			"api", "host", "internal/finding", "internal/machine/mask", "internal/wake", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine",
 		}},
 	}
 }
@@ -328,9 +328,13 @@ func fileRules() []Rule {
 			Of: "compose",
 			Own: []string{
 				"api", "api/v1", "client", "host", "internal/envfile", "internal/routing", "internal/textfile", "kinds/...", "sched",
-				"internal/lazy",
+				"internal/lazy", "compose/internal/proxy",
 			},
 			Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
+		},
+		{
+			Of: "compose/internal/proxy", Own: []string{"internal/lazy", "internal/textfile"},
+			Libraries: []string{"github.com/BurntSushi/toml", "github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
 		},
 		{Of: "internal/textfile"},
 		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "internal/envfile", "kinds/secret"}},

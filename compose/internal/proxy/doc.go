@@ -1,0 +1,5 @@
+// Package proxy reads the settings of the Traefik or Caddy in a Compose project, and says which of their routes the public can reach.
+//
+// The settings come from a service's command, environment, ports and mounted files. If some of them can't be read, they may restrict
+// anything, so no route is public.
+package proxy

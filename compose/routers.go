@@ -1,0 +1,176 @@
+package compose
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/compose/internal/proxy"
+	"starling.dev/starling/internal/lazy"
+)
+
+var (
+	routerRule = lazy.Regexp(`^(traefik\.(?:http|tcp)\.routers\.[^.]+)\.rule$`)
+	// routingLabel matches the labels that must be known, and knownLabel those that are.
+	routingLabel = lazy.Regexp(`^traefik\.(http|tcp)\.`)
+	knownLabel   = lazy.Regexp(`^traefik\.\w+\.((services|middlewares|serverstransports)\.|routers\.[^.]+\.` +
+		`(rule|rulesyntax|entrypoints|middlewares|service|priority|observability\..*|tls(\.(certresolver|options|passthrough|domains.*))?)$)`)
+)
+
+// routers describes Traefik's routers in the labels of one service. The name of a router is the part of its labels before ".rule".
+type routers struct {
+	labels  proxy.Settings          // folded
+	ignored bool                    // no Traefik reads the labels
+	access  map[string]proxy.Access // by router
+
+	converted []string // the routers that sites replace
+	serving   []string // those of them that have made a route
+	hosts     []string // for which they have made one
+}
+
+// readRouters judges the routers of a service.
+func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefik) *routers {
+	written := labelsOf(s)
+	r := &routers{labels: proxy.Fold(written), access: map[string]proxy.Access{}}
+	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(written) != "" })
+	r.ignored = len(readers) == 0
+
+	for _, router := range r.names() {
+		if r.ignored {
+			r.access[router] = proxy.Access{Private: true, Closed: traefiks[0].Ignores(written)}
+			continue
+		}
+
+		r.access[router] = accessThrough(readers, r.labels.Below(router), s)
+		r.close(router, cmp.Or(r.unknownLabel(), r.otherTarget(router, s.Name+"-"+project)))
+	}
+	return r
+}
+
+// routersOfFiles judges the routers of a file provider. They are never converted, but may guard a host.
+func routersOfFiles(t *proxy.Traefik) *routers {
+	r := &routers{labels: t.Files, access: map[string]proxy.Access{}}
+	for _, router := range r.names() {
+		r.access[router] = t.Access(r.labels.Below(router), types.ServiceConfig{})
+	}
+	return r
+}
+
+// accessThrough returns the access by the first proxy that serves a router to the public, or else by one that may get its requests.
+func accessThrough(traefiks []*proxy.Traefik, router proxy.Settings, to types.ServiceConfig) (best proxy.Access) {
+	for i, t := range traefiks {
+		a := t.Access(router, to)
+		if a.Closed == "" {
+			return a
+		}
+		if i == 0 || best.Private {
+			best = a
+		}
+	}
+	return best
+}
+
+func (r *routers) names() (list []string) {
+	for _, key := range slices.Sorted(maps.Keys(r.labels)) {
+		if m := routerRule().FindStringSubmatch(key); m != nil {
+			list = append(list, m[1])
+		}
+	}
+	return list
+}
+
+// close keeps a router from being served, unless the reason is empty.
+func (r *routers) close(router, reason string) {
+	a := r.access[router]
+	a.Closed = cmp.Or(a.Closed, reason)
+	r.access[router] = a
+}
+
+// unknownLabel describes a label that may be a misspelt guard, or returns "". Traefik then ignores the whole container.
+func (r *routers) unknownLabel() string {
+	for _, key := range slices.Sorted(maps.Keys(r.labels)) {
+		if routingLabel().MatchString(key) && !knownLabel().MatchString(key) {
+			return fmt.Sprintf("the label %s is unknown, and may restrict it; check its spelling", key)
+		}
+	}
+	return ""
+}
+
+// otherTarget says why a router does not lead to the container with its labels, or returns "". implicit is the name of the
+// container's service in Traefik if the labels declare none.
+func (r *routers) otherTarget(router, implicit string) string {
+	protocol, _, _ := strings.Cut(router, "routers.")
+	declared, target := r.labels.Names(protocol+"services"), localName(r.labels[router+".service"])
+
+	switch {
+	case len(declared) == 0 && (target == "" || nameOf(target) == nameOf(implicit)):
+		return ""
+	case target == "" && len(declared) > 1:
+		return "the labels declare several services, and it names none"
+	case target == "":
+		target = declared[0]
+	}
+
+	settings := r.labels.Below(protocol + "services." + target)
+	if !settings.Enabled("loadbalancer") || settings["loadbalancer.server.url"] != "" {
+		return fmt.Sprintf("it leads to %s, which is not this container", target)
+	}
+	if settings["middlewares"] != "" {
+		return fmt.Sprintf("the service %s has middlewares of its own; move them to the router", target)
+	}
+	return ""
+}
+
+// onlyTLS reports whether a router gets no request without TLS.
+func (r *routers) onlyTLS(router string) bool {
+	return r.access[router].TLS || r.labels.Enabled(router+".tls")
+}
+
+// usesTLS reports whether a router is for HTTPS.
+func (r *routers) usesTLS(router string) bool {
+	entry := r.labels[router+".entrypoints"]
+	return strings.Contains(entry, "websecure") || strings.Contains(entry, "https") || r.onlyTLS(router)
+}
+
+// twins returns the other routers with the same rule.
+func (r *routers) twins(router string) []string {
+	return slices.DeleteFunc(r.names(), func(other string) bool {
+		return other == router || r.labels[other+".rule"] != r.labels[router+".rule"]
+	})
+}
+
+// match returns the hosts and the prefix of a router's rule. It has no hosts if a site can't express it.
+func (r *routers) match(router string) (hosts []string, prefix string) {
+	m := traefikRule().FindStringSubmatch(strings.ReplaceAll(r.labels[router+".rule"], " ", ""))
+	if m == nil {
+		return nil, ""
+	}
+	return hostsOf(m[1] + m[2]), m[3]
+}
+
+// priority returns a router's rank among those that match a request. The highest gets it.
+func (r *routers) priority(router string) int {
+	stated, _ := strconv.Atoi(r.labels[router+".priority"])
+	return cmp.Or(stated, len(r.labels[router+".rule"]))
+}
+
+// outranks reports whether a router gets all requests for a host that one of some other routers matches. A site would choose the longer
+// path instead.
+func (r *routers) outranks(router string, others *routers, other, host string) bool {
+	if r.priority(router) <= others.priority(other) || !strings.Contains(strings.ToLower(r.labels[router+".rule"]), host) {
+		return false
+	}
+
+	hosts, prefix := r.match(router)
+	_, otherPrefix := others.match(other)
+	sharesEntry := slices.ContainsFunc(others.access[other].EntryPoints, func(name string) bool {
+		return slices.Contains(r.access[router].EntryPoints, name)
+	})
+	return sharesEntry && r.onlyTLS(router) == others.onlyTLS(other) &&
+		slices.Contains(hosts, host) && strings.HasPrefix(cmp.Or(otherPrefix, "/"), prefix)
+}

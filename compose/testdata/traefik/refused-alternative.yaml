@@ -1,0 +1,21 @@
+# A guard names another host, but matches this one too.
+services:
+  proxy:
+    image: localhost/traefik:1
+    ports: ["80:80", "443:443"]
+    volumes:
+      - /run/docker.sock:/var/run/docker.sock
+    command:
+      - --global.checkNewVersion=false
+      - --providers.docker
+      - --entrypoints.web.address=:80
+      - --entrypoints.websecure.address=:443
+  open:
+    image: localhost/named:1
+    hostname: open
+    expose: [80]
+    labels:
+      - traefik.http.routers.open.rule=Host(`open.test`)
+      - traefik.http.middlewares.staff.basicauth.users=ada:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=
+      - traefik.http.routers.staff.rule=Host(`staff.test`) || PathPrefix(`/admin`)
+      - traefik.http.routers.staff.middlewares=staff
