@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
+	"starling.dev/starling/internal/dockertest"
 	"starling.dev/starling/oci/testimage"
 )
 
@@ -56,7 +57,7 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	c := need(t)
 	witness := filepath.Join(t.TempDir(), "witness")
 	check(t, testimage.Compile(t.Context(), "..", "./e2e/testdata/witness", witness))
-	d, image, file, listed := startDocker(t), witnessImage(t, witness), oracleProject(t), listedDifferences(t)
+	d, image, file, listed := dockertest.Start(t), witnessImage(t, witness), oracleProject(t), listedDifferences(t)
 
 	c.remove(t, "secret/oracle/token", "secret/oracle/many-zip")
 	for _, volume := range []string{"written", "store", "empty", "missing", "of-root", "of-user", "new"} {
@@ -68,19 +69,19 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	}
 	defer c.must(t, 1, "delete", "-f", file)
 
-	d.must(t, "docker", "load", "-i", image)
-	d.must(t, "docker-compose", "-f", file, "up", "-d")
+	d.Must(t, "docker", "load", "-i", image)
+	d.Must(t, "docker-compose", "-f", file, "up", "-d")
 
 	// After a restart, a file in the image's VOLUME names the signal that has stopped the program.
 	for _, service := range []string{"plain", "tuned"} {
 		c.awaitReady(t, 1, "deployment/oracle/"+service)
 		until(t, service+" has its signal handler", func() bool {
 			return strings.Contains(c.ask(t, 1, "", "logs", "oracle/"+service).out, "serving") &&
-				strings.Contains(d.must(t, "docker", "logs", "oracle_"+service+"_1"), "serving")
+				strings.Contains(d.Must(t, "docker", "logs", "oracle_"+service+"_1"), "serving")
 		})
 		c.must(t, 1, "restart", "deployment/oracle/"+service)
 	}
-	d.must(t, "docker", "restart", "oracle_plain_1", "oracle_tuned_1")
+	d.Must(t, "docker", "restart", "oracle_plain_1", "oracle_tuned_1")
 
 	var unexpected []string
 	defer func() {
@@ -90,7 +91,7 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 	}()
 	until(t, "the containers report the same as in Docker", func() bool { // programs start, and names spread
 		published := []string{witness, "connect", "127.0.0.1:18084"}
-		theirs := d.must(t, "nsenter", append([]string{"--net", "--target", fmt.Sprint(d.pid)}, published...)...)
+		theirs := d.InNetwork(t, published...)
 		ours := c.program(t, "", append([]string{"lab", "exec", "--name", labName, "1", "--"}, published...)...)
 
 		unexpected = compareFacts(theirs, ours.out, listed)
@@ -108,14 +109,14 @@ func TestComposeMeansWhatItMeansInDocker(t *testing.T) {
 }
 
 // differences asks both containers, and returns the differences that are not listed.
-func (q question) differences(t *testing.T, c *cluster, d docker, listed []*difference) (lines []string) {
+func (q question) differences(t *testing.T, c *cluster, d dockertest.Daemon, listed []*difference) (lines []string) {
 	report := append([]string{"/bin/witness", "report"}, q.dial...)
 	ours := c.ask(t, 1, "", slices.Concat([]string{"exec"}, q.flags, []string{"oracle/" + q.service, "--"}, report)...)
 	if ours.code != 0 {
 		return []string{q.service + ": " + ours.err}
 	}
 
-	theirs := d.must(t, "docker", slices.Concat([]string{"exec"}, q.flags, []string{"oracle_" + q.service + "_1"}, report)...)
+	theirs := d.Must(t, "docker", slices.Concat([]string{"exec"}, q.flags, []string{"oracle_" + q.service + "_1"}, report)...)
 	for _, line := range compareFacts(theirs, ours.out, listed) {
 		lines = append(lines, q.service+": "+line)
 	}

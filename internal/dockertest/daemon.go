@@ -1,23 +1,28 @@
-package e2e
+package dockertest
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"starling.dev/starling/internal/wake"
 )
 
-// docker is a Docker daemon of a test's own.
-type docker struct {
+// Daemon is a Docker daemon of a test's own.
+type Daemon struct {
 	socket string
 	pid    int // of a process in its namespaces
 }
 
-// startDocker runs Debian's dockerd in new namespaces. Its network has no way out, it sees no other containerd, and its
+// Start runs Debian's dockerd in new namespaces. Its network has no way out, it sees no other containerd, and its
 // processes and mounts end with it.
-func startDocker(t *testing.T) docker {
+func Start(t *testing.T) Daemon {
 	t.Helper()
 	for _, program := range []string{"dockerd", "docker", "docker-compose"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -27,7 +32,7 @@ func startDocker(t *testing.T) docker {
 
 	dir, err := os.MkdirTemp("", "docker") // the paths of sockets are limited
 	check(t, err)
-	d, cgroup := docker{socket: filepath.Join(dir, "socket")}, filepath.Base(dir)
+	d, cgroup := Daemon{socket: filepath.Join(dir, "socket")}, filepath.Base(dir)
 	check(t, os.WriteFile(dir+"/daemon.json", []byte(`{"deprecated-key-path": "`+dir+`/key.json"}`), 0o600))
 	log, err := os.Create(dir + "/log")
 	check(t, err)
@@ -35,6 +40,7 @@ func startDocker(t *testing.T) docker {
 	daemon := exec.Command("sh", "-ec", `mount --make-rprivate /; mount -t proc proc /proc; mount -t tmpfs tmpfs /run; ip link set lo up
 		dockerd "$@" & wait`, "sh",
 		"--config-file", dir+"/daemon.json", "--data-root", dir+"/data", "--host", "unix://"+d.socket,
+		"--host", "unix:///run/docker.sock", // in its own /run, for containers that mount it
 		"--exec-opt", "native.cgroupdriver=cgroupfs", "--cgroup-parent", "/"+cgroup)
 	daemon.Stdout, daemon.Stderr = log, log
 	daemon.SysProcAttr = &syscall.SysProcAttr{
@@ -60,22 +66,45 @@ func startDocker(t *testing.T) docker {
 		check(t, os.RemoveAll(dir))
 	})
 
-	until(t, "Docker answers", func() bool { return d.command("docker", "version").Run() == nil })
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	for d.command("docker", "version").Run() != nil {
+		if !wake.After(ctx, 100*time.Millisecond) {
+			t.Fatal("Docker does not answer")
+		}
+	}
 	return d
 }
 
-func (d docker) command(program string, args ...string) *exec.Cmd {
+func (d Daemon) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + filepath.Dir(d.socket), "DOCKER_HOST=unix://" + d.socket}
 	return cmd
 }
 
-// must runs a client of the daemon, and returns its output.
-func (d docker) must(t *testing.T, program string, args ...string) string {
+// Must runs a client of the daemon, and returns its output.
+func (d Daemon) Must(t *testing.T, program string, args ...string) string {
 	t.Helper()
-	a := finish(t, d.command(program, args...))
-	if a.code != 0 {
-		t.Fatalf("%s %s: %v", program, strings.Join(args, " "), a)
+	var complaints strings.Builder
+	cmd := d.command(program, args...)
+	cmd.Stderr = &complaints
+
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &complaints)
 	}
-	return a.out
+	return string(out)
+}
+
+// InNetwork is like Must, for a command in the daemon's network.
+func (d Daemon) InNetwork(t *testing.T, command ...string) string {
+	t.Helper()
+	return d.Must(t, "nsenter", append([]string{"--net", "--target", strconv.Itoa(d.pid)}, command...)...)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
