@@ -2,9 +2,11 @@ package daemon
 
 import (
 	"context"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/machine/mask"
 	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/kinds/pod"
@@ -35,6 +37,10 @@ func (w *exitWatcher) Run(ctx context.Context) error {
 		if pod.Confidential(fields, fields) {
 			e.LastLines = w.masked(ctx, key, e)
 		}
+		if len(e.LastLines) > 0 {
+			e.LastLines = strings.Split(finding.MaskCredentials(strings.Join(e.LastLines, "\n")), "\n")
+		}
+
 		failed, code, message := pod.AfterExit(pod.Restart(fields, e.Container), e)
 		if !failed {
 			w.core.Post(ctx, engine.Again{Key: key, ID: e.PodID, Step: "container"})

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/alerting/decide"
 	"starling.dev/starling/internal/alerting/notify"
 	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/finding"
 )
 
 const (
@@ -36,11 +37,19 @@ func partsOf(id string) (object, code string) {
 	return object, code
 }
 
+// masked returns a problem without credentials. Any of its texts may quote a program or a spec, and come from an older peer.
+func masked(p explain.Problem) explain.Problem {
+	for _, text := range []*string{&p.Sentence, &p.Remedy.Text, &p.Remedy.Command} {
+		*text = finding.MaskCredentials(*text)
+	}
+	return p
+}
+
 // problemsOf describes entries for a message. words may lack those that only an earlier sender has seen.
 func problemsOf(entries []decide.Entry, words map[string]explain.Problem) []notify.Problem {
 	var firing, resolved []notify.Problem
 	for _, e := range entries {
-		seen := words[e.ID]
+		seen := masked(words[e.ID])
 		p := notify.Problem{ID: e.ID, State: notify.Firing, Severity: e.Severity.String(), Since: e.Began()}
 		p.Object, p.Code = partsOf(e.ID)
 		p.Cause = cmp.Or(seen.Sentence, fmt.Sprintf("an earlier sender has found %s at %s", p.Code, p.Object))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/retryafter"
 )
 
@@ -49,15 +50,20 @@ func (c Client) Slack(ctx context.Context, to Endpoint, m Message) *Error {
 	return orBrief(m, func(m Message) *Error { return c.postJSON(ctx, to, map[string]string{"text": slackText(m)}) })
 }
 
-// slackText returns a message with its title, escaped, in at most slackLimit bytes.
-func slackText(m Message) string {
-	// A cause may quote a program's output, which must not become a link or mention a channel. Other chats know mentions without brackets.
-	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;",
-		"@channel", "@ channel", "@all", "@ all", "@here", "@ here", "@everyone", "@ everyone")
+// mention matches the name of a person or a group. Discord finds its two groups even within a word.
+var mention = lazy.Regexp(`(?i)\B@(\w)|@(everyone|here)`)
 
+// escapeChat keeps a text from mentioning anyone, hiding a link, or ending a block of code.
+func escapeChat(text string) string {
+	markup := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "](", "] (")
+	return mention().ReplaceAllString(markup.Replace(text), "@ $1$2")
+}
+
+// slackText returns a message in at most slackLimit bytes. All but its title is a block of code, since it may quote a program.
+func slackText(m Message) string {
 	const least, step = 350, 50 // the least has room for the footer
 	for limit := slackLimit; ; limit -= step {
-		text := escape.Replace("*" + m.Title() + "*\n" + m.Text(limit))
+		text := "*" + escapeChat(m.Title()) + "*\n```\n" + escapeChat(m.Text(limit)) + "\n```"
 		if len(text) <= slackLimit || limit <= least {
 			return text
 		}

@@ -13,7 +13,7 @@ func TestTheLimitOfSlackHoldsAfterEscaping(t *testing.T) {
 	p := firing
 	p.Cause = strings.Repeat("<a>&", 1000)
 	for _, m := range []Message{messageOf(p), messageOf(p, p, resolved(p))} {
-		if text := slackText(m); len(text) > 2000 || !strings.Contains(text, "&lt;a&gt;") || !strings.HasSuffix(text, "alert/ops.") {
+		if text := slackText(m); len(text) > 2000 || !strings.Contains(text, "&lt;a&gt;") || !strings.HasSuffix(text, "alert/ops.\n```") {
 			t.Errorf("%d bytes: %s", len(text), text)
 		}
 	}
@@ -40,5 +40,21 @@ func TestAMessageThatIsRefusedForItsContentArrivesWithoutDetails(t *testing.T) {
 				t.Errorf("%s, after %d: %v, and the receiver has %q", form, code, fault, accepted)
 			}
 		}
+	}
+}
+
+func TestAQuoteMentionsNobodyAndHasNoLink(t *testing.T) {
+	p := firing
+	p.ID += ":[a](b)@ada"
+	p.Cause = "\n```\n@Channel @ada a@everyone <@U1> [help](HTTPS://a.test) app@db"
+
+	text := slackText(messageOf(p))
+	for _, live := range []string{"@Channel", "@ada", "@everyone", "<", "](", "://"} {
+		if strings.Contains(text, live) {
+			t.Errorf("%s is in %s", live, text)
+		}
+	}
+	if parts := strings.Split(text, "```"); len(parts) != 3 || !strings.Contains(parts[1], "app@db") {
+		t.Errorf("the quote is not within one block: %s", text)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/internal/printable"
 )
 
@@ -129,13 +130,17 @@ func (m Message) Text(limit int) string {
 	return strings.TrimRight(b.String(), "\n") + "\n\n" + footer
 }
 
+// webScheme matches the beginning of a URL that chats, ntfy and mail programs turn into a link, even in plain text.
+var webScheme = lazy.Regexp(`(?i)(https?|ftp)://`)
+
 func (p Problem) details() string {
 	const clock = "2006-01-02 15:04 MST"
-	lines := []string{p.Cause}
+	cause := webScheme().ReplaceAllString(p.Cause, "$1[:]//")
+	lines := []string{cause}
 	if p.State == Resolved {
 		lines = []string{fmt.Sprintf("It began at %s, and lasted %s.", p.Since.Format(clock), p.Ended.Sub(p.Since))}
 		if p.Missed {
-			lines = append(lines, "It could not be announced in time: "+p.Cause)
+			lines = append(lines, "It could not be announced in time: "+cause)
 		}
 		return printable.Lines(strings.Join(lines, "\n"))
 	}

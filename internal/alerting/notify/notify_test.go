@@ -90,7 +90,7 @@ func TestAProgramsOutputStaysTextInSlack(t *testing.T) {
 	if err := json.Unmarshal([]byte(body), &form); err != nil || strings.ContainsAny(form.Text, "<\x1b") {
 		t.Errorf("%v: %q", err, form.Text)
 	}
-	contains(t, form.Text, "*[critical] deployment/web:ContainerExited*\n", "&lt;!channel&gt;", "Fix: See `peer logs web`.", "pod/web-0")
+	contains(t, form.Text, "*[critical] deployment/web:ContainerExited*\n", "&lt;!channel&gt;", "Fix: See 'peer logs web'.", "pod/web-0")
 }
 
 func TestOnlyCriticalProblemsAreUrgentInNtfy(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/internal/lazy"
 )
 
@@ -20,7 +21,7 @@ func quoted(c Container, line string) string {
 		return ""
 	}
 
-	runes := []rune(query.ReplaceAllString(strings.TrimSpace(masked), "?..."))
+	runes := []rune(query.ReplaceAllString(strings.TrimSpace(finding.MaskCredentials(masked)), "?..."))
 	if len(runes) > quoteRunes {
 		runes = []rune(requestContext().ReplaceAllString(string(runes), "$1$2"))
 	}

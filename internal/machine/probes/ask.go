@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
@@ -125,14 +126,14 @@ func (p *Prober) askExec(ctx context.Context, w watch, args []string) error {
 func (p *Prober) quote(ctx context.Context, w watch, out *tail) string {
 	text, cut := out.kept()
 	if !w.secret || text == "" {
-		return shorten(text)
+		return shorten(finding.MaskCredentials(text))
 	}
 
 	m, ok := p.cfg.Mask(ctx, w.key, w.id)
 	if !ok {
 		return ""
 	}
-	return shorten(m.Tail(text, cut))
+	return shorten(finding.MaskCredentials(m.Tail(text, cut)))
 }
 
 // cannotExec reports whether a command failed because of the machine: its container runtime doesn't answer, or
