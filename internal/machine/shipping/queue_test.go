@@ -144,7 +144,7 @@ func answerOf(t *testing.T, status int, header, value, body string) error {
 	}))
 	defer server.Close()
 
-	to, err := newReceiver(entryOTLP, map[string]string{entryOTLP: server.URL}, nil, "m1")
+	to, err := newReceiver(entryOTLP, map[string]string{entryOTLP: server.URL}, nil, "m1", nil)
 	check(t, err)
 	defer to.close()
 	return to.send(t.Context(), batchOf("line"))
@@ -182,7 +182,7 @@ func TestThePortForGRPCIsNamed(t *testing.T) {
 	go server.Serve(listener)
 	defer server.Stop()
 
-	to, err := newReceiver(entryOTLP, map[string]string{entryOTLP: "http://" + listener.Addr().String()}, nil, "m1")
+	to, err := newReceiver(entryOTLP, map[string]string{entryOTLP: "http://" + listener.Addr().String()}, nil, "m1", nil)
 	check(t, err)
 	defer to.close()
 	for range 100 { // the server's greeting races with the request, so a single attempt can fail in another way

@@ -129,7 +129,7 @@ func (s *sender) connect(ctx context.Context) (err error) {
 			return fmt.Errorf("read secret/%s: %w", logs.Shipping, err)
 		}
 	}
-	s.to, err = newReceiver(s.entry, s.entries, headers, s.cfg.Machine())
+	s.to, err = newReceiver(s.entry, s.entries, headers, s.cfg.Machine(), s.health.lost)
 	return err
 }
 

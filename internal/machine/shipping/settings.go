@@ -85,7 +85,7 @@ func tlsConfig(entries map[string]string) (*tls.Config, error) {
 }
 
 // newReceiver returns the receiver that an entry names. It does not connect.
-func newReceiver(entry string, entries, headers map[string]string, machine string) (receiver, error) {
+func newReceiver(entry string, entries, headers map[string]string, machine string, lost func(what, remedy string)) (receiver, error) {
 	address, err := parseAddress(entry, entries[entry])
 	if err != nil {
 		return nil, fmt.Errorf("the value %w", err)
@@ -96,7 +96,7 @@ func newReceiver(entry string, entries, headers map[string]string, machine strin
 	}
 
 	if entry == entrySyslog {
-		return &syslog{address: address, tls: secure, machine: machine, pause: wake.After}, nil
+		return &syslog{address: address, tls: secure, machine: machine, pause: wake.After, lost: lost}, nil
 	}
 	return newOTLP(address, secure, headers, machine)
 }

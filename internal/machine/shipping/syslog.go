@@ -41,9 +41,11 @@ type syslog struct {
 	tls     *tls.Config
 	machine string
 	pause   func(context.Context, time.Duration) bool // between bursts
+	lost    func(what, remedy string)
 
-	conn   net.Conn // nil until there are lines
-	socket net.Conn // below conn
+	conn    net.Conn // nil until there are lines
+	socket  net.Conn // below conn
+	hangups hangups
 }
 
 func (s *syslog) close() {
@@ -54,10 +56,16 @@ func (s *syslog) close() {
 }
 
 func (s *syslog) send(ctx context.Context, batch []excerpt) error {
-	if s.conn != nil && s.closedByReceiver() != nil { // it may end idle connections
+	if s.conn != nil && s.closedByReceiver(refusalWithin) != nil { // it may end idle connections
 		s.close()
+		if !s.isUDP() && s.hangups.record(time.Now()) {
+			s.lost(s.address.Host+" keeps ending connections that are in use", "if it is a balancer, repair the servers behind it")
+		}
 	}
-	if s.conn == nil {
+
+	isNew := s.conn == nil
+	if isNew {
+		s.hangups.opened = time.Now()
 		if err := s.dial(ctx); err != nil {
 			return fmt.Errorf("%s: %w", s.address.Host, withoutOwnPort(err))
 		}
@@ -69,6 +77,11 @@ func (s *syslog) send(ctx context.Context, batch []excerpt) error {
 	if err == nil {
 		err = s.awaitDelivery(ctx)
 	}
+	if err == nil && isNew && !s.isUDP() {
+		err = s.awaitProbation()
+	}
+	s.hangups.used = time.Now()
+
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%s does not take the lines in time", s.address.Host)
 	}
@@ -176,7 +189,7 @@ func (s *syslog) awaitDelivery(ctx context.Context) error {
 			return err
 		}
 		if err == nil {
-			err = s.closedByReceiver()
+			err = s.closedByReceiver(refusalWithin)
 		}
 		if queued == 0 {
 			break
@@ -186,9 +199,20 @@ func (s *syslog) awaitDelivery(ctx context.Context) error {
 	return err
 }
 
-// closedByReceiver returns an error if the receiver has ended the connection, or has refused a datagram.
-func (s *syslog) closedByReceiver() error {
-	if err := s.conn.SetReadDeadline(time.Now().Add(refusalWithin)); err != nil {
+// awaitProbation waits until a new connection has lasted long enough to have a server at its other end.
+func (s *syslog) awaitProbation() error {
+	err := s.closedByReceiver(probation)
+	if errors.Is(err, errClosed) || errors.Is(err, syscall.ECONNRESET) {
+		return errors.New("it accepts connections and soon ends them, like a balancer without a working server")
+	}
+	return err
+}
+
+var errClosed = errors.New("it has closed the connection")
+
+// closedByReceiver returns an error if the receiver ends the connection, or refuses a datagram, within some time.
+func (s *syslog) closedByReceiver(within time.Duration) error {
+	if err := s.conn.SetReadDeadline(time.Now().Add(within)); err != nil {
 		return err
 	}
 
@@ -199,7 +223,7 @@ func (s *syslog) closedByReceiver() error {
 	case err == nil:
 		return errors.New("it answers, which no receiver of syslog does; check the port, and whether it needs tls://")
 	case errors.Is(err, io.EOF):
-		return errors.New("it has closed the connection")
+		return errClosed
 	}
 	return err
 }
