@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/bench/logbench"
+	"starling.dev/starling/internal/bench/outages"
 	"starling.dev/starling/internal/bench/report"
 	"starling.dev/starling/internal/bench/versus"
 )
@@ -66,6 +67,16 @@ func parts(objects []int, o versus.Options) []part {
 	}
 }
 
+// outageParts returns a part for each event, so that it can run alone.
+func outageParts(before string) (list []part) {
+	for _, e := range outages.Events() {
+		list = append(list, part{"outages/" + e.Name, e.What + " (root)", func(ctx context.Context) ([]report.Row, error) {
+			return outages.Measure(ctx, e, before)
+		}})
+	}
+	return list
+}
+
 func main() {
 	if role := os.Getenv(logbench.RoleEnv); role != "" {
 		exit(profiled(os.Getenv(profileEnv), func() error { return logbench.Child(role) }))
@@ -78,7 +89,7 @@ func main() {
 	flag.DurationVar(&o.Rest, "rest", 30*time.Second, "how long the parts peers, machines and pending measure the processor at rest")
 	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
 	flag.DurationVar(&o.Turn, "turn", 5*time.Second, "how long the part sites sends requests to one proxy at a time")
-	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, which the parts peers, machines and pending measure too")
+	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, which the parts peers, machines, pending and outages measure too")
 	flag.Parse()
 	if *profile != "" {
 		exit(os.Setenv(profileEnv, *profile+".peer"))
@@ -120,7 +131,7 @@ func run(ctx context.Context, sizes string, o versus.Options, names []string) er
 	if err != nil {
 		return err
 	}
-	all := parts(objects, o)
+	all := append(parts(objects, o), outageParts(o.Before)...)
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(p part) bool { return p.is(name) }) {
 			return fmt.Errorf("there is no part %q; choose of: %s", name, list(all))
