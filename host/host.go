@@ -326,6 +326,7 @@ type MachineFacts struct {
 	// Listening names the programs that listen on ports that pods want as host ports.
 	Listening map[uint16]string
 	Upgrade   Upgrade
+	Shutdown  Shutdown
 }
 
 // Upgrade is the state of a machine's last upgrade. It is zero if there was none.

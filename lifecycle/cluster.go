@@ -80,6 +80,8 @@ type ChildState struct {
 	// Available is true if the child accepts connections and will continue to do so, even if part of
 	// its spec is still missing.
 	Available bool
+	// Progressing is true if the child is on its way to its goal, and nothing holds it up.
+	Progressing bool
 	// Trouble is the first step that has failed, if any.
 	Trouble StepState
 }

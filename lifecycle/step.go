@@ -73,6 +73,8 @@ type Step struct {
 	Portable []string
 	// Lasting keeps the outputs of a deciding step when it is undone, unless the object is deleted.
 	Lasting bool
+	// Kept is the path of those outputs of a managing step that remain when it is undone. Optional.
+	Kept string
 	// AfterUndo is true if the step can't finish until the object's old machine has undone its part. That machine
 	// otherwise waits for all that the new one can do in advance.
 	AfterUndo bool
@@ -95,8 +97,8 @@ type Step struct {
 	// check things that no field contains. Zero means never. A converged object stays converged
 	// meanwhile.
 	Every time.Duration
-	// Next is like Every, for times that depend on the object. It returns the time of the run after the last one,
-	// or the zero time. Optional.
+	// Next is like Every, for times that depend on the object's fields and the step's outputs. It returns the time of the run after
+	// the last one, or the zero time. Optional.
 	Next func(f api.Fields, last time.Time) time.Time
 	// Retry says when a failed attempt is retried.
 	Retry Retry

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -225,7 +226,9 @@ func (v *evaluator) lookAgain(n *node, s *StepState, reads [32]byte) {
 	}
 	due := last.Add(n.step.Every)
 	if n.step.Next != nil {
-		if due = n.step.Next(v.o.Fields, last); due.IsZero() {
+		fields := v.o.Fields.Clone()
+		maps.Copy(fields, s.Result.Outputs)
+		if due = n.step.Next(fields, last); due.IsZero() {
 			return
 		}
 	}

@@ -35,7 +35,7 @@ func (c *Core) receiveConnection(e Connection) {
 }
 
 // Outside returns events for the state that is not on disk: which machines are alive and connected,
-// and the last probe results. Their senders don't repeat them, so a core that replaces this one in
+// the last probe results, and a shutdown. Their senders don't repeat them, so a core that replaces this one in
 // the same process needs them.
 func (c *Core) Outside() []Event {
 	var events []Event
@@ -49,6 +49,9 @@ func (c *Core) Outside() []Event {
 	})
 	for _, p := range c.engine.Probes() {
 		events = append(events, p)
+	}
+	if c.IsShuttingDown() {
+		events = append(events, engine.ShuttingDown{})
 	}
 	return events
 }

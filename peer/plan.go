@@ -63,7 +63,7 @@ func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
 			p.Moves = c.moves(edit.Key, together)
 			p.Concerns = append(c.impact(next, edit), c.effectsOnUsers(edit.Key, p.Diff)...)
 			p.Concerns = append(p.Concerns, c.effectsOnMounters(next, edit.Key, together)...)
-			p.Concerns = append(p.Concerns, effectsOfSelectors(c, next, edit.Key, together)...)
+			p.Concerns = append(p.Concerns, effectsOfSelectors(c, edit.Key, together)...)
 			p.Concerns = append(p.Concerns, c.effectsOnChildren(next, ch, p.Diff, together)...)
 		}
 	}

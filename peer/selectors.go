@@ -2,6 +2,7 @@ package peer
 
 import (
 	"fmt"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds"
@@ -15,9 +16,9 @@ func affectsPlacement(key api.Key) bool {
 	return selector.Is(key) || kinds.Catalog().Table(key.Kind).IsMachine
 }
 
-// effectsOfSelectors describes the effects of an edit of a Namespace or a Machine through spec.machines: the pods that have to leave
+// effectsOfSelectors describes the effects of an edit of a Namespace or a Machine: the pods that have to leave
 // their machines, and the members that gain or lose secrets.
-func effectsOfSelectors(c *Core, next preview, edited api.Key, together map[api.Key]*lifecycle.Object) (list []string) {
+func effectsOfSelectors(c *Core, edited api.Key, together map[api.Key]*lifecycle.Object) (list []string) {
 	if !affectsPlacement(edited) {
 		return nil
 	}
@@ -26,12 +27,8 @@ func effectsOfSelectors(c *Core, next preview, edited api.Key, together map[api.
 		return edited == api.Key{Kind: selector.NamespaceKind, Name: namespace} || edited == api.Key{Kind: "Machine", Name: machine}
 	}
 
-	for o := range lifecycle.Find(now, "Pod", func(o lifecycle.Outline) bool { return concerns(o.Key.Namespace, o.Machine) }) {
-		machine := o.Select("status.machine").String("status.machine")
-		if !o.Deleted && podkind.MustLeave(o, then) && !podkind.MustLeave(o, now) {
-			list = append(list, fmt.Sprintf("%s has to leave %s%s", o.Key, machine, obstacle(c, next, o, together)))
-		}
-	}
+	pods := lifecycle.Find(now, "Pod", func(o lifecycle.Outline) bool { return concerns(o.Key.Namespace, o.Machine) })
+	list = podkind.Forecast(now, then, slices.Collect(pods))
 
 	namespaces := now.Objects(selector.NamespaceKind)
 	if selector.Is(edited) {
@@ -50,20 +47,4 @@ func effectsOfSelectors(c *Core, next preview, edited api.Key, together map[api.
 		}
 	}
 	return list
-}
-
-// obstacle returns a clause that says why a pod could not move, or "". The moves of volumes are planned apart.
-func obstacle(c *Core, next preview, o *lifecycle.Object, together map[api.Key]*lifecycle.Object) string {
-	if podkind.HasVolumes(o.Fields) || o.Fields.Has(podkind.FieldMachine) {
-		return ""
-	}
-
-	kind := next.Kinds[o.Key.Kind].Kind
-	steps, _ := c.engine.Plan(&kind, o, o, c.engine.GoalOf(&kind, o.Fields), together)
-	for _, s := range steps {
-		if s.Step == "schedule" && s.Blocked != "" {
-			return ", but would stay there until it can move: " + s.Blocked
-		}
-	}
-	return ""
 }

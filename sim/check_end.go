@@ -63,9 +63,9 @@ func (c *checker) open() (invariant int, why string) {
 		return 10, why
 	}
 	if why := discord(c.w); why != "" {
-		return 17, why
+		return 20, why
 	}
-	return 18, crowdedZone(c.w)
+	return 21, crowdedZone(c.w)
 }
 
 // unrest returns why the cluster is not at rest, or "".
@@ -85,6 +85,9 @@ func (c *checker) unrest() string {
 			if m.actions[id].slow { // it may only check its earlier work, so its object can have converged
 				return m.name + " still runs a slow action"
 			}
+		}
+		if m.host.shutdown.ID != 0 {
+			return m.name + " is shutting down"
 		}
 		if m.disk.Pending() != nil {
 			return m.name + " has not synced yet"

@@ -29,6 +29,8 @@ type Config struct {
 	// Members gives some machines the rank member, demotes managers, and lets thieves use the keys of members. It takes at least
 	// three machines. Optional.
 	Members bool
+	// Maintenance makes people drain and reboot machines, under a deployment and a database. Optional.
+	Maintenance bool
 	// Trace receives one line for each event. Optional.
 	Trace io.Writer
 }
@@ -53,6 +55,9 @@ func (c Config) Command() string {
 	}
 	if c.Volumes {
 		flags += " --volumes"
+	}
+	if c.Maintenance {
+		flags += " --maintenance"
 	}
 	if c.Members {
 		flags += " --members"

@@ -20,7 +20,7 @@
 // machine.go (a machine and its peer), driver.go (which drives the core), network.go, gossip.go,
 // connections.go, host.go and package disk (its environment), weather.go (the faults and their ranges), people.go,
 // faults.go, removed.go, hostile.go, numbers.go, rot.go, deaddisk.go, pause.go, levels.go,
-// places.go, ranks.go, thief.go and rollout.go (the events), and the check files.
+// places.go, ranks.go, thief.go, rollout.go, maintenance.go and shutdown.go (the events), and the check files.
 //
 // The invariants of the design are checked here:
 //
@@ -43,8 +43,10 @@
 //	14  pods have the latest data       simHost.write, at each start and after each round
 //	15  members change only their own   robbed, after each turn, action and vote, if [Config.Members]
 //	16  what a plan says stays, stays   World.checkPlan, for each edit of TestWhatAPlanSaysStaysStays
-//	17  carried machines agree          discord, at the end: each object has one executor
-//	18  the majority outlives a zone    crowdedZone, at the end, if three zones have managers
+//	17  planned moves keep the bounds   moveChecker, at each decision about a deployment or its pods
+//	18  a shutdown loses no write       simHost.failedOver, at each failover
+//	20  carried machines agree          discord, at the end: each object has one executor
+//	21  the majority outlives a zone    crowdedZone, at the end, if three zones have managers
 //
 // To test the checkers, planted_test.go plants bugs (go test -tags planted ./sim). Some faults are
 // invisible to a core and are tested with the real program: a disk that is copied to another

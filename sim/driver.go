@@ -161,7 +161,10 @@ func (m *machine) rebuild() { m.close(false)() }
 // that one learns at once what the old one knew of the other machines. Otherwise it would take them
 // for silent, and act for them.
 func (m *machine) close(survives bool) (reopen func()) {
-	known := m.core.Outside()
+	known := slices.DeleteFunc(m.core.Outside(), func(e peer.Event) bool {
+		_, is := e.(engine.ShuttingDown)
+		return is // a simulated shutdown ends with its core
+	})
 	for _, e := range m.inbox {
 		switch e.(type) {
 		case peer.Membership, peer.Connection, engine.Probed:

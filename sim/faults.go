@@ -45,6 +45,10 @@ func (w *World) beginStorm() {
 	w.every(c.remove, r, w.remove)
 	w.ranks.begin()
 	w.places.begin()
+	if w.cfg.Maintenance {
+		w.people.maintain()
+		return
+	}
 	if w.cfg.Volumes || w.random.volumes.Chance(0.1) {
 		w.beginVolumes()
 	}

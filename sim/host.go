@@ -45,6 +45,9 @@ type simHost struct {
 	exited []string
 	// detached is true while the programs of custom loops do not run here.
 	detached bool
+	// shutdown is the stage of an orderly shutdown. heardDown is true from the end of one that the voters have heard of, until the boot.
+	shutdown  host.Shutdown
+	heardDown bool
 }
 
 // made identifies what a step makes for an object.
@@ -297,7 +300,7 @@ type hostFacts struct{ h *simHost }
 
 func (f hostFacts) Probe(context.Context) (host.MachineFacts, error) {
 	return host.MachineFacts{
-		CPU: f.h.cpu, Memory: f.h.memory, OS: "simulated", Kernel: "1", Architecture: "amd64", Version: "sim", Level: 1,
+		CPU: f.h.cpu, Memory: f.h.memory, OS: "simulated", Kernel: "1", Architecture: "amd64", Version: "sim", Level: 1, Shutdown: f.h.shutdown,
 		Address: netip.AddrFrom4([4]byte{192, 0, 2, byte(f.h.m.index + 1)}).String(),
 	}, nil
 }

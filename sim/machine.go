@@ -121,6 +121,7 @@ func (m *machine) start() {
 		return
 	}
 	m.powered = true
+	m.host.shutdown, m.host.heardDown = host.Shutdown{}, false
 	m.life++
 	m.inbox, m.turning, m.actions, m.spins = nil, false, map[uint64]*action{}, 0
 	if err := m.open(); err != nil {

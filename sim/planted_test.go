@@ -54,6 +54,9 @@ func (b bug) hunt(t *testing.T) {
 		if slices.Contains(b.caught, 15) {
 			cfg = withMembers(seed)
 		}
+		if slices.Contains(b.caught, 17) || slices.Contains(b.caught, 18) {
+			cfg = withMaintenance(seed)
+		}
 		if _, err := run(cfg, b.plant()); !errors.As(err, &v) {
 			continue
 		}
@@ -180,6 +183,12 @@ var bugs = []bug{
 	}},
 	{"a rollout takes more out of service than it may", []int{12}, func() hooks {
 		return hooks{config: hasty, weather: func(w *weather) { w.roll = true }}
+	}},
+	{"all pods of a drained machine move at once", []int{17}, func() hooks {
+		return hooks{config: allAtOnce}
+	}},
+	{"the last copy of a shutdown is not sent", []int{18}, func() hooks {
+		return hooks{config: volumeLoops(skipLastCopy)}
 	}},
 	{"the fold depends on the order of arrival", []int{1, 4, 5}, func() hooks {
 		return hooks{config: firstComeOwnership, weather: func(w *weather) { w.trespass = time.Second }}

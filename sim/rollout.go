@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -24,6 +25,7 @@ func (w *World) watchRolls() error {
 		kind.Loops[0].Steps[i].Manage = func(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecycle.Child, error) {
 			out, children, err := decide(v, in)
 			w.check.rollout(in, children)
+			moveChecker{w}.turns(v.Now(), in, out, children)
 			return out, children, err
 		}
 	}
@@ -33,6 +35,10 @@ func (w *World) watchRolls() error {
 	}
 	var err error
 	w.kinds[kind.Table.Name], err = registry.Compile(kind)
+	if err != nil {
+		return err
+	}
+	w.kinds["Pod"], err = registry.Compile(moveChecker{w}.watch(pod.Kind()))
 	return err
 }
 
@@ -160,6 +166,9 @@ func (p *people) indirect(f api.Fields) peer.Edit {
 	return peer.Edit{Kind: peer.EditApply, Key: key, Fields: api.Fields{"spec.values.level": api.Str(fmt.Sprint(r.IntN(5) / 4))}}
 }
 
+// rolled is the deployment that people roll.
+var rolled = api.Key{Kind: "Deployment", Namespace: "default", Name: "d"}
+
 // roll makes a person roll a deployment forward or back.
 func (p *people) roll() {
 	r := p.w.random.damage
@@ -167,7 +176,6 @@ func (p *people) roll() {
 	if len(up) == 0 {
 		return
 	}
-	key := api.Key{Kind: "Deployment", Namespace: "default", Name: "d"}
 	f := api.Fields{
 		"spec.replicas": api.Int(1 + r.IntN(4)), "lifecycle.percent": api.Int(10 * r.IntN(11)),
 		"spec.surge": api.Int(1 + r.IntN(2)), "spec.unavailable": api.Int(r.IntN(2)),
@@ -175,7 +183,7 @@ func (p *people) roll() {
 	const app = "spec.containers.app."
 	f[app+"image"], f[app+"args"] = api.Str(specs.ImageGood), api.List(fmt.Sprint(r.IntN(4)))
 	f[app+"resources.cpu"], f[app+"resources.memory"] = api.CPU(50), api.Bytes(32<<20)
-	edits := []peer.Edit{{Kind: peer.EditApply, Key: key, Fields: f}}
+	edits := []peer.Edit{{Kind: peer.EditApply, Key: rolled, Fields: f}}
 	if p.w.weather.indirect {
 		edits = append(edits, p.indirect(f))
 	}

@@ -67,12 +67,12 @@ func TestPodsFollowTheSelectorOfTheirNamespace(t *testing.T) {
 	m1, m2, m3 := s.machines[0], s.machines[1], s.machines[2]
 	s.label(m2, "yes")
 	s.label(m3, "yes")
-	if plan := s.planned(labelledOnly); strings.Count(plan, "has to leave") != 1 || !strings.Contains(plan, "has to leave m1]") {
+	if plan := s.planned(labelledOnly); strings.Count(plan, "has to leave") != 1 || !strings.Contains(plan, "has to leave m1; no gap") {
 		t.Errorf("the plan is %s", plan)
 	}
 	s.apply(m1, labelledOnly)
 	s.wantPodsOn(3, m2, m3)
-	s.want(3, 4)
+	s.want(3, 5) // an additional pod stands in
 
 	s.label(m2, "no")
 	s.wantPodsOn(3, m3)

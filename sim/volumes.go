@@ -37,6 +37,7 @@ func (m *machine) newVolumes() volumetest.Disk {
 				w.fail(14, "%s continues %s from %s, which nobody chose", m.name, v.Key, from)
 			}
 		},
+		FailedOver: func(v host.Volume, data volumetest.Content) { m.host.failedOver(v, data) },
 		Sent: func(p host.Purpose) {
 			w.sometimes([]string{"a volume is copied", "a volume begins to move", "a volume moves"}[p])
 			m.host.write()
@@ -69,10 +70,14 @@ func (h *simHost) write() {
 	})
 }
 
+// machineDirs is above the machines' own directories that pods mount.
+const machineDirs = "/srv/"
+
+// eachMount visits the volumes of the running pods. Shares, values and the machine's directories are none.
 func (h *simHost) eachMount(visit func(*instance, *volumetest.Content)) {
 	for _, id := range sortedIDs(h.pods) {
 		for _, m := range h.pods[id].mounts() {
-			if !m.Foreign && !strings.HasPrefix(m.Source, valuesDir) { // shares and values are no volumes
+			if !m.Foreign && !strings.HasPrefix(m.Source, valuesDir) && !strings.HasPrefix(m.Source, machineDirs) {
 				visit(h.pods[id], h.volumes.Dirs[m.Source])
 			}
 		}

@@ -11,17 +11,19 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )
 
-// Balance moves pods to machines or zones that have at least two fewer of their siblings, one at a time. So a ready
-// sibling remains during each move. Pods with volumes and those of jobs stay.
+// Balance moves pods to machines or zones that have at least two fewer of their siblings, one at a time and within the
+// bounds of their deployments. Pods with data on their machines and those of jobs stay.
 func (s Session) Balance(ctx context.Context, planOnly bool) error {
 	pods, err := s.Peer.Get(ctx, &apiv1.GetRequest{Kind: "Pod"})
 	machines, failed := s.Peer.Machines(ctx, &apiv1.MachinesRequest{})
 	movable := slices.DeleteFunc(pods.GetObjects(), func(p *apiv1.Object) bool {
 		f := api.Fields(p.GetFields())
-		return !f.Has("spec.parent.id") || f.Has(pod.FieldTicket) || pod.HasVolumes(f) || p.GetPhase() != api.TargetReady
+		hasData := pod.HasVolumes(f) || len(pod.TiedBy(f)) > 0
+		return !f.Has("spec.parent.id") || f.Has(pod.FieldTicket) || hasData || p.GetPhase() != api.TargetReady
 	})
 	moved := false
 	for _, p := range movable {
@@ -35,7 +37,7 @@ func (s Session) Balance(ctx context.Context, planOnly bool) error {
 			if planOnly {
 				break
 			}
-			if err := s.move(ctx, p.GetKey(), req); err != nil {
+			if err := s.move(ctx, p.GetKey(), to, req); err != nil {
 				return err
 			}
 			break
@@ -69,7 +71,7 @@ func emptier(p *apiv1.Object, pods []*apiv1.Object, machines []*apiv1.MachineInf
 // moveTime limits how long a moved pod may take to be ready.
 const moveTime = 10 * time.Minute
 
-func (s Session) move(ctx context.Context, key *apiv1.Key, req *apiv1.ApplyRequest) (err error) {
+func (s Session) move(ctx context.Context, key *apiv1.Key, to string, req *apiv1.ApplyRequest) (err error) {
 	if _, err := s.Peer.Apply(ctx, req); err != nil {
 		return err
 	}
@@ -78,9 +80,24 @@ func (s Session) move(ctx context.Context, key *apiv1.Key, req *apiv1.ApplyReque
 		err = cmp.Or(err, failed)
 	}()
 	for end := time.Now().Add(moveTime); time.Now().Before(end) && wake.After(ctx, poll); {
-		if o, err := s.get(ctx, key); err != nil || o.GetVerdict() == "converged" {
+		if ended, err := s.moveEnded(ctx, key, to); err != nil || ended {
 			return err
 		}
 	}
-	return fmt.Errorf("%s is not ready, so no further pod was moved; see `peer why %[1]s`", client.KeyOf(key))
+	return fmt.Errorf("%s is not ready on %s, so no further pod was moved; see `peer why %[1]s`", client.KeyOf(key), to)
+}
+
+// moveEnded reports whether a pod is ready on a machine, or stays where it is. Its parent is not at rest while it waits for its turn.
+func (s Session) moveEnded(ctx context.Context, key *apiv1.Key, to string) (bool, error) {
+	o, err := s.get(ctx, key)
+	if err != nil || o.GetVerdict() != "converged" {
+		return false, err
+	}
+	owner, err := kinds.Catalog().KeyFromString(api.Fields(o.GetFields()).String("spec.parent.object"))
+	if err != nil || machineOf(o) == to { // the pod of a custom kind needs no turn
+		return true, nil
+	}
+
+	parent, err := s.get(ctx, &apiv1.Key{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name})
+	return parent.GetVerdict() == "converged", err
 }

@@ -48,6 +48,7 @@ func simCommand(c *cli) *cobra.Command {
 	flags.BoolVar(&cfg.Calm, "calm", false, "run without faults")
 	flags.BoolVar(&cfg.Volumes, "volumes", false, "run only pods with volumes")
 	flags.BoolVar(&cfg.Members, "members", false, "give some machines the rank member, and let thieves use their keys")
+	flags.BoolVar(&cfg.Maintenance, "maintenance", false, "drain and reboot machines, under a deployment and a database")
 	flags.BoolVar(&trace, "trace", false, "print all events")
 	return cmd
 }

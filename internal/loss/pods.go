@@ -76,7 +76,7 @@ func (p *prediction) pods() {
 		default:
 			m := &mover{pods: []*lifecycle.Object{o}, after: detection + o.Fields.Duration("spec.grace")}
 			if leased {
-				m.after += leaseEnd
+				m.after = max(m.after, detection+leaseEnd)
 			}
 			p.movers = append(p.movers, m)
 		}

@@ -22,7 +22,10 @@ func (p *prediction) volumes() {
 		outlook := volume.OutlookOf(p.after, pod.Pods{}, o)
 		heir, why := p.heir(outlook)
 		pods := slices.DeleteFunc(outlook.Pods, func(o *lifecycle.Object) bool { return !p.follows(o) })
-		after := detection + outlook.Grace + leaseEnd
+		after := detection + max(outlook.Grace, leaseEnd)
+		if heir != "" && p.after.Member(heir).Untrusted { // a member may not read the lease during the grace
+			after = detection + outlook.Grace + leaseEnd
+		}
 		for _, v := range outlook.Volumes {
 			seen[v.Key] = true
 			if heir != "" {

@@ -98,9 +98,13 @@ var own = podset.Own{
 	{Path: "spec.rounding", Type: api.TypeString, Default: `"nearest"`, Enum: []string{RoundNearest, RoundUp, RoundDown},
 		Doc: "How the number of pods that run the newest revision is rounded; nearest rounds one half up."},
 	{Path: "spec.surge", Type: api.TypeInt, Default: "1",
-		Doc: "How many pods more than replicas there may be at any instant while pods change. None if the pods have volumes, since another pod would begin with empty ones."},
+		Doc: "How many pods more than replicas there may be at any instant while pods change or move. " +
+			"None if the pods have volumes, since another pod would begin with empty ones."},
 	{Path: "spec.unavailable", Type: api.TypeInt, Default: "0",
-		Doc: "How many fewer pods than replicas may be ready at any instant while pods change. A restart in place counts. At least 1 if the pods have volumes."},
+		Doc: "How many fewer pods than replicas may be ready at any instant while pods change. " +
+			"A restart in place counts. At least 1 if the pods have volumes. " +
+			"A move to another machine uses it only without a surge. If failing pods hold up a move for 2m, or for a longer spec.rollback, " +
+			"one pod moves all the same."},
 
 	{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady, api.TargetStopped},
 		Doc: "The deployment's target. A stopped one has no pods."},

@@ -52,7 +52,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		}
 	}
 	if o.Fields.Has(fieldMax) {
-		fields[scaledReplicas] = api.Int(scaled(o.Fields, o.Results["pods"].Outputs, children))
+		fields[scaledReplicas] = api.Int(scaled(o.Fields, o.Results["pods"].Outputs, children, anyDisplaced(children, v)))
 	}
 	return fields
 }
@@ -100,6 +100,9 @@ func deriveChildren(o *lifecycle.Object, v lifecycle.Cluster, children []lifecyc
 		fields[at+".state"] = api.Str(c.String())
 		templates[fields[at+".template"]], paths[i] = true, at
 	}
+
+	deriveMoves(o, v, children, paths, fields)
+	deriveTies(v, children, paths, fields)
 
 	// Below 100 percent, the newest values may never work in all pods, so only a step that is not done means a rollout.
 	r := o.Results["pods"]

@@ -3,6 +3,7 @@ package deployment
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/internal/digests"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/service"
@@ -65,7 +67,9 @@ func pods() lifecycle.Loop {
 			Outputs: []string{
 				"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots", "status.trial",
 				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed, fieldHalted.Path,
+				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck,
 			},
+			Kept:     maintenance.FieldTies,
 			Timeout:  10 * time.Minute, // without progress of any pod
 			Children: "Pod",
 			Manage:   managePods,
@@ -132,6 +136,11 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 		good, message = d.retreat(trial)
 		d.want = slices.Repeat([]string{good}, len(d.want))
 	}
+	if movesAlone(d.slots, in.Fields) {
+		b = boundsOf(in.Fields, true)
+	}
+	turns := planMoves(d.slots, b, in, v.Now())
+	d.learnTemplates(v.Cluster())
 	if d.hasYoungPod() {
 		b.unavailable = -len(d.slots) // no pod can be spared
 	}
@@ -149,6 +158,8 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	for name, value := range trial { // the order has no effect
 		out["status.trial."+name] = value
 	}
+	maps.Copy(out, turns)
+	writeTies(out, in)
 	d.writeImages(out, trial)
 	writeScale(out, in, advice, slotsUsed(d.slots), v.Now())
 	writeVerdict(out, in, advice, v.Now())
@@ -251,6 +262,7 @@ func (d *deployment) see(key string) {
 	d.slots = append(d.slots, slot{
 		index: index, template: d.in.Fields.String("children." + key + ".template"),
 		serving: state == lifecycle.ChildServing || state == lifecycle.ChildAvailable, leaving: state == lifecycle.ChildLeaving,
+		departure: departureOf(d.in, key),
 	})
 }
 
@@ -350,6 +362,8 @@ func (d *deployment) unfinished(paused bool) error {
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve (%d up to date)%s", ready, len(d.want), good, d.newValues())}
 	case good < len(d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are ready%s", good, len(d.want), d.newValues())}
+	case beyond > 0 && whileMoving(d.slots) != nil:
+		return whileMoving(d.slots)
 	case beyond == 1:
 		return &lifecycle.Pending{Message: "1 extra pod is being removed"}
 	case beyond > 1:

@@ -15,6 +15,7 @@ type slot struct {
 	template string // hash of its desired template
 	serving  bool   // it accepts connections, and is not about to stop
 	leaving  bool   // it is being deleted
+	departure
 }
 
 // bounds limit how many pods a rollout may add or take out of service.
@@ -61,18 +62,23 @@ type move struct {
 // pod can't be changed within the bounds, a surge pod is created first, in a slot beyond the
 // replicas. The moves are in the order in which they were decided. There are no moves if all that
 // remains is to wait.
+//
+// Pods that leave their machines go first. They keep their templates meanwhile, so a failing revision can't hold them up.
 func roll(slots []slot, want []string, b bounds, paused bool) []move {
 	r := &rolling{bounds: b, total: len(slots), byIndex: map[int]slot{}}
 	for _, s := range slots {
 		r.byIndex[s.index] = s
-		if s.serving && !s.leaving {
+		if s.serving && !s.leaving && !s.moving() {
 			r.serving++
+		}
+		if s.moving() && b.surge > 0 {
+			r.unavailable = min(r.unavailable, 0) // the additional pod stays until the end of the move
 		}
 	}
 	r.fill(want)
-	var held []string
+	held := standIns(slots, b)
 	if !paused {
-		held = r.change(want)
+		held = append(held, r.change(want, len(held) > 0)...)
 	}
 	kept := r.shed(slots, held)
 	r.help(kept, held)
@@ -91,6 +97,9 @@ type rolling struct {
 func (r *rolling) disturb(s slot) bool {
 	if !s.serving {
 		return true
+	}
+	if s.moving() { // it is not counted
+		return r.serving >= r.replicas-r.unavailable
 	}
 	if r.serving-1 < r.replicas-r.unavailable {
 		return false
@@ -118,12 +127,13 @@ func (r *rolling) fill(want []string) {
 }
 
 // change changes the templates of pods. It returns the templates of the pods that must wait until
-// others serve.
-func (r *rolling) change(want []string) (held []string) {
+// others serve. If it yields, it leaves the serving pods alone.
+func (r *rolling) change(want []string, yields bool) (held []string) {
 	for i, template := range want {
 		s, exists := r.byIndex[i]
 		switch {
 		case !exists || s.leaving || s.template == template:
+		case s.moving() && !s.stalled, s.serving && yields:
 		case r.disturb(s):
 			r.moves = append(r.moves, move{slot: i, template: template})
 		default:

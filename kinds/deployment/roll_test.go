@@ -250,16 +250,25 @@ func TestRollExamples(t *testing.T) {
 		{"the first pods", nil, []string{"A", "A"}, bounds{2, 1, 0}, false, "[{0 A false} {1 A false}]"},
 		{"in place within unavailable", serving(3, "A"), []string{"B", "B", "A"}, bounds{3, 0, 1}, false, "[{0 B false}]"},
 		{"nothing to spare: a surge pod first", serving(3, "A"), []string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{3 B false}]"},
-		{"the surge pod serves: in place", append(serving(3, "A"), slot{3, "B", true, false}), []string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{0 B false}]"},
-		{"the surge pod has helped", append([]slot{{0, "B", true, false}}, append(serving(3, "A")[1:], slot{3, "B", true, false})...), []string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
-		{"aborted before the surge pod served", append(serving(3, "A"), slot{3, "B", false, false}), []string{"A", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
-		{"aborted with a broken pod: back at once", []slot{{0, "B", false, false}, {1, "A", true, false}}, []string{"A", "A"}, bounds{2, 0, 1}, false, "[{0 A false}]"},
+		{"the surge pod serves: in place", append(serving(3, "A"), slotOf(3, "B", true)),
+			[]string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{0 B false}]"},
+		{"the surge pod has helped", append([]slot{slotOf(0, "B", true)}, append(serving(3, "A")[1:], slotOf(3, "B", true))...),
+			[]string{"B", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
+		{"aborted before the surge pod served", append(serving(3, "A"), slotOf(3, "B", false)),
+			[]string{"A", "A", "A"}, bounds{3, 1, 0}, false, "[{3  true}]"},
+		{"aborted with a broken pod: back at once", []slot{slotOf(0, "B", false), slotOf(1, "A", true)},
+			[]string{"A", "A"}, bounds{2, 0, 1}, false, "[{0 A false}]"},
 		{"paused: nothing changes, what is missing is made", serving(1, "A"), []string{"B", "B"}, bounds{2, 1, 1}, true, "[{1 B false}]"},
 		{"scaled down", serving(3, "A"), []string{"A"}, bounds{1, 1, 0}, false, "[{1  true} {2  true}]"},
-		{"one is leaving: its place is not free yet", []slot{{0, "A", false, true}}, []string{"A"}, bounds{1, 0, 1}, false, "[]"},
+		{"one is leaving: its place is not free yet", []slot{{index: 0, template: "A", leaving: true}},
+			[]string{"A"}, bounds{1, 0, 1}, false, "[]"},
 	} {
 		if got := fmt.Sprint(roll(tt.slots, tt.want, tt.b, tt.paused)); got != tt.moves {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.moves)
 		}
 	}
+}
+
+func slotOf(index int, template string, serving bool) slot {
+	return slot{index: index, template: template, serving: serving}
 }

@@ -111,18 +111,19 @@ func checkScaleCPU(f api.Fields, add api.Report) {
 }
 
 // scaled returns the number of pods of a deployment with spec.scale. One that has just got the field begins with the pods that it has.
-func scaled(f, status api.Fields, children []lifecycle.ChildState) int64 {
+// displaced says that one of them has to move.
+func scaled(f, status api.Fields, children []lifecycle.ChildState, displaced bool) int64 {
 	s, _ := ScaleOf(f)
 	n := max(cmp.Or(status.Int(statusScaled), status.Int("status.replicas")), s.Min)
 	if status.Has(statusSlotsUsed) {
-		n = max(n, addedElsewhere(children, max(n, status.Int(statusSlotsUsed)), f.Int("spec.surge")))
+		n = max(n, addedElsewhere(children, max(n, status.Int(statusSlotsUsed)), f.Int("spec.surge"), displaced))
 	}
 	return min(n, s.Max)
 }
 
 // addedElsewhere returns the number of slots that keeps the pods beyond the known ones, or 0. After a partition, the status may be that
 // of a side that has missed an increase. A surge pod is also unknown at first, since the status is written after it.
-func addedElsewhere(children []lifecycle.ChildState, known, surge int64) (slots int64) {
+func addedElsewhere(children []lifecycle.ChildState, known, surge int64, displaced bool) (slots int64) {
 	var unknown int64
 	for _, c := range children {
 		if slot := c.Object.Fields.Int("spec.parent.slot"); slot >= known && !c.Object.Deleted {
@@ -134,8 +135,8 @@ func addedElsewhere(children []lifecycle.ChildState, known, surge int64) (slots 
 	}
 
 	first := podset.Hash(children[0].Object.Fields)
-	if slices.ContainsFunc(children, func(c lifecycle.ChildState) bool { return podset.Hash(c.Object.Fields) != first }) {
-		return 0 // a rollout is in progress
+	if displaced || slices.ContainsFunc(children, func(c lifecycle.ChildState) bool { return podset.Hash(c.Object.Fields) != first }) {
+		return 0 // a rollout or a move is in progress
 	}
 	return slots
 }

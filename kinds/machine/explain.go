@@ -77,6 +77,11 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	if o, ok := s.Cluster.Object(key); ok && !s.Hidden(key) && pod.StartedOnce(o) {
 		f.Sentence += ", since the pod of a job is not moved once it has started"
 		f.Remedy = finding.Run("Wait for its end, or end the run with %s.", "peer job cancel "+pod.Owner(o))
+	} else if ok && !s.Hidden(key) {
+		if needed, _ := (pod.Pods{}).Turn(s.Cluster, o); needed {
+			f.Sentence += fmt.Sprintf(", which moves within the bounds of %s", pod.Owner(o))
+			f.Remedy = finding.Run("Wait. %s shows the progress.", "peer why "+pod.Owner(o))
+		}
 	}
 	return f
 }

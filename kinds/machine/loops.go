@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 
@@ -46,7 +47,7 @@ func inventory() lifecycle.Loop {
 			Outputs: []string{
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
-				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup,
+				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
 			},
 			Timeout: 10 * time.Second,
 			Do:      host.Do(probe),
@@ -79,6 +80,7 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	if u := inv.Upgrade; u.Phase != "" {
 		out["status.upgrade.request"], out["status.upgrade.phase"], out["status.upgrade.reason"] = api.Int(u.Request), api.Str(u.Phase), api.Str(u.Reason)
 	}
+	maintenance.Announce(out, inv.Shutdown)
 	if inv.Delegated {
 		out["status.delegated"] = api.Bool(true)
 	}
@@ -96,6 +98,9 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	}
 	return out, nil
 }
+
+// ShutdownOf returns the shutdown that a machine has announced, or the zero value.
+func ShutdownOf(o *lifecycle.Object) host.Shutdown { return maintenance.ShutdownOf(o) }
 
 // probed returns the expected inventory: the previous one, with the address from the spec.
 func probed(in lifecycle.Inputs) lifecycle.Outputs {

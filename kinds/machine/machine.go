@@ -4,6 +4,8 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/maintenance"
 )
 
 // The loops of a machine. They own its fields.
@@ -14,6 +16,9 @@ const (
 	LoopRoutes    = "routes"
 	LoopWireGuard = "wireguard"
 )
+
+// FieldEvict is the field by which a drain also moves the pods that keep data in directories of the machine.
+const FieldEvict = maintenance.FieldEvict
 
 var table = api.Table{
 	Name: "Machine", Plural: "machines", Aliases: []string{"node", "no", "host"}, OnMachine: true, IsMachine: true,
@@ -34,6 +39,9 @@ var table = api.Table{
 
 		{Path: "lifecycle.target", Type: api.TypeString, Default: `"ready"`, Enum: []string{api.TargetReady, api.TargetDrained},
 			Doc: "The machine's target. `peer machine drain` and `resume` write it. A drained machine runs no pods and accepts none."},
+		{Path: FieldEvict, Type: api.TypeBool, Computed: "false", Since: features.Maintenance,
+			Doc: "Whether a drain also moves the pods that have onLoss: wait and write to a directory of the machine. Otherwise they stop. " +
+				"`peer machine drain --evict` and `peer leave` write it."},
 		{Path: "lifecycle.from", Type: api.TypeString,
 			Doc: "The last target that the machine reached. A cancelled switch returns to it. `peer switch` writes it."},
 		{Path: "lifecycle.mode", Type: api.TypeString, Enum: api.SwitchModes,

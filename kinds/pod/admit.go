@@ -21,11 +21,33 @@ func warn(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 	if weak := Weakened(r.Given); len(weak) > 0 {
 		list = append(list, fmt.Sprintf("%s is less isolated from its machine: %s", r.Key, strings.Join(weak, ", ")))
 	}
-	list = append(list, foreignRequirements(d, r)...)
+	list = slices.Concat(list, foreignRequirements(d, r), failoverWithoutMajority(d, r))
 	if r.Before == nil {
 		return list
 	}
 	return slices.Concat(list, changedMounts(r), changedPasswords(r), rotatedPasswords(d, r))
+}
+
+// failoverWithoutMajority warns of onLoss: failover, for a pod or a volume, in a cluster whose voters can't lose one of them.
+func failoverWithoutMajority(d *lifecycle.Draft, r lifecycle.Edited) []string {
+	_, isBuiltin := d.Kinds[r.Key.Kind]
+	if !isBuiltin || !slices.ContainsFunc(r.Given.Paths(), func(path string) bool {
+		return (path == "spec.onLoss" || api.Match("spec.volumes.*.onLoss", path)) && r.Given.String(path) == LossFailover
+	}) {
+		return nil
+	}
+
+	managers := 0 // each becomes a voter soon after it has joined
+	for _, o := range d.Cluster.Objects("Machine") {
+		if m := d.Cluster.Member(o.Key.Name); !m.Removed && !m.Untrusted {
+			managers++
+		}
+	}
+	if managers >= 3 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s: onLoss: failover needs three voters, and the cluster has %d, so nothing fails over, "+
+		"and the loss of any voter stops its pods; add a machine, or write onLoss: wait", r.Key, managers)}
 }
 
 // sibling returns the object in the user's own namespace that a requirement without a namespace may have meant. key is what the

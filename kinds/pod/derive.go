@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
@@ -18,7 +19,13 @@ const (
 	StandingBarred  = "barred"
 	StandingSilent  = "silent"
 	StandingRemoved = "removed"
+
+	standingParked   = "parked"   // it is drained, and the pod stays there
+	standingUnwanted = "unwanted" // the pod prefers another one, and has its turn
 )
+
+// derivedShutdown is the derived field that takes a pod out of its services, since its machine shuts down.
+const derivedShutdown = "machine.shutdown"
 
 // derive adds the fields that a pod reads of its machine, below "machine.", and of volumes, configs and secrets.
 func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
@@ -39,9 +46,6 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	} else {
 		standing = machineStanding(o, machine, v)
 	}
-	if (standing == StandingGood || standing == StandingDrained) && MustLeave(o, v) {
-		standing = StandingBarred
-	}
 	fields["machine.standing"] = api.Str(standing)
 	deriveProbed(o, fields)
 	deriveRestored(o, fields)
@@ -53,6 +57,9 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	m, ok := v.Object(api.Key{Kind: "Machine", Name: machine})
 	if !ok {
 		return fields
+	}
+	if maintenance.ShutdownOf(m).ID != 0 && !fields.Has(lifecycle.FieldEnded) {
+		fields[derivedShutdown] = "true"
 	}
 	if p, ok := podPrefix(m); ok {
 		fields["machine.prefix"] = p
@@ -90,29 +97,38 @@ func IsAtHome(m *lifecycle.Object, a netip.Addr) bool {
 	return err == nil && p.Contains(a)
 }
 
-// machineStanding returns the state of the pod's machine. A machine is silent only after the pod's
-// grace, and only if a majority of the voters, when asked, also finds it silent.
+// machineStanding returns the state of the pod's machine. It stays good for a pod that waits for its turn.
 func machineStanding(o *lifecycle.Object, machine string, v lifecycle.Cluster) string {
 	if !v.Belongs(machine) {
 		return StandingRemoved
 	}
-	m, ok := v.Object(api.Key{Kind: "Machine", Name: machine})
-	if ok && m.Fields.String("lifecycle.target") == api.TargetDrained && !StartedOnce(o) {
-		return StandingDrained
+	t := turnOf(o, v)
+	leavesForDrain := t.reason != "" && maintenance.Drained(v, machine)
+	switch {
+	case !leavesForDrain && isSilent(o, machine, v):
+		return StandingSilent
+	case t.reason == "" || t.awaited():
+		return StandingGood
+	case t.reason == standingUnwanted && !t.needed: // the scheduler reads the preference itself
+		return StandingGood
 	}
+	return t.reason
+}
+
+// isSilent reports whether a pod's machine has been silent for its grace, and a majority of the voters, when asked, agrees.
+func isSilent(o *lifecycle.Object, machine string, v lifecycle.Cluster) bool {
 	member := v.Member(machine)
 	if member.Alive || WaitsForMachine(o.Fields) {
-		return StandingGood
+		return false
 	}
 	if due := member.Since.Add(o.Fields.Duration("spec.grace")); v.Now().Before(due) {
 		v.WakeAt(due)
-		return StandingGood
+		return false
 	}
-	if member.Silent {
-		return StandingSilent
+	if !member.Silent {
+		v.Ask(machine)
 	}
-	v.Ask(machine)
-	return StandingGood
+	return member.Silent
 }
 
 // Abandoned reports whether a deleted pod no longer holds up a successor, although its silent machine has not confirmed
@@ -167,4 +183,14 @@ func Home(pod *lifecycle.Object) (machine string, address netip.Addr, ok bool) {
 	}
 	name, _ := pod.Field("status.machine")
 	return text(name), address, err == nil
+}
+
+// Vacates returns the machine that has yet to stop or disconnect a pod that is no longer placed there, or "".
+func Vacates(o *lifecycle.Object) string {
+	for _, step := range [...]string{"container", "network"} {
+		if r := o.Results[step]; r.Phase != lifecycle.PhaseNever && r.Phase != lifecycle.PhaseUndone && r.Executor != machineOf(o) {
+			return r.Executor
+		}
+	}
+	return ""
 }

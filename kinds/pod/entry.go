@@ -60,7 +60,7 @@ func readyOn(o *lifecycle.Object, machine string) bool {
 	doneThere := func(step string) bool {
 		return o.Results[step].Phase == lifecycle.PhaseDone && o.Results[step].Executor == machine
 	}
-	return !o.Deleted && o.Fields.String("lifecycle.target") == api.TargetReady &&
+	return !o.Deleted && o.Fields.String("lifecycle.target") == api.TargetReady && !Parked(o) &&
 		doneThere("container") && doneThere("ready") && o.Select("status.ready").Bool("status.ready")
 }
 

@@ -107,6 +107,7 @@ var podFields = []api.Field{
 	{Path: "spec.onLoss", Type: api.TypeString, Enum: []string{LossReplace, LossWait, LossFailover},
 		Computed: "replace, or wait for a pod with volumes",
 		Doc: "What happens when the pod's machine is silent. With replace, the pod runs elsewhere after its grace. With wait, it waits until the machine is back or a person decides. " +
+			"If it also writes to a directory of the machine, it stays there through a drain or a stop. " +
 			"With failover, it runs elsewhere when its lease has ended, so it never runs twice at the same time: it stops when its machine can't renew the lease. A pod with volumes fails over only if all of them have copies."},
 	{Path: "spec.grace", Type: api.TypeDuration, Default: `"30s"`,
 		Doc: "How long the pod's machine may be silent before the pod is replaced."},
@@ -165,7 +166,7 @@ var podFields = []api.Field{
 	{Path: "lifecycle.skip", Type: api.TypeStrings,
 		Doc: "Steps that the switch skips. On the way up they count as done, on the way down as undone. `peer switch --skip` writes it."},
 	{Path: FieldPrefer, Type: api.TypeString,
-		Doc: "A machine to which the pod moves if it fits there. `peer machine balance` writes it."},
+		Doc: "A machine to which the pod moves if it fits there, within the bounds of its deployment. `peer machine balance` writes it."},
 	{Path: "lifecycle.restart", Type: api.TypeInt, Default: "0",
 		Doc: "A counter that `peer restart` increments. When it changes, the containers restart in place."},
 	fieldRestore, fieldHalted,

@@ -34,6 +34,7 @@ const (
 	requirementDown   = "RequirementDown"
 	serverSilent      = "ServerSilent"
 	restarted         = "Restarted"
+	stoppedForDrain   = "StoppedForDrain"
 )
 
 var findingDocs = []finding.Doc{
@@ -49,6 +50,7 @@ var findingDocs = []finding.Doc{
 	{Code: readinessLost, Means: "A pod lost its readiness in the last 10 minutes. From 3 times on, it alerts as `ReadinessFailed`."},
 	{Code: requirementDown, Means: "The pod runs, but an object in its dependsOn is stopped, deleted or not up."},
 	{Code: serverSilent, Means: "The pod's connections fail while another workload of its namespace has a pod on a silent machine."},
+	{Code: stoppedForDrain, Means: "The pod keeps data in a directory of its drained machine, so it stops there instead of moving."},
 	{Code: TagMoved, Means: "A localhost tag was given to another image after the pod had got its image."},
 	{Code: restarted, Means: "A container was restarted. It is a warning after 3 restarts, until the container has run for 10 minutes."},
 }
@@ -63,6 +65,9 @@ const (
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o := of.Object
 	list := volume.OfUser(s, of)
+	if Parked(o) {
+		list = append(list, whileParked(o))
+	}
 	for _, f := range notices(o) {
 		if f.Code != aliasReplaced { // that names the pod. The others hold for its siblings too, and should be said once.
 			f.Sentence = Owner(o) + ": " + f.Sentence

@@ -115,6 +115,9 @@ func exitReason(status api.Fields, container string) (code, message string) {
 // ready decides whether a pod is ready: it runs, and the startup and readiness probes of every
 // container pass. Reports about an older run are ignored.
 func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	if in.Fields.Has(derivedShutdown) {
+		return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: in.Machine + " is shutting down"}
+	}
 	if container, code := FailedExit(in.Fields); code != 0 && !in.Fields.Has(FieldTicket) { // otherwise its job reports that
 		reason, message := exitReason(in.Fields, container)
 		return nil, &lifecycle.Error{Code: reason, Message: message + ", and won't be restarted", Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}

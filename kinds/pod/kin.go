@@ -17,6 +17,7 @@ const (
 	// admittedApart is the group for which the pod's machine has admitted it.
 	admittedApart = "status.loops.admission.apart"
 	fieldParent   = "spec.parent.object"
+	fieldSlot     = "spec.parent.slot"
 )
 
 // Kin returns a key for the pods of a spec. Pods with the same key should not fail together. The key is their group of

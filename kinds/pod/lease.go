@@ -34,6 +34,15 @@ func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (string, error)
 	return strconv.FormatUint(l.Fence, 10), nil
 }
 
+// MayInherit reports whether an object is a pod with a lease of its own, which a machine is likely to take from a silent one.
+func MayInherit(c lifecycle.Cluster, o *lifecycle.Object, machine string) bool {
+	r := o.Results["container"]
+	if !r.Outputs.Has("status.fence") || o.Deleted || WaitsForMachine(o.Fields) || c.Member(r.Executor).Alive {
+		return false
+	}
+	return machineOf(o) == machine || placeAgain(c, o).Machine == machine
+}
+
 // dropGuard removes the pod's guard, if it has one.
 func dropGuard(h host.Host, in lifecycle.Inputs) error {
 	if leaser, ok := h.(host.Leaser); ok {

@@ -20,7 +20,10 @@ func readiness() lifecycle.Loop {
 			Goal:     true,
 			Requires: []string{"running"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "status.running", "status.containers.*.exit", "status.containers.*.overDisk", "spec.containers.*.role", "probed", FieldTicket},
+			Reads: []string{
+				"status.machine", "status.running", "status.containers.*.exit", "status.containers.*.overDisk", "spec.containers.*.role", "probed",
+				FieldTicket, derivedShutdown,
+			},
 			Outputs:  []string{"status.ready"},
 			Portable: []string{"status.ready"},
 			Timeout:  ReadyTimeout,

@@ -22,14 +22,20 @@ const (
 	refusedMemoryCgroup sched.Code = "memory cgroup" // the machine can't limit memory
 )
 
-// refusalsOf places a pod again, wherever its volumes are, and returns the machines' reasons. fits is true if one takes it.
-func refusalsOf(v lifecycle.Cluster, o *lifecycle.Object) (list []sched.Refusal, fits bool) {
+// placeAgain places a pod as if now, wherever its volumes are.
+func placeAgain(v lifecycle.Cluster, o *lifecycle.Object) sched.Placement {
 	in := lifecycle.Inputs{Key: o.Key, ID: o.ID, Rev: o.Rev, Fields: o.Status(), Previous: o.Results["schedule"].Outputs}
 	maps.Copy(in.Fields, o.Fields)
 	maps.Copy(in.Fields, o.Derived)
 
 	need := needOf(v, in)
-	p := sched.Place(need, prepare(v, in, &need))
+	machines := prepare(v, in, &need)
+	return sched.Place(need, machines)
+}
+
+// refusalsOf places a pod again, and returns the machines' reasons. fits is true if one takes it.
+func refusalsOf(v lifecycle.Cluster, o *lifecycle.Object) (list []sched.Refusal, fits bool) {
+	p := placeAgain(v, o)
 	for _, r := range p.Refusals {
 		if machine, ok := v.Object(api.Key{Kind: "Machine", Name: r.Machine}); ok {
 			r.Code = preciseCode(r.Code, o.Fields, machine, v.Member(r.Machine).Alive)

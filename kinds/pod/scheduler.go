@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -35,7 +36,7 @@ func scheduler() lifecycle.Loop {
 			},
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members", selector.NamespaceKind},
-			Outputs:  []string{"status.machine", "status.refused"},
+			Outputs:  []string{"status.machine", "status.refused", maintenance.FieldParked},
 			Timeout:  5 * time.Second,
 			Decide:   schedule,
 			Stays:    hasItsVolumes,
@@ -46,11 +47,18 @@ func scheduler() lifecycle.Loop {
 // schedule places a pod. A pod stays on its machine as long as it fits there.
 func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	need, out := needOf(v, in), lifecycle.Outputs{}
+	o, known := peek(v, in.Key)
+	placeOn := func(machine string) {
+		out = lifecycle.Outputs{"status.machine": api.Str(machine)}
+		if known && isParkedOn(o, machine, v.Cluster()) {
+			out[maintenance.FieldParked] = "true"
+		}
+	}
 	if stays := stays(in); stays != "" {
-		out["status.machine"] = api.Str(stays)
+		placeOn(stays)
 	}
 	switch {
-	case in.Fields.Has("finished"):
+	case in.Fields.Has("finished"), known && hasItsVolumes(in) && turnOf(o, v.Cluster()).awaited():
 		return out, nil
 	case in.Fields.Has("home.missing"):
 		return nil, &lifecycle.Error{Code: api.VolumeMissing, Message: in.Fields.String("home.missing"), Wait: true, Outputs: out}
@@ -61,15 +69,19 @@ func schedule(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) 
 	}
 	machines := prepare(v, in, &need)
 	p := sched.Place(need, machines)
+	if known && need.Prefer != "" && p.Machine != need.Prefer && slices.Contains(standIns(o, v.Cluster()), need.Prefer) {
+		message := "an additional pod of its deployment has to leave " + need.Prefer + " first"
+		return nil, &lifecycle.Error{Code: api.NoMachineFits, Message: message, Wait: true, Outputs: out}
+	}
 	if p.Machine != "" {
-		out["status.machine"] = api.Str(p.Machine)
+		placeOn(p.Machine)
 		return out, nil
 	}
 	for _, r := range p.Refusals {
 		out[api.Join("status", "refused", r.Machine)] = api.Str(r.Reason)
 	}
 	code, message := verdict(need, machines, p.Refusals)
-	if o, known := peek(v, in.Key); known && code == api.VolumesElsewhere && isCrowded(o, need, machines) {
+	if known && code == api.VolumesElsewhere && isCrowded(o, need, machines) {
 		code, message = api.NoMachineFits, message+". "+crowdedRemedy
 	}
 	return nil, &lifecycle.Error{Code: code, Message: message, Wait: true, Outputs: out}
@@ -87,6 +99,8 @@ func prepare(v lifecycle.View, in lifecycle.Inputs, need *sched.Need) []sched.Ma
 	if o, known := peek(v, in.Key); known {
 		bar(v.Cluster(), o, machines)
 		countKin(v, o, need, machines)
+		discountStandIns(o, v.Cluster(), machines)
+		keepTied(o, v.Cluster(), need, machines)
 		keepApart(v, o, need)
 		avoidOldPeers(v, o.Fields, machines)
 	}
@@ -185,6 +199,9 @@ func candidates(v lifecycle.View, pods []api.Key, runtime string, ports []uint16
 			Memory: status.Bytes("status.capacity.memory") - o.Fields.Bytes("spec.reserve.memory"),
 			Pods:   v.Placed(o.Key.Name, pod), Siblings: siblings[o.Key.Name],
 			UsedCPU: used.CPU, UsedMemory: used.Memory, Ports: portHolders(v, o.Key.Name, pod, ports, used.Ports, listening(o, ports)),
+		}
+		if maintenance.ShutdownOf(o).ID != 0 {
+			m.Fault = "is shutting down"
 		}
 		machines = append(machines, m)
 	}

@@ -237,6 +237,9 @@ func whileSilent(s *lifecycle.Scene, pods Pods, of lifecycle.Subject) (string, f
 
 	g, back := groupOf(s.Cluster, pods, of.Object), finding.Advise("Wait, or bring %s back.", home)
 	for _, other := range g.volumes {
+		if why := unfitCopies(s.Cluster, other); why != "" && other.Home() == home {
+			return "it waits, since " + why, finding.Advise("Bring %s back. If it is lost, continue from the copy with `peer volume recover`.", home)
+		}
 		if other.Home() == home && g.heir(other) == "" {
 			return fmt.Sprintf("it does not fail over, since no reachable machine has a copy of %s to fail over to", other.Key),
 				finding.Run("Bring back "+home+", or a machine with a copy; %s lists them.", "peer volume ls")

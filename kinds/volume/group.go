@@ -108,6 +108,9 @@ func (g *group) derive() api.Fields {
 			causes = append(causes, "barred")
 		}
 	}
+	if (draining{g}).stays() {
+		causes = append(causes, "stays")
+	}
 	causes = append(causes, g.full(fullForMove)...)
 	for _, u := range g.users {
 		causes, images = append(causes, u.Demand, fmt.Sprint(u.Stuck)), append(images, u.Images...)
@@ -125,6 +128,7 @@ func (g *group) derive() api.Fields {
 	}
 	if s.Fields.Int("spec.copies") > 0 {
 		f["spares"] = api.List(append(g.spares(), g.full(fullForCopy)...)...)
+		deriveCopies(g.c, s, f)
 	}
 	return f
 }
@@ -216,12 +220,9 @@ func (g *group) suits(machine string) bool {
 	return true
 }
 
-// heirs returns the machines that have data from which a volume could continue, best first.
-func heirs(s State) []string { return append(s.givers(), s.copies("status.copied")...) }
-
 // heir returns the machine to which a volume can fail over, or "". If no copy was usable, the first one is retried.
 func (g *group) heir(s State) (first string) {
-	for _, machine := range heirs(s) {
+	for _, machine := range heirs(g.c, s) {
 		if s.Claim.Leased && leased(s.Fields) && g.c.Member(machine).Alive && g.allowed(machine) {
 			first = cmp.Or(first, machine)
 			if !slices.Contains(s.tried, machine) {
@@ -275,6 +276,9 @@ func (g *group) fit(w Wish) (machine, why string) {
 // target returns the machine that should have the group's data. If the volume can't move as it should, it also
 // returns the reason.
 func (g *group) target() (machine, why string) {
+	if (draining{g}).stays() {
+		return g.self.Home(), ""
+	}
 	if machine, why = g.choose(); why == "" && machine != g.requested() {
 		machine, why = g.roomier(fullForMove, machine)
 	}
@@ -299,6 +303,8 @@ func (g *group) choose() (machine, why string) {
 		switch machine, why = g.fit(Wish{Only: preferred}); {
 		case machine != "":
 			return machine, ""
+		case preferred == home && g.usable(home, 0) && draining{g}.tied():
+			return home, fmt.Sprintf("it stays with a directory that its pod writes to, although %s; `peer volume move` parts them", why)
 		case preferred == g.requested() && preferred != home && g.usable(home, 0) && !g.barred(home):
 			return home, fmt.Sprintf("it can't move as requested: %s; `peer volume cancel %s` ends the request", why, g.self.Key)
 		}
@@ -337,7 +343,7 @@ func (g *group) spares() (list []string) {
 
 func (g *group) schedule() (lifecycle.Outputs, error) {
 	machine, why := g.volumes[0].Target(), ""
-	if g.leads() {
+	if g.leads() || (machine == g.self.Home() && draining{g}.stays()) {
 		machine, why = g.target()
 	} else if !g.usable(machine, 0) {
 		machine, why = g.self.Home(), fmt.Sprintf("it has to be with %s, whose machine is drained, silent or removed", g.volumes[0].Key)

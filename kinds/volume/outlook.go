@@ -38,8 +38,8 @@ func OutlookOf(c lifecycle.Cluster, pods Pods, o *lifecycle.Object) Outlook {
 		out.Why = whyNoFailover(g)
 		return out
 	}
-	for _, machine := range heirs(g.self) {
-		lacks := func(v State) bool { return !slices.Contains(heirs(v), machine) }
+	for _, machine := range heirs(c, g.self) {
+		lacks := func(v State) bool { return !slices.Contains(heirs(c, v), machine) }
 		if c.Member(machine).Alive && g.allowed(machine) && !slices.ContainsFunc(g.volumes, lacks) {
 			out.Heirs = append(out.Heirs, machine)
 		}
@@ -65,6 +65,8 @@ func whyNoFailover(g *group) string {
 			return name + " waits for other data, and does not fail over meanwhile"
 		case !v.Claim.Leased || !leased(v.Fields):
 			return name + " has no onLoss: failover"
+		case unfitCopies(g.c, v) != "":
+			return unfitCopies(g.c, v)
 		case g.heir(v) == "":
 			return name + " has no copy on a remaining machine"
 		}

@@ -138,18 +138,16 @@ func keeper() lifecycle.Loop {
 			return nil, h.Volumes().Limit(ctx, input(in))
 		}),
 	}, {
-		Name:     "copy",
+		Name:     StepCopy,
 		If:       []string{"spares"},
 		Requires: []string{StepHold},
 		After:    []string{"spread"},
-		Reads:    reads("status.copies"),
-		Outputs:  []string{"status.copied", fullForCopy},
-		Portable: []string{"status.copied"}, // a failover continues from one of these
+		Reads:    reads("status.copies", derivedUnused, derivedShutdown),
+		Outputs:  []string{"status.copied", fullForCopy, fieldEarly, fieldFirst, fieldLast},
+		Portable: []string{"status.copied", fieldEarly, fieldLast}, // a failover continues from one of these
 		Timeout:  long,
-		Next: func(f api.Fields, last time.Time) time.Time {
-			return last.Add(cmp.Or(f.Duration("spec.every"), defaultEvery))
-		},
-		Do: host.Do(copyAll),
+		Next:     nextCopy,
+		Do:       host.Do(copyAll),
 	}, {
 		Name:     "send",
 		If:       []string{"moving", "sent"}, // the latter, to clear status.sent
@@ -223,7 +221,7 @@ func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 	out := lifecycle.Outputs{}
 	maps.Copy(out, in.Previous)
 	for _, machine := range in.Fields.Strings("status.copies") {
-		_, err := h.Volumes().Send(ctx, input(in), host.Send{To: machine})
+		err := sendCopy(ctx, h, in, machine)
 		noteRoom(out, fullForCopy, machine, err)
 		if err != nil {
 			failed = append(failed, err.Error())
@@ -231,9 +229,7 @@ func copyAll(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.O
 			copied = append(copied, machine)
 		}
 	}
-	if len(copied) > 0 {
-		out["status.copied"] = api.List(copied...)
-	}
+	noteCopies(out, in, copied)
 	if len(failed) > 0 {
 		return nil, &lifecycle.Error{Code: api.StepFailed, Message: strings.Join(failed, "; "), Outputs: out}
 	}

@@ -65,7 +65,8 @@ func Fields(at string) []api.Field {
 		{Path: at + ".copies", Type: api.TypeInt, Computed: "0",
 			Doc: "How many other machines keep a recent copy; at most 3."},
 		{Path: at + ".every", Type: api.TypeDuration, Computed: "5m",
-			Doc: "The time between two updates of the copies."},
+			Doc: "The time between two updates of the copies. Once a pod is first ready, they come after 5s, and then at doubling intervals. " +
+				"An orderly shutdown sends a last one."},
 		{Path: at + ".onLoss", Type: api.TypeString, Enum: []string{"wait", lossFailover}, Computed: "that of the pod, or wait",
 			Doc: "What happens when the machine is silent. With failover, the volume continues from a copy, without the writes since. Its pods then run only while their machine reaches a majority of the voters."},
 		{Path: at + ".grace", Type: api.TypeDuration, Computed: "that of the pod, or 30s",

@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -17,13 +18,16 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 	var worst *tracked
 	var verdict lifecycle.State
 	count := 0
-	for _, pod := range e.table.placed.sorted(t.ref.Name) {
+	for _, pod := range append(e.table.placed.sorted(t.ref.Name), e.table.vacating.existing(t.ref.Name)...) {
 		if pod.left {
 			pod.verdict = "" // no timer wakes it here when a step times out
 		}
 		v := e.verdictOf(pod)
 		if pod.life == 0 || v == lifecycle.Converged && pod.kind.Down(e.table.goal(pod)) || podkind.Finished(pod.snap(), &view{e: e}) {
 			continue // it runs nothing and only keeps its place
+		}
+		if volume.Parked(&view{e: e}, podkind.Pods{}, pod.snap()) {
+			continue
 		}
 		if pod.kind.Table.HasContainers {
 			count++
@@ -36,7 +40,7 @@ func (e *evaluator) awaitPods(t *tracked, eval *lifecycle.Evaluation) {
 		return
 	}
 	eval.Verdict = verdict
-	if verdict == lifecycle.Converged { // it has not noticed the drain yet
+	if verdict == lifecycle.Converged { // it has not noticed the drain yet, or waits for its turn
 		eval.Verdict = lifecycle.Progressing
 	}
 	for i := range eval.Steps {
@@ -61,4 +65,25 @@ func (e *propagator) lessPlaced(machine string) {
 	}
 	e.table.feed.changed(t)
 	e.table.mark(t.ref)
+}
+
+// indexVacating records the machine that still has the containers or the address of a pod that has been placed elsewhere.
+func (e *propagator) indexVacating(t *tracked) {
+	if !t.kind.Table.HasContainers {
+		return
+	}
+
+	machine := ""
+	if t.life != 0 {
+		machine = podkind.Vacates(t.snap())
+		if podkind.Parked(t.snap()) {
+			e.lessPlaced(t.placed)
+		}
+	}
+	if t.vacates != "" {
+		e.table.vacating.remove(t.vacates, t)
+		e.lessPlaced(t.vacates)
+	}
+	t.vacates = machine
+	e.table.vacating.add(machine, t)
 }

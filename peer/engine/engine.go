@@ -95,7 +95,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.reconciler = &reconciler{
 		turn: t, agenda: e.agenda, catalog: e.catalog, table: e.table, membership: e.membership, router: router,
 		propagator: e.propagator, loader: e.loader, evaluator: e.evaluator, recorder: e.recorder, supervisor: supervisor,
-		runner: e.runner, effects: e.effects,
+		runner: e.runner, effects: e.effects, watched: map[crdt.Ref]string{},
 	}
 
 	return e

@@ -38,6 +38,23 @@ func (f *effects) lease(id, step string, ef effect) {
 	}
 }
 
+// watchLease follows the lease of an object for as long as this machine may have to take it from a silent one.
+func (e *reconciler) watchLease(t *tracked) {
+	id, self, v := "", e.turn.Self.Name, &view{e: e.evaluator}
+	if t.life != 0 && !t.left && (volume.MayInherit(v, t.snap(), self) || pod.MayInherit(v, t.snap(), self)) {
+		id = t.snap().ID
+	}
+
+	if old, ok := e.watched[t.ref]; ok && old != id {
+		e.effects.leases.Unwatch(old)
+		delete(e.watched, t.ref)
+	}
+	if id != "" {
+		e.effects.leases.Watch(id)
+		e.watched[t.ref] = id
+	}
+}
+
 func ticketName(f api.Fields) string {
 	return f.String(registry.FieldParentID) + f.String(pod.FieldTicket)
 }

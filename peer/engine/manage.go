@@ -114,6 +114,7 @@ func (e *evaluator) childState(t *tracked, v *view) lifecycle.ChildState {
 	known := eval.Silent == "" && (!podkind.Unconfirmed(snap) || slices.ContainsFunc(eval.Steps, awaitsRoom))
 	s := lifecycle.ChildState{Object: snap, Trouble: eval.Trouble(), Settled: running.State == lifecycle.StateDone && known}
 	s.Ready = s.Settled && ready.State == lifecycle.StateDone && snap.Results[readyStep].Outputs.Bool("status.ready")
+	s.Progressing = eval.Verdict == lifecycle.Progressing || (eval.Verdict == lifecycle.Converged && !known)
 	s.Available = t.cached().serving.of(t, snap) && known && !e.changing(t, snap, &eval)
 	return s
 }
@@ -297,9 +298,17 @@ func (e *supervisor) disown(t *tracked, run lifecycle.Run) {
 	for _, child := range left {
 		e.deleteChild(child, e.loopAuthor(t, run.Step), api.Key(t.ref).String()+" deletes its children")
 	}
-	if len(left) == 0 {
-		e.recorder.write(t, run.Step, crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads})
+	if len(left) > 0 {
+		return
 	}
+
+	undone := crdt.Register{Phase: crdt.PhaseUndone, Reads: run.Reads}
+	for path, value := range t.snap().Results[run.Step.Name].Outputs { // the order has no effect
+		if run.Step.Kept != "" && api.Below(path, run.Step.Kept) {
+			put(&undone.Outputs, path, value)
+		}
+	}
+	e.recorder.write(t, run.Step, undone)
 }
 
 func (e *supervisor) deleteChild(child *tracked, author, note string) {

@@ -88,6 +88,7 @@ func (e *propagator) refresh(t *tracked) {
 		e.indexNeeds(t)
 	}
 	e.indexUnique(t)
+	e.indexVacating(t)
 }
 
 // account updates the placement and reservation of an object.

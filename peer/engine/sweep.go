@@ -25,6 +25,8 @@ type barrier struct {
 	effects    *effects
 	held       *ledger
 
+	// shuttingDown means that the machine is going down, so no container may start.
+	shuttingDown bool
 	// unscanned means that the machine may run pods that this peer does not know.
 	unscanned bool
 	// late means that this peer waits for the others' state after its start, and lateUntil is the end of
@@ -58,11 +60,13 @@ func (e *Engine) catchesUp() {
 	}
 }
 
-// awaitsStart reports whether a run must wait for the startup scan, or for the others' state.
+// awaitsStart reports whether a run must wait for the startup scan, for the others' state, or for the next boot.
 func (e *barrier) awaitsStart(t *tracked, run lifecycle.Run) bool {
 	switch {
 	case t.kind.Reserve == nil:
 		return false
+	case e.shuttingDown && runsContainers(t, run.Step):
+		return true
 	case e.late && run.Step.Where == lifecycle.OnMachine:
 		return true
 	case !e.unscanned:

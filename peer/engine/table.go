@@ -3,7 +3,9 @@ package engine
 import (
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
@@ -22,6 +24,8 @@ type table struct {
 	names   *crdt.Names                      // one copy of each name
 	placed  index                            // machine name -> objects placed on it
 	usage   map[string]lifecycle.Reservation // machine name -> total of their reservations
+	// vacating maps a machine to the pods that are placed elsewhere, and that it has yet to stop.
+	vacating index
 	// children maps the key of a parent to its children, for all its incarnations.
 	children index
 	// users maps the topic of an object to those that need it.
@@ -42,7 +46,7 @@ func newTable(cfg Config, t *turn.Turn, log *replica.Replica, a *agenda, c *cata
 		objects: map[crdt.Ref]*tracked{}, lists: map[string][]*lifecycle.Object{}, names: crdt.NewNames(maxNames),
 		kin:    index{},
 		placed: index{}, usage: map[string]lifecycle.Reservation{}, children: index{}, users: index{}, feed: feed{base: cfg.Seed >> 2},
-		holders: index{},
+		holders: index{}, vacating: index{},
 	}
 }
 
@@ -74,6 +78,7 @@ type tracked struct {
 	asks     []string // machines about which it needs the voters' answers
 	kin      string   // its topic in table.kin
 	placed   string
+	vacates  string // its machine in table.vacating
 	reserved lifecycle.Reservation
 	running  map[string]*action
 	tries    map[string]*try
@@ -168,6 +173,9 @@ func (e *table) reserved(machine string, except crdt.Ref) lifecycle.Reservation 
 func (e *table) goal(t *tracked) string {
 	if t.snap().Deleted {
 		return lifecycle.Deleted
+	}
+	if t.kind.Table.HasContainers && podkind.Parked(t.snap()) {
+		return api.TargetStopped
 	}
 	return e.goalOf(t.kind, t.snap().Fields, 0)
 }

@@ -32,6 +32,7 @@ type Leases struct {
 	holders   Holders
 	all       map[string]*lease
 	followers map[string]follower
+	watches   map[string]*watch // no lease of all has one
 }
 
 // Holders is told about the leases.
@@ -55,10 +56,8 @@ type lease struct {
 	ending bool
 	// known is the fencing number of the last holder whose work this machine knows.
 	known uint64
-	// other is the value of the register while another machine has the lease, and read the time
-	// when that value was first seen.
-	other  []byte
-	read   time.Duration
+	// sighting is that of the register while another machine has the lease.
+	sighting
 	why    string
 	next   time.Time
 	busy   bool
@@ -103,7 +102,7 @@ func decodeGrant(raw []byte) (grant, error) {
 
 // NewLeases returns an empty set of leases from the given voters.
 func NewLeases(v *Voting, holders Holders) *Leases {
-	return &Leases{voting: v, holders: holders, followers: map[string]follower{}, all: map[string]*lease{}}
+	return &Leases{voting: v, holders: holders, followers: map[string]follower{}, all: map[string]*lease{}, watches: map[string]*watch{}}
 }
 
 // over reports whether every lease that was taken or renewed by the given reading of the boot-time
@@ -120,6 +119,10 @@ func LeaseKey(id string) string { return "lease/" + id }
 func (l *Leases) Want(id string, pod crdt.Ref, known uint64) {
 	if l.all[id] == nil {
 		l.all[id] = &lease{ref: pod, id: id, next: l.voting.clock.Now, why: "no voter was asked yet"}
+	}
+	if w := l.watches[id]; w != nil {
+		l.all[id].sighting = w.sighting
+		l.Unwatch(id)
 	}
 	l.all[id].known = known
 }
@@ -160,6 +163,7 @@ func (l *Leases) release(id string) {
 
 // Settle requests the leases that are due, and records those that have ended.
 func (l *Leases) Settle() {
+	l.readWatched()
 	for _, id := range turn.SortedKeys(l.all) {
 		s := l.all[id]
 		if s.held && l.voting.clock.Boot >= s.until {
@@ -283,9 +287,7 @@ func (l *Leases) Connected(m crdt.MachineID) {
 func (l *Leases) wait(s *lease, value []byte, g grant) {
 	s.held = false
 	first := s.other == nil
-	if !bytes.Equal(value, s.other) {
-		s.other, s.read = bytes.Clone(value), l.voting.clock.Boot
-	}
+	s.note(value, l.voting.clock.Boot)
 	s.why = fmt.Sprintf("%s holds the lease, and the pod can't start elsewhere until it expires", l.voting.trust.NameOf(g.Holder))
 	if g.Holder.IsZero() {
 		s.why = "another machine has had the lease, and may have newer data"
@@ -310,6 +312,9 @@ func (l *Leases) tell(s *lease) {
 // NextWake returns the time of the next attempt.
 func (l *Leases) NextWake() time.Time {
 	var next time.Time
+	for _, w := range l.watches {
+		next = turn.Earliest(next, w.next)
+	}
 	for _, s := range l.all {
 		if !s.busy {
 			next = turn.Earliest(next, s.next)

@@ -50,6 +50,8 @@ type Disk struct {
 	// Began is called when a history begins, and Sent after each round. Both are optional.
 	Began func(v host.Volume, from string)
 	Sent  func(host.Purpose)
+	// FailedOver is called with the copy from which a volume continues by itself. Optional.
+	FailedOver func(host.Volume, Content)
 	// Now dates the copies. Optional.
 	Now func() time.Time
 	// Full makes the disk refuse all rounds.
@@ -87,6 +89,9 @@ func (k *Disk) Hold(_ context.Context, v host.Volume, h host.Hold) (host.Claim, 
 	at := dir(v.Key, r.Find(v.ID, record.Home))
 	if k.Dirs[at] == nil {
 		k.Dirs[at] = &Content{}
+	}
+	if k.FailedOver != nil && !h.Silent.IsZero() {
+		k.FailedOver(v, *k.Dirs[at])
 	}
 	k.Dirs[at].History = (&History{v.ID, k.Dirs[at].Writes, c.Leased})
 	if k.Began != nil {

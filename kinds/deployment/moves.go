@@ -1,0 +1,129 @@
+package deployment
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file connects the decisions of turns.go with the pods and the status.
+
+const (
+	// fieldStuck is since when displaced pods have waited for others that fail.
+	fieldStuck = "status.loops." + LoopDeployment + ".stuck"
+	// overdue is the derived field that exists once they have waited long enough.
+	overdue = "machines.overdue"
+)
+
+// deriveMoves adds the departures of the pods below their paths. It adds nothing to a deployment at rest.
+func deriveMoves(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.ChildState, paths []string, fields api.Fields) {
+	status := o.Results[StepPods].Outputs
+	if len(status.Keys(maintenance.FieldTurns)) == 0 && !anyDisplaced(children, v) {
+		return
+	}
+
+	for i, c := range children {
+		m, displaced := pod.MoveOf(c.Object, v)
+		if displaced {
+			fields[paths[i]+".displacement"], fields[paths[i]+".from"] = api.Str(m.Displacement), api.Str(m.From)
+		}
+		for name, is := range map[string]bool{ // the order has no effect
+			".inService": m.InService, ".declined": m.Declined, ".blocked": m.Blocked || c.Trouble.Step == "schedule",
+			".stalled": stalled(c, v), ".young": young(c, v),
+		} {
+			if is {
+				fields[paths[i]+name] = "true"
+			}
+		}
+	}
+
+	since, limit := status.Time(fieldStuck), max(patience(o.Fields), defaultPatience)
+	switch {
+	case since.IsZero():
+	case v.Now().Sub(since).Abs() < limit:
+		v.WakeAt(since.Add(limit))
+	default:
+		fields[overdue] = "true"
+	}
+}
+
+func anyDisplaced(children []lifecycle.ChildState, v lifecycle.Cluster) bool {
+	return slices.ContainsFunc(children, func(c lifecycle.ChildState) bool {
+		_, displaced := pod.MoveOf(c.Object, v)
+		return displaced
+	})
+}
+
+func stalled(c lifecycle.ChildState, v lifecycle.Cluster) bool {
+	return !c.Ready && !c.Available && (c.Trouble.Step != "" || !c.Progressing || pod.Finished(c.Object, v))
+}
+
+// departureOf reads the departure of a slot.
+func departureOf(in lifecycle.Inputs, slot string) departure {
+	f, at := in.Fields, "children."+slot
+	return departure{
+		displacement: f.String(at + ".displacement"), from: f.String(at + ".from"),
+		turn:      in.Previous.String(api.Child(maintenance.FieldTurns, slot)),
+		inService: f.Has(at + ".inService"), blocked: f.Has(at + ".blocked"), declined: f.Has(at + ".declined"),
+		stalled: f.Has(at + ".stalled"), young: f.Has(at + ".young"),
+	}
+}
+
+// movesAlone reports whether pods are moving or parked for which no additional pod may stand in. It would lack their data, or run
+// beside a pod that must never run twice.
+func movesAlone(slots []slot, f api.Fields) bool {
+	displaced := f.Has(anyParked) || slices.ContainsFunc(slots, func(s slot) bool { return s.displacement != "" })
+	return displaced && (len(pod.TiedBy(f)) > 0 || f.String("spec.onLoss") == pod.LossFailover)
+}
+
+// planMoves updates the turns of the slots, and returns the outputs that record them.
+func planMoves(slots []slot, b bounds, in lifecycle.Inputs, now time.Time) lifecycle.Outputs {
+	endTurns(slots)
+	waited := count(slots, slot.waiting)
+	stuck := giveTurns(slots, b, in.Fields.Has(overdue))
+
+	out := lifecycle.Outputs{}
+	if stuck {
+		out[fieldStuck] = api.Time(now)
+	}
+	if waited > 0 && waited == count(slots, slot.waiting) { // a pod that keeps crashing seems to make progress at each start
+		carry(out, in.Previous, fieldStuck)
+	}
+	for _, s := range slots {
+		if s.turn != "" {
+			out[api.Child(maintenance.FieldTurns, strconv.Itoa(s.index))] = api.Str(s.turn)
+		}
+	}
+	return out
+}
+
+// whileMoving returns the state of a deployment whose pods move, or nil.
+func whileMoving(slots []slot) error {
+	switch n := count(slots, func(s slot) bool { return s.waiting() || s.moving() }); n {
+	case 0:
+		return nil
+	case 1:
+		return &lifecycle.Pending{Message: "1 pod is moving to another machine"}
+	default:
+		return &lifecycle.Pending{Message: fmt.Sprintf("%d pods are moving to other machines, in turn", n)}
+	}
+}
+
+// learnTemplates adds the templates of the waiting pods that neither revision has, so that additional pods can run them.
+func (d *deployment) learnTemplates(c lifecycle.Cluster) {
+	for _, s := range d.slots {
+		if !s.waiting() || d.templates[s.template] != nil {
+			continue
+		}
+		if o, ok := c.Object(d.key(s.index)); ok {
+			d.templates[s.template], d.revs[s.template] = own.Spec(o.Fields), o.Fields.Int("spec.parent.revision")
+			delete(d.templates[s.template], "spec.parent.revision") // the engine writes it
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package maintenance
+
+import (
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/lifecycle"
+)
+
+// FieldEvict is the field of a machine by which its drain also moves tied pods.
+const FieldEvict = "lifecycle.evict"
+
+// Outputs of a deployment that its pods read.
+const (
+	// FieldTurns maps a slot to the displacement for which its pod may move.
+	FieldTurns = "status.loops.deployment.turns"
+	// FieldTies maps a machine to the slots whose pods are tied to it. It outlasts the pods.
+	FieldTies = "status.loops.deployment.ties"
+)
+
+// Supported reports whether all peers know turns and ties. Until then pods move by themselves, since releases must agree on the
+// reads of steps. The caller is evaluated again at each change of a machine, so it should ask this last.
+func Supported(c lifecycle.Cluster) bool {
+	c.Follow(api.Key{Kind: "Machine"})
+	return features.Behind(c, features.Maintenance) == ""
+}
+
+// FieldParked is the output of a pod's scheduler that stops it for a drain.
+const FieldParked = "status.loops.scheduler.parked"
+
+// Parked reports whether a pod has [FieldParked].
+func Parked(pod *lifecycle.Object) bool { return pod.Results["schedule"].Outputs.Has(FieldParked) }
+
+// Parks reports whether a machine is drained, and keeps some pods if they are tied. Once one of them is parked, an old peer that
+// joins does not change that.
+func Parks(c lifecycle.Cluster, machine string, pods ...*lifecycle.Object) bool {
+	m, ok := drained(c, machine)
+	return ok && !m.Fields.Bool(FieldEvict) && (slices.ContainsFunc(pods, Parked) || Supported(c))
+}
+
+// Drained reports whether a machine has the target drained.
+func Drained(c lifecycle.Cluster, machine string) bool {
+	_, ok := drained(c, machine)
+	return ok
+}
+
+func drained(c lifecycle.Cluster, machine string) (*lifecycle.Object, bool) {
+	m, ok := c.Object(api.Key{Kind: "Machine", Name: machine})
+	return m, ok && m.Fields.String("lifecycle.target") == api.TargetDrained && c.Belongs(machine)
+}

@@ -1,0 +1,129 @@
+package pod
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/internal/maintenance"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched"
+)
+
+// A machine's own directory never moves, so a pod that keeps data there stays, too. Package maintenance defines the terms.
+
+// Parked reports whether a pod should be stopped until its drained machine is resumed.
+func Parked(o *lifecycle.Object) bool { return maintenance.Parked(o) }
+
+// TiedBy returns the directories that tie the pods of a spec to their machines: those that they write to, if they have onLoss: wait.
+func TiedBy(spec api.Fields) (dirs []string) {
+	waits := spec.String("spec.onLoss") == LossWait || (!spec.Has("spec.onLoss") && HasVolumes(spec))
+	if !waits || spec.Has(FieldTicket) || spec.Has(FieldMachine) || spec.Bool("spec.perMachine") {
+		return nil
+	}
+
+	for path := range spec { // sorted below
+		mount, ok := strings.CutSuffix(path, ".machine")
+		if ok && api.Match("spec.containers.*.mounts.*", mount) && !spec.Bool(mount+".readonly") {
+			dirs = append(dirs, spec.String(path))
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
+
+// Ties implements [volume.Ties]. A deployment counts, too, since it has no pods while it is stopped.
+func (Pods) Ties(c lifecycle.Cluster, key api.Key) bool {
+	return slices.ContainsFunc(c.Users(key), func(o *lifecycle.Object) bool {
+		r := o.Results["pods"]
+		isStopped := r.Phase != lifecycle.PhaseNever && r.Outputs.Int("status.replicas") == 0 // an earlier release has left no ties
+		hasRun := o.Results["container"].Executor != "" || isStopped || len(r.Outputs.Keys(maintenance.FieldTies)) > 0
+		return !o.Deleted && o.Key.Kind != "Job" && hasRun && len(TiedBy(o.Fields)) > 0
+	})
+}
+
+// tiedTo returns the machine on which a pod without volumes has to stay, or "". The tie ends if a person rules that machine out.
+func tiedTo(o *lifecycle.Object, c lifecycle.Cluster) string {
+	if len(TiedBy(o.Fields)) == 0 || HasVolumes(o.Fields) {
+		return ""
+	}
+
+	name := lastHost(o, c)
+	m, ok := c.Object(api.Key{Kind: "Machine", Name: name})
+	if !ok || !c.Belongs(name) || !Suits(m, o.Fields) || Barred(c, o.Key.Namespace, o.Fields, name) != "" {
+		return ""
+	}
+	if maintenance.Drained(c, name) && !maintenance.Parks(c, name, o) {
+		return ""
+	}
+	return name
+}
+
+// lastHost returns the machine that last ran a pod, or an earlier pod of its slot; "" if none has.
+func lastHost(o *lifecycle.Object, c lifecycle.Cluster) string {
+	if machine := o.Results["container"].Executor; machine != "" {
+		return machine
+	}
+	parent, ok := deploymentOf(o, c)
+	if !ok {
+		return ""
+	}
+
+	status := parent.Results["pods"].Outputs
+	for _, machine := range status.Keys(maintenance.FieldTies) {
+		if slices.Contains(status.Strings(api.Child(maintenance.FieldTies, machine)), o.Fields[fieldSlot]) {
+			return machine
+		}
+	}
+	return ""
+}
+
+// isParkedOn reports whether a pod would stop on a machine, instead of leaving it. A pod with volumes does as they do.
+func isParkedOn(o *lifecycle.Object, machine string, c lifecycle.Cluster) bool {
+	if !maintenance.Parks(c, machine, o) || isAnchored(o, c) {
+		return false
+	}
+	return tiedTo(o, c) == machine || slices.ContainsFunc(volumeKeys(o), func(key api.Key) bool {
+		v, ok := c.Object(key)
+		return ok && volume.In(c, v).Home() == machine && volume.Parked(c, Pods{}, v)
+	})
+}
+
+// keepTied rules out all machines but that of a tied pod, and one that a person has chosen for it.
+func keepTied(o *lifecycle.Object, c lifecycle.Cluster, need *sched.Need, machines []sched.Machine) {
+	home := tiedTo(o, c)
+	if home == "" {
+		return
+	}
+
+	need.Previous = home
+	for i, m := range machines {
+		if m.Name == home {
+			machines[i].Standing = "ready" // the pod waits there while it is drained or silent
+		} else if m.Name != need.Prefer {
+			refuse(need, m.Name, sched.RefusedData, fmt.Sprintf("lacks the data in %s of %s", finding.List(TiedBy(o.Fields)), home))
+		}
+	}
+}
+
+// tieOf returns a clause that says why a pod stays on its drained machine.
+func tieOf(o *lifecycle.Object) string {
+	if dirs := TiedBy(o.Fields); len(dirs) > 0 {
+		return "it writes to " + finding.List(dirs) + " there"
+	}
+	return "it shares a volume with a pod that writes to a directory there"
+}
+
+// whileParked returns the finding of a parked pod.
+func whileParked(o *lifecycle.Object) finding.Finding {
+	machine := machineOf(o)
+	return finding.Finding{
+		Code: stoppedForDrain, Severity: finding.Warning, Machine: machine, Intended: true,
+		Sentence: fmt.Sprintf("%s is stopped while %s is drained, since %s", o.Key, machine, tieOf(o)),
+		Remedy: finding.Run("%s starts it again. `peer machine drain "+machine+" --evict` moves it without that data.",
+			"peer machine resume "+machine),
+	}
+}

@@ -1,0 +1,35 @@
+package sim
+
+import (
+	"sync"
+	"testing"
+	"time"
+)
+
+// withMaintenance leaves some seeds without other faults, since those keep most volumes from failing over.
+func withMaintenance(seed uint64) Config {
+	return Config{Seed: seed, Peers: 3 + int(seed%3), Duration: time.Minute, Maintenance: true, Calm: seed%4 == 0}
+}
+
+// TestMaintenanceSeeds checks invariants 17 and 18 under all faults. FIRST and SEEDS select the seeds.
+func TestMaintenanceSeeds(t *testing.T) {
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", 60)
+	var mu sync.Mutex // guards total
+	each(first, n, func(seed uint64) {
+		r, err := Run(withMaintenance(seed))
+		mu.Lock()
+		defer mu.Unlock()
+		total.Add(r.Figures)
+		report(t, err)
+	})
+
+	for _, what := range []string{
+		"a serving pod gets its turn to move", "a pod of a deployment leaves a drained machine",
+		"a machine shuts down", "a volume fails over after a shutdown",
+	} {
+		t.Logf("%s: %d times in %d seeds", what, total.Sometimes[what], n)
+		if n >= 60 && total.Sometimes[what] == 0 {
+			t.Fail()
+		}
+	}
+}
