@@ -5,18 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/client/text"
 	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/daemon"
 	"starling.dev/starling/deploy"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/systemd"
 )
@@ -134,9 +130,6 @@ func reachesManager(all []*apiv1.MachineInfo) bool {
 	return len(managers) == 0 || slices.ContainsFunc(managers, (*apiv1.MachineInfo).GetConnected)
 }
 
-// drainPatience bounds how long a drain may be blocked or failing.
-const drainPatience = time.Minute
-
 // withoutSpareCopies drops the copies of volumes whose home is another machine. A member can't list the data there.
 func withoutSpareCopies(ctx context.Context, peer *client.Client, all []*apiv1.MachineInfo, left []*apiv1.VolumeData) []*apiv1.VolumeData {
 	for _, m := range all {
@@ -149,48 +142,4 @@ func withoutSpareCopies(ctx context.Context, peer *client.Client, all []*apiv1.M
 		})
 	}
 	return left
-}
-
-// beginDrain drains this machine. A member can't, so a manager must have done that.
-func beginDrain(ctx context.Context, peer *client.Client, self *apiv1.MachineInfo) error {
-	if !self.IsMember() {
-		edit := machinePatch(self.GetName())
-		edit.Fields = api.Fields{targetField: api.Str(api.TargetDrained)}
-		_, err := peer.Apply(ctx, &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{edit}})
-		return err
-	}
-
-	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Machine", Name: self.GetName()})
-	isDrained := func(o *apiv1.Object) bool { return api.Fields(o.GetFields()).String(targetField) == api.TargetDrained }
-	if err != nil || slices.ContainsFunc(got.GetObjects(), isDrained) {
-		return err
-	}
-	return api.Errorf(api.Unauthorized, "%s is a member, and can't move its own pods; "+
-		"run `peer machine drain %[1]s` on a manager first, or add --now to abandon them", self.GetName())
-}
-
-func drainSelf(c *cobra.Command, peer *client.Client, self *apiv1.MachineInfo) error {
-	ctx, name := c.Context(), self.GetName()
-	if err := beginDrain(ctx, peer, self); err != nil {
-		return err
-	}
-
-	edit := machinePatch(name)
-	for moved, said := time.Now(), ""; wake.After(ctx, 500*time.Millisecond); {
-		why, err := peer.Why(ctx, &apiv1.WhyRequest{Key: edit.GetKey()})
-		if err != nil || why.GetVerdict() == "converged" {
-			return err
-		}
-		if why.GetVerdict() == "progressing" {
-			moved = time.Now()
-		} else if time.Since(moved) > drainPatience {
-			return api.Errorf(api.TimedOut, "%s has not left, and stays drained: %s; fix that, or add --now to `peer leave`",
-				name, why.GetSentence())
-		}
-		if now := volumes.Progress(ctx, peer, edit.GetKey()); now != said && now != "" {
-			said = now
-			fmt.Fprintln(c.ErrOrStderr(), text.Visible(now))
-		}
-	}
-	return ctx.Err()
 }

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	machinekind "starling.dev/starling/kinds/machine"
 )
 
 func machineCommand(c *cli) *cobra.Command {
@@ -40,14 +41,28 @@ func machineListCommand(c *cli) *cobra.Command {
 }
 
 func machineDrainCommand(c *cli) *cobra.Command {
-	return machineEdit(c, "drain", "Move the pods and volumes away, and accept no new ones", func(e *apiv1.Edit) {
-		e.Fields = api.Fields{targetField: api.Str(api.TargetDrained)}
+	var evict bool
+	cmd := machineEdit(c, "drain", "Move the pods and volumes away, and accept no new ones", func(e *apiv1.Edit) {
+		e.Fields = drainFields(evict)
+		if !evict {
+			e.Unset = []string{machinekind.FieldEvict} // an earlier drain may have left it
+		}
 	})
+	cmd.Flags().BoolVar(&evict, "evict", false, "also move the pods that keep data in the machine's directories, without that data")
+	return cmd
+}
+
+func drainFields(evict bool) api.Fields {
+	f := api.Fields{targetField: api.Str(api.TargetDrained)}
+	if evict {
+		f[machinekind.FieldEvict] = "true"
+	}
+	return f
 }
 
 // machineResumeCommand removes the target that drain has set, which leaves the default: ready.
 func machineResumeCommand(c *cli) *cobra.Command {
-	return machineEdit(c, "resume", "Accept pods again", func(e *apiv1.Edit) { e.Unset = []string{targetField} })
+	return machineEdit(c, "resume", "Accept pods again", func(e *apiv1.Edit) { e.Unset = []string{targetField, machinekind.FieldEvict} })
 }
 
 func machineEdit(c *cli, verb, short string, set func(*apiv1.Edit)) *cobra.Command {
@@ -70,7 +85,7 @@ func machineEdit(c *cli, verb, short string, set func(*apiv1.Edit)) *cobra.Comma
 			return c.term.show(got, "", c.term.style().Plan(got))
 		},
 	}
-	cmd.Flags().BoolVar(&plan, "plan", false, "only show what would change, and which volumes would move")
+	cmd.Flags().BoolVar(&plan, "plan", false, "only show which pods and volumes would move, and the gaps in their service")
 	return cmd
 }
 
