@@ -71,7 +71,8 @@ type Config struct {
 	Ready func() error
 	// Watchdog, if set, asks for a restart of the peer unless it is called again within the limit. 0 withdraws the request.
 	Watchdog func(limit time.Duration) error
-	// Shutdown, if set, returns how long the pods may take to stop after the peer's end, or 0 if they keep running.
+	// Shutdown, if set, returns how long the pods and the last copies of their volumes may take at the peer's end, or 0 if the pods
+	// keep running.
 	Shutdown func() time.Duration
 	Logger   *slog.Logger // required
 }

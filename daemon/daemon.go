@@ -229,34 +229,62 @@ func (h *home) currentStore(ctx context.Context, core *peer.Driver) (s *store.St
 // Run runs all tasks until the context ends, a task fails, or the machine is removed from the cluster. A
 // removal also ends the machine's pods.
 func (d *Daemon) Run(ctx context.Context) error {
-	// The tasks outlast the context by the announcement of the stop, which needs the core and the connections.
+	// Most tasks outlast the context by the announcement of the stop and by a shutdown, which need the core and the connections.
 	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
+	group, running := errgroup.WithContext(lasting)
+	supervising, endSupervision := context.WithCancel(running)
+	defer endSupervision()
+	startTasks(running, group, slices.Concat(d.coreTasks(), d.podTasks(), d.networkTasks(), d.apiTasks()))
+	supervisors := startTasks(supervising, group, d.containerTasks())
+
 	podsLimit := sync.OnceValue(d.cfg.shutdownLimit)
 	defer context.AfterFunc(ctx, func() {
+		defer end()
 		d.api.AnnounceStop(lasting, podsLimit() > 0)
-		end()
+		if podsLimit() == 0 {
+			return
+		}
+
+		endSupervision()
+		supervisors.Wait()
+		limited, cancel := context.WithTimeout(running, podsLimit())
+		defer cancel()
+		shutdown{core: d.core, facts: d.facts, stopPods: d.stopPods, log: d.cfg.Logger}.run(limited)
 	})()
 
-	group, running := errgroup.WithContext(lasting)
-	for _, t := range slices.Concat(d.coreTasks(), d.podTasks(), d.networkTasks(), d.apiTasks()) {
-		group.Go(func() error {
-			if err := t.Run(running); err != nil && running.Err() == nil {
-				return fmt.Errorf("%s: %w", t, err)
-			}
-			return nil
-		})
-	}
 	err := group.Wait()
 	if why, removed := removal(err); removed {
 		err = retired(why, d.retire(ctx))
 	}
 	err = errors.Join(err, d.data.Close())
-	return errors.Join(err, d.follower.Close(), d.network.Close(), d.home.store.Close(), d.stopPods(ctx, podsLimit()), d.runtime.Close())
+	return errors.Join(err, d.follower.Close(), d.network.Close(), d.home.store.Close(), d.finishShutdown(ctx, podsLimit()), d.runtime.Close())
 }
 
-// stopPods stops the pods if the machine is going down. systemd would send them SIGTERM, after the network has gone.
-func (d *Daemon) stopPods(ctx context.Context, limit time.Duration) error {
+// startTasks runs tasks in a group until a context ends. The result waits for these tasks alone.
+func startTasks(ctx context.Context, group *errgroup.Group, tasks []Task) *sync.WaitGroup {
+	var started sync.WaitGroup
+	for _, t := range tasks {
+		started.Add(1)
+		group.Go(func() error {
+			defer started.Done()
+			if err := t.Run(ctx); err != nil && ctx.Err() == nil {
+				return fmt.Errorf("%s: %w", t, err)
+			}
+			return nil
+		})
+	}
+	return &started
+}
+
+// stopPods stops the pods of a machine that is going down. systemd would send them SIGTERM, after the network has gone.
+func (d *Daemon) stopPods(ctx context.Context) error {
+	defer d.shares.UnblockAll(shares.None)()
+	return d.runtime.Shutdown(ctx)
+}
+
+// finishShutdown stops the pods that a failure has left running, and unmounts their shares, if the machine is going down.
+func (d *Daemon) finishShutdown(ctx context.Context, limit time.Duration) error {
 	if limit == 0 {
 		return nil
 	}

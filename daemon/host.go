@@ -64,6 +64,8 @@ type facts struct {
 	lanKnown atomic.Pointer[netip.Prefix]
 	// listening names the programs on ports that pods want, by port.
 	listening atomic.Pointer[map[uint16]string]
+	// shutdown is nil until the machine goes down.
+	shutdown atomic.Pointer[host.Shutdown]
 	// faults returns the latest faults of the container runtime and the disks.
 	faults func() pressure.Faults
 }
@@ -91,6 +93,9 @@ func (f *facts) Probe(context.Context) (host.MachineFacts, error) {
 		if m.IPv4Networks, err = f.networks(); err != nil {
 			return m, err
 		}
+	}
+	if s := f.shutdown.Load(); s != nil {
+		m.Shutdown = *s
 	}
 	m.Delegated = f.delegated
 	m.NoMemoryCgroup = !hasMemoryCgroup(os.DirFS(cgroupRoot))

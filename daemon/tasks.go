@@ -36,7 +36,16 @@ func manageMemory(ctx context.Context) error {
 	return nil
 }
 
-// podTasks returns the tasks for containers, and for their images and volumes.
+// containerTasks returns the tasks that start or end containers, or record their exits.
+func (d *Daemon) containerTasks() []Task {
+	masks := mask.Source{Core: d.core, Value: d.secrets.stored}
+	exits := &exitWatcher{core: d.core, runtime: d.runtime, leases: d.leases, placed: &d.placed, masks: masks, meter: d.meter}
+	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
+
+	return []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper}
+}
+
+// podTasks returns the other tasks for containers, and for their images and volumes.
 func (d *Daemon) podTasks() []Task {
 	log, stored := d.cfg.Logger, d.runtime.Images()
 	sweep := &sweeper{
@@ -47,9 +56,6 @@ func (d *Daemon) podTasks() []Task {
 	replicator := images.NewReplicator(images.ReplicatorConfig{
 		Store: stored, Needed: d.placed.neededImages, Members: d.mesh.imageMembers, Log: log,
 	})
-	masks := mask.Source{Core: d.core, Value: d.secrets.stored}
-	exits := &exitWatcher{core: d.core, runtime: d.runtime, leases: d.leases, placed: &d.placed, masks: masks, meter: d.meter}
-	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: log})
 
 	list := []Task{
 		named("sweep", sweep.Run),
@@ -59,11 +65,7 @@ func (d *Daemon) podTasks() []Task {
 		named("settings", settings{d.core, []setting{d.puller.settings(), shippingSettings(d.shipper)}}.Run),
 		named("log shipping", d.shipper.Run),
 		named("volumes", d.volumes.Run),
-		named("exits", exits.Run),
-		named("disk limits", limiter.Run),
 		named("usage", d.meter.Run),
-		d.prober,
-		d.sleeper,
 	}
 	if d.containerd != nil {
 		list = append(list, d.containerd)

@@ -73,11 +73,14 @@ func (r *Runtime) Shutdown(ctx context.Context) error {
 				continue
 			}
 			group.Go(func() {
+				_ = r.drain(ctx, rec) // the container must end in any case
 				task, err := r.task(ctx, rec.ID)
 				if err == nil {
 					err = endTask(ctx, task, &rec)
 				}
-				errs[i] = err
+				if !errdefs.IsNotFound(err) {
+					errs[i] = err
+				}
 			})
 		}
 		group.Wait()
