@@ -17,8 +17,9 @@ const (
 	// nameStart rules out the last part of a path, as in "open /run/db_password: permission denied".
 	nameStart    = `(?i)(?:^|[^\w./-])`
 	passwordName = `(?:[\w.-]*(?:passw(?:or)?d|passphrase|pwd|[_.-]pw|[^y\s/]pass)|pass)`
-	tokenName    = `[\w.-]*(?:secret|token|(?:api|access|account|app|secret|private|master|encryption)[_.-]?key(?:_base)?|credentials?)`
-	assignment   = `\\*["']?[ \t]*(?:=>|[=:])[ \t]*`
+	tokenName    = `[\w.-]*(?:secret|token|(?:api|access|account|app|secret|private|master|encryption|signing)[_.-]?key(?:_base)?|` +
+		`credentials?)`
+	assignment = `\\*["']?\]?[ \t]*(?:=>|[=:])[ \t]*`
 )
 
 // credentialForm is one way in which programs print credentials.
@@ -43,6 +44,9 @@ var credentialForms = []credentialForm{
 	{lazy.Regexp(nameStart + passwordName + assignment + anyValue), lazy.Regexp(`: (YES|NO)\)\W*$`)},
 	{lazy.Regexp(nameStart + tokenName + assignment + anyValue), lazy.Regexp(`(^|\W)(secret|token|credentials?): [a-z-]+\W*$`)},
 	{pattern: lazy.Regexp(`(?i)--(?:` + passwordName + `|` + tokenName + `) +` + anyValue), except: lazy.Regexp(` (-.*|[A-Z]+\W*)$`)},
+	{pattern: lazy.Regexp(`(?i)--(?:` + passwordName + `|` + tokenName + `)\\*["'],? ?(` + quotedValue + `)`)},
+	{pattern: lazy.Regexp(`(?i)<(?:` + passwordName + `|` + tokenName + `)>([^<\n]+)</`)},
+	{pattern: lazy.Regexp(`[A-Z\d]_(?:KEY|AUTH)=` + anyValue)},
 	{pattern: lazy.Regexp(`(?i)\b(?:password|identified by) +(` + quotedValue + `)`)},
 	{pattern: lazy.Regexp(`\b(?:(?:mysql|mariadb)[\w-]* (?:.* )?-p|redis-cli (?:.* )?-a +|curl (?:.* )?(?:-u|--user) +)` + anyValue)},
 
@@ -50,13 +54,22 @@ var credentialForms = []credentialForm{
 	{pattern: lazy.Regexp(`\b(eyJ[\w-]{8,}\.[\w.-]+|(?:gh[opsur]_|github_pat_|glpat-|xox[abps]-|[sr]k_live_|AKIA)[\w-]{16,})`)},
 }
 
+// colour matches a terminal's code for a colour, also in a quoted text. Loggers put one between a name and its value.
+var colour = lazy.Regexp(`(?:\x1b|\\+(?:x1b|u001b))\[[\d;]*m`)
+
 // MaskCredentials hides the passwords and tokens in a text that their form or their context gives away. Call it before a text is
-// shortened, which may remove the context.
+// shortened, which may remove the context. A text with credentials loses its colours.
 func MaskCredentials(text string) string {
+	plain := colour().ReplaceAllString(text, "")
+	masked := plain
 	for _, form := range credentialForms {
-		text = form.mask(text)
+		masked = form.mask(masked)
 	}
-	return text
+
+	if masked == plain {
+		return text
+	}
+	return masked
 }
 
 func (f credentialForm) mask(text string) string {

@@ -14,6 +14,8 @@ func TestCredentialsAreMasked(t *testing.T) {
 		"Authorization: Basic §", "map[Authorization:[Bearer §]]", "Cookie: a=§; b=§", "bad bearer §", "--requirepass §", "--token=§",
 		"mysql -u a -p§", "redis-cli -a §", "curl -u a:§", "CREATE USER a PASSWORD '§'", "eyJ§.§.§", "ghp_§§",
 		"https://hooks.slack.com/services/T1/B1/§§", "-----BEGIN EC PRIVATE KEY-----\n§\n§\n-----END",
+		"\x1b[36mpassword\x1b[0m=§", "\x1b[1mAuthorization:\x1b[0m Basic §", "[password] => §", "ENV['DB_PASS'] = '§'", "user[password]=§",
+		"['dump', '--password', '§']", `["--token","§"]`, "<password>§</password>", "SIGNING_KEY=§", "STRIPE_KEY=§", "REDIS_AUTH=§",
 	} {
 		line := "cannot use " + strings.ReplaceAll(form, "§", "Tr0mbone58x")
 		for _, text := range []string{line, strconv.Quote(line)} {
