@@ -25,7 +25,7 @@ func (s Site) ambiguous(r *http.Request, route Route) bool {
 	if strings.Contains(asked, "..") && dotDot.MatchString(asked) {
 		return true
 	}
-	if clean, _ := s.route(path.Clean(asked)); clean.Path != route.Path {
+	if clean, _ := s.route(cleanPath(asked)); clean.Path != route.Path {
 		return true
 	}
 	if !slices.ContainsFunc(s.Routes, func(r Route) bool { return r.Options.Guarded() }) {
@@ -35,12 +35,21 @@ func (s Site) ambiguous(r *http.Request, route Route) bool {
 	// Fewer servers read a path in these ways. That matters only if it gets a request past a guard.
 	for _, reading := range readings(r) {
 		for _, fold := range []bool{false, true} {
-			if other, _ := s.match(path.Clean(reading), fold); other.Path != route.Path && other.Options.Guarded() {
+			if other, _ := s.match(cleanPath(reading), fold); other.Path != route.Path && other.Options.Guarded() {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// cleanPath is like [path.Clean], but keeps a final slash, which a partial route may need.
+func cleanPath(asked string) string {
+	clean := path.Clean(asked)
+	if clean != "/" && strings.HasSuffix(asked, "/") {
+		return clean + "/"
+	}
+	return clean
 }
 
 // readings returns the paths that servers may see in a request: with or without decoding slashes, taking backslashes for slashes, and

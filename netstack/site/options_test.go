@@ -323,3 +323,16 @@ func TestAPartialPathGuardsLongerSegments(t *testing.T) {
 		}
 	}
 }
+
+func TestAPartialPathWithASlashOpensOnlyItsDirectory(t *testing.T) {
+	root, files := with("/", routing.Options{Allow: ranges("10.0.0.0/8")}), with("/files/", routing.Options{Partial: true})
+	f := newFront(t, Site{Routes: []Route{root, files}})
+
+	for path, want := range map[string]int{
+		"/files/": http.StatusOK, "/files/a": http.StatusOK, "/files": http.StatusForbidden, "/files/../": http.StatusBadRequest,
+	} {
+		if got := f.send("GET a.test" + path).Code; got != want {
+			t.Errorf("%s gives %d, want %d", path, got, want)
+		}
+	}
+}

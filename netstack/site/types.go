@@ -131,19 +131,21 @@ func (t *table) site(host string) (Site, bool) {
 }
 
 // route returns the route with the longest path that is a prefix of path. It compares whole
-// segments.
+// segments, unless the route is partial.
 func (s Site) route(path string) (Route, bool) { return s.match(path, false) }
 
 // match is like route. With fold, it ignores case.
 func (s Site) match(path string, fold bool) (Route, bool) {
 	for _, r := range s.Routes {
-		prefix := strings.TrimSuffix(r.Path, "/")
+		prefix, partial := r.Path, r.Options != nil && r.Options.Partial
+		if !partial {
+			prefix = strings.TrimSuffix(prefix, "/")
+		}
 		if fold {
 			path, prefix = strings.ToLower(path), strings.ToLower(prefix)
 		}
 
 		rest, ok := strings.CutPrefix(path, prefix)
-		partial := r.Options != nil && r.Options.Partial
 		if ok && (partial || rest == "" || rest[0] == '/') {
 			return r, true
 		}
