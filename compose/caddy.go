@@ -32,7 +32,7 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 	m := caddyUpstream().FindStringSubmatch(labels[site+".reverse_proxy"])
 	options, used := caddyOptions(s.in.Name, site, labels)
 	for _, address := range proxy.List(labels[site]) {
-		s.labelled = append(s.labelled, siteKey(s.Namespace, proxy.CaddyHost(address)))
+		s.labelHost(proxy.CaddyHost(address))
 		options.problem = cmp.Or(options.problem, s.proxies.closedInCaddy(address, s.source.AllServices()[s.in.Name]))
 	}
 	if options.problem != "" {

@@ -23,7 +23,11 @@ var (
 	harmless = lazy.Regexp(`(?i)^(addprefix|buffering|circuitbreaker|compress|errors|headers|inflightreq|ratelimit|redirect\w+|` +
 		`replacepath\w*|retry|stripprefix\w*)\b`)
 	// diverting matches those of them that can keep a path from its service.
-	diverting   = lazy.Regexp(`(?i)^(redirectregex|replacepath)`)
+	diverting = lazy.Regexp(`(?i)^(redirectregex|replacepath)`)
+	// excluding matches a rule for all visitors but some.
+	excluding = lazy.Regexp(`(?i)![\s(]*(ClientIP|Header)`)
+	// publicPath matches the part of a rule for the root or a well-known path.
+	publicPath  = lazy.Regexp("(?i)path\\w*\\([`\"](/|[^`\"]*\\.well-known[^`\"]*)[`\"]")
 	hostMatcher = lazy.Regexp(`Host(SNI)?\([^)]*\)`)
 	quoted      = lazy.Regexp("[`\"]([^`\"]+)[`\"]")
 )
@@ -100,7 +104,7 @@ func (r *routers) refuseIfLost(at place, router string) {
 func (r *routers) guards(router string, project map[string]string) bool {
 	list := r.labels[router+".middlewares"]
 	switch {
-	case r.access[router].Restricted:
+	case r.access[router].Restricted, excluding().MatchString(r.labels[router+".rule"]):
 		return true
 	case r.labels[router+".service"] == noService:
 		return list == "" || r.isForSomePaths(router) || mayGuard(project, list, r.usesTLS(router))
@@ -113,13 +117,20 @@ func (r *routers) guards(router string, project map[string]string) bool {
 
 // isForSomePaths reports whether a router's rule names paths. The well-known ones don't count, since they are public by design.
 func (r *routers) isForSomePaths(router string) bool {
-	rule := strings.ToLower(r.labels[router+".rule"])
-	return strings.Contains(rule, "path") && !strings.Contains(rule, "(`/`)") && !strings.Contains(rule, ".well-known")
+	rule := publicPath().ReplaceAllString(r.labels[router+".rule"], "")
+	return strings.Contains(strings.ToLower(quoted().ReplaceAllString(rule, "")), "path")
 }
 
 // diverts reports whether a router sends the requests for some paths elsewhere.
 func (r *routers) diverts(router string, project proxy.Settings) bool {
-	return r.isForSomePaths(router) && slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
+	if !r.isForSomePaths(router) {
+		return false
+	}
+	if slices.Contains(r.foreign, router) && !r.leadsToProxy(router) {
+		return true // such as to a login
+	}
+
+	return slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
 		return slices.ContainsFunc(project.Names(middlewares+localName(name)), diverting().MatchString)
 	})
 }

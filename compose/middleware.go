@@ -21,12 +21,18 @@ import (
 
 const middlewares = "traefik.http.middlewares."
 
-var headerName = lazy.Regexp(`^[\w-]+$`)
+var (
+	headerName = lazy.Regexp(`^[\w-]+$`)
+	// dispensable matches the settings of middleware that neither refuse a request nor change its path.
+	dispensable = lazy.Regexp(`(?i)^(compress|contenttype|errors|retry)\b|` +
+		`^headers\.(accesscontrol|addvaryheader|contentsecuritypolicy|custombrowserxss|featurepolicy|hostsproxyheaders|isdevelopment|ssl)`)
+)
 
 // routeOptions holds the options that a proxy's labels give a route.
 type routeOptions struct {
-	prefix string     // the route's path, without a slash at its end
-	fields api.Fields // below the route
+	prefix    string     // the route's path, without a slash at its end
+	directory bool       // the labels have that slash
+	fields    api.Fields // below the route
 	// users holds the hashes for basic authentication, and usersFrom names their secret.
 	users     map[string]string
 	usersFrom string
@@ -35,10 +41,15 @@ type routeOptions struct {
 	toHTTPS                bool // the route only redirects to HTTPS, as each site with a certificate does
 	// problem describes the first label that can't be converted. The route is then left out, since that label may ask for a password.
 	problem string
+	// ofEntry is set while the middlewares of entry points are added. They apply to all hosts, so a dispensable setting without
+	// a counterpart is no problem. skipped lists those.
+	ofEntry bool
+	skipped []string
 }
 
 func newRouteOptions(prefix string) *routeOptions {
-	return &routeOptions{prefix: strings.TrimSuffix(prefix, "/"), fields: api.Fields{}, users: map[string]string{}}
+	prefix, directory := strings.CutSuffix(prefix, "/")
+	return &routeOptions{prefix: prefix, directory: directory, fields: api.Fields{}, users: map[string]string{}}
 }
 
 func (o *routeOptions) check(ok bool, format string, args ...any) {
@@ -99,9 +110,15 @@ func (o *routeOptions) middleware(p *conversion, list string, depth int) {
 			defined = true
 			if strings.EqualFold(setting, "chain.middlewares") && depth < maxChain {
 				o.middleware(p, labels[key], depth+1)
-			} else {
-				o.check(o.traefikSetting(p, name, setting, labels[key]), "a site has no counterpart for %s", key)
+				continue
 			}
+
+			converted := o.traefikSetting(p, name, setting, labels[key])
+			if !converted && o.ofEntry && dispensable().MatchString(setting) {
+				o.skipped = append(o.skipped, key)
+				continue
+			}
+			o.check(converted, "a site has no counterpart for %s", key)
 		}
 		o.check(defined, "the project does not define the middleware %s, or does so in two ways", name)
 		o.check(!lacksGuard(labels.Below(middlewares+name).LowerCase()), "the middleware %s has no users or address", name)

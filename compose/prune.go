@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/kinds/volume"
 )
 
@@ -58,14 +59,17 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		case p.Objects[otherWorkload(key)] != nil:
 			gone, lines = append(gone, key), append(lines, line)
 			p.note("%s is deleted, since its service now runs as %s", key, otherWorkload(key))
+		case hasConvertedRoute(o.GetFields(), p.labelled[key]): // it may publish what the labels now restrict
+			gone, lines = append(gone, key), append(lines, line)
+			p.note("%s is deleted, since the routes of its host are left out", key)
 		case slices.Contains(p.dormant, key):
 			lines = append(lines, line)
 			p.note("%s is not selected, and stays as it is", key)
-		case slices.Contains(p.labelled, key): // it may publish what the labels now restrict
-			gone = append(gone, key)
-			p.note("%s is deleted, since the routes of its host are left out", key)
 		case prune:
 			gone, lines = append(gone, key), append(lines, line) // a rollback may bring it back
+		case p.labelled[key] != nil:
+			lines = append(lines, line)
+			p.note("%s still serves its host, since a person may have written it; --prune deletes it", key)
 		default:
 			lines = append(lines, line)
 			p.note("%s is no longer in the files; --prune deletes it", key)
@@ -73,6 +77,17 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	}
 	p.Objects[own] = api.Fields{inventoryField: api.Str(strings.Join(unique(lines), " "))}
 	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c), p.noteRestarts(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
+}
+
+// hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: without a time limit, and without
+// a guard for the whole site. Otherwise a person may have replaced it.
+func hasConvertedRoute(f api.Fields, services []string) bool {
+	if len(services) == 0 || f.Has("spec.allow") || f.Has("spec.auth.basic") || f.Has("spec.auth.forward") {
+		return false
+	}
+	return slices.ContainsFunc(site.Routes(f), func(r site.Route) bool {
+		return f.Bool(r.At+".noTimeout") && slices.ContainsFunc(services, func(name string) bool { return r.Weights[name] > 0 })
+	})
 }
 
 // otherWorkload returns the job with a deployment's name, and the other way round. For other kinds it returns no valid key.

@@ -49,8 +49,8 @@ type Project struct {
 	unbuilt []string // images with a build that did not run
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
-	// labelled lists the sites for the hosts in the labels of the selected services, whether they are served or not.
-	labelled []api.Key
+	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
+	labelled map[api.Key][]string
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
 	// superseded maps the workloads that guests would have alone to the deployments that run them now.
@@ -130,25 +130,29 @@ func (p *Project) note(format string, args ...any) {
 // conversion converts a project.
 type conversion struct {
 	*Project
-	dir       string         // of the first file
-	source    *types.Project // never modified by the conversion of a service
-	vars      variables
-	origins   map[api.Key]string // the place in the files that each object comes from
-	published map[int]string     // services by port
-	awaiting  map[awaiting]bool
-	guests    map[string]api.Fields // by service; see hostOf
-	proxies   *proxies
-	separated bool // see isSeparated
-	lines     settingLines
-	errs      []error
-	building  bool
-	builds    []Build
+	dir         string         // of the first file
+	source      *types.Project // never modified by the conversion of a service
+	vars        variables
+	origins     map[api.Key]string // the place in the files that each object comes from
+	published   map[int]string     // services by port
+	awaiting    map[awaiting]bool
+	guests      map[string]api.Fields // by service; see hostOf
+	proxies     *proxies
+	directories directories
+	separated   bool // see isSeparated
+	lines       settingLines
+	errs        []error
+	building    bool
+	builds      []Build
 }
 
 func newConversion() *conversion {
-	project := &Project{Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}}
+	project := &Project{
+		Objects: map[api.Key]api.Fields{}, writable: map[api.Key]string{}, superseded: map[api.Key]api.Key{}, labelled: map[api.Key][]string{},
+	}
 	return &conversion{
 		Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
+		directories: directories{},
 	}
 }
 
@@ -184,6 +188,7 @@ func (p *conversion) convert(without []string) error {
 		s.convert()
 	}
 	refuseLostGuards(p)
+	p.directories.narrow(p.Objects)
 	p.joinGuests()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)

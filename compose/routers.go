@@ -27,6 +27,7 @@ type routers struct {
 	labels  proxy.Settings          // folded
 	ignored bool                    // no Traefik reads the labels
 	access  map[string]proxy.Access // by router
+	foreign []string                // the routers that don't lead straight to this service
 
 	converted []string // the routers that sites replace
 	serving   []string // those of them that have made a route
@@ -47,7 +48,11 @@ func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefi
 		}
 
 		r.access[router] = accessThrough(readers, r.labels.Below(router), s)
-		r.close(router, cmp.Or(r.unknownLabel(), r.otherTarget(router, s.Name+"-"+project)))
+		otherTarget := r.otherTarget(router, s.Name+"-"+project)
+		if otherTarget != "" {
+			r.foreign = append(r.foreign, router)
+		}
+		r.close(router, cmp.Or(r.unknownLabel(), otherTarget))
 	}
 	return r
 }
@@ -137,6 +142,11 @@ func (r *routers) usesTLS(router string) bool {
 	return strings.Contains(entry, "websecure") || strings.Contains(entry, "https") || r.onlyTLS(router)
 }
 
+// mayUseTLS reports whether a router may get some requests with TLS.
+func (r *routers) mayUseTLS(router string) bool {
+	return r.usesTLS(router) || r.access[router].SomeTLS || slices.Contains(r.access[router].EntryPoints, "websecure")
+}
+
 // twins returns the other routers with the same rule.
 func (r *routers) twins(router string) []string {
 	return slices.DeleteFunc(r.names(), func(other string) bool {
@@ -159,8 +169,8 @@ func (r *routers) priority(router string) int {
 	return cmp.Or(stated, len(r.labels[router+".rule"]))
 }
 
-// outranks reports whether a router gets all requests for a host that one of some other routers matches. A site would choose the longer
-// path instead.
+// outranks reports whether a router gets all requests for a host that one of some other routers matches, where both listen. A site
+// would choose the longer path instead.
 func (r *routers) outranks(router string, others *routers, other, host string) bool {
 	if r.priority(router) <= others.priority(other) || !strings.Contains(strings.ToLower(r.labels[router+".rule"]), host) {
 		return false
@@ -168,9 +178,19 @@ func (r *routers) outranks(router string, others *routers, other, host string) b
 
 	hosts, prefix := r.match(router)
 	_, otherPrefix := others.match(other)
-	sharesEntry := slices.ContainsFunc(others.access[other].EntryPoints, func(name string) bool {
-		return slices.Contains(r.access[router].EntryPoints, name)
-	})
-	return sharesEntry && r.onlyTLS(router) == others.onlyTLS(other) &&
-		slices.Contains(hosts, host) && strings.HasPrefix(cmp.Or(otherPrefix, "/"), prefix)
+	return slices.Contains(hosts, host) && strings.HasPrefix(cmp.Or(otherPrefix, "/"), prefix)
+}
+
+// overlaps reports whether a router listens in some, and in all, of the places where one of some other routers does.
+func (r *routers) overlaps(router string, others *routers, other string) (some, all bool) {
+	theirs := others.access[other].EntryPoints
+	shared := slices.DeleteFunc(slices.Clone(theirs), func(name string) bool { return !slices.Contains(r.access[router].EntryPoints, name) })
+	if len(shared) == 0 {
+		return false, false
+	}
+
+	if r.onlyTLS(router) != others.onlyTLS(other) {
+		return r.mayUseTLS(router) && others.mayUseTLS(other), false
+	}
+	return true, len(shared) == len(theirs)
 }

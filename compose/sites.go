@@ -53,6 +53,12 @@ func siteKey(namespace, host string) api.Key {
 	return api.Key{Kind: "Site", Namespace: namespace, Name: nameOf(strings.Replace(host, "*", "any", 1))}
 }
 
+// labelHost records that the service's labels name a host.
+func (s *service) labelHost(host string) {
+	key := siteKey(s.Namespace, host)
+	s.labelled[key] = append(s.labelled[key], nameOf(s.in.Name))
+}
+
 // route sends a host's requests to a port of the service, or with 0 to the port that its image exposes. It returns the site.
 func (s *service) route(name string, options *routeOptions, port int, tls bool) api.Fields {
 	name = strings.ToLower(name)
@@ -65,6 +71,8 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 		for site.Has(at+".path") && site.String(at+".path") != options.prefix { // as for /a/b and /a-b
 			at = "spec.routes." + nameOf(strings.TrimPrefix(at, "spec.routes.")+"-2")
 		}
+		route := siteRoute{siteKey(s.Namespace, name), at}
+		s.directories[route] = options.directory && (s.directories[route] || !site.Has(at+".path"))
 		site[at+".path"] = api.Str(options.prefix)
 	} else if options.inheritable() || site.Has(whole+".path") {
 		at, site[whole+".path"] = whole, api.Str("/")

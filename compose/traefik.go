@@ -30,7 +30,7 @@ type traefikRouter struct {
 func (r traefikRouter) convert() []string {
 	s := r.service
 	for _, host := range hostsOf(r.labels[r.name+".rule"]) {
-		s.labelled = append(s.labelled, siteKey(s.Namespace, host))
+		s.labelHost(host)
 	}
 
 	if reason := r.access[r.name].Closed; reason != "" {
@@ -72,10 +72,13 @@ func (r traefikRouter) port() (port int, scheme string, used []string) {
 // options converts the middlewares of the router and its entry points, and the scheme of its service.
 func (r traefikRouter) options(prefix, scheme string) *routeOptions {
 	options := newRouteOptions(prefix)
+	options.ofEntry = true
 	options.middleware(r.service.conversion, strings.Join(r.access[r.name].Middlewares, ","), 0)
 	if options.problem != "" {
 		options.problem += ", which its entry point uses"
 	}
+
+	options.ofEntry = false
 	options.middleware(r.service.conversion, r.labels[r.name+".middlewares"], 0)
 
 	switch scheme {
@@ -84,7 +87,7 @@ func (r traefikRouter) options(prefix, scheme string) *routeOptions {
 	case "h2c":
 		options.set("protocol", api.Str("http2"))
 	}
-	if options.guards() && prefix != "" && !strings.HasSuffix(prefix, "/") {
+	if options.guards() && prefix != "" && !options.directory {
 		options.set("partial", "true") // the guard of /admin covers /admin.php
 	}
 	return options
@@ -105,7 +108,12 @@ func (r traefikRouter) http() []string {
 	}
 
 	used = append(used, r.name+".middlewares", scheme)
-	if options.toHTTPS && !r.usesTLS(r.name) {
+	for _, key := range options.skipped {
+		s.omit("labels."+r.name+".rule", "it is served without %s of its entry point, which has no counterpart in a site", key)
+	}
+
+	tls := r.usesTLS(r.name) || (options.toHTTPS && r.access[r.name].SomeTLS)
+	if options.toHTTPS && !tls {
 		if slices.ContainsFunc(r.twins(r.name), r.usesTLS) {
 			r.converted = append(r.converted, r.name)
 			return used // the router for HTTPS has the route, and maybe a password
@@ -122,7 +130,7 @@ func (r traefikRouter) http() []string {
 			s.omit("labels."+r.name+".rule", "%s has a higher priority, and gets these requests for %s", winner, host)
 			continue
 		}
-		s.route(host, options, port, r.usesTLS(r.name))
+		s.route(host, options, port, tls)
 		r.hosts = append(r.hosts, host)
 	}
 	r.converted, r.serving = append(r.converted, r.name), append(r.serving, r.name)
@@ -130,14 +138,20 @@ func (r traefikRouter) http() []string {
 }
 
 // outrankedBy returns the router that gets this one's requests for a host, or "". A router that guards stays beside one without
-// middleware for the same service, since it only restricts that.
+// middleware for the same service, since it only restricts that. One that keeps an entry point stays, unless it would
+// open a way around a guard on the others.
 func (r traefikRouter) outrankedBy(host string, guards bool) string {
 	for _, name := range r.service.source.ServiceNames() {
 		others := r.service.proxies.routers[name]
 		for _, other := range slices.Sorted(maps.Keys(others.access)) {
 			sameTarget := others == r.routers && r.labels[other+".service"] == r.labels[r.name+".service"]
 			onlyRestricts := guards && sameTarget && r.labels[other+".middlewares"] == ""
-			if !onlyRestricts && others.outranks(other, r.routers, r.name, host) {
+			if onlyRestricts || !others.outranks(other, r.routers, r.name, host) {
+				continue
+			}
+
+			some, all := others.overlaps(other, r.routers, r.name)
+			if all || (some && !guards && mayGuard(r.service.proxies.middlewares, others.labels[other+".middlewares"], false)) {
 				return other
 			}
 		}

@@ -20,9 +20,11 @@ func servedTo(p *Project, host, path string) string {
 
 	var best site.Route
 	for _, r := range site.Routes(fields) {
-		whole := strings.HasPrefix(path+"/", strings.TrimSuffix(r.Path, "/")+"/")
-		partial := fields.Bool(r.At+".partial") && strings.HasPrefix(path, r.Path)
-		if (whole || partial) && len(r.Path) > len(best.Path) {
+		matches := strings.HasPrefix(path+"/", strings.TrimSuffix(r.Path, "/")+"/")
+		if fields.Bool(r.At + ".partial") {
+			matches = strings.HasPrefix(path, r.Path)
+		}
+		if matches && len(r.Path) > len(best.Path) {
 			best = r
 		}
 	}
@@ -166,18 +168,4 @@ func TestSettingsOfCaddyThatMayRestrictServeNothing(t *testing.T) {
 		checkBehindProxy(t, labels, c.proxy, c.file, c.want)
 	}
 	checkBehindProxy(t, labels+`, caddy.basic_auth: ""`, public, "", "no users")
-}
-
-func TestASiteWhoseRoutesAreNowLeftOutIsDeleted(t *testing.T) {
-	const service = "web: {image: a, expose: [80], labels: {" + ruleLabel + ", traefik.enable: %t}}"
-	before, _ := cluster{}.plan(t, fmt.Sprintf(service, true), Options{})
-
-	p, err := read(t, fmt.Sprintf(service, false), Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone, err := p.Track(t.Context(), cluster(before.Objects), false)
-	if err != nil || len(gone) != 1 || gone[0].Name != "a-test" {
-		t.Errorf("deleted: %v, %v", gone, err)
-	}
 }

@@ -74,8 +74,8 @@ type Access struct {
 
 	// EntryPoints lists the router's public entry points, and Middlewares those that any of them applies.
 	EntryPoints, Middlewares []string
-	// TLS says that all of these entry points turn TLS on.
-	TLS bool
+	// TLS says that all of these entry points turn TLS on, and SomeTLS that at least one does.
+	TLS, SomeTLS bool
 }
 
 // Access judges a router, given its settings and the service that it leads to.
@@ -95,6 +95,7 @@ func (t *Traefik) Access(router Settings, to types.ServiceConfig) Access {
 		entry := t.static.Below("entrypoints." + name)
 		a.Middlewares = append(a.Middlewares, List(entry["http.middlewares"])...)
 		a.TLS = a.TLS && entry.Enabled("http.tls")
+		a.SomeTLS = a.SomeTLS || entry.Enabled("http.tls")
 		a.Closed = cmp.Or(a.Closed, t.restriction(name, entry, router))
 	}
 	a.Restricted = a.Closed != ""
@@ -148,6 +149,13 @@ func assumedEntries(named []string) Access {
 	usual := slices.DeleteFunc(slices.Clone(named), func(name string) bool { return !usualEntryPoint().MatchString(name) })
 	if len(usual) == 0 {
 		return Access{Closed: fmt.Sprintf("the files don't say who reaches the entry point %s; if everyone may, name web or websecure", named[0])}
+	}
+
+	for i, name := range usual { // one name for each port, so that routers can be compared
+		usual[i] = "websecure"
+		if name == "web" || name == "http" {
+			usual[i] = "web"
+		}
 	}
 	return Access{EntryPoints: usual}
 }
