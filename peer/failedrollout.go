@@ -2,6 +2,7 @@ package peer
 
 import (
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -11,21 +12,26 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
+// blameTime is how long any failure of an object counts as a failure of its last revision.
+const blameTime = time.Hour
+
 // rollouts holds the objects that people wrote in a namespace and that count against its quota, with their histories.
 type rollouts map[api.Key]rollout
 
 // rollout describes how an object came to its present spec.
 type rollout struct {
 	history *crdt.Object
-	// began is the object's last change. After several revisions in a row that have never worked, it is the first of those.
+	// began is the object's last revision, or its deletion. After several revisions in a row that have never worked, it is the
+	// first of those.
 	began crdt.Rev
-	// failing means that the object does not work. One that still makes progress counts, since a person may have lost patience.
+	// failing means that the object does not work, and that its revision may be the cause. One that is stopped or still makes progress
+	// counts, since a person may have lost patience.
 	failing bool
 }
 
 // newRollouts returns the live objects of a namespace, and the deleted ones that some edits restore.
 func newRollouts(c *Core, name string, edits []Edit) rollouts {
-	all := rollouts{}
+	all, now := rollouts{}, c.Cluster(nil).Now()
 	for _, key := range c.Keys() {
 		if key.Namespace != name || !namespace.Counts(key.Kind) {
 			continue
@@ -35,7 +41,7 @@ func newRollouts(c *Core, name string, edits []Edit) rollouts {
 		switch {
 		case exists && seen.Object.Fields.Has(engine.FieldParent):
 		case exists && seen.Folded != nil && !seen.Object.Deleted:
-			all[key] = rollout{seen.Folded, rolloutStart(seen), seen.Eval.Verdict != lifecycle.Converged}
+			all[key] = rollout{seen.Folded, rolloutStart(seen), isFailing(seen, now)}
 		case slices.ContainsFunc(edits, func(e Edit) bool { return e.Key == key }):
 			for _, o := range c.Incarnations(key) { // the last one stays
 				all[key] = rollout{history: o, began: lastChange(o)}
@@ -45,13 +51,26 @@ func newRollouts(c *Core, name string, edits []Edit) rollouts {
 	return all
 }
 
-func rolloutStart(seen engine.Seen) crdt.Rev {
+func isFailing(seen engine.Seen, now time.Time) bool {
+	if seen.Eval.Verdict == lifecycle.Converged && seen.Eval.Goal != api.TargetStopped {
+		return false
+	}
+	changed := time.UnixMilli(crdt.Millis(lastChange(seen.Folded).HLC))
+	return now.Sub(changed) < blameTime || neverWorked(seen)
+}
+
+// neverWorked reports whether the newest revision has a trial that it has not passed. Bare pods and jobs have no trials.
+func neverWorked(seen engine.Seen) bool {
 	status := seen.Object.Status()
 	trial := status.Sub("status.trial")
 	current := uint64(status.Int("status.newest")) == seen.Object.Revisions.Newest
 	worked := trial.Has("proven") || (trial.Has("complete") && !trial.Has("failure"))
-	passed := uint64(trial.Int("passed"))
-	if seen.Kind.Rollout == nil || !current || worked || passed == 0 {
+	return seen.Kind.Rollout != nil && current && !worked
+}
+
+func rolloutStart(seen engine.Seen) crdt.Rev {
+	passed := uint64(seen.Object.Status().Int("status.trial.passed"))
+	if !neverWorked(seen) || passed == 0 {
 		return lastChange(seen.Folded)
 	}
 
@@ -64,9 +83,10 @@ func rolloutStart(seen engine.Seen) crdt.Rev {
 	return lastChange(seen.Folded)
 }
 
+// lastChange returns the last revision or deletion. A restart or a stop is neither.
 func lastChange(o *crdt.Object) (last crdt.Rev) {
 	for _, rev := range o.Revs() {
-		if rev.Refused == "" {
+		if rev.Refused == "" && (rev.IsRev || rev.Deletes) {
 			last = rev
 		}
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/rollback"
@@ -64,6 +65,55 @@ func TestQuotaAllowsTheReturnOfAWorkloadThatAFailedRolloutDeleted(t *testing.T) 
 	prune := peer.Edit{Kind: peer.EditDelete, Key: api.Key{Kind: "Deployment", Namespace: "shop", Name: "old"}}
 	if got := s.refusal(renamed, prune) + s.refusal("", back...); got != "" {
 		t.Error(got)
+	}
+}
+
+func TestQuotaBlamesARolloutOnlyForEarlyCrashes(t *testing.T) {
+	for _, kind := range []string{"Deployment", "Pod", "Job"} {
+		for after, allowed := range map[time.Duration]bool{2 * time.Minute: true, time.Hour: false} {
+			s := newScenario(t, 1, inShop(kind, "a", "", ""))
+			back := s.returnToPresent("shop")
+			s.apply(s.machines[0], shopLimits+inShop(kind, "a", "", "memory: 64Mi"))
+			s.runFor(after)
+			s.crash(s.machines[0], 50, 200*time.Millisecond)
+
+			if got := s.refusal("", back...); (got == "") != allowed {
+				t.Errorf("a %s crashes after %s, and the answer is %q", kind, after, got)
+			}
+		}
+	}
+}
+
+func TestQuotaAllowsTheReturnAfterARestartOrAStop(t *testing.T) {
+	restart := peer.Edit{Kind: peer.EditPatch, Fields: api.Fields{"lifecycle.restart": "1"}}
+	stop := peer.Edit{Kind: peer.EditSwitch, Switch: peer.Switch{Target: api.TargetStopped}}
+	start := peer.Edit{Kind: peer.EditSwitch, Switch: peer.Switch{Target: api.TargetReady}}
+	for name, tt := range map[string]struct {
+		kind  string
+		after time.Duration
+		edits []peer.Edit
+	}{
+		"a restarted pod":       {"Pod", time.Minute, []peer.Edit{restart}},
+		"a stopped pod":         {"Pod", time.Minute, []peer.Edit{stop}},
+		"a stopped deployment":  {"Deployment", time.Minute, []peer.Edit{stop}},
+		"a late restart":        {"Deployment", time.Hour, []peer.Edit{restart}},
+		"a late stop and start": {"Deployment", time.Hour, []peer.Edit{stop, start}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScenario(t, 1, inShop(tt.kind, "a", "", ""))
+			back := s.returnToPresent("shop")
+			broken := strings.Replace(inShop(tt.kind, "a", "", "memory: 64Mi"), specs.ImageGood, specs.ImageMissing, 1)
+			s.apply(s.machines[0], shopLimits+broken)
+			s.runFor(tt.after)
+			for _, edit := range tt.edits {
+				edit.Key = api.Key{Kind: tt.kind, Namespace: "shop", Name: "a"}
+				s.write(s.machines[0], edit)
+			}
+
+			if got := s.refusal("", back...); got != "" {
+				t.Error(got)
+			}
+		})
 	}
 }
 
