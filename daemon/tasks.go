@@ -8,7 +8,6 @@ import (
 	"starling.dev/starling/internal/machine/mask"
 	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/oci/datadir"
-	"starling.dev/starling/peer"
 	"starling.dev/starling/store"
 )
 
@@ -100,9 +99,7 @@ func (d *Daemon) apiTasks() []Task {
 		transport: d.mesh.transport, membership: d.mesh.membership, door: d.mesh.door, pods: d.podSockets,
 		trust: d.verifier.Snapshot, listening: make(chan struct{}), reported: make(chan struct{}),
 	}
-	dog := watchdog{set: d.cfg.Watchdog, ready: s.reported, log: d.cfg.Logger, probe: func(ctx context.Context) {
-		_ = d.core.Query(peer.Impatient(ctx), func(*peer.Core) {})
-	}}
+	dog := watchdog{set: d.cfg.Watchdog, ready: s.reported, log: d.cfg.Logger, probe: d.core.Probe}
 
 	return []Task{
 		named("local API", s.serveCommands),

@@ -70,6 +70,7 @@ type Driver struct {
 	ended   chan struct{} // closed when Run returns
 	kept    []Event       // for the next core; only Run's goroutine uses it
 	stalls  stallWatch
+	replays stallWatch // notices a slow Open of a healthy disk; only Probe gives up then
 
 	lastFailed uint64 // the last request that fail has answered; only Run's goroutine uses it
 

@@ -66,11 +66,23 @@ func (d *Driver) Down() error {
 	return context.Cause(answering)
 }
 
+// Probe returns when the core has answered, or has a reason not to: its disk has stalled, or it replays a long log. If the core
+// hangs, Probe blocks until the context ends.
+func (d *Driver) Probe(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	noReplay, _ := d.replays.current()
+	defer context.AfterFunc(noReplay, cancel)()
+
+	_ = d.Query(Impatient(ctx), func(*Core) {})
+}
+
 // open opens the disk. After a failure, that may hang like any other call. Otherwise it only takes long for a long log.
 func (d *Driver) open(ctx context.Context) (core *Core, disk Disk, err error) {
+	watch := &d.stalls
 	if d.Down() == nil {
-		return d.cfg.Open(ctx)
+		watch = &d.replays
 	}
-	d.stalls.during(func() { core, disk, err = d.cfg.Open(ctx) })
+	watch.during(func() { core, disk, err = d.cfg.Open(ctx) })
 	return core, disk, err
 }

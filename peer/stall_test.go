@@ -68,3 +68,42 @@ func TestRequestsAreAnsweredWhileTheDiskHangs(t *testing.T) {
 		}
 	})
 }
+
+func TestAProbeDoesNotWaitForAReplay(t *testing.T) {
+	c := newCluster(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		replayed := make(chan struct{})
+		loop, err := NewDriver(DriverConfig{
+			Transport: noDisk{}, Host: c.cores[0].host, Verifier: NewVerifier(crdt.VerifyEd25519), Logger: slog.New(slog.DiscardHandler),
+			Open: func(context.Context) (*Core, Disk, error) {
+				<-replayed
+				core, err := New(c.cores[0].core.cfg, recoveryOf(c.cores[0]), c.now)
+				return core, noDisk{}, err
+			},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go func() { _ = loop.Run(t.Context()) }()
+		returns := func() bool {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			loop.Probe(ctx)
+			return ctx.Err() == nil
+		}
+
+		if !returns() {
+			t.Error("the probe waits for the replay")
+		}
+		if err := loop.Down(); err != nil {
+			t.Errorf("a replay counts as a failure: %v", err)
+		}
+
+		close(replayed)
+		go func() { _ = loop.Query(t.Context(), func(*Core) { <-t.Context().Done() }) }()
+		synctest.Wait()
+		if returns() {
+			t.Error("the probe returns although the core hangs")
+		}
+	})
+}
