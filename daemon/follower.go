@@ -55,6 +55,10 @@ func (d *Daemon) followerConfig() follower.Config {
 			facts, _ := d.tunnels.Facts() // zero without a device
 			return facts.Port
 		},
+		TunnelsInPeer: func() bool {
+			facts, _ := d.tunnels.Facts()
+			return facts.Kind == "process"
+		},
 	}
 }
 

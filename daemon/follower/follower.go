@@ -365,6 +365,8 @@ type Config struct {
 	SetAliases func(seconds map[netip.Addr]netip.Addr, within netip.Prefix) error
 	// TunnelPort returns the port of the machine's WireGuard device, or 0 if it has none. Optional.
 	TunnelPort func() uint16
+	// TunnelsInPeer reports whether the WireGuard device ends with this process. Optional.
+	TunnelsInPeer func() bool
 	// Listening receives the programs that listen on ports which pods want.
 	Listening func(context.Context, map[uint16]string)
 }

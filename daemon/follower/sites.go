@@ -101,6 +101,7 @@ func (f *Follower) sitesLocked() []site.Site {
 func (f *Follower) serveSites() error {
 	mesh := meshOf(f)
 	now := site.State{Sites: f.sitesLocked(), Callers: mesh.callers(f.cfg.Self, f.cfg.Own)}
+	needsPeer := f.cfg.TunnelsInPeer != nil && f.cfg.TunnelsInPeer()
 	known := map[servicePort]bool{}
 	for _, s := range now.Sites {
 		for _, p := range portsBehind(s) {
@@ -110,6 +111,9 @@ func (f *Follower) serveSites() error {
 
 			known[p] = true
 			pods := sitePods(f.directory, f.cfg.Self, p.Key, p.port)
+			if needsPeer {
+				pods.Traits.Local = nil // without the peer, they may be the only reachable pods
+			}
 			mesh.describe(&pods)
 			now.Pods = append(now.Pods, pods)
 		}

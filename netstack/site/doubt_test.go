@@ -147,3 +147,16 @@ func TestWithoutAPeerLocalPodsComeLast(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutAPeerTheNearestOtherPodsComeFirst(t *testing.T) {
+	local, far := podWith(t, says("local")), podWith(t, says("far"))
+	for want, near := range map[string][]netip.AddrPort{"near": podWith(t, says("near")), "far": nil} {
+		c := newChanging(append(near, local[0], far[0]), Traits{Local: local, Far: map[netip.AddrPort]bool{far[0]: true}})
+		c.index.Store(new(c.index.Load().orphaned()))
+		for range 20 {
+			if got := <-c.request(http.MethodPost); got != want {
+				t.Fatalf("got %q, want %q", got, want)
+			}
+		}
+	}
+}

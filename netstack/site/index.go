@@ -3,6 +3,7 @@ package site
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -38,7 +39,12 @@ func (old index) orphaned() index {
 			continue
 		}
 
+		// There are only two classes. Without a near pod on another machine, the far ones become the first.
+		far := p.Traits.Far
 		p.Traits.Far = map[netip.AddrPort]bool{}
+		if slices.ContainsFunc(without(p.At, p.Traits.Local), func(at netip.AddrPort) bool { return !far[at] }) {
+			maps.Copy(p.Traits.Far, far)
+		}
 		for _, at := range p.Traits.Local {
 			p.Traits.Far[at] = true
 		}

@@ -41,7 +41,7 @@ type Traits struct {
 	Fallback []netip.AddrPort `json:",omitempty"`
 	// Doubted says that the machines of all pods may be lost. Fallback is empty then.
 	Doubted bool `json:",omitempty"`
-	// Local lists the pods of this machine.
+	// Local lists the pods of this machine, which come last once its peer is gone. It is empty if other machines may be unreachable then.
 	Local []netip.AddrPort `json:",omitempty"`
 
 	// replacedBy is until when requests wait for a service without pods; see [replaceTime].
