@@ -200,15 +200,18 @@ func TestDeviceRegainsItsPort(t *testing.T) {
 		_, err := try(a.path, "ss -Hlnu 'sport = :51820' | grep .")
 		return err == nil
 	}
-	until(t, "the device has closed its sockets", func() bool {
-		check(t, a.device.backend.(*process).device.Down()) // as it does when it sees its link go down
-		return !listens()
-	})
 
 	other, err := New(Config{Machine: a.path, Link: "other", Private: a.private, Underlay: a.device.cfg.Underlay, Log: a.device.cfg.Log})
 	check(t, err)
-	_, err = other.Ensure(On)
-	check(t, err)
+	// A late notice that its link has come up makes the device open its sockets again, at any moment until the port is taken.
+	until(t, "another device has the port", func() bool {
+		check(t, a.device.backend.(*process).device.Down()) // as it does when it sees its link go down
+		_, err := other.Ensure(On)
+		if !errors.Is(err, unix.EADDRINUSE) {
+			check(t, err)
+		}
+		return err == nil
+	})
 	if err := a.device.Repair(); !errors.Is(err, unix.EADDRINUSE) {
 		t.Errorf("while another device has the port: %v", err)
 	}
