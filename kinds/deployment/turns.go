@@ -57,7 +57,7 @@ func giveTurns(slots []slot, b bounds, overdue bool) (stuck bool) {
 	}
 
 	noRoom := slices.ContainsFunc(slots, func(s slot) bool {
-		return s.index >= b.replicas && s.blocked && s.template == slots[next].template
+		return s.index >= b.replicas && s.blocked && s.stalled && s.template == slots[next].template
 	})
 	if !noRoom && !overdue {
 		return true
