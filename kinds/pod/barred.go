@@ -36,12 +36,6 @@ func isAnchored(o *lifecycle.Object, c lifecycle.Cluster) bool {
 	return StartedOnce(o) || Finished(o, c)
 }
 
-// MustLeave reports whether a pod has to move, because its machine is barred.
-func MustLeave(o *lifecycle.Object, c lifecycle.Cluster) bool {
-	machine := machineOf(o)
-	return machine != "" && Barred(c, o.Key.Namespace, o.Fields, machine) != "" && !isAnchored(o, c)
-}
-
 // bar marks the machines that are barred for a pod.
 func bar(c lifecycle.Cluster, o *lifecycle.Object, machines []sched.Machine) {
 	for i, m := range machines {

@@ -21,3 +21,11 @@ func Notices(of *lifecycle.Object, pods []*lifecycle.Object) (list []string) {
 	slices.Sort(list)
 	return slices.Compact(list)
 }
+
+// MustLeave reports whether a pod has to move, because its machine is barred.
+//
+// Deprecated: [MoveOf] covers all reasons for a move.
+func MustLeave(o *lifecycle.Object, c lifecycle.Cluster) bool {
+	machine := machineOf(o)
+	return machine != "" && Barred(c, o.Key.Namespace, o.Fields, machine) != "" && !isAnchored(o, c)
+}
