@@ -59,7 +59,7 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 		case p.Objects[otherWorkload(key)] != nil:
 			gone, lines = append(gone, key), append(lines, line)
 			p.note("%s is deleted, since its service now runs as %s", key, otherWorkload(key))
-		case hasConvertedRoute(o.GetFields(), p.labelled[key]): // it may publish what the labels now restrict
+		case hasConvertedRoute(o.GetFields(), p.labelled[key]): // it may publish a route that is now restricted
 			gone, lines = append(gone, key), append(lines, line)
 			p.note("%s is deleted, since the routes of its host are left out", key)
 		case slices.Contains(p.dormant, key):

@@ -18,7 +18,7 @@ const (
 	// redial is the pause between two attempts to reach the peer.
 	redial = 200 * time.Millisecond
 	// yieldAfter is the number of attempts in a row that must find a peer without a [Primary] before the standby frees the port for
-	// it. A peer that starts or stops looks the same for a moment. Such a peer tries the port every 5 s, and nobody answers until it
+	// it. A peer that starts or stops looks the same for a moment. Such a peer tries the port every 5 s, and queries fail until it
 	// has it. So the standby yields shortly before the second try, with a margin for a busy machine.
 	yieldAfter = 20
 )

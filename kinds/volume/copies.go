@@ -98,7 +98,7 @@ func sendCopy(ctx context.Context, h host.Host, in lifecycle.Inputs, machine str
 	return err
 }
 
-// noteCopies records what a round is good for that has reached some machines, or none.
+// noteCopies records whether a round of copies was a shutdown's last one, or came before the volume's first use.
 func noteCopies(out lifecycle.Outputs, in lifecycle.Inputs, copied []string) {
 	delete(out, fieldLast)
 	if tag := in.Fields.String(derivedShutdown); tag != "" {
