@@ -51,8 +51,20 @@ func (s *service) caddy(site string, labels map[string]string) []string {
 	for _, address := range proxy.List(labels[site]) {
 		name, plain := strings.CutPrefix(strings.TrimPrefix(address, "https://"), "http://")
 		s.route(name, options, port, !plain)
+		s.closeLostBlocks(site, name)
 	}
 	return used
+}
+
+// caddyBlocks returns the names of the blocks in a service's labels.
+func caddyBlocks(labels map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(labels)), func(key string) bool { return !caddySite().MatchString(key) })
+}
+
+// isConvertible reports whether a site has a counterpart for all of a block's directives.
+func isConvertible(service, block string, labels map[string]string) bool {
+	options, _ := caddyOptions(service, block, labels)
+	return options.problem == "" && caddyUpstream().MatchString(labels[block+".reverse_proxy"])
 }
 
 // closedInCaddy returns why no site may serve an address for a service, or "".
@@ -124,9 +136,7 @@ func refuseGuardElsewhere(s *service, block string, own map[string]string) {
 			}
 
 			_, active := s.source.Services[name]
-			options, _ := caddyOptions(name, other, labels)
-			served := active && options.problem == "" && caddyUpstream().MatchString(labels[other+".reverse_proxy"])
-			if takesRequests(own[block], labels[other], served) {
+			if takesRequests(own[block], labels[other], active && isConvertible(name, other, labels)) {
 				s.refuse("labels."+block, "the label %s of service %s also applies to %s, and would be lost; move it to this block",
 					key, name, own[block])
 				return

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,17 +18,23 @@ type siteRoute struct {
 // directories says for routes whether the paths of all their routers end in a slash.
 type directories map[siteRoute]bool
 
-// narrow keeps the route for /files/ from getting /files, if a shorter route guards that.
-func (d directories) narrow(objects map[api.Key]api.Fields) {
-	for route, isDirectory := range d {
-		fields := objects[route.site]
+// sharpen gives a route exactly the paths of its routers, where a shorter route could otherwise be a way around a guard or a login.
+// The route for /files/ then does not get /files, and that for /admin gets /admin.php.
+func (d directories) sharpen(objects map[api.Key]api.Fields) {
+	for _, route := range slices.SortedFunc(maps.Keys(d), func(a, b siteRoute) int { return strings.Compare(a.at, b.at) }) {
+		fields, isDirectory := objects[route.site], d[route]
 		path := fields.String(route.at + ".path")
-		guards := func(other site.Route) bool {
-			return other.At != route.at && strings.HasPrefix(path, other.Path) && site.Options(route.site, fields, other).Guarded()
+		differs := func(other site.Route) bool {
+			guards := isDirectory && site.Options(route.site, fields, other).Guarded()
+			return other.At != route.at && strings.HasPrefix(path, other.Path) && (guards || fields[other.At+".to"] != fields[route.at+".to"])
+		}
+		if !slices.ContainsFunc(site.Routes(fields), differs) {
+			continue
 		}
 
-		if isDirectory && slices.ContainsFunc(site.Routes(fields), guards) {
-			fields[route.at+".path"], fields[route.at+".partial"] = api.Str(path+"/"), "true"
+		fields[route.at+".partial"] = "true"
+		if isDirectory {
+			fields[route.at+".path"] = api.Str(path + "/")
 		}
 	}
 }

@@ -91,7 +91,11 @@ func (r *routers) refuseIfLost(at place, router string) {
 			loses = guards && !r.leadsToProxy(router) && !r.redirectsBeside(heir, router, project)
 		}
 
-		if loses && slices.ContainsFunc(heir.hosts, func(host string) bool { return proxy.MayMatch(r.labels[router+".rule"], host) }) {
+		sharesHost := func(route hostRoute) bool { return proxy.MayMatch(r.labels[router+".rule"], route.host) }
+		if !slices.ContainsFunc(heir.routes, sharesHost) {
+			continue
+		}
+		if loses || (!guards && !r.closeLostPaths(at, heir, router)) {
 			at.refuse(router, "a site has no counterpart for this router, and one of service %s would serve its requests without %s; "+
 				"remove the labels, and write a Site with auth or allow (see `peer explain site`)",
 				name, cmp.Or(r.labels[router+".middlewares"], "its restrictions"))
@@ -197,9 +201,9 @@ func (r *routers) redirectsBeside(heir *routers, router string, project map[stri
 		return false // it may lead to that service, behind a login
 	}
 
-	for _, other := range heir.serving {
-		theirs := proxy.List(heir.labels[other+".entrypoints"]) // none stands for all
-		onlyTLS := heir.onlyTLS(other)
+	for _, route := range heir.routes {
+		theirs := proxy.List(heir.labels[route.router+".entrypoints"]) // none stands for all
+		onlyTLS := heir.onlyTLS(route.router)
 		for _, entry := range entries {
 			shared := len(theirs) == 0 || slices.Contains(theirs, entry)
 			plain := entry == "web" || entry == "http" // another entry point may turn TLS on for all its routers

@@ -187,8 +187,8 @@ func (p *conversion) convert(without []string) error {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}
 		s.convert()
 	}
+	p.directories.sharpen(p.Objects)
 	refuseLostGuards(p)
-	p.directories.narrow(p.Objects)
 	p.joinGuests()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)

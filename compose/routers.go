@@ -24,20 +24,23 @@ var (
 
 // routers describes Traefik's routers in the labels of one service. The name of a router is the part of its labels before ".rule".
 type routers struct {
-	labels  proxy.Settings          // folded
-	ignored bool                    // no Traefik reads the labels
-	access  map[string]proxy.Access // by router
-	foreign []string                // the routers that don't lead straight to this service
+	labels   proxy.Settings          // folded
+	implicit string                  // the name of the container's service in Traefik if the labels declare none
+	ignored  bool                    // no Traefik reads the labels
+	access   map[string]proxy.Access // by router
+	foreign  []string                // the routers that don't lead straight to this service
 
-	converted []string // the routers that sites replace
-	serving   []string // those of them that have made a route
-	hosts     []string // for which they have made one
+	converted []string    // the routers that sites replace
+	routes    []hostRoute // those that they have made
 }
+
+// hostRoute names the route that a router has made for one of its hosts.
+type hostRoute struct{ router, host string }
 
 // readRouters judges the routers of a service.
 func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefik) *routers {
 	written := labelsOf(s)
-	r := &routers{labels: proxy.Fold(written), access: map[string]proxy.Access{}}
+	r := &routers{labels: proxy.Fold(written), implicit: s.Name + "-" + project, access: map[string]proxy.Access{}}
 	readers := slices.DeleteFunc(slices.Clone(traefiks), func(t *proxy.Traefik) bool { return t.Ignores(written) != "" })
 	r.ignored = len(readers) == 0
 
@@ -48,7 +51,7 @@ func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefi
 		}
 
 		r.access[router] = accessThrough(readers, r.labels.Below(router), s)
-		otherTarget := r.otherTarget(router, s.Name+"-"+project)
+		otherTarget := r.otherTarget(router)
 		if otherTarget != "" {
 			r.foreign = append(r.foreign, router)
 		}
@@ -106,14 +109,13 @@ func (r *routers) unknownLabel() string {
 	return ""
 }
 
-// otherTarget says why a router does not lead to the container with its labels, or returns "". implicit is the name of the
-// container's service in Traefik if the labels declare none.
-func (r *routers) otherTarget(router, implicit string) string {
+// otherTarget says why a router does not lead to the container with its labels, or returns "".
+func (r *routers) otherTarget(router string) string {
 	protocol, _, _ := strings.Cut(router, "routers.")
 	declared, target := r.labels.Names(protocol+"services"), localName(r.labels[router+".service"])
 
 	switch {
-	case len(declared) == 0 && (target == "" || nameOf(target) == nameOf(implicit)):
+	case len(declared) == 0 && (target == "" || nameOf(target) == nameOf(r.implicit)):
 		return ""
 	case target == "" && len(declared) > 1:
 		return "the labels declare several services, and it names none"
@@ -129,6 +131,11 @@ func (r *routers) otherTarget(router, implicit string) string {
 		return fmt.Sprintf("the service %s has middlewares of its own; move them to the router", target)
 	}
 	return ""
+}
+
+// target returns the name in Traefik of the service that a router for HTTP leads to.
+func (r *routers) target(router string) string {
+	return cmp.Or(localName(r.labels[router+".service"]), cmp.Or(r.labels.Names("traefik.http.services")...), r.implicit)
 }
 
 // onlyTLS reports whether a router gets no request without TLS.

@@ -25,10 +25,8 @@ func (s *service) labels() {
 	for _, router := range own.names() {
 		used = append(used, traefikRouter{s, own, router}.convert()...)
 	}
-	for _, key := range slices.Sorted(maps.Keys(own.labels)) {
-		if caddySite().MatchString(key) {
-			used = append(used, s.caddy(key, own.labels)...)
-		}
+	for _, block := range caddyBlocks(own.labels) {
+		used = append(used, s.caddy(block, own.labels)...)
 	}
 
 	for key, value := range all {
@@ -67,10 +65,7 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 	// The routers of a proxy are independent, so options go to a route that the others don't inherit from.
 	const whole = "spec.routes.all--paths"
 	if options.prefix != "" {
-		at = "spec.routes." + nameOf(options.prefix)
-		for site.Has(at+".path") && site.String(at+".path") != options.prefix { // as for /a/b and /a-b
-			at = "spec.routes." + nameOf(strings.TrimPrefix(at, "spec.routes.")+"-2")
-		}
+		at = routeAt(site, options.prefix)
 		route := siteRoute{siteKey(s.Namespace, name), at}
 		s.directories[route] = options.directory && (s.directories[route] || !site.Has(at+".path"))
 		site[at+".path"] = api.Str(options.prefix)
@@ -88,6 +83,15 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 		s.omit("labels", "%s has HTTP only; for a certificate, set ACME_EMAIL in .env, which accepts the terms of Let's Encrypt", name)
 	}
 	return site
+}
+
+// routeAt returns where a site has the fields of the route for a path, or should get them.
+func routeAt(site api.Fields, path string) string {
+	at := "spec.routes." + nameOf(path)
+	for site.Has(at+".path") && site.String(at+".path") != path { // as for /a/b and /a-b
+		at = "spec.routes." + nameOf(strings.TrimPrefix(at, "spec.routes.")+"-2")
+	}
+	return at
 }
 
 // sitePort declares a port for a site, and returns its name.

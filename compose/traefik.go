@@ -131,9 +131,9 @@ func (r traefikRouter) http() []string {
 			continue
 		}
 		s.route(host, options, port, tls)
-		r.hosts = append(r.hosts, host)
+		r.routes = append(r.routes, hostRoute{r.name, host})
 	}
-	r.converted, r.serving = append(r.converted, r.name), append(r.serving, r.name)
+	r.converted = append(r.converted, r.name)
 	return used
 }
 

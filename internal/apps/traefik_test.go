@@ -74,7 +74,7 @@ func answersOfTraefik(t *testing.T, d dockertest.Daemon, file string) (lines str
 	hosts := testHost.FindAllString(contentOf(t, file), -1)
 	slices.Sort(hosts)
 	for _, host := range slices.Compact(hosts) {
-		for _, path := range []string{"/", "/admin/users", "/admin.php"} {
+		for _, path := range []string{"/", "/admin", "/admin/users", "/admin.php"} {
 			lines += fmt.Sprintln(host, path, visit(t, d, host+path))
 		}
 	}

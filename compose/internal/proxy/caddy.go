@@ -17,6 +17,8 @@ var (
 	caddyComment   = lazy.Regexp(`(?m)(^|\s)#.*`)
 	caddyVariable  = lazy.Regexp(`\{\$\w+(:[^}]*)?\}`)
 	caddyHost      = lazy.Regexp(`^(?:\w+://)?([^:/]*)`)
+	// caddyHandler matches the directives that decide who answers a request.
+	caddyHandler = lazy.Regexp(`^(\d+_)?(file_server|handle|handle_path|php_fastcgi|reverse_proxy|rewrite|route)(_\d+)?$`)
 )
 
 // Caddy holds the settings of one caddy-docker-proxy.

@@ -112,15 +112,18 @@ func (e *expression) operand() truth {
 
 // MayMatch reports whether a router's rule could match a request for a host.
 func MayMatch(rule, host string) bool {
-	return no != evaluate(rule, func(name string, args []string) truth {
-		if name != "host" && name != "hostsni" {
-			return maybe
-		}
-		if slices.ContainsFunc(args, func(named string) bool { return covers(named, host) || covers(host, named) }) {
-			return maybe
-		}
-		return truthOf(slices.ContainsFunc(args, func(named string) bool { return strings.EqualFold(named, host) }))
-	})
+	return no != evaluate(rule, func(name string, args []string) truth { return matchesHost(name, args, host) })
+}
+
+// matchesHost evaluates one matcher for a request of which only the host is known.
+func matchesHost(name string, args []string, host string) truth {
+	if name != "host" && name != "hostsni" {
+		return maybe
+	}
+	if slices.ContainsFunc(args, func(named string) bool { return covers(named, host) || covers(host, named) }) {
+		return maybe
+	}
+	return truthOf(slices.ContainsFunc(args, func(named string) bool { return strings.EqualFold(named, host) }))
 }
 
 // covers reports whether a pattern is a wildcard that includes a host.

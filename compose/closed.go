@@ -1,0 +1,104 @@
+package compose
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/compose/internal/proxy"
+	"starling.dev/starling/kinds/site"
+)
+
+// The target of a route that is left out may be a login in front of the host's other services. So those must not get its paths.
+
+// nobody is a range without a visitor: no packet comes from the unspecified address.
+const nobody = "::/128"
+
+// closedPath is a path of a host that no route may serve, and the label that named it.
+type closedPath struct {
+	at                place
+	label, host, path string
+}
+
+// close adds a route that admits nobody, unless the path has its own. The well-known paths are public by design.
+func (c closedPath) close() {
+	fields := c.at.of.Objects[siteKey(c.at.of.Namespace, c.host)]
+	routes := site.Routes(fields)
+	if strings.Contains(c.path, ".well-known") || slices.ContainsFunc(routes, func(r site.Route) bool { return r.Path == c.path }) {
+		return
+	}
+
+	at := routeAt(fields, c.path)
+	fields[at+".path"], fields[at+".partial"], fields[at+".allow"] = api.Str(c.path), "true", api.List(nobody)
+	fields[at+".to"], fields[at+".noTimeout"] = fields[routes[0].At+".to"], "true"
+	c.at.omit(c.label, "%s%s answers 403, so that no other service gets these requests; to serve them, write a Site", c.host, c.path)
+}
+
+// pathsLostTo returns the paths that a converted route would get from a router that is left out and leads elsewhere. whole reports
+// that they can't be told from the route's own.
+func (r *routers) pathsLostTo(heir *routers, route hostRoute, router string) (paths []string, whole bool) {
+	overlaps, _ := r.overlaps(router, heir, route.router)
+	if !overlaps || r.priority(router) < heir.priority(route.router) || r.target(router) == heir.target(route.router) {
+		return nil, false
+	}
+
+	rule := r.labels[router+".rule"]
+	_, prefix := heir.match(route.router)
+	prefix = cmp.Or(prefix, "/")
+	if proxy.MayTake(rule, route.host, prefix) {
+		return nil, true
+	}
+	return slices.DeleteFunc(proxy.Paths(rule), func(path string) bool {
+		return !strings.HasPrefix(path, prefix) || !proxy.MayTake(rule, route.host, path)
+	}), false
+}
+
+// closeLostPaths closes the paths that the routes of a service would get from a router that is left out. It reports whether it could.
+func (r *routers) closeLostPaths(at place, heir *routers, router string) bool {
+	proxyAnswers := strings.HasSuffix(r.target(router), "@internal") ||
+		slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
+			return !r.usesTLS(router) && hasSetting(at.of.proxies.middlewares, middlewares+localName(name)+".redirectscheme.")
+		})
+	if proxyAnswers || strings.HasPrefix(router, "traefik.tcp.") {
+		return true
+	}
+
+	for _, route := range heir.routes {
+		paths, whole := r.pathsLostTo(heir, route, router)
+		if whole {
+			return false
+		}
+		for _, path := range paths {
+			closedPath{at, router + ".rule", route.host, path}.close()
+		}
+	}
+	return true
+}
+
+// closeLostBlocks does the same for the site of a block of Caddy, and the other blocks for its host that are left out.
+func (s *service) closeLostBlocks(block, host string) {
+	for _, name := range s.source.ServiceNames() {
+		labels := s.proxies.routers[name].labels
+		for _, other := range caddyBlocks(labels) {
+			if isConvertible(name, other, labels) {
+				continue
+			}
+
+			var paths []string
+			for _, address := range proxy.List(labels[other]) {
+				if takesRequests(host, address, false) {
+					paths = append(paths, proxy.CaddyPaths(address, labels.Below(other))...)
+				}
+			}
+			if slices.Contains(paths, "") {
+				s.refuse("labels."+block, "the block %s of service %s also gets requests for %s, and would be lost; "+
+					"remove the labels, and write a Site", other, name, host)
+				return
+			}
+			for _, path := range paths {
+				closedPath{place{s.conversion, "services." + name + ".labels"}, other, host, path}.close()
+			}
+		}
+	}
+}

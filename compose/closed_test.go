@@ -1,0 +1,60 @@
+package compose
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestNoServiceGetsThePathsOfALoginThatIsLeftOut(t *testing.T) {
+	const (
+		router  = "R.b.rule=Host('a.test') && "
+		block   = "caddy=a.test; caddy."
+		refused = "the project"
+	)
+	expand := strings.NewReplacer("R.", "traefik.http.routers.", "M.", middlewares, "'", "`", "; ", `", "`)
+
+	for labels, closed := range map[string]string{
+		router + "(PathPrefix('/oauth2') || PathPrefix('/admin'))":           "/admin",
+		router + "PathPrefix('/admin'); R.b.middlewares=m; M.m.retry.x=1":    "/admin",
+		router + "PathRegexp('^/adm(in|on)')":                                "/admin",
+		router + "Path('/admin{rest:.*}')":                                   "/admin",
+		router + "!PathPrefix('/public')":                                    refused,
+		router + "PathRegexp('php$$')":                                       refused,
+		router + "Method('POST')":                                            refused,
+		router + "Method('POST'); R.b.priority=1":                            "",
+		router + "Header('Canary', '1')":                                     "",
+		router + "(Path('/') || Path('/.well-known/a'))":                     "",
+		router + "Path('/x') || Host('b.test') && Path('/admin')":            "/x",
+		router + "PathRegexp('.'); R.b.middlewares=s; M.s.redirectscheme.a=": "",
+		block + "reverse_proxy=/admin* {{upstreams}}":                        "/admin",
+		block + "handle=/admin*; caddy.handle.reverse_proxy={{upstreams}}":   "/admin",
+		block + "@m.path=/a/* /admin; caddy.reverse_proxy=@m {{upstreams}}":  "/admin",
+		block + "@m=path /admin; caddy.reverse_proxy=@m {{upstreams}}":       "/admin",
+		"caddy=a.test/admin*; caddy.reverse_proxy=login:80":                  "/admin",
+		block + "@m.not=path /public; caddy.reverse_proxy=@m {{upstreams}}":  refused,
+		block + "log=": "",
+	} {
+		own := "R.a.rule=Host('a.test')"
+		if strings.HasPrefix(labels, "caddy") {
+			own = block + "reverse_proxy={{upstreams}}"
+		}
+		const services = `web: {image: a, expose: [80], labels: ["%s"]}, login: {image: a, expose: [80], labels: ["%s"]}`
+		p, err := read(t, expand.Replace(fmt.Sprintf(services, own, labels)), Options{})
+		if err != nil || closed == refused {
+			if closed != refused || !strings.Contains(fmt.Sprint(err), "write a Site") {
+				t.Errorf("%s: %v", labels, err)
+			}
+			continue
+		}
+
+		for _, path := range []string{"/", "/x", "/admin", "/.well-known/a"} {
+			if to := servedTo(p, "a.test", path); (to == "") != (path == closed) {
+				t.Errorf("%s: %s reaches %q", labels, path, to)
+			}
+		}
+		if strings.Contains(strings.Join(p.Omitted, "\n"), "answers 403") != (closed != "") {
+			t.Errorf("%s: left out: %q", labels, p.Omitted)
+		}
+	}
+}
