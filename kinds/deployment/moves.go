@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -32,6 +33,9 @@ func deriveMoves(o *lifecycle.Object, v lifecycle.Cluster, children []lifecycle.
 		m, displaced := pod.MoveOf(c.Object, v)
 		if displaced {
 			fields[paths[i]+".displacement"], fields[paths[i]+".from"] = api.Str(m.Displacement), api.Str(m.From)
+		}
+		if turn, ok := status[api.Child(maintenance.FieldTurns, strings.TrimPrefix(paths[i], "children."))]; ok {
+			fields[paths[i]+".turn"] = turn // so the step runs again once it is recorded
 		}
 		for name, is := range map[string]bool{ // the order has no effect
 			".inService": m.InService, ".declined": m.Declined, ".blocked": m.Blocked || c.Trouble.Step == "schedule",
@@ -69,7 +73,7 @@ func departureOf(in lifecycle.Inputs, slot string) departure {
 	f, at := in.Fields, "children."+slot
 	return departure{
 		displacement: f.String(at + ".displacement"), from: f.String(at + ".from"),
-		turn:      in.Previous.String(api.Child(maintenance.FieldTurns, slot)),
+		turn:      f.String(at + ".turn"),
 		inService: f.Has(at + ".inService"), blocked: f.Has(at + ".blocked"), declined: f.Has(at + ".declined"),
 		stalled: f.Has(at + ".stalled"), young: f.Has(at + ".young"),
 	}
@@ -103,6 +107,11 @@ func planMoves(slots []slot, b bounds, in lifecycle.Inputs, now time.Time) lifec
 	return out
 }
 
+// hasNewTurn reports whether a slot has a turn that the status lacks. A decision that changes pods records nothing, so they wait.
+func hasNewTurn(slots []slot, in lifecycle.Inputs) bool {
+	return slices.ContainsFunc(slots, func(s slot) bool { return s.turn != "" && s.turn != departureOf(in, strconv.Itoa(s.index)).turn })
+}
+
 // whileMoving returns the state of a deployment whose pods move, or nil.
 func whileMoving(slots []slot) error {
 	switch n := count(slots, func(s slot) bool { return s.waiting() || s.moving() }); n {
@@ -112,6 +121,20 @@ func whileMoving(slots []slot) error {
 		return &lifecycle.Pending{Message: "1 pod is moving to another machine"}
 	default:
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d pods are moving to other machines, in turn", n)}
+	}
+}
+
+// learnWorking finds the displaced pods that still serve with the previous revision, because they can't start the newest.
+func (d *deployment) learnWorking() {
+	if slices.ContainsFunc(d.slots, slot.cramped) { // the rollout goes on meanwhile
+		return
+	}
+	for i, s := range d.slots {
+		running := d.in.Previous.Int(fmt.Sprintf("status.slots.%d.running", s.index))
+		outdated := s.template == d.newest && d.newest != d.previous && running == d.revs[d.previous]
+		if outdated && s.waiting() && s.inService && s.stalled && s.index < len(d.want) {
+			d.slots[i].working = d.previous
+		}
 	}
 }
 

@@ -139,6 +139,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	if movesAlone(d.slots, in.Fields) {
 		b = boundsOf(in.Fields, true)
 	}
+	d.learnWorking()
 	turns := planMoves(d.slots, b, in, v.Now())
 	d.learnTemplates(v.Cluster())
 	if d.hasYoungPod() {
@@ -153,6 +154,9 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 		child := d.child(m)
 		child.Note += d.reasonFor(m, trial, back)
 		children = append(children, child)
+	}
+	if hasNewTurn(d.slots, in) {
+		children = nil
 	}
 	out, err := d.status(), d.unfinished(paused)
 	for name, value := range trial { // the order has no effect
@@ -358,12 +362,12 @@ func (d *deployment) unfinished(paused bool) error {
 	switch {
 	case !paused && d.in.Fields.Has(awaited) && !slices.Equal(d.allowed(), d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("the pods keep their revision until %s has succeeded", d.in.Fields.String(awaited))}
+	case beyond > 0 && whileMoving(d.slots) != nil:
+		return whileMoving(d.slots)
 	case good < len(d.want) && good < ready:
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods serve (%d up to date)%s", ready, len(d.want), good, d.newValues())}
 	case good < len(d.want):
 		return &lifecycle.Pending{Message: fmt.Sprintf("%d of %d pods are ready%s", good, len(d.want), d.newValues())}
-	case beyond > 0 && whileMoving(d.slots) != nil:
-		return whileMoving(d.slots)
 	case beyond == 1:
 		return &lifecycle.Pending{Message: "1 extra pod is being removed"}
 	case beyond > 1:

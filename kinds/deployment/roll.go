@@ -71,6 +71,9 @@ func roll(slots []slot, want []string, b bounds, paused bool) []move {
 		if s.serving && !s.leaving && !s.moving() {
 			r.serving++
 		}
+		if s.working != "" {
+			r.moves = append(r.moves, move{slot: s.index, template: s.working})
+		}
 		if s.moving() && b.surge > 0 {
 			r.unavailable = min(r.unavailable, 0) // the additional pod stays until the end of the move
 		}
@@ -78,6 +81,7 @@ func roll(slots []slot, want []string, b bounds, paused bool) []move {
 	r.fill(want)
 	held := standIns(slots, b)
 	if !paused {
+		slots = r.dismiss(slots, want, held)
 		held = append(held, r.change(want, len(held) > 0)...)
 	}
 	kept := r.shed(slots, held)
@@ -126,6 +130,30 @@ func (r *rolling) fill(want []string) {
 	}
 }
 
+// dismiss removes the additional pods that serve with a template for which no pod waits, and returns the other slots. A pod must not
+// change on their account: only a new pod shows that a revision works, since one that keeps its containers stays ready at first.
+func (r *rolling) dismiss(slots []slot, want, held []string) []slot {
+	var awaited []string
+	for i, template := range want {
+		if s, exists := r.byIndex[i]; exists && s.template != template {
+			awaited = append(awaited, template)
+		}
+	}
+	if len(awaited) == 0 || len(held) > 0 {
+		return slots
+	}
+
+	var others []slot
+	for _, s := range slots {
+		if s.index >= r.replicas && s.serving && !s.leaving && !slices.Contains(awaited, s.template) && r.disturb(s) {
+			r.moves = append(r.moves, move{slot: s.index, remove: true})
+		} else {
+			others = append(others, s)
+		}
+	}
+	return others
+}
+
 // change changes the templates of pods. It returns the templates of the pods that must wait until
 // others serve. If it yields, it leaves the serving pods alone.
 func (r *rolling) change(want []string, yields bool) (held []string) {
@@ -133,7 +161,7 @@ func (r *rolling) change(want []string, yields bool) (held []string) {
 		s, exists := r.byIndex[i]
 		switch {
 		case !exists || s.leaving || s.template == template:
-		case s.moving() && !s.stalled, s.serving && yields:
+		case s.working != "", s.moving() && !s.stalled, yields && (s.serving || s.inService):
 		case r.disturb(s):
 			r.moves = append(r.moves, move{slot: i, template: template})
 		default:

@@ -272,3 +272,10 @@ func TestRollExamples(t *testing.T) {
 func slotOf(index int, template string, serving bool) slot {
 	return slot{index: index, template: template, serving: serving}
 }
+
+func TestNoPodChangesOnAccountOfAStandInWithItsOldTemplate(t *testing.T) {
+	slots := []slot{{index: 0, template: "old", serving: true}, {index: 1, template: "old", serving: true}}
+	if got := roll(slots, []string{"new"}, bounds{replicas: 1, surge: 1}, false); !slices.Equal(got, []move{{slot: 1, remove: true}}) {
+		t.Errorf("the moves are %+v", got)
+	}
+}

@@ -248,6 +248,9 @@ func asUser(o *lifecycle.Object) volume.User {
 			u.Stuck = true
 		}
 	}
+	if u.Runs != "" && u.Runs == u.Placed && o.Results["image"].Phase != lifecycle.PhaseDone { // also while a failed pull is repeated
+		u.Stuck = true
+	}
 	for _, need := range Volumes(o.Key, o.Fields) {
 		u.Volumes = append(u.Volumes, need.Key)
 	}
