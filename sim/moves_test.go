@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/explain"
 	"starling.dev/starling/kinds/features"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
@@ -125,6 +126,60 @@ func TestADrainFinishesWithoutRoomForAnAdditionalPod(t *testing.T) {
 	s.wantDrained(m)
 }
 
+func TestADrainWithoutAnyRoomComesToRest(t *testing.T) {
+	for _, name := range []string{"m1", "m2", "m3"} {
+		s := scenarioOf(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true})
+		s.apply(s.machines[0], appWith("require: {node.hostname: "+name+"}, "+plain))
+		m := s.hosts()[0]
+		s.write(m, drainOf(m))
+
+		says(t, s.why(m, "machine/"+name), "blocked", "no machine fits")
+		extra := s.pods("default")[0].Key
+		extra.Name = strings.TrimSuffix(extra.Name, "0") + "1"
+		if n := len(m.core.Incarnations(extra)); n > 2 {
+			t.Errorf("the drain of %s has made %d additional pods", name, n)
+		}
+	}
+}
+
+func TestAPodThatLosesItsLabelSaysSo(t *testing.T) {
+	s := allOnFirst(t, appWith("exclude: {rack: [a]}, "+plain))
+	says(t, s.why(s.machines[0], "deployment/app"), "!MachineUnsuited")
+	s.wantRange(1, 1, patchOf(machineKey("m1"), "spec.labels.rack", `"a"`))
+	says(t, s.why(s.machines[0], "deployment/app"), "MachineUnsuited: deployment/app still runs on m1, which has")
+}
+
+func TestAStopForADrainIsOnlyANotice(t *testing.T) {
+	const site = "\n---\n{kind: Site, name: app, spec: {hosts: [a.test], to: 'app:http'}}"
+	s := allOnFirst(t, appWith(strings.Replace(tied, "mounts:", "ports: {http: 80}, mounts:", 1))+site)
+	m := s.machines[0]
+	s.write(m, drainOf(m))
+
+	for range 3 { // beyond the time limit of the deployment's step
+		problems := explain.Problems(explain.New(m.core, explain.Input{Now: m.clock()}), m.core.List(""))
+		if len(problems) == 0 || slices.ContainsFunc(problems, func(p explain.Problem) bool { return !p.Intended }) {
+			t.Errorf("the problems are %+v", problems)
+		}
+		s.runFor(6 * time.Minute)
+	}
+	s.write(m, resumeOf(m))
+	s.wantPodsOn(1, m)
+}
+
+func TestAVolumeStaysWhileItsPodRepeatsAFailedPull(t *testing.T) {
+	s := allOnFirst(t, "{kind: Pod, name: app, spec: {"+stateful+"}}")
+	m := s.machines[0]
+	s.write(m, patchOf(s.pods("default")[0].Key, "spec.containers.app.image", api.Str(specs.ImageMissing)))
+	s.write(m, drainOf(m))
+
+	for end := s.now + time.Minute; s.now < end && s.violation == nil; s.runFor(100 * time.Millisecond) {
+		if on := s.pods("default")[0].Status().String("status.machine"); on != m.name {
+			t.Fatalf("the pod is placed on %s", on)
+		}
+	}
+	says(t, s.why(m, "volume/app-data"), "could not start again")
+}
+
 func TestAnAdditionalPodDoesNotSpoilTheSpread(t *testing.T) {
 	s := newScenario(t, 5, appWith("replicas: 4, "+plain))
 	for i := range 4 {
@@ -178,6 +233,22 @@ func TestNoRolloutBlocksADrain(t *testing.T) {
 	}
 }
 
+func TestAPodThatCannotStartItsNewRevisionMovesWithTheOld(t *testing.T) {
+	for name, pods := range map[string]string{"plain": plain, "with volumes": stateful} {
+		for _, paused := range []string{"false", "true"} {
+			t.Run(name+", paused "+paused, func(t *testing.T) {
+				s := allOnFirst(t, appWith("replicas: 2, surge: 0, unavailable: 1, rollback: 0s, "+pods))
+				s.wantRange(2, 2, patchOf(appKey, "spec.containers.app.image", api.Str(specs.ImageMissing)))
+				s.write(s.machines[0], patchOf(appKey, "lifecycle.paused", paused))
+
+				s.wantRange(1, 2, drainOf(s.machines[0]))
+				s.wantPodsOn(2, s.machines[1:]...)
+				s.wantDrained(s.machines[0])
+			})
+		}
+	}
+}
+
 func TestAPodThatDoesNotServeOnlyDelaysADrain(t *testing.T) {
 	s := allOnFirst(t, appWith("replicas: 2, "+stateful))
 	s.write(s.machines[0], patchOf(s.pods("default")[0].Key, "lifecycle.target", `"stopped"`))
@@ -195,7 +266,7 @@ func TestATiedPodStaysWithItsDirectory(t *testing.T) {
 			says(t, s.planOf(drainOf(m1)), "stops until m1 is resumed", "/srv/hub")
 			s.wantRange(0, 2, drainOf(m1))
 			s.wantDrained(m1)
-			says(t, s.why(m2, "deployment/app"), "/srv/hub", "peer machine resume m1")
+			says(t, s.why(m2, "deployment/app"), "/srv/hub", "peer machine resume m1", "!may wait until")
 
 			s.reportLevel(m2, features.Data)
 			s.wantPodsOn(0)

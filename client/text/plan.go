@@ -121,6 +121,8 @@ func reason(st *apiv1.PlanStep) string {
 
 func placeOf(o *apiv1.ObjectPlan) string {
 	switch {
+	case o.GetKey().GetKind() == "Machine":
+		return ""
 	case o.GetFromMachine() == "" || o.GetFromMachine() != o.GetToMachine():
 		return "" // the gap says it
 	case o.GetAddress() != "":

@@ -38,9 +38,13 @@ func isOffOnPurpose(e *Explainer, key api.Key, depth int) bool {
 	return len(faults) > 0 && !slices.ContainsFunc(faults, func(f finding.Finding) bool { return !followsFromIntent(e, f, depth) })
 }
 
-// waitsForIntent reports whether a chain ends with a wait for an object that is off on purpose.
+// waitsForIntent reports whether a chain ends with an intended wait, such as for an object that is off on purpose.
 func waitsForIntent(e *Explainer, chain []Link, depth int) bool {
 	last := chain[len(chain)-1]
+	if e.cause(last.Of, last.StepState).Intended {
+		return true
+	}
+
 	required, err := nextOf(last.Of, last.Link)
 	return err == nil && last.Code == api.ObjectNotUp && depth > 0 && isOffOnPurpose(e, required, depth-1)
 }

@@ -242,6 +242,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Since = of.Object.Results["pods"].Outputs.Time(fieldFailed)
 	}
 
+	parked, onlyParked := waitsForResume(s, of.Object)
 	switch {
 	case step.Code == api.RolledBack && of.Object.Results["pods"].Outputs.Has("status.trial.proven"):
 		f.Remedy = finding.Run("The spec has worked before. Correct the config or secret that has changed, or undo its change with "+
@@ -254,6 +255,8 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		} else if len(pod.HostPorts(spec)) > 0 && boundsOf(spec, pod.HasVolumes(spec)).unavailable == 0 {
 			f.Remedy.Text += " With a host port, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
 		}
+	case step.Step == StepPods && onlyParked:
+		f.Sentence, f.Remedy, f.Intended = key+": "+parked.Sentence, parked.Remedy, true
 	case step.State == lifecycle.StateRunning && of.Object.Derived.Has(awaited):
 		f.Because, _ = s.Parse(of.Object.Derived.String(awaited))
 	}

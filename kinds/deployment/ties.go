@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -50,4 +52,14 @@ func writeTies(out lifecycle.Outputs, in lifecycle.Inputs) {
 	for machine, slots := range slotsOf { // the order has no effect
 		out[api.Child(maintenance.FieldTies, machine)] = api.List(slots...)
 	}
+}
+
+// waitsForResume returns the finding of a parked pod, if all other pods of a deployment serve or are parked, too.
+func waitsForResume(s *lifecycle.Scene, o *lifecycle.Object) (finding.Finding, bool) {
+	pods := backend.Of(s, Entry(o))
+	others := slices.DeleteFunc(slices.Clone(pods), pod.Parked)
+	if len(others) == len(pods) || len(others.Serving(s)) < len(others) {
+		return finding.Finding{}, false
+	}
+	return pod.WhileParked(pods[slices.IndexFunc(pods, pod.Parked)]), true
 }

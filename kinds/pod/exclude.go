@@ -1,7 +1,9 @@
 package pod
 
 import (
+	"fmt"
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
@@ -35,4 +37,18 @@ func Mismatch(machine *lifecycle.Object, f api.Fields) string {
 
 	m := sched.Machine{Name: machine.Key.Name, Labels: machine.Fields.Map("spec.labels")}
 	return m.Mismatch(f.Map("spec.require"), excluded)
+}
+
+// misplaced reports a pod whose machine has lost a label that it requires, or gained one that it excludes.
+func misplaced(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	o, name := of.Object, machineOf(of.Object)
+	machine, ok := s.Cluster.Object(api.Key{Kind: "Machine", Name: name})
+	if !ok || !of.Works() || Suits(machine, o.Fields) || isAnchored(o, s.Cluster) {
+		return nil
+	}
+	return []finding.Finding{{
+		Code: machineUnsuited, Severity: finding.Notice, Machine: name,
+		Sentence: fmt.Sprintf("%s still runs on %s, which %s", Owner(o), name, Mismatch(machine, o.Fields)),
+		Remedy:   finding.Run("Labels count when a pod is placed. To move it, run %s, and then resume the machine.", "peer machine drain "+name),
+	}}
 }

@@ -34,6 +34,7 @@ const (
 	requirementDown   = "RequirementDown"
 	serverSilent      = "ServerSilent"
 	restarted         = "Restarted"
+	machineUnsuited   = "MachineUnsuited"
 	stoppedForDrain   = "StoppedForDrain"
 )
 
@@ -50,6 +51,7 @@ var findingDocs = []finding.Doc{
 	{Code: readinessLost, Means: "A pod lost its readiness in the last 10 minutes. From 3 times on, it alerts as `ReadinessFailed`."},
 	{Code: requirementDown, Means: "The pod runs, but an object in its dependsOn is stopped, deleted or not up."},
 	{Code: serverSilent, Means: "The pod's connections fail while another workload of its namespace has a pod on a silent machine."},
+	{Code: machineUnsuited, Means: "The labels of the pod's machine have changed, and no longer suit its spec. The pod keeps running."},
 	{Code: stoppedForDrain, Means: "The pod keeps data in a directory of its drained machine, so it stops there instead of moving."},
 	{Code: TagMoved, Means: "A localhost tag was given to another image after the pod had got its image."},
 	{Code: restarted, Means: "A container was restarted. It is a warning after 3 restarts, until the container has run for 10 minutes."},
@@ -64,9 +66,9 @@ const (
 // findings implements [lifecycle.Explainer.Findings].
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o := of.Object
-	list := volume.OfUser(s, of)
+	list := append(volume.OfUser(s, of), misplaced(s, of)...)
 	if Parked(o) {
-		list = append(list, whileParked(o))
+		list = append(list, WhileParked(o))
 	}
 	for _, f := range notices(o) {
 		if f.Code != aliasReplaced { // that names the pod. The others hold for its siblings too, and should be said once.
@@ -75,8 +77,12 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		list = append(list, f)
 	}
 	if of.Eval.Verdict != lifecycle.Converged && of.Eval.Silent == "" && Entry(o, of.Graph).Outdated {
+		how := "with its earlier spec"
+		if from := Vacates(o); from != "" {
+			how = "on " + from
+		}
 		list = append(list, finding.Finding{
-			Code: oldSpecServes, Severity: finding.Notice, Sentence: fmt.Sprintf("%s still serves, with its earlier spec", o.Key),
+			Code: oldSpecServes, Severity: finding.Notice, Sentence: fmt.Sprintf("%s still serves, %s", o.Key, how),
 		})
 	}
 	list = slices.Concat(list, hiddenFailure(s, of), hiddenNames(s, o), literalReferences(s, o), workerBottleneck(s, o))

@@ -117,8 +117,8 @@ func tieOf(o *lifecycle.Object) string {
 	return "it shares a volume with a pod that writes to a directory there"
 }
 
-// whileParked returns the finding of a parked pod.
-func whileParked(o *lifecycle.Object) finding.Finding {
+// WhileParked returns the finding of a parked pod.
+func WhileParked(o *lifecycle.Object) finding.Finding {
 	machine := machineOf(o)
 	return finding.Finding{
 		Code: stoppedForDrain, Severity: finding.Warning, Machine: machine, Intended: true,
