@@ -17,27 +17,34 @@ const nobody = "::/128"
 
 // closedPath is a path of a host that no route may serve, and the label that named it.
 type closedPath struct {
-	at                place
-	label, host, path string
+	at          place
+	label, host string
+	path        proxy.Path
 }
 
-// close adds a route that admits nobody, unless the path has its own. The well-known paths are public by design.
+// close adds a route that admits nobody, unless the path has its own.
 func (c closedPath) close() {
 	fields := c.at.of.Objects[siteKey(c.at.of.Namespace, c.host)]
 	routes := site.Routes(fields)
-	if strings.Contains(c.path, ".well-known") || slices.ContainsFunc(routes, func(r site.Route) bool { return r.Path == c.path }) {
+	if c.path.IsPublic() {
 		return
 	}
 
-	at := routeAt(fields, c.path)
-	fields[at+".path"], fields[at+".partial"], fields[at+".allow"] = api.Str(c.path), "true", api.List(nobody)
+	at := routeAt(fields, c.path.Text)
+	if c.path.IsPrefix {
+		fields[at+".partial"] = "true"
+	}
+	if fields.Has(at + ".path") {
+		return
+	}
+	fields[at+".path"], fields[at+".allow"] = api.Str(c.path.Text), api.List(nobody)
 	fields[at+".to"], fields[at+".noTimeout"] = fields[routes[0].At+".to"], "true"
-	c.at.omit(c.label, "%s%s answers 403, so that no other service gets these requests; to serve them, write a Site", c.host, c.path)
+	c.at.omit(c.label, "%s%s answers 403, so that no other service gets these requests; to serve them, write a Site", c.host, c.path.Text)
 }
 
 // pathsLostTo returns the paths that a converted route would get from a router that is left out and leads elsewhere. whole reports
 // that they can't be told from the route's own.
-func (r *routers) pathsLostTo(heir *routers, route hostRoute, router string) (paths []string, whole bool) {
+func (r *routers) pathsLostTo(heir *routers, route hostRoute, router string) (paths []proxy.Path, whole bool) {
 	overlaps, _ := r.overlaps(router, heir, route.router)
 	if !overlaps || r.priority(router) < heir.priority(route.router) || r.target(router) == heir.target(route.router) {
 		return nil, false
@@ -49,16 +56,17 @@ func (r *routers) pathsLostTo(heir *routers, route hostRoute, router string) (pa
 	if proxy.MayTake(rule, route.host, prefix) {
 		return nil, true
 	}
-	return slices.DeleteFunc(proxy.Paths(rule), func(path string) bool {
-		return !strings.HasPrefix(path, prefix) || !proxy.MayTake(rule, route.host, path)
+	return slices.DeleteFunc(proxy.Paths(rule), func(path proxy.Path) bool {
+		return !strings.HasPrefix(path.Text, prefix) || !proxy.MayTake(rule, route.host, path.Text)
 	}), false
 }
 
 // closeLostPaths closes the paths that the routes of a service would get from a router that is left out. It reports whether it could.
 func (r *routers) closeLostPaths(at place, heir *routers, router string) bool {
+	getsTLS := r.usesTLS(router) || r.access[router].SomeTLS || (r.mayUseTLS(router) && r.isForSomePaths(router))
 	proxyAnswers := strings.HasSuffix(r.target(router), "@internal") ||
 		slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
-			return !r.usesTLS(router) && hasSetting(at.of.proxies.middlewares, middlewares+localName(name)+".redirectscheme.")
+			return !getsTLS && hasSetting(at.of.proxies.middlewares, middlewares+localName(name)+".redirectscheme.")
 		})
 	if proxyAnswers || strings.HasPrefix(router, "traefik.tcp.") {
 		return true
@@ -85,13 +93,13 @@ func (s *service) closeLostBlocks(block, host string) {
 				continue
 			}
 
-			var paths []string
+			var paths []proxy.Path
 			for _, address := range proxy.List(labels[other]) {
 				if takesRequests(host, address, false) {
 					paths = append(paths, proxy.CaddyPaths(address, labels.Below(other))...)
 				}
 			}
-			if slices.Contains(paths, "") {
+			if slices.ContainsFunc(paths, proxy.Path.CoversAll) {
 				s.refuse("labels."+block, "the block %s of service %s also gets requests for %s, and would be lost; "+
 					"remove the labels, and write a Site", other, name, host)
 				return

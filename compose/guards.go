@@ -98,7 +98,7 @@ func (r *routers) refuseIfLost(at place, router string) {
 		if loses || (!guards && !r.closeLostPaths(at, heir, router)) {
 			at.refuse(router, "a site has no counterpart for this router, and one of service %s would serve its requests without %s; "+
 				"remove the labels, and write a Site with auth or allow (see `peer explain site`)",
-				name, cmp.Or(r.labels[router+".middlewares"], "its restrictions"))
+				name, cmp.Or(r.labels[router+".middlewares"], "the checks of its rule or its service"))
 			return
 		}
 	}

@@ -130,20 +130,20 @@ func (p *Project) note(format string, args ...any) {
 // conversion converts a project.
 type conversion struct {
 	*Project
-	dir         string         // of the first file
-	source      *types.Project // never modified by the conversion of a service
-	vars        variables
-	origins     map[api.Key]string // the place in the files that each object comes from
-	published   map[int]string     // services by port
-	awaiting    map[awaiting]bool
-	guests      map[string]api.Fields // by service; see hostOf
-	proxies     *proxies
-	directories directories
-	separated   bool // see isSeparated
-	lines       settingLines
-	errs        []error
-	building    bool
-	builds      []Build
+	dir       string         // of the first file
+	source    *types.Project // never modified by the conversion of a service
+	vars      variables
+	origins   map[api.Key]string // the place in the files that each object comes from
+	published map[int]string     // services by port
+	awaiting  map[awaiting]bool
+	guests    map[string]api.Fields // by service; see hostOf
+	proxies   *proxies
+	prefixes  []prefixRoute
+	separated bool // see isSeparated
+	lines     settingLines
+	errs      []error
+	building  bool
+	builds    []Build
 }
 
 func newConversion() *conversion {
@@ -152,7 +152,6 @@ func newConversion() *conversion {
 	}
 	return &conversion{
 		Project: project, origins: map[api.Key]string{}, published: map[int]string{}, guests: map[string]api.Fields{},
-		directories: directories{},
 	}
 }
 
@@ -187,8 +186,10 @@ func (p *conversion) convert(without []string) error {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}
 		s.convert()
 	}
-	p.directories.sharpen(p.Objects)
 	refuseLostGuards(p)
+	for _, route := range p.prefixes {
+		route.settle(p.Objects[route.site])
+	}
 	p.joinGuests()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)

@@ -65,10 +65,13 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 	// The routers of a proxy are independent, so options go to a route that the others don't inherit from.
 	const whole = "spec.routes.all--paths"
 	if options.prefix != "" {
-		at = routeAt(site, options.prefix)
-		route := siteRoute{siteKey(s.Namespace, name), at}
-		s.directories[route] = options.directory && (s.directories[route] || !site.Has(at+".path"))
-		site[at+".path"] = api.Str(options.prefix)
+		path := options.prefix
+		if options.directory {
+			path += "/"
+		}
+		at = routeAt(site, path)
+		site[at+".path"] = api.Str(path)
+		s.prefixes = append(s.prefixes, prefixRoute{siteKey(s.Namespace, name), at})
 	} else if options.inheritable() || site.Has(whole+".path") {
 		at, site[whole+".path"] = whole, api.Str("/")
 		delete(site, "spec.to") // a router without options must not open a way around them

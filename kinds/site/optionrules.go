@@ -80,12 +80,20 @@ func guardRules(f api.Fields, add api.Report) {
 		}
 
 		rival := func(other Route) bool {
-			return other.At != r.At && strings.TrimSuffix(other.Path, "/") == strings.TrimSuffix(r.Path, "/")
+			return other.At != r.At && shortestMatch(f, other) == shortestMatch(f, r)
 		}
 		if i := slices.IndexFunc(routes, rival); i >= 0 {
 			add(r.At+".path", "%s has the same path, and could get the requests instead; keep one of the two", routes[i].At)
 		}
 	}
+}
+
+// shortestMatch returns the shortest path of a request that a route gets. Only a partial route for /files/ does not get /files.
+func shortestMatch(f api.Fields, r Route) string {
+	if f.Bool(r.At+".partial") && r.Path != "/" {
+		return r.Path
+	}
+	return strings.TrimSuffix(r.Path, "/")
 }
 
 // optionRules checks the options of the site itself, or of one route.

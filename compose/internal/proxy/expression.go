@@ -117,6 +117,9 @@ func MayMatch(rule, host string) bool {
 
 // matchesHost evaluates one matcher for a request of which only the host is known.
 func matchesHost(name string, args []string, host string) truth {
+	if name == "hostregexp" && !slices.ContainsFunc(args, func(pattern string) bool { return mayAccept(pattern, host) }) {
+		return no
+	}
 	if name != "host" && name != "hostsni" {
 		return maybe
 	}
@@ -124,6 +127,15 @@ func matchesHost(name string, args []string, host string) truth {
 		return maybe
 	}
 	return truthOf(slices.ContainsFunc(args, func(named string) bool { return strings.EqualFold(named, host) }))
+}
+
+// placeholder matches the part of a pattern of Traefik 2 from its first named placeholder to its last.
+var placeholder = lazy.Regexp(`\{[a-zA-Z_].*\}`)
+
+// mayAccept reports whether an argument of HostRegexp could match a host.
+func mayAccept(pattern, host string) bool {
+	matches, err := regexp.MatchString("(?i)"+placeholder().ReplaceAllString(pattern, ".*"), host)
+	return matches || err != nil || strings.HasPrefix(host, "*")
 }
 
 // covers reports whether a pattern is a wildcard that includes a host.

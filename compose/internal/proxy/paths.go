@@ -1,18 +1,32 @@
 package proxy
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"starling.dev/starling/internal/lazy"
 )
 
-// Paths returns the beginnings of the paths that a router's rule names.
-func Paths(rule string) (paths []string) {
+// Path is one path, or all that begin with a text.
+type Path struct {
+	Text     string
+	IsPrefix bool
+}
+
+// CoversAll reports whether every request has the path.
+func (p Path) CoversAll() bool { return p.IsPrefix && len(p.Text) <= len("/") }
+
+// IsPublic reports whether a path is public by design: the root alone, and the well-known ones.
+func (p Path) IsPublic() bool {
+	return p == Path{Text: "/"} || strings.HasPrefix(p.Text, "/.well-known")
+}
+
+// Paths returns the paths that a router's rule names.
+func Paths(rule string) (paths []Path) {
 	evaluate(rule, func(name string, args []string) truth {
 		for _, arg := range args {
-			if strings.HasPrefix(name, "path") {
-				paths = append(paths, beginning(name, arg))
-			}
+			named, _ := pathsOf(name, arg)
+			paths = append(paths, named...)
 		}
 		return maybe
 	})
@@ -20,8 +34,12 @@ func Paths(rule string) (paths []string) {
 }
 
 // MayTake reports whether a rule could take the requests for a path from other routers. It does not if a stranger can avoid it,
-// such as by omitting a header. The root alone does not count either, since it is public by design.
+// such as by omitting a header.
 func MayTake(rule, host, path string) bool {
+	covers := func(p Path) bool {
+		return !p.IsPublic() && (p.Text == path || (p.IsPrefix && strings.HasPrefix(path, p.Text)))
+	}
+
 	return no != evaluate(rule, func(name string, args []string) (result truth) {
 		if slices.Contains([]string{"clientip", "header", "headers", "query"}, strings.TrimSuffix(name, "regexp")) {
 			return no
@@ -31,73 +49,98 @@ func MayTake(rule, host, path string) bool {
 		}
 
 		for _, arg := range args {
-			switch literal := beginning(name, arg); {
-			case !strings.HasPrefix(path, literal), name == "path" && arg == "/":
-			case name == "pathprefix" && literal == arg:
-				result = yes
-			default:
-				result = max(result, maybe)
+			if named, matches := pathsOf(name, arg); slices.ContainsFunc(named, covers) {
+				result = max(result, matches)
 			}
 		}
 		return result
 	})
 }
 
-// beginning returns the text with which all paths begin that an argument of a matcher accepts.
-func beginning(matcher, arg string) string {
-	if matcher != "pathregexp" {
-		literal, _, _ := strings.Cut(arg, "{") // Traefik 2 has patterns in braces
-		return literal
+// patternItem matches a character, an escape or a plain group of a regular expression.
+const patternItem = `(?:[^|()\\?*{]|\\[^()]|\([^()\\]*\))`
+
+// simplePattern matches an anchored regular expression for paths. Its groups are a text, maybe a choice of texts, and the rest.
+var simplePattern = lazy.Regexp(`^\^((?:/\.well-known)?[\w/-]*)(?:\((?:\?:)?([\w/|-]+)\))?((?:` + patternItem + `[?*{]*)*)$`)
+
+// pathsOf returns paths that include all that an argument of a matcher accepts. matches says whether it accepts all below them.
+func pathsOf(matcher, arg string) (paths []Path, matches truth) {
+	text, _, hasPattern := strings.Cut(arg, "{") // Traefik 2 has patterns in braces
+	switch {
+	case matcher == "pathprefix" && !hasPattern:
+		return []Path{{text, true}}, yes
+	case matcher == "pathprefix", matcher == "path":
+		return []Path{{text, hasPattern}}, maybe
+	case matcher != "pathregexp":
+		return nil, maybe
 	}
 
-	rest, anchored := strings.CutPrefix(arg, "^")
-	pattern, err := regexp.Compile(rest)
-	if !anchored || err != nil {
-		return ""
+	m := simplePattern().FindStringSubmatch(strings.ReplaceAll(arg, `\.well`, ".well"))
+	if m == nil {
+		return []Path{{IsPrefix: true}}, maybe
 	}
-	literal, _ := pattern.LiteralPrefix()
-	return literal
+	for choice := range strings.SplitSeq(m[2], "|") {
+		paths = append(paths, Path{m[1] + choice, m[3] != "$"})
+	}
+	return paths, max(maybe, truthOf(m[3] == ""))
 }
 
-// CaddyPaths returns the beginnings of the paths that a block handles at one of its addresses, or "" for all.
-func CaddyPaths(address string, block Settings) (paths []string) {
-	if _, path, ok := strings.Cut(strings.ReplaceAll(address, "://", ""), "/"); ok {
-		return caddyBeginnings([]string{"/" + path})
+// CaddyPaths returns the paths that a block handles at one of its addresses, on the ports of sites.
+func CaddyPaths(address string, block Settings) (paths []Path) {
+	host, path, hasPath := strings.Cut(strings.ReplaceAll(address, "://", ""), "/")
+	if _, port, ok := strings.Cut(host, ":"); ok && port != "80" && port != "443" {
+		return nil
+	}
+	if hasPath {
+		return []Path{caddyPath("/" + path)}
 	}
 
 	for setting, value := range block {
 		directive, _, nested := strings.Cut(setting, ".")
 		_, hasOwnLabel := block[directive]
-		if !caddyHandler().MatchString(directive) || (nested && hasOwnLabel) {
-			continue
-		}
-
 		matcher, _, _ := strings.Cut(value, " ")
-		inline, isPath := strings.CutPrefix(block[matcher], "path ")
 		switch {
+		case !caddyHandler().MatchString(directive), nested && hasOwnLabel:
 		case nested:
-			paths = append(paths, "")
-		case isPath:
-			paths = append(paths, caddyBeginnings(strings.Fields(inline))...)
-		case block[matcher+".path"] != "":
-			paths = append(paths, caddyBeginnings(strings.Fields(block[matcher+".path"]))...)
+			paths = append(paths, caddyPath("*"))
+		case strings.HasPrefix(matcher, "@"):
+			paths = append(paths, pathsOfMatcher(matcher, block)...)
 		default:
-			paths = append(paths, caddyBeginnings([]string{matcher})...)
+			paths = append(paths, caddyPath(matcher))
 		}
 	}
-	slices.Sort(paths)
+	slices.SortFunc(paths, func(a, b Path) int { return strings.Compare(a.Text, b.Text) })
 	return paths
 }
 
-func caddyBeginnings(patterns []string) (paths []string) {
-	for _, pattern := range patterns {
-		literal, _, _ := strings.Cut(pattern, "*")
-		if !strings.HasPrefix(literal, "/") || literal == "/" {
-			literal = ""
-		}
-		if pattern != "/" { // as in MayTake
-			paths = append(paths, literal)
+// pathsOfMatcher returns the paths of a named matcher of Caddy. As in [MayTake], there are none if it needs a header.
+func pathsOfMatcher(name string, block Settings) (paths []Path) {
+	conditions := block.Below(name)
+	inline, args, _ := strings.Cut(block[name], " ")
+	conditions[inline] = args
+
+	for condition, args := range conditions {
+		switch strings.Trim(condition, "0123456789_") { // numbers order the labels
+		case "header":
+			if !strings.HasPrefix(args, "!") {
+				return nil
+			}
+		case "path":
+			for pattern := range strings.FieldsSeq(args) {
+				paths = append(paths, caddyPath(pattern))
+			}
 		}
 	}
+	if len(paths) == 0 {
+		return []Path{caddyPath("*")}
+	}
 	return paths
+}
+
+func caddyPath(pattern string) Path {
+	text, _, isPrefix := strings.Cut(pattern, "*")
+	if !strings.HasPrefix(text, "/") {
+		return Path{IsPrefix: true}
+	}
+	return Path{text, isPrefix}
 }
