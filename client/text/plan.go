@@ -7,6 +7,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/kinds"
 )
 
 // Plan prints what a change set would do to each object.
@@ -120,9 +121,10 @@ func reason(st *apiv1.PlanStep) string {
 }
 
 func placeOf(o *apiv1.ObjectPlan) string {
-	switch {
-	case o.GetKey().GetKind() == "Machine":
+	if kinds.Catalog().Table(o.GetKey().GetKind()).IsMachine {
 		return ""
+	}
+	switch {
 	case o.GetFromMachine() == "" || o.GetFromMachine() != o.GetToMachine():
 		return "" // the gap says it
 	case o.GetAddress() != "":
