@@ -249,6 +249,33 @@ func TestAPodThatCannotStartItsNewRevisionMovesWithTheOld(t *testing.T) {
 	}
 }
 
+func TestADrainKeepsThePodsOfAFailingRolloutAlive(t *testing.T) {
+	for name, fields := range map[string]string{"a lease": "onLoss: failover, ", "no surge": "surge: 0, unavailable: 1, "} {
+		t.Run(name, func(t *testing.T) {
+			s := allOnFirst(t, appWith("replicas: 2, rollback: 0s, "+fields+plain))
+			s.write(s.machines[0], patchOf(appKey, "spec.containers.app.image", api.Str(specs.ImageMissing)))
+			s.write(s.machines[0], patchOf(appKey, "spec.containers.app.args", api.List("2")))
+
+			s.wantRange(1, 2, drainOf(s.machines[0]))
+			s.wantPodsOn(2, s.machines[1:]...)
+			s.wantDrained(s.machines[0])
+		})
+	}
+}
+
+func TestADrainAndARolloutShareTheRoomForOnePod(t *testing.T) {
+	for _, delay := range []time.Duration{300 * time.Millisecond, 1500 * time.Millisecond, 2500 * time.Millisecond} {
+		for i := range 3 {
+			s := newScenario(t, 3, appWith("replicas: 2, "+hostPort))
+			s.people.write(s.machines[1], "edit", patchOf(appKey, "spec.containers.app.args", api.List("2")))
+			s.runFor(delay)
+			s.write(s.machines[1], drainOf(s.machines[i]))
+			s.runFor(time.Minute)
+			s.wantDrained(s.machines[i])
+		}
+	}
+}
+
 func TestAPodThatDoesNotServeOnlyDelaysADrain(t *testing.T) {
 	s := allOnFirst(t, appWith("replicas: 2, "+stateful))
 	s.write(s.machines[0], patchOf(s.pods("default")[0].Key, "lifecycle.target", `"stopped"`))

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/internal/maintenance"
 	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -65,6 +66,9 @@ func anyDisplaced(children []lifecycle.ChildState, v lifecycle.Cluster) bool {
 }
 
 func stalled(c lifecycle.ChildState, v lifecycle.Cluster) bool {
+	if c.Trouble.Code == api.NoMajority { // it waits for its lease
+		return false
+	}
 	return !c.Ready && !c.Available && (c.Trouble.Step != "" || !c.Progressing || pod.Finished(c.Object, v))
 }
 
@@ -107,7 +111,8 @@ func planMoves(slots []slot, b bounds, in lifecycle.Inputs, now time.Time) lifec
 	return out
 }
 
-// hasNewTurn reports whether a slot has a turn that the status lacks. A decision that changes pods records nothing, so they wait.
+// hasNewTurn reports whether a slot has a turn that the status lacks. No pod may change in the same decision, because the engine
+// discards the outputs of a decision that changes pods.
 func hasNewTurn(slots []slot, in lifecycle.Inputs) bool {
 	return slices.ContainsFunc(slots, func(s slot) bool { return s.turn != "" && s.turn != departureOf(in, strconv.Itoa(s.index)).turn })
 }
@@ -124,18 +129,45 @@ func whileMoving(slots []slot) error {
 	}
 }
 
-// learnWorking finds the displaced pods that still serve with the previous revision, because they can't start the newest.
-func (d *deployment) learnWorking() {
+// learnFallbacks finds the displaced pods that still serve with an earlier revision, because they can't start the newest.
+func (d *deployment) learnFallbacks(c lifecycle.Cluster) {
 	if slices.ContainsFunc(d.slots, slot.cramped) { // the rollout goes on meanwhile
 		return
 	}
 	for i, s := range d.slots {
-		running := d.in.Previous.Int(fmt.Sprintf("status.slots.%d.running", s.index))
-		outdated := s.template == d.newest && d.newest != d.previous && running == d.revs[d.previous]
-		if outdated && s.waiting() && s.inService && s.stalled && s.index < len(d.want) {
-			d.slots[i].working = d.previous
+		if !s.waiting() || !s.inService || !s.stalled || s.template != d.newest || s.index >= len(d.want) {
+			continue
+		}
+		if template := d.earlierTemplate(c, d.in.Previous.Int(fmt.Sprintf("status.slots.%d.running", s.index))); template != d.newest {
+			d.slots[i].fallback = template
 		}
 	}
+}
+
+// earlierTemplate returns the template of a revision that a pod may go back to, or "". With volumes, that is only the previous one:
+// a revision in between may have run unseen, and an older program may damage its data.
+func (d *deployment) earlierTemplate(c lifecycle.Cluster, revision int64) string {
+	if revision == d.revs[d.previous] {
+		return d.previous
+	}
+	o, ok := c.Object(d.in.Key)
+	if !ok || d.keepsData() {
+		return ""
+	}
+
+	for _, r := range o.Revisions.Older {
+		if int64(r.Number) != revision {
+			continue
+		}
+		spec := own.Spec(r.Fields)
+		if pins := pod.Pins(o.Key.Namespace, r.Fields, c); pins != "" {
+			spec[pod.FieldPins] = pins
+		}
+		hash := podset.Hash(spec)
+		d.templates[hash], d.revs[hash] = spec, max(d.revs[hash], revision)
+		return hash
+	}
+	return ""
 }
 
 // learnTemplates adds the templates of the waiting pods that neither revision has, so that additional pods can run them.

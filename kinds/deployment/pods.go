@@ -139,7 +139,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	if movesAlone(d.slots, in.Fields) {
 		b = boundsOf(in.Fields, true)
 	}
-	d.learnWorking()
+	d.learnFallbacks(v.Cluster())
 	turns := planMoves(d.slots, b, in, v.Now())
 	d.learnTemplates(v.Cluster())
 	if d.hasYoungPod() {

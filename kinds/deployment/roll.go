@@ -71,8 +71,8 @@ func roll(slots []slot, want []string, b bounds, paused bool) []move {
 		if s.serving && !s.leaving && !s.moving() {
 			r.serving++
 		}
-		if s.working != "" {
-			r.moves = append(r.moves, move{slot: s.index, template: s.working})
+		if s.fallback != "" {
+			r.moves = append(r.moves, move{slot: s.index, template: s.fallback})
 		}
 		if s.moving() && b.surge > 0 {
 			r.unavailable = min(r.unavailable, 0) // the additional pod stays until the end of the move
@@ -83,6 +83,9 @@ func roll(slots []slot, want []string, b bounds, paused bool) []move {
 	if !paused {
 		slots = r.dismiss(slots, want, held)
 		held = append(held, r.change(want, len(held) > 0)...)
+	}
+	if n := count(slots, slot.editWaits); n > 0 { // the additional pods give up their room
+		held, r.serving = nil, r.serving+n
 	}
 	kept := r.shed(slots, held)
 	r.help(kept, held)
@@ -130,8 +133,8 @@ func (r *rolling) fill(want []string) {
 	}
 }
 
-// dismiss removes the additional pods that serve with a template for which no pod waits, and returns the other slots. A pod must not
-// change on their account: only a new pod shows that a revision works, since one that keeps its containers stays ready at first.
+// dismiss removes the additional pods that serve with a template for which no pod waits, and returns the other slots.
+// So each revision is first tried in a new pod. A pod that changes without a restart stays ready for a while, even with a wrong probe.
 func (r *rolling) dismiss(slots []slot, want, held []string) []slot {
 	var awaited []string
 	for i, template := range want {
@@ -161,7 +164,7 @@ func (r *rolling) change(want []string, yields bool) (held []string) {
 		s, exists := r.byIndex[i]
 		switch {
 		case !exists || s.leaving || s.template == template:
-		case s.working != "", s.moving() && !s.stalled, yields && (s.serving || s.inService):
+		case s.fallback != "", s.moving() && !s.stalled, yields && (s.serving || s.inService):
 		case r.disturb(s):
 			r.moves = append(r.moves, move{slot: i, template: template})
 		default:
@@ -183,7 +186,7 @@ func (r *rolling) shed(slots []slot, held []string) (kept int) {
 	})
 	for _, s := range beyond {
 		switch {
-		case kept < min(r.surge, len(held)):
+		case kept < min(r.surge, len(held)) && !s.cramped():
 			kept++
 			if !s.serving && s.template != held[0] {
 				r.moves = append(r.moves, move{slot: s.index, template: held[0]})

@@ -8,8 +8,8 @@ type departure struct {
 	displacement, from string
 	// turn is the displacement for which the pod may move. It lasts until the pod serves again, or has stalled.
 	turn string
-	// working is the template that a displaced pod's containers still run, if it can't start its own. It moves with that one.
-	working string
+	// fallback is the template that a displaced pod's containers still run, if it can't start its own. It moves with that one.
+	fallback string
 
 	inService bool // a displaced pod has ready containers, even if it does not count as serving
 	blocked   bool // no machine takes the pod, or its volumes
@@ -24,11 +24,14 @@ func (s slot) waiting() bool { return s.displacement != "" && s.turn == "" }
 // moving reports whether the pod may stop at any moment, or has yet to serve on its new machine.
 func (s slot) moving() bool { return s.turn != "" && !s.declined && !s.blocked }
 
-// changing reports whether a displaced pod is between two templates. It gets no turn until it is clear which one works.
-func (s slot) changing() bool { return s.working != "" || (s.inService && !s.serving && !s.stalled) }
+// unsettled reports whether a displaced pod is between two templates. It gets no turn until it is clear which one works.
+func (s slot) unsettled() bool { return s.fallback != "" || (s.inService && !s.serving && !s.stalled) }
 
 // cramped reports whether the pod has its turn, and no place to go to.
 func (s slot) cramped() bool { return s.turn != "" && s.blocked }
+
+// editWaits reports whether a cramped pod still runs its earlier template, since it gets the new one only on its next machine.
+func (s slot) editWaits() bool { return s.cramped() && s.inService && !s.serving }
 
 // maxTurns bounds the pods that move at once, since the status lists them.
 const maxTurns = 64
@@ -48,7 +51,7 @@ func endTurns(slots []slot) {
 func giveTurns(slots []slot, b bounds, overdue bool) (stuck bool) {
 	hasTurn := func(s slot) bool { return s.turn != "" }
 	for i, s := range slots {
-		if s.waiting() && !s.changing() && count(slots, hasTurn) < maxTurns && (!s.inService || canSpare(slots, s, b)) {
+		if s.waiting() && !s.unsettled() && count(slots, hasTurn) < maxTurns && (!s.inService || canSpare(slots, s, b)) {
 			slots[i].turn = s.displacement
 		}
 	}
@@ -56,7 +59,7 @@ func giveTurns(slots []slot, b bounds, overdue bool) (stuck bool) {
 	next := slices.IndexFunc(slots, func(s slot) bool {
 		return s.waiting() && !slices.ContainsFunc(slots, func(other slot) bool { return other.cramped() && other.from == s.from })
 	})
-	progressing := func(s slot) bool { return s.moving() || s.young || s.changing() || (!s.serving && !s.stalled) }
+	progressing := func(s slot) bool { return s.moving() || s.young || s.unsettled() || (!s.serving && !s.stalled) }
 	if next < 0 || slices.ContainsFunc(slots, progressing) {
 		return false
 	}
@@ -92,7 +95,7 @@ func standIns(slots []slot, b bounds) (templates []string) {
 		return nil
 	}
 	for _, s := range slots {
-		if s.waiting() && s.working == "" && s.index < b.replicas {
+		if s.waiting() && s.fallback == "" && s.index < b.replicas {
 			templates = append(templates, s.template)
 		}
 	}

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"fmt"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/features"
