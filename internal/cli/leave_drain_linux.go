@@ -23,20 +23,36 @@ import (
 // drainPatience bounds how long a drain may be blocked or failing while nothing leaves the machine.
 const drainPatience = time.Minute
 
-// drainSelf drains this machine before it leaves, and waits for that.
+// drainSelf drains this machine before it leaves, and waits for that. Pods part from its directories only after all others have moved.
 func drainSelf(c *cobra.Command, peer *client.Client, self *apiv1.MachineInfo) error {
 	ctx, name := c.Context(), self.GetName()
 	pods, err := podsOn(ctx, peer, name)
 	if err != nil {
 		return err
 	}
-	if err := beginDrain(ctx, peer, self); err != nil {
-		return err
-	}
 	for _, p := range pods {
 		if dirs := pod.TiedBy(p.GetFields()); len(dirs) > 0 {
-			fmt.Fprintf(c.ErrOrStderr(), "%s moves without its data in %s\n", client.KeyOf(p.GetKey()), text.Visible(strings.Join(dirs, ", ")))
+			fmt.Fprintf(c.ErrOrStderr(), "%s will move without its data in %s\n", client.KeyOf(p.GetKey()), text.Visible(strings.Join(dirs, ", ")))
 		}
+	}
+
+	for _, evict := range []bool{false, true} {
+		if err := beginDrain(ctx, peer, self, evict); err != nil {
+			return err
+		}
+		if err := awaitDrain(c, peer, name); err != nil {
+			return err
+		}
+	}
+	return checkVolumesMoved(ctx, peer, name)
+}
+
+// awaitDrain waits until a machine is drained, and prints the progress.
+func awaitDrain(c *cobra.Command, peer *client.Client, name string) error {
+	ctx := c.Context()
+	pods, err := podsOn(ctx, peer, name)
+	if err != nil {
+		return err
 	}
 
 	key, fewest := machinePatch(name).GetKey(), len(pods)
@@ -47,7 +63,7 @@ func drainSelf(c *cobra.Command, peer *client.Client, self *apiv1.MachineInfo) e
 		}
 		switch {
 		case why.GetVerdict() == "converged":
-			return checkVolumesMoved(ctx, peer, name)
+			return nil
 		case why.GetVerdict() == "progressing":
 			moved = time.Now()
 		case time.Since(moved) > drainPatience:
@@ -66,8 +82,8 @@ func drainSelf(c *cobra.Command, peer *client.Client, self *apiv1.MachineInfo) e
 	return ctx.Err()
 }
 
-// beginDrain drains this machine of all its pods. A member can't, so a manager must have done that.
-func beginDrain(ctx context.Context, peer *client.Client, self *apiv1.MachineInfo) error {
+// beginDrain drains this machine. A member can't, so a manager must have done that.
+func beginDrain(ctx context.Context, peer *client.Client, self *apiv1.MachineInfo, evict bool) error {
 	got, err := peer.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
 	if err != nil {
 		return err
@@ -75,7 +91,7 @@ func beginDrain(ctx context.Context, peer *client.Client, self *apiv1.MachineInf
 
 	if !self.IsMember() {
 		edit := machinePatch(self.GetName())
-		edit.Fields = drainFields(true)
+		edit.Fields = drainFields(evict)
 		req := &apiv1.ApplyRequest{Message: "drain before leaving", Edits: []*apiv1.Edit{edit}}
 		_, err := peer.Apply(ctx, req)
 		isOld := func(o *apiv1.Object) bool { return features.Lacks(o.GetStatus(), features.Maintenance) }
