@@ -100,7 +100,7 @@ func (f *Follower) sitesLocked() []site.Site {
 // serveSites passes the current sites and their pods to the process that serves them.
 func (f *Follower) serveSites() error {
 	mesh := meshOf(f)
-	now := site.State{Sites: f.sitesLocked(), Callers: mesh.callers(f.cfg.Self, f.cfg.Own)}
+	now := site.State{Sites: f.sitesLocked(), Callers: mesh.callers(f.cfg.Self, f.cfg.Own), Stale: !f.synced && !f.begun.over()}
 	needsPeer := f.cfg.TunnelsInPeer != nil && f.cfg.TunnelsInPeer()
 	known := map[servicePort]bool{}
 	for _, s := range now.Sites {

@@ -160,3 +160,16 @@ func TestWithoutAPeerTheNearestOtherPodsComeFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalPodsComeLastUntilAPeerHasCaughtUp(t *testing.T) {
+	local, other := netip.MustParseAddrPort("[::1]:1"), netip.MustParseAddrPort("[::1]:2")
+	pods := Pods{At: []netip.AddrPort{local, other}, Traits: Traits{Local: []netip.AddrPort{local}}}
+
+	var known index
+	for _, stale := range []bool{true, false} {
+		known = known.next(State{Pods: []Pods{pods}, Stale: stale}, time.Time{})
+		if last := known[servicePort{}].Traits.Far; last[local] != stale || last[other] {
+			t.Errorf("stale: %t; the last pods are %v", stale, last)
+		}
+	}
+}

@@ -27,6 +27,9 @@ func (old index) next(s State, now time.Time) index {
 		}
 		next[key] = p
 	}
+	if s.Stale {
+		return next.orphaned()
+	}
 	return next
 }
 

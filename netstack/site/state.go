@@ -15,6 +15,8 @@ type State struct {
 	Pods []Pods
 	// Callers lists the pods of this machine, if there is an internal site.
 	Callers []Caller `json:",omitempty"`
+	// Stale says that the peer has just started, and does not know yet whether the cluster has replaced this machine's pods.
+	Stale bool `json:",omitempty"`
 }
 
 // Pods lists the addresses at which the pods of a service accept connections for one of its ports.
