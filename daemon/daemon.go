@@ -248,9 +248,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 
 		endSupervision()
 		supervisors.Wait()
-		limited, cancel := context.WithTimeout(running, podsLimit())
-		defer cancel()
-		shutdown{core: d.core, facts: d.facts, stopPods: d.stopPods, log: d.cfg.Logger}.run(limited)
+		shutdown{core: d.core, facts: d.facts, follower: d.follower, stopPods: d.stopPods, log: d.cfg.Logger}.run(running, podsLimit())
 	})()
 
 	err := group.Wait()
@@ -278,9 +276,9 @@ func startTasks(ctx context.Context, group *errgroup.Group, tasks []Task) *sync.
 }
 
 // stopPods stops the pods of a machine that is going down. systemd would send them SIGTERM, after the network has gone.
-func (d *Daemon) stopPods(ctx context.Context) error {
+func (d *Daemon) stopPods(ctx context.Context, plan oci.ShutdownPlan) error {
 	defer d.shares.UnblockAll(shares.None)()
-	return d.runtime.Shutdown(ctx)
+	return plan.Run(ctx, d.runtime)
 }
 
 // finishShutdown stops the pods that a failure has left running, and unmounts their shares, if the machine is going down.

@@ -3,10 +3,14 @@ package daemon
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"time"
 
+	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -15,25 +19,88 @@ const (
 	shutdownLook = 50 * time.Millisecond
 	// shutdownPatience is how long a stage waits for other machines, or for a core that does not answer.
 	shutdownPatience = 5 * time.Second
+	// transitPatience bounds the wait for requests to pods elsewhere. It is short, since it delays the replacement of the pods here.
+	transitPatience = 15 * time.Second
+	// shutdownSkew is how long a voter stays at least, to hear of the shutdowns that began with its own.
+	shutdownSkew = time.Second
 )
 
 // shutdown takes the machine out of service before it goes down (docs/adr/0389).
 type shutdown struct {
 	core     *peer.Driver
 	facts    *facts
-	stopPods func(context.Context) error
+	follower *follower.Follower
+	stopPods func(context.Context, oci.ShutdownPlan) error
 	log      *slog.Logger
 }
 
-// run tells the other machines, stops the pods, and sends the last copies of the volumes. The tasks that watch or start containers
-// must have ended. After any failure, the volumes wait for this machine.
-func (s shutdown) run(ctx context.Context) {
+// run ends within a limit. The tasks that watch or start containers must have ended.
+func (s shutdown) run(ctx context.Context, limit time.Duration) {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, limit-limit/30) // the peer has to close its files afterwards
+	defer cancel()
+
+	s.stop(ctx, oci.ShutdownPlan{After: s.dependants(ctx), SignalBy: began.Add(limit / 3), KillBy: began.Add(limit - limit/5)})
+	for s.mustVote(ctx, began) && wake.After(ctx, shutdownLook) {
+	}
+
+	transit, cancel := context.WithTimeout(ctx, transitPatience)
+	defer cancel()
+	if s.follower.Requests.AwaitAllHere(transit) != nil {
+		s.log.Warn("some requests to the pods of other machines are still open")
+	}
+}
+
+// dependants returns those among the pods of this machine.
+func (s shutdown) dependants(ctx context.Context) dependants {
+	ctx, cancel := context.WithTimeout(ctx, shutdownPatience)
+	defer cancel()
+
+	var found dependants
+	err := s.core.Query(ctx, func(c *peer.Core) {
+		found = dependantsAmong(c.Here(), func(name string) (*lifecycle.Object, bool) {
+			key, err := c.Catalog().ParseKey(name)
+			if err != nil {
+				return nil, false
+			}
+			return c.Cluster(nil).Object(key)
+		})
+	})
+	if err != nil {
+		s.log.Warn("the pods stop in no order", "error", err)
+		return nil
+	}
+	return found
+}
+
+// mustVote reports whether the shutdown of another machine may need this one's vote for a lease.
+func (s shutdown) mustVote(ctx context.Context, began time.Time) bool {
+	ctx, cancel := context.WithTimeout(ctx, shutdownPatience)
+	defer cancel()
+
+	var votes, needed bool
+	err := s.core.Query(ctx, func(c *peer.Core) {
+		for _, m := range c.Members() {
+			if m.ID == c.Self().ID {
+				votes = m.Voter
+			} else if m.Reached {
+				needed = needed || time.Since(began) < shutdownSkew || c.ShutdownNeedsVoters(m.Name)
+			}
+		}
+	})
+	return err == nil && votes && needed
+}
+
+// stop tells the other machines, stops the pods, and sends the last copies of the volumes. After any failure, the volumes wait for
+// this machine.
+func (s shutdown) stop(ctx context.Context, plan oci.ShutdownPlan) {
+	s.follower.Retain(maps.Keys(plan.After))
 	stage := host.Shutdown{ID: time.Now().UnixMilli()}
 	if !s.enter(ctx, stage) {
 		s.log.Warn("no other machine has confirmed that this one shuts down")
 	}
 
-	if err := s.stopPods(ctx); err != nil {
+	if err := s.stopPods(ctx, plan); err != nil {
 		s.log.Error("some pods may still run, so their volumes get no last copy", "error", err)
 		return
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"syscall"
 	"time"
 
@@ -56,36 +55,6 @@ func noteSignal(ctx context.Context, r *Runtime, rec record) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 	defer cancel()
 	return r.setLabels(ctx, rec.ID, map[string]string{labelSignalled: rec.Signalled.String()})
-}
-
-// Shutdown ends all containers with their own signals and grace, before the machine goes down. It records nothing, so
-// they count as lost after the next boot.
-func (r *Runtime) Shutdown(ctx context.Context) error {
-	ctx = r.in(ctx)
-	listing, cancel := context.WithTimeout(ctx, cleanupTime)
-	defer cancel()
-	all, err := r.allRecords(listing)
-	errs := make([]error, len(all))
-	for _, last := range []bool{false, true} {
-		var group sync.WaitGroup
-		for i, rec := range all {
-			if rec.Phase != phaseRunning || rec.Stop.Last != last {
-				continue
-			}
-			group.Go(func() {
-				_ = r.drain(ctx, rec) // the container must end in any case
-				task, err := r.task(ctx, rec.ID)
-				if err == nil {
-					err = endTask(ctx, task, &rec)
-				}
-				if !errdefs.IsNotFound(err) {
-					errs[i] = err
-				}
-			})
-		}
-		group.Wait()
-	}
-	return errors.Join(append(errs, err)...)
 }
 
 // drain prepares a container with a grace period for its stop signal: it gets no new work, and finishes the open requests.

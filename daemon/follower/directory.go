@@ -126,13 +126,16 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 	}
 }
 
-// entry converts a pod for the directory. It keeps a draining pod out of services.
+// entry converts a pod for the directory. It keeps a draining pod out of services, and a retained one in them.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
 	p := pod.Entry(o, f.graph)
 	if _, ok := f.draining[o.ID]; ok && !p.Serving && !p.Outdated {
 		delete(f.draining, o.ID) // the state excludes it now
 	} else if ok {
 		p.Serving, p.Outdated, p.Running = false, false, false
+	}
+	if f.retained[o.ID] && !p.Serving {
+		p.Outdated = true
 	}
 	return p
 }

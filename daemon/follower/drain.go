@@ -2,6 +2,7 @@ package follower
 
 import (
 	"context"
+	"iter"
 	"net/netip"
 	"time"
 
@@ -35,10 +36,24 @@ func (f *Follower) Drain(ctx context.Context, podID string) error {
 	return nil
 }
 
+// Retain keeps pods that serve now in the services of this machine, behind all ready ones, until [Follower.Drain].
+func (f *Follower) Retain(podIDs iter.Seq[string]) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.retained = map[string]bool{}
+	for id := range podIDs {
+		_, key, _ := f.byID(id)
+		p, _ := f.directory.Pod(key)
+		f.retained[id] = p.Serving || p.Outdated
+	}
+}
+
 // startDrain returns when the drain ends, or the zero time for a pod without services.
 func (f *Follower) startDrain(ctx context.Context, podID string) (time.Time, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	delete(f.retained, podID)
 	address, key, ok := f.byID(podID)
 	if !ok {
 		return time.Time{}, nil

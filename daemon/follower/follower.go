@@ -58,6 +58,7 @@ type Follower struct {
 	// leaving and departed list the pods that have left a service, and those that are gone, until their flows are forgotten.
 	leaving, departed []netip.Addr
 	draining          map[string]time.Time // until when a pod is kept out of services, by pod ID
+	retained          map[string]bool      // by pod ID; see Retain
 	enforced          bool                 // the policies in force match the state
 	host              hostPorts
 	balancer          balancer

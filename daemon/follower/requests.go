@@ -64,6 +64,15 @@ func (r *Requests) AwaitHere(ctx context.Context, podID string) error {
 	return r.sites.AwaitRequests(ctx, addresses)
 }
 
+// AwaitAllHere is like AwaitHere, for all pods.
+func (r *Requests) AwaitAllHere(ctx context.Context) error {
+	var keys []api.Key
+	for _, p := range r.directory.PodsIf(func(service.Pod) bool { return true }) {
+		keys = append(keys, p.Key)
+	}
+	return r.sites.AwaitRequests(ctx, addressesOf(r.directory, keys))
+}
+
 // awaitAt waits for another machine for as long as that answers.
 func (r *Requests) awaitAt(ctx context.Context, name string, id crdt.MachineID, podID string) {
 	ctx, cancel := context.WithCancel(ctx)

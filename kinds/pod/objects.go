@@ -50,6 +50,20 @@ func Required(f api.Fields) []string {
 // Bound returns the keys of the objects that an object starts and stops with.
 func Bound(f api.Fields) []string { return f.Strings(bindsTo) }
 
+// Provides reports whether a required object is a pod itself, its parent, or a service that selects it.
+func Provides(p, object *lifecycle.Object) bool {
+	if object.Key.Kind != "Service" {
+		return object.Key == p.Key || object.Key.String() == Owner(p)
+	}
+
+	for name, value := range object.Fields.Map("spec.select") { // the order has no effect
+		if p.Fields.String(api.Child("spec.labels", name)) != value {
+			return false
+		}
+	}
+	return object.Key.Namespace == p.Key.Namespace
+}
+
 // WaitsFor returns the key of the object that the step objects waits for, or "".
 func WaitsFor(status api.Fields) string { return status.String(objectsWaits) }
 

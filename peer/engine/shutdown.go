@@ -2,8 +2,10 @@ package engine
 
 import (
 	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/host"
 	"starling.dev/starling/kinds/machine"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
@@ -66,6 +68,23 @@ func (q Queries) Shutdown(stage host.Shutdown) ShutdownState {
 		return ShutdownWaiting
 	}
 	return ShutdownDone
+}
+
+// ShutdownNeedsVoters reports whether a machine has announced a shutdown, and has yet to stop a leased pod or to send a last copy.
+func (q Queries) ShutdownNeedsVoters(name string) bool {
+	m := q.e.Known(crdt.Ref{Kind: "Machine", Name: name})
+	if m == nil || machine.ShutdownOf(m).ID == 0 {
+		return false
+	}
+
+	stage := machine.ShutdownOf(m)
+	for t := range q.e.table.placed[name] { // the order has no effect
+		o := t.snap()
+		if o != nil && (volume.OwesLastCopy(o, stage) || !stage.Stopped && o.Fields.String("spec.onLoss") == pod.LossFailover) {
+			return true
+		}
+	}
+	return false
 }
 
 // IsShuttingDown reports whether there has been a [ShuttingDown].
