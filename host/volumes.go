@@ -98,7 +98,9 @@ type Hold struct {
 	From string
 	// Silent is since when the old home has been silent, in a failover.
 	Silent time.Time
-	// MaxLoss is how much older than that the copy may be.
+	// LastCopy says that the old home sent the copy after its pods had stopped for a shutdown.
+	LastCopy bool
+	// MaxLoss is how much older than Silent the copy may be.
 	MaxLoss time.Duration
 	// Fenced is a time at which the old home's lease had ended. Its pods may have written until then, long after it fell
 	// silent. The disk sets it, since the same clock dates its copies.

@@ -1,11 +1,15 @@
 package sim
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/engine"
 )
 
 const rarelyCopied = "{kind: Volume, name: data, spec: {copies: 1, onLoss: failover}}\n---\n"
@@ -20,7 +24,11 @@ func TestAShutdownSendsALastCopy(t *testing.T) {
 		}
 	}}.begin()
 
+	s.runFor(20 * time.Second)
+	says(t, s.why(s.other(home), s.other(home).core.List("Pod")[0].Object.Key.String()), "it will follow its volumes")
+
 	s.want(1, 2)
+	says(t, s.why(s.other(home), "volume/data"), "has all writes")
 	if s.figures.Sometimes["a volume fails over after a shutdown"] != 1 {
 		t.Error("the volume has not failed over")
 	}
@@ -75,4 +83,45 @@ func TestALeaseEndsDuringTheGrace(t *testing.T) {
 			t.Errorf("%s: %d pods run before the end of the grace, and %d soon after: %v", name, early, len(s.hosts()), s.violation)
 		}
 	}
+}
+
+func TestAShutdownNeedsTheVotersUntilItsLastCopy(t *testing.T) {
+	for text, leased := range map[string]bool{
+		rarelyCopied + appWith(mounting): true, appWith("onLoss: failover, " + plain): true, appWith(plain): false,
+	} {
+		s := newScenario(t, 3, text)
+		home := s.hosts()[0]
+		for _, stage := range []host.Shutdown{{}, {ID: 1}, {ID: 1, Stopped: true}} {
+			home.host.shutdown = stage
+			home.post(engine.ShuttingDown{})
+			s.runFor(10 * time.Second)
+			if got := s.other(home).core.ShutdownNeedsVoters(home.name); got != (leased && stage == host.Shutdown{ID: 1}) {
+				t.Errorf("%s at %+v: got %v", text, stage, got)
+			}
+		}
+	}
+}
+
+func TestTheShutdownOfADrainedMachineIsNoWarning(t *testing.T) {
+	s := newScenario(t, 3, appWith(plain))
+	at, off := s.machines[0], s.machines[2]
+	s.write(at, drainOf(off))
+	s.runFor(time.Minute)
+	notice := finding.Finding{Object: machineKey(off.name), Code: finding.PeerStopped, Severity: finding.Warning, Sentence: "it was shut down"}
+	if got := s.why(at, "machine/"+off.name, notice); strings.Contains(got, finding.PeerStopped) {
+		t.Errorf("before its silence: %s", got)
+	}
+
+	off.cutPower()
+	s.runFor(time.Minute)
+	says(t, s.why(at, "machine/"+off.name, notice), "it is drained", "peer machine resume")
+}
+
+func TestASiteNamesItsLastResort(t *testing.T) {
+	s := newScenario(t, 3, "{kind: Deployment, name: solo, spec: {"+webContainers+"}}\n---\n"+
+		`{kind: Site, name: solo, spec: {hosts: [solo.test], to: "solo:http"}}`)
+	home := s.hosts()[0]
+	home.cutPower()
+	s.runFor(20 * time.Second)
+	says(t, s.why(s.other(home), "site/solo"), "as the last resort")
 }

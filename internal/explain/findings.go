@@ -60,6 +60,10 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 	})
 
 	for _, f := range slices.Concat(e.observed[key], e.observed[api.Key{Kind: key.Kind}]) {
+		if f.Code == finding.PeerStopped && s.Eval.Goal == api.TargetDrained {
+			continue // that is what a drain is for
+		}
+
 		// A report can be older than a stop or a move, and only an object's own machine knows about it.
 		placed, stopped := s.Kind.Table.OnMachine && !s.Kind.Table.IsMachine, s.Kind.Table.HasContainers && !hasStarted(s)
 		if !stopped && (!placed || f.Machine == s.Kind.MachineOf(s.Object)) && f.Figures[finding.FigureEvidence] == "" {

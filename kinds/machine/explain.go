@@ -66,8 +66,14 @@ func findings(_ *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	}}
 }
 
-// cause explains a drain that waits for an object whose own steps are done.
+// cause explains a drain that waits for an object whose own steps are done, and the silence of a drained machine.
 func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
+	if o := of.Object; of.Eval.Silent != "" && of.Eval.Goal == api.TargetDrained && s.Cluster.Placed(o.Key.Name, o.Key) == 0 {
+		f.Sentence += "; it is drained"
+		f.Remedy = finding.Run("When it is back, let it take pods again with %s.", "peer machine resume "+o.Key.Name)
+		return f
+	}
+
 	key, err := s.Parse(step.For)
 	if err != nil || step.Step != api.TargetDrained || of.Eval.Silent != "" || key.Kind == table.Name {
 		return f

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -135,6 +136,19 @@ func memoryLimits(spec api.Fields) string {
 	return " The limit is " + finding.List(limits) + "."
 }
 
+// volumesMayFailOver reports whether one machine may inherit all volumes of a pod.
+func volumesMayFailOver(c lifecycle.Cluster, o *lifecycle.Object) bool {
+	keys := volumeKeys(o)
+	return slices.ContainsFunc(c.Objects("Machine"), func(m *lifecycle.Object) bool {
+		for _, key := range keys {
+			if v, ok := c.Object(key); !ok || !volume.MayInherit(c, v, m.Key.Name) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
 // whileSilent adds what happens to a pod whose machine is silent.
 func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) finding.Finding {
 	spec, machine := of.Object.Fields, of.Eval.Silent
@@ -142,6 +156,9 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 	agree, voters := s.Votes(machine)
 
 	switch {
+	case HasVolumes(spec) && volumesMayFailOver(s.Cluster, of.Object):
+		f.Sentence += "; it will follow its volumes if they fail over after their grace"
+		f.Remedy = finding.Advise("Wait, or bring %s back. `peer why` of a volume says what its failover waits for.", machine)
 	case HasVolumes(spec):
 		f.Sentence += "; it stays with its volumes"
 		f.Remedy = finding.Advise("Bring %s back. If it is lost, `peer why` of a volume says how to continue.", machine)

@@ -168,7 +168,7 @@ func podFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	if ready == 0 {
 		return []finding.Finding{{
 			Code: noReadyPod, Severity: finding.Critical, Figures: figures, Because: pods[len(pods)-1].Key,
-			Sentence: fmt.Sprintf("%s has no ready pod", key),
+			Sentence: fmt.Sprintf("%s has no ready pod%s", key, pods.LastResort(s)),
 			Remedy:   finding.Run("See what its pods do with %s.", "peer status pods"),
 		}}
 	}

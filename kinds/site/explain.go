@@ -95,7 +95,8 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 			continue // the step routes says so
 		}
 
-		serving := backend.Of(s, spec).Serving(s)
+		pods := backend.Of(s, spec)
+		serving := pods.Serving(s)
 		if len(serving) > 0 {
 			if !IsInternal(of.Object.Fields) { // its callers have Allows of their own
 				list = append(list, hidden(s, key, spec, e.port, serving)...)
@@ -106,7 +107,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 		down++
 		list = append(list, finding.Finding{
 			Code: routeDown, Severity: finding.Warning, Because: spec.Key, Figures: map[string]string{"to": spec.Key.String()},
-			Sentence: fmt.Sprintf("%s has no ready pod for its requests to %s", key, e.name), ServerDown: true,
+			Sentence: fmt.Sprintf("%s has no ready pod for its requests to %s%s", key, e.name, pods.LastResort(s)), ServerDown: true,
 		})
 	}
 	if down == len(all) {

@@ -34,9 +34,15 @@ const (
 	derivedShutdown = "shutdown"
 )
 
-func deriveCopies(c lifecycle.Cluster, s State, f api.Fields) {
+// derivedFromLast tells the step hold that it continues from the last copy of a shutdown.
+const derivedFromLast = "next.last"
+
+func deriveCopies(c lifecycle.Cluster, s State, next Request, f api.Fields) {
 	if down := shutdownOf(c, s); down.Stopped {
 		f[derivedShutdown] = api.Str(lastCopyTag(s, down))
+		if holders, _ := lastCopies(s, down); next.From == host.FromCopy && slices.Contains(holders, next.Machine) && maintenance.Supported(c) {
+			f[derivedFromLast] = "true"
+		}
 	}
 
 	isFirst := !s.Status.Has("status.copied") || s.Status.Has(fieldEarly)

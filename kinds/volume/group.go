@@ -128,7 +128,7 @@ func (g *group) derive() api.Fields {
 	}
 	if s.Fields.Int("spec.copies") > 0 {
 		f["spares"] = api.List(append(g.spares(), g.full(fullForCopy)...)...)
-		deriveCopies(g.c, s, f)
+		deriveCopies(g.c, s, next, f)
 	}
 	return f
 }

@@ -196,7 +196,7 @@ func MaxLoss(f api.Fields) time.Duration {
 
 func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	args := host.Hold{Machine: in.Machine, From: in.Fields.String("next.from"), Silent: in.Fields.Time("status.silent")}
-	args.MaxLoss = MaxLoss(in.Fields)
+	args.MaxLoss, args.LastCopy = MaxLoss(in.Fields), in.Fields.Has(derivedFromLast)
 	needed, _ := Lease(in.Fields)
 	if leaser, ok := h.(host.Leaser); ok && needed {
 		l, err := leaser.Leases().Await(ctx, in.ID)

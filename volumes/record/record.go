@@ -175,6 +175,8 @@ func note(old host.Claim, d *Data, h host.Hold) string {
 	switch {
 	case old.Machine == "":
 		return ""
+	case !h.Silent.IsZero() && h.LastCopy:
+		return fmt.Sprintf("failed over from %s to the copy of %s, which has all writes up to that machine's shutdown", old.Machine, at)
 	case !h.Silent.IsZero():
 		missing := max(h.Fenced.Sub(d.Time), h.Silent.Sub(d.Time), 0)/time.Second + 1
 		const format = "failed over from %s to the copy of %s; up to %d seconds of writes after that are missing"

@@ -80,6 +80,17 @@ func (p Pods) Serving(s *lifecycle.Scene) Pods {
 	})
 }
 
+// LastResort returns a clause that names a pod on a silent machine which still gets connections, or "". It is for pods of which
+// none is among [Pods.Serving].
+func (p Pods) LastResort(s *lifecycle.Scene) string {
+	for _, o := range p {
+		if seen, ok := s.See(o.Key); ok && seen.Eval.Silent != "" && pod.Serving(seen.Object, seen.Graph) {
+			return "; " + o.Key.String() + " is tried as the last resort, and may still answer"
+		}
+	}
+	return ""
+}
+
 // Keys returns the keys of the pods.
 func (p Pods) Keys() (keys []api.Key) {
 	for _, o := range p {
