@@ -52,6 +52,7 @@ func (f *Follower) updatePod(k api.Key, o *lifecycle.Object) {
 	old, known := f.directory.Pod(k)
 	if o == nil {
 		if known {
+			f.leftovers.forget(old.ID)
 			f.change.GonePods = append(f.change.GonePods, k)
 		}
 		return
@@ -128,7 +129,7 @@ func (f *Follower) updateMachines(members []peer.MemberInfo) {
 
 // entry converts a pod for the directory. It keeps a draining pod out of services, and a retained one in them.
 func (f *Follower) entry(o *lifecycle.Object) service.Pod {
-	p := pod.Entry(o, f.graph)
+	p := f.leftovers.demote(pod.Entry(o, f.graph))
 	if _, ok := f.draining[o.ID]; ok && !p.Serving && !p.Outdated {
 		delete(f.draining, o.ID) // the state excludes it now
 	} else if ok {

@@ -58,7 +58,7 @@ func (f *Follower) startDrain(ctx context.Context, podID string) (time.Time, err
 	if !ok {
 		return time.Time{}, nil
 	}
-	if f.inService(key) {
+	if f.inService(key) && !f.leftovers.found[podID] { // a replacement takes over at the same address
 		f.draining[podID] = time.Now().Add(drainFor + keepOut)
 		f.pods.version = 0
 		f.Nudge() // so that Run waits for the end

@@ -11,7 +11,7 @@ import (
 )
 
 func TestARetainedPodServesUntilItsDrain(t *testing.T) {
-	f := &Follower{directory: service.NewDirectory()}
+	f := &Follower{leftovers: &leftovers{self: "m9"}, directory: service.NewDirectory()}
 	f.directory.Update(service.Change{Pods: []service.Pod{
 		{Key: api.Key{Name: "db"}, ID: "db", Address: netip.MustParseAddr("fd00::1"), Serving: true},
 		{Key: api.Key{Name: "unready"}, ID: "unready", Address: netip.MustParseAddr("fd00::2")},

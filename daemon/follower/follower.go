@@ -65,6 +65,7 @@ type Follower struct {
 	begun             beginning
 	aliases           aliases
 	roster            roster
+	leftovers         *leftovers
 	lost              []lostPods // since follow last took them
 
 	ended atomic.Bool // Run has returned
@@ -80,6 +81,10 @@ func New(cfg Config) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
+	leftovers, err := newLeftovers(cfg)
+	if err != nil {
+		return nil, err
+	}
 	tables, err := openTables(cfg)
 	if err != nil {
 		return nil, err
@@ -87,7 +92,7 @@ func New(cfg Config) (*Follower, error) {
 	cfg.Log = cfg.Log.With("part", "services")
 	f := &Follower{
 		cfg: cfg, graph: kinds["Pod"].Graph, directory: service.NewDirectory(), tables: tables, sites: sites,
-		nudged: make(chan struct{}, 1), loaded: make(chan struct{}), begun: newBeginning(),
+		nudged: make(chan struct{}, 1), loaded: make(chan struct{}), begun: newBeginning(), leftovers: leftovers,
 		left: map[netip.Addr]time.Time{}, draining: map[string]time.Time{},
 		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}},
 	}
@@ -149,7 +154,7 @@ func (f *Follower) follow(ctx context.Context) error {
 func (f *Follower) due() (in time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.synced || f.begun.waits {
+	if !f.synced || f.begun.waits || len(f.leftovers.found) > 0 {
 		in = again
 	}
 	if len(f.host.wanted) > 0 && (in == 0 || lookAgain < in) {
@@ -190,6 +195,9 @@ func (f *Follower) step(ctx context.Context) error {
 func (f *Follower) stepLocked(ctx context.Context) error {
 	f.enforced = false
 	f.endDrains()
+	if f.leftovers.sweep() {
+		f.pods.version = 0
+	}
 	var members []peer.MemberInfo
 	err := f.cfg.Query(ctx, func(c *peer.Core) {
 		f.siteFilter.set(selector.Withheld(c.Cluster(nil), f.cfg.Self))
