@@ -44,7 +44,8 @@ func TestNoServiceGetsThePathsOfALoginThatIsLeftOut(t *testing.T) {
 		block + "@m.path=/b; caddy.@m.path_1=/admin; caddy.route=@m":              "/admin",
 		block + "@m.header=Upgrade websocket; caddy.route=@m":                     "",
 		"caddy=a.test:8448; caddy.reverse_proxy=login:80":                         "",
-		block + "log=": "",
+		router + `PathRegexp('^/\\.git')`:                                         "/.git",
+		block + "log=":                                                            "",
 	} {
 		own := "R.a.rule=Host('a.test')"
 		if strings.HasPrefix(labels, "caddy") {
@@ -59,7 +60,7 @@ func TestNoServiceGetsThePathsOfALoginThatIsLeftOut(t *testing.T) {
 			continue
 		}
 
-		for _, path := range []string{"/", "/x", "/admin", "/.well-known/a"} {
+		for _, path := range []string{"/", "/x", "/.git", "/admin", "/.well-known/a"} {
 			if to := servedTo(p, "a.test", path); (to == "") != (path == closed) {
 				t.Errorf("%s: %s reaches %q", labels, path, to)
 			}

@@ -61,7 +61,7 @@ func MayTake(rule, host, path string) bool {
 const patternItem = `(?:[^|()\\?*{]|\\[^()]|\([^()\\]*\))`
 
 // simplePattern matches an anchored regular expression for paths. Its groups are a text, maybe a choice of texts, and the rest.
-var simplePattern = lazy.Regexp(`^\^((?:/\.well-known)?[\w/-]*)(?:\((?:\?:)?([\w/|-]+)\))?((?:` + patternItem + `[?*{]*)*)$`)
+var simplePattern = lazy.Regexp(`^\^((?:/\.well-known)?(?:[\w/-]|\\\.)*)(?:\((?:\?:)?([\w/|-]+)\))?((?:` + patternItem + `[?*{]*)*)$`)
 
 // pathsOf returns paths that include all that an argument of a matcher accepts. matches says whether it accepts all below them.
 func pathsOf(matcher, arg string) (paths []Path, matches truth) {
@@ -75,12 +75,12 @@ func pathsOf(matcher, arg string) (paths []Path, matches truth) {
 		return nil, maybe
 	}
 
-	m := simplePattern().FindStringSubmatch(strings.ReplaceAll(arg, `\.well`, ".well"))
+	m := simplePattern().FindStringSubmatch(arg)
 	if m == nil {
 		return []Path{{IsPrefix: true}}, maybe
 	}
 	for choice := range strings.SplitSeq(m[2], "|") {
-		paths = append(paths, Path{m[1] + choice, m[3] != "$"})
+		paths = append(paths, Path{strings.ReplaceAll(m[1], `\`, "") + choice, m[3] != "$"})
 	}
 	return paths, max(maybe, truthOf(m[3] == ""))
 }
