@@ -69,7 +69,8 @@ func awaitDrain(c *cobra.Command, peer *client.Client, name string) error {
 		case time.Since(moved) > drainPatience:
 			left, err := podsOn(ctx, peer, name)
 			if err != nil || len(left) >= fewest {
-				return api.Errorf(api.TimedOut, "%s has not left, and stays drained: %s; fix that, or add --now to `peer leave`",
+				return api.Errorf(api.TimedOut, "%s has not left, and stays drained: %s; fix that, or add --now to `peer leave`. "+
+					"Pods that have stopped there start again with `peer machine resume %[1]s`",
 					name, why.GetSentence())
 			}
 			moved, fewest = time.Now(), len(left)
