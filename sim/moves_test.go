@@ -269,8 +269,15 @@ func TestADrainAndARolloutShareTheRoomForOnePod(t *testing.T) {
 			s := newScenario(t, 3, appWith("replicas: 2, "+hostPort))
 			s.people.write(s.machines[1], "edit", patchOf(appKey, "spec.containers.app.args", api.List("2")))
 			s.runFor(delay)
-			s.write(s.machines[1], drainOf(s.machines[i]))
-			s.runFor(time.Minute)
+			s.people.write(s.machines[1], "edit", drainOf(s.machines[i]))
+			for end := s.now + time.Minute; s.now < end && s.violation == nil; s.runFor(10 * time.Millisecond) {
+				if len(s.hosts()) == 0 {
+					t.Fatal("both replicas are down")
+				}
+			}
+			if s.violation != nil {
+				t.Fatal(s.violation)
+			}
 			s.wantDrained(s.machines[i])
 		}
 	}

@@ -85,18 +85,22 @@ func (c *checker) rollout(in lifecycle.Inputs, children []lifecycle.Child) {
 	if made > 0 && total+made > replicas+surge {
 		c.w.fail(12, "%s makes %d pods of %s beside %d; it is to have %d and a surge of %d", in.Machine, made, in.Key, total, replicas, surge)
 	}
-	if !slices.ContainsFunc(children, func(ch lifecycle.Child) bool { return !ch.Delete && available(state[ch.Slot]) }) {
-		serving += awaitingRoom(f) // an additional pod may make room for them, but no other pod may change on their account
+	takesReplica := func(ch lifecycle.Child) bool {
+		return int64(ch.Slot) < replicas && (ch.Delete || available(state[ch.Slot]))
+	}
+	if !slices.ContainsFunc(children, takesReplica) {
+		serving += awaitingRoom(f, replicas) // only an additional pod may make room for them
 	}
 	if taken > 0 && serving-taken < replicas-unavailable {
 		c.w.fail(12, "%s takes %d of %d serving pods of %s; %d of %d may be missing", in.Machine, taken, serving, in.Key, unavailable, replicas)
 	}
 }
 
-// awaitingRoom counts the pods that serve with their earlier spec, because they must move and have no room.
-func awaitingRoom(f api.Fields) (n int64) {
-	for _, slot := range f.Keys("children") {
-		if p := f.Sub("children." + slot); p.Has("turn") && p.Has("blocked") && p.Has("inService") && !available(p.String("state")) {
+// awaitingRoom counts the replicas that serve with their earlier spec, because they must move and have no room.
+func awaitingRoom(f api.Fields, replicas int64) (n int64) {
+	for slot := range replicas {
+		p := f.Sub("children." + api.Int(slot))
+		if p.Has("turn") && p.Has("blocked") && p.Has("inService") && !available(p.String("state")) {
 			n++
 		}
 	}

@@ -66,7 +66,9 @@ func anyDisplaced(children []lifecycle.ChildState, v lifecycle.Cluster) bool {
 }
 
 func stalled(c lifecycle.ChildState, v lifecycle.Cluster) bool {
-	if c.Trouble.Code == api.NoMajority { // it waits for its lease
+	placed := c.Object.Results["schedule"].Finished
+	if c.Trouble.Code == api.NoMajority && v.Now().Sub(placed).Abs() < defaultPatience { // it waits for its lease on a new machine
+		v.WakeAt(placed.Add(defaultPatience))
 		return false
 	}
 	return !c.Ready && !c.Available && (c.Trouble.Step != "" || !c.Progressing || pod.Finished(c.Object, v))

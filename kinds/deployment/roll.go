@@ -84,7 +84,7 @@ func roll(slots []slot, want []string, b bounds, paused bool) []move {
 		slots = r.dismiss(slots, want, held)
 		held = append(held, r.change(want, len(held) > 0)...)
 	}
-	if n := count(slots, slot.editWaits); n > 0 { // the additional pods give up their room
+	if n := count(slots, func(s slot) bool { return s.editWaits() && s.index < b.replicas }); n > 0 { // additional pods give up their room
 		held, r.serving = nil, r.serving+n
 	}
 	kept := r.shed(slots, held)
