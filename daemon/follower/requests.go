@@ -67,7 +67,7 @@ func (r *Requests) AwaitHere(ctx context.Context, podID string) error {
 // AwaitAllHere is like AwaitHere, for all pods.
 func (r *Requests) AwaitAllHere(ctx context.Context) error {
 	var keys []api.Key
-	for _, p := range r.directory.PodsIf(func(service.Pod) bool { return true }) {
+	for _, p := range r.directory.Pods() {
 		keys = append(keys, p.Key)
 	}
 	return r.sites.AwaitRequests(ctx, addressesOf(r.directory, keys))

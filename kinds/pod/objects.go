@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/netstack/service"
 )
 
 // objects delays a pod's containers until the other objects that it requires are up. This is
@@ -55,13 +56,7 @@ func Provides(p, object *lifecycle.Object) bool {
 	if object.Key.Kind != "Service" {
 		return object.Key == p.Key || object.Key.String() == Owner(p)
 	}
-
-	for name, value := range object.Fields.Map("spec.select") { // the order has no effect
-		if p.Fields.String(api.Child("spec.labels", name)) != value {
-			return false
-		}
-	}
-	return object.Key.Namespace == p.Key.Namespace
+	return object.Key.Namespace == p.Key.Namespace && service.Match(object.Fields.Map("spec.select"), p.Fields.Map("spec.labels"))
 }
 
 // WaitsFor returns the key of the object that the step objects waits for, or "".
