@@ -12,8 +12,8 @@ import (
 
 // The target of a route that is left out may be a login in front of the host's other services. So those must not get its paths.
 
-// nobody is a range without a visitor: no packet comes from the unspecified address.
-const nobody = "::/128"
+// denyAll is a range that matches no visitor, since no request comes from the unspecified address.
+const denyAll = "::/128"
 
 // closedPath is a path of a host that no route may serve, and the label that named it.
 type closedPath struct {
@@ -22,7 +22,7 @@ type closedPath struct {
 	path        proxy.Path
 }
 
-// close adds a route that admits nobody, unless the path has its own.
+// close adds a route that refuses all visitors, unless the path has its own.
 func (c closedPath) close() {
 	fields := c.at.of.Objects[siteKey(c.at.of.Namespace, c.host)]
 	routes := site.Routes(fields)
@@ -37,7 +37,7 @@ func (c closedPath) close() {
 	if fields.Has(at + ".path") {
 		return
 	}
-	fields[at+".path"], fields[at+".allow"] = api.Str(c.path.Text), api.List(nobody)
+	fields[at+".path"], fields[at+".allow"] = api.Str(c.path.Text), api.List(denyAll)
 	fields[at+".to"], fields[at+".noTimeout"] = fields[routes[0].At+".to"], "true"
 	c.at.omit(c.label, "%s%s answers 403, so that no other service gets these requests; to serve them, write a Site", c.host, c.path.Text)
 }

@@ -61,7 +61,7 @@ func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
 
 	for _, f := range slices.Concat(e.observed[key], e.observed[api.Key{Kind: key.Kind}]) {
 		if f.Code == finding.PeerStopped && s.Eval.Goal == api.TargetDrained {
-			continue // that is what a drain is for
+			continue // a drained machine may be switched off
 		}
 
 		// A report can be older than a stop or a move, and only an object's own machine knows about it.
