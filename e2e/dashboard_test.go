@@ -16,7 +16,7 @@ import (
 )
 
 // browserTests holds the tests that drive Chromium. With the variable SCREENSHOTS, they save a picture of each page in that directory.
-const browserTests = "../internal/web/browser"
+const browserTests = "../cmd/peer/internal/web/browser"
 
 // serveDashboard starts `peer dashboard` until the test ends, and returns its link.
 func serveDashboard(t testing.TB, cmd *exec.Cmd) (link string, err error) {

@@ -1,5 +1,5 @@
 // Command peer is the whole of Starling: the daemon that runs on every machine of a cluster, and the commands
-// that people type. Package internal/cli holds the commands. Built for macOS or Windows, the program has only
+// that people type. Package cmd/peer/internal/cli holds the commands. Built for macOS or Windows, the program has only
 // those that control a cluster from outside.
 package main
 
@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"starling.dev/starling/internal/cli"
-	_ "starling.dev/starling/internal/heap/early"
+	"starling.dev/starling/cmd/peer/internal/cli"
+	_ "starling.dev/starling/cmd/peer/internal/early"
 )
 
 // The build sets these (-ldflags "-X main.version=…"). releaseKey is the public key that signs releases.

@@ -6,7 +6,7 @@
 //
 //   - Exported Go names are compared with the release's source, which [Checkout] takes from the history.
 //   - Fields, defaults, the codes of errors and findings, and the wire API are tested here, and commands in
-//     internal/cli, with [Hold].
+//     cmd/peer/internal/cli, with [Hold].
 //   - Package e2e boots the stored machines, which also shows JSON keys and metric names, and upgrades a lab from the
 //     program that [Build] makes.
 //   - Release d3bf48a has format 1. Package format1 migrates its two frozen machines, and kinds/legacy translates its specs.

@@ -54,11 +54,11 @@ func Load(fsys fs.FS) (*Tree, error) {
 			return err
 		case name == ".git" && !d.IsDir():
 			return nil // a worktree's pointer to the repository
-		case d.IsDir() && slices.Contains([]string{".git", ".vagrant", "bin", "dist", "internal/web/node_modules"}, name):
+		case d.IsDir() && slices.Contains([]string{".git", ".vagrant", "bin", "dist", "cmd/peer/internal/web/node_modules"}, name):
 			return fs.SkipDir
 		}
 		t.names[name] = true
-		if name == "internal/web/assets/third_party" {
+		if name == "cmd/peer/internal/web/assets/third_party" {
 			return fs.SkipDir
 		}
 		if d.IsDir() {

@@ -10,7 +10,7 @@ import (
 
 // Every command that help lists is in the guide, with an example. Every command and every flag in the guide exists.
 func TestGuideAndProgramAgree(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/guide/commands.md")
+	raw, err := os.ReadFile("../../../../docs/guide/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func TestReleasedCommandsStay(t *testing.T) {
 	for meaning, code := range exitCodes {
 		facts = append(facts, fmt.Sprintf("exit code %d: %s", code, meaning))
 	}
-	compat.Hold(t, "../../internal/compat/testdata", "commands.txt", facts)
+	compat.Hold(t, "../../../../internal/compat/testdata", "commands.txt", facts)
 }
 
 // commandFacts describes a command and all below it, also the hidden ones.

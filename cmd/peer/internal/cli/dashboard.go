@@ -17,7 +17,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
-	dashboard "starling.dev/starling/internal/web"
+	dashboard "starling.dev/starling/cmd/peer/internal/web"
 )
 
 func dashboardCommand(c *cli) *cobra.Command {
