@@ -47,7 +47,7 @@ APPS := .
 apps: ## Run real software from its Compose files, or the tests that match APPS (root; needs micromamba)
 	@scripts/packages apps
 	@$(MAKE) --no-print-directory build
-	go test -count=1 -timeout 0 -v -tags apps -run '$(APPS)' ./internal/apps
+	go test -count=1 -timeout 0 -v -tags apps -run '$(APPS)' ./internal/dev/apps
 
 vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; VM=DIRECTORY, see docs/testing.md)
 	@scripts/vm-test '$(VM)' $(STAGES)
@@ -58,7 +58,7 @@ lint: ## Check format, vet, staticcheck, the project's own rules, and the dashbo
 	go vet -tags apps ./...
 	go vet -tags planted ./sim
 	go tool staticcheck -tags apps ./...
-	go test -count=1 ./internal/lint
+	go test -count=1 ./internal/dev/lint
 	scripts/web lint
 
 # Each target compiles all libraries again, so the default has each system and each processor once, without optimisation.
@@ -72,7 +72,7 @@ portable: ## Check that the program builds for macOS and Windows (TARGETS="darwi
 PARTS :=
 bench: ## Measure, side by side with others where they are named (root; PARTS="log net" for some)
 	@scripts/packages bench
-	go run ./internal/bench $(PARTS)
+	go run ./internal/dev/bench $(PARTS)
 
 EXECUTIONS := 1000000
 fuzz: ## Feed each decoder EXECUTIONS=1000000 inputs that a fuzzer makes up
@@ -92,12 +92,12 @@ lives: ## Measure what remains of EDITS=100000, STARTS=10000 of a peer, and MACH
 ROUNDS := 1000
 soak: ## Kill and cut apart peers while people write, and rot a peer's disk, ROUNDS=1000 times each (root)
 	@scripts/packages test
-	ROUNDS=$(ROUNDS) go test -count=1 -timeout 0 -v ./internal/soak
+	ROUNDS=$(ROUNDS) go test -count=1 -timeout 0 -v ./internal/dev/soak
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
 	  go test -count=1 -timeout 0 -v -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
 
 generate: ## Generate code from api/v1/starling.proto, and compile the programs in C
-	go run ./internal/gen
+	go run ./internal/dev/gen
 
 clean: ## Remove what was built
 	rm -rf bin dist

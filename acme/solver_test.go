@@ -11,8 +11,8 @@ import (
 	"starling.dev/starling/acme/acmetest"
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/dev/dnstest"
 	"starling.dev/starling/internal/dns01"
-	"starling.dev/starling/internal/dns01/dnstest"
 )
 
 func TestAWildcardAndItsApexByRFC2136(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/bench/rig"
+	"starling.dev/starling/internal/dev/bench/rig"
 	"starling.dev/starling/peer"
 )
 

@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"starling.dev/starling/internal/bench/outages"
+	"starling.dev/starling/internal/dev/bench/outages"
 )
 
 // A shop with PostgreSQL goes through planned events. Their targets are counts of failed requests and lost rows.

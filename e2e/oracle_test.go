@@ -20,7 +20,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
-	"starling.dev/starling/internal/dockertest"
+	"starling.dev/starling/internal/dev/dockertest"
 	"starling.dev/starling/oci/testimage"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/acme/acmetest"
-	"starling.dev/starling/internal/dns01/dnstest"
+	"starling.dev/starling/internal/dev/dnstest"
 	"starling.dev/starling/sched"
 )
 

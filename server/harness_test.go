@@ -17,7 +17,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/bench/rig"
+	"starling.dev/starling/internal/dev/bench/rig"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/oci/imagestore"

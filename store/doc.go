@@ -67,7 +67,7 @@
 // # Badger's options
 //
 // The options (badger.go) suit a small machine with one writer. To measure them, run the
-// benchmarks Open and Commit, and internal/bench/logbench, which compares a peer with etcd.
+// benchmarks Open and Commit, and internal/dev/bench/logbench, which compares a peer with etcd.
 //
 //   - Values are stored in parts of at most 256 KiB in the tree, and never in the value log:
 //     if a sync of the value log fails, Badger only logs the error and acknowledges the write.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"starling.dev/starling/internal/dns01/dnstest"
+	"starling.dev/starling/internal/dev/dnstest"
 )
 
 func updater(server dnstest.Server) RFC2136 {

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/bench/rig"
+	"starling.dev/starling/internal/dev/bench/rig"
 	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"

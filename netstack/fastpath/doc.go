@@ -3,7 +3,7 @@
 //
 // The eBPF program ebpf/nat64.c does the translation. The comment at its top lists the packets that
 // it takes, where, and their translation, which equals package xlat's. clang makes nat64.o from it
-// (`make generate`). The object is embedded, and a test of internal/gen checks that it is current.
+// (`make generate`). The object is embedded, and a test of internal/dev/gen checks that it is current.
 //
 // This package loads the object, keeps the pods in its maps, and attaches the programs to links. It
 // uses tcx, or a clsact queueing discipline on kernels before 6.6. Programs and maps outlive the

@@ -1,0 +1,342 @@
+package lint
+
+import "slices"
+
+// Rule says which packages a package may import beside the standard library.
+type Rule struct {
+	// Of is the pattern of the packages to which the rule applies. A pattern that ends in /... also matches all
+	// packages below. If several patterns match, the longest applies.
+	Of string
+	// Own lists the packages of this module that they may import, as patterns.
+	Own []string
+	// Libraries lists other modules, or parts of them, that they may import.
+	Libraries []string
+}
+
+const everything = "..."
+
+// Libraries that several rules allow.
+var (
+	system   = []string{"golang.org/x/sys/unix", "golang.org/x/sync/errgroup"}
+	probes   = []string{"google.golang.org/grpc"} // probes use the protocol of the container
+	wire     = []string{"connectrpc.com/connect", "google.golang.org/protobuf"}
+	kernel   = append([]string{"github.com/google/nftables", "github.com/vishvananda/netlink", "github.com/vishvananda/netns", "github.com/mdlayher/ndp", "github.com/mdlayher/netlink", "github.com/cilium/ebpf", "golang.zx2c4.com/wireguard", "golang.org/x/net"}, system...)
+	registry = []string{"github.com/google/go-containerregistry"}
+	runtimes = append([]string{
+		"github.com/containerd", "github.com/moby/sys/signal", "github.com/moby/sys/user", "github.com/opencontainers",
+		"github.com/distribution/reference", "github.com/sirupsen/logrus",
+	}, system...)
+)
+
+// Rules returns the import rules of all packages. Imports that they don't list are forbidden.
+// docs/adr/0002-packages.md explains them.
+func Rules() []Rule {
+	return slices.Concat(coreRules(), outerRules(), remoteRules(), programRules(), machineRules(), siteRules(), alertRules(), fileRules())
+}
+
+func coreRules() []Rule {
+	return []Rule{
+		// Basic vocabulary, used everywhere.
+		{Of: "api", Own: []string{"internal/textfile"}, Libraries: []string{"go.yaml.in/yaml/v4"}},
+		{Of: "api/v1/...", Own: []string{"api/v1"}, Libraries: wire},
+		{Of: "crdt"},
+		{Of: "internal/lazy"},
+		// Decisions: pure packages, and the core that consists of them.
+		{Of: "identity", Own: []string{"api", "crdt", "internal/fsync"}},
+		{Of: "lifecycle", Own: []string{"api", "internal/finding"}},
+		{Of: "internal/finding", Own: []string{"api", "internal/lazy"}},
+		{Of: "internal/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
+		{Of: "internal/explain", Own: []string{"api", "crdt", "internal/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/loss", Own: []string{
+			"api", "internal/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
+		}},
+		{Of: "sched", Own: []string{"api"}},
+		{Of: "quorum", Own: []string{"crdt"}},
+		{Of: "rules", Own: []string{"api", "kinds/custom"}, Libraries: []string{"cel.dev/cel-go"}},
+		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
+		{Of: "kinds/...", Own: []string{
+			"api", "host", "internal/finding", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service", "netstack/policy",
+			"sched", "internal/keyproof", "internal/lazy",
+		}},
+		{
+			Of: "kinds/site",
+			Own: []string{
+				"api", "host", "internal/finding", "internal/lazy", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service",
+			},
+			Libraries: []string{"golang.org/x/net/idna"},
+		},
+		{Of: "kinds/schedule", Own: []string{"api"}, Libraries: []string{"github.com/robfig/cron/v3"}},
+		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},
+		{Of: "volumes/record", Own: []string{"api", "host", "lifecycle"}},
+		{Of: "volumes/volumetest", Own: []string{"api", "host", "kinds/volume", "lifecycle", "volumes/record"}},
+		{Of: "peer", Own: []string{
+			"api", "crdt", "host", "identity", "kinds", "kinds/custom", "kinds/features", "kinds/pod", "kinds/volume", "lifecycle", "peer/...",
+			"internal/audit", "kinds/namespace", "kinds/selector",
+		}},
+		{Of: "internal/audit", Own: []string{"api", "crdt"}},
+		{Of: "peer/wire", Own: []string{"crdt", "quorum"}},
+		{Of: "peer/engine", Own: []string{"api", "crdt", "host", "kinds/...", "lifecycle", "internal/queue", "peer/engine/note", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "sched"}},
+		{Of: "peer/engine/note", Own: []string{"lifecycle"}},
+		{Of: "peer/registry", Own: []string{"api", "crdt", "kinds", "kinds/custom", "lifecycle", "rules"}},
+		{Of: "peer/replica", Own: []string{"api", "crdt", "identity", "kinds", "lifecycle", "peer/turn", "peer/wire"}},
+		{Of: "peer/turn", Own: []string{"crdt", "host", "identity", "lifecycle", "peer/wire"}},
+		{Of: "peer/voters", Own: []string{"crdt", "host", "identity", "peer/turn", "peer/wire", "quorum", "sched"}},
+		{Of: "sim", Own: []string{
+			"api", "crdt", "host", "identity", "internal/admit", "internal/explain", "internal/finding", "internal/queue", "kinds/...",
+			"lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault", "volumes/record", "volumes/volumetest",
+		}},
+		{Of: "internal/queue"},
+		{Of: "internal/printable", Own: []string{"internal/lazy"}, Libraries: wire},
+		{Of: "sim/random", Own: []string{"crdt", "quorum"}},
+		{Of: "sim/specs", Own: []string{"api", "host", "kinds/pod", "peer", "sim/random"}},
+		{Of: "sim/disk", Own: []string{"crdt"}},
+	}
+}
+
+func outerRules() []Rule {
+	return []Rule{
+		// Network: plans, algorithms, and the code that applies them to a kernel.
+		{Of: "netstack", Own: []string{"api", "internal/lazy"}},
+		{Of: "netstack/xlat"},
+		{Of: "netstack/dns64", Own: []string{"netstack/xlat"}, Libraries: []string{"github.com/miekg/dns"}},
+		{Of: "netstack/linux/firewall", Own: []string{"netstack", "netstack/linux/nft"},
+			Libraries: append([]string{"github.com/google/nftables"}, system...)},
+		{Of: "netstack/wireguard", Own: []string{"internal/udpstream", "internal/wake", "netstack", "netstack/linux"}, Libraries: kernel},
+		{Of: "netstack/...", Own: []string{"api", "host", "internal/lobby", "netstack/...", "internal/wake"}, Libraries: append([]string{"github.com/miekg/dns"}, kernel...)},
+		// Disk, connections and containerd.
+		{Of: "store", Own: []string{"api", "crdt", "internal/fsync"}, Libraries: append([]string{"github.com/dgraph-io/badger/v4"}, system...)},
+		{Of: "store/storetest", Own: []string{"crdt", "store"}},
+		{Of: "gossip", Own: []string{"crdt", "identity", "internal/lobby", "internal/wake"}, Libraries: append([]string{
+			"github.com/hashicorp/memberlist", "github.com/hashicorp/serf/coordinate", "github.com/hashicorp/go-msgpack/v2/codec",
+		}, system...)},
+		{Of: "gossip/join", Own: []string{"api", "crdt", "gossip", "identity", "internal/lobby"}},
+		{Of: "oci", Libraries: runtimes, Own: []string{
+			"api", "crdt", "host", "identity", "internal/keeper", "internal/keyed", "internal/printable",
+			"internal/standby", "internal/wake", "lifecycle", "netstack/relay",
+			"oci/confine", "oci/datadir", "oci/declared", "oci/fault", "oci/imagestore", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
+		}},
+		{Of: "internal/apparmor", Libraries: runtimes},
+		{Of: "oci/confine", Own: []string{"host"}, Libraries: runtimes},
+		{Of: "oci/declared", Own: []string{"host"}, Libraries: runtimes},
+		{Of: "oci/reaper", Own: []string{"host"}, Libraries: system},
+		{Of: "oci/seed", Own: []string{"host", "oci/tree"}, Libraries: system},
+		{Of: "oci/users", Own: []string{"host", "oci/seed", "oci/tree"}, Libraries: runtimes},
+		{Of: "oci/datadir", Own: []string{"host"}, Libraries: runtimes},
+		{Of: "acme", Own: []string{"api", "host", "internal/dns01", "internal/retryafter", "internal/wake", "lifecycle"},
+			Libraries: []string{"github.com/mholt/acmez/v3"}},
+		{Of: "internal/dns01", Own: []string{"internal/wake"}, Libraries: []string{"github.com/libdns", "github.com/miekg/dns"}},
+		{Of: "internal/dev/dnstest", Libraries: []string{"github.com/miekg/dns"}},
+		{Of: "acme/acmetest", Libraries: []string{"github.com/letsencrypt/pebble/v2", "github.com/miekg/dns"}},
+		{Of: "vault", Own: []string{"api", "crdt", "internal/fsync", "internal/wake", "kinds/secret", "kinds/selector", "lifecycle", "peer"}},
+		{Of: "volumes", Own: []string{"api", "api/v1", "crdt", "host", "internal/fsync", "internal/wake", "kinds/volume", "lifecycle", "netstack/linux", "volumes/..."}, Libraries: append(wire, system...)},
+		{Of: "volumes/mirror", Own: []string{"internal/fsync"}, Libraries: append([]string{"github.com/zeebo/xxh3"}, system...)},
+		{Of: "volumes/restic", Libraries: system},
+		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "internal/wake", "kinds/volume"}},
+		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "internal/wake", "kinds/..."}},
+		{Of: "oci/fault", Own: []string{"api", "lifecycle"}, Libraries: runtimes},
+		{Of: "oci/imagestore", Own: []string{"api", "host", "internal/keyed", "internal/retryafter", "internal/wake", "lifecycle", "oci/fault"},
+			Libraries: append([]string{"golang.org/x/net/http/httpproxy"}, runtimes...)},
+		{Of: "client/forward", Own: []string{"api/v1", "client"}, Libraries: append([]string{"github.com/vishvananda/netlink"}, system...)},
+		{Of: "deploy", Own: []string{
+			"api", "api/v1", "client", "client/text", "client/volumes", "compose", "internal/progress", "internal/wake", "kinds/...",
+		},
+			Libraries: append([]string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}, registry...)},
+		{Of: "oci/tree", Libraries: system},
+		{Of: "oci/testimage", Libraries: registry},
+	}
+}
+
+func programRules() []Rule {
+	return []Rule{
+		// A running peer, and its clients.
+		{Of: "server", Libraries: wire, Own: []string{
+			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
+			"internal/measure", "internal/traffic", "internal/history", "internal/machine/usage",
+			"internal/logs", "internal/machine/podlogs", "kinds/features", "kinds/selector", "internal/rollback", "internal/loss",
+			"internal/access", "internal/admit", "internal/explain", "internal/finding",
+			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
+			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
+			"internal/lazy",
+		}},
+		{Of: "internal/admit", Own: []string{
+			"api", "crdt", "kinds", "kinds/features", "kinds/legacy", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle",
+			"peer", "peer/engine", "vault",
+		}},
+		{
+			Of:        "internal/measure",
+			Own:       []string{"api", "api/v1", "internal/history", "internal/logs", "internal/printable", "internal/traffic"},
+			Libraries: []string{"google.golang.org/protobuf"},
+		},
+		{Of: "internal/advisor", Own: []string{
+			"api", "api/v1", "internal/finding", "internal/measure", "internal/traffic", "internal/wake", "kinds/deployment", "kinds/site",
+			"lifecycle", "netstack/service", "peer", "peer/engine",
+		}},
+		{Of: "cmd/peer/internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
+		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
+		{Of: "internal/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
+		{
+			Of: "internal/login", Own: []string{"api", "crdt", "identity", "internal/printable", "internal/progress"},
+			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
+		},
+		{Of: "daemon", Libraries: system, Own: []string{
+			"internal/advisor", "internal/measure", "internal/history", "internal/metrics", "kinds/machine",
+			"internal/logs", "internal/standby", "kinds/features", "kinds/selector",
+			"internal/alerting", "internal/explain", "internal/keyproof", "kinds/alert",
+			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
+			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
+			"internal/machine/...", "internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",
+			"kinds/volume", "lifecycle", "netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "peer/registry",
+			"peer/replica", "peer/turn", "peer/voters", "peer/wire", "server", "store", "upgrade", "vault", "volumes",
+		}},
+		{Of: "loop", Own: []string{"api", "api/v1/...", "client", "kinds/custom"}, Libraries: wire},
+		{Of: "systemd", Own: []string{"api", "daemon", "netstack/linux"}},
+		{Of: "lab", Libraries: system, Own: []string{
+			"api", "api/v1/...", "client", "internal/machine/shares", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci",
+			"oci/datadir", "volumes",
+		}},
+		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/progress", "internal/wake", "release"},
+			Libraries: append([]string{"aead.dev/minisign"}, wire...)},
+		{Of: "backup", Own: []string{"crdt", "identity", "internal/fsync", "peer", "peer/replica", "store", "vault"}, Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}},
+		{Of: "release/...", Own: []string{"release", "internal/lazy"}, Libraries: []string{"aead.dev/minisign"}},
+		{Of: "internal/fsync"},
+		{Of: "internal/heap", Own: []string{"internal/wake"}},
+		{Of: "internal/keeper", Own: []string{"internal/heap", "internal/wake"}, Libraries: system},
+		{Of: "internal/standby", Own: []string{"host", "internal/wake", "netstack/dns", "netstack/linux", "netstack/service"}, Libraries: system},
+		{Of: "internal/keyed"},
+		{Of: "internal/lobby"},
+		{Of: "internal/progress", Own: []string{"api", "internal/printable", "internal/wake"}},
+		{Of: "internal/retryafter", Own: []string{"lifecycle"}},
+		{Of: "internal/wake"},
+		{Of: "cmd/...", Own: []string{everything}, Libraries: []string{everything}},
+		// Project tools, examples for users, and tests of the whole program.
+		{Of: "internal/...", Own: []string{everything}, Libraries: []string{everything}},
+		{Of: "examples/loops/...", Own: []string{"api", "loop"}},
+		{Of: "examples/..."},
+		{Of: "e2e", Own: []string{everything}, Libraries: []string{everything}},
+	}
+}
+
+// remoteRules returns the rules of the packages that work over SSH.
+func remoteRules() []Rule {
+	return []Rule{
+		{Of: "remote", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
+			"api", "api/v1", "client", "internal/finding", "internal/fsync", "internal/login", "internal/progress", "internal/wake",
+		}},
+		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
+	}
+}
+
+// machineRules returns the rules of the tasks that a daemon runs for its machine.
+func machineRules() []Rule {
+	return []Rule{
+		{
+			Of:        "internal/machine/observe",
+			Own:       []string{"api", "api/v1", "internal/finding", "internal/logs", "internal/printable", "internal/wake", "kinds"},
+			Libraries: append([]string{"golang.org/x/sync/errgroup"}, wire...),
+		},
+		{Of: "internal/machine/...", Libraries: system, Own: []string{
+			"api", "api/v1", "internal/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...", "internal/lazy",
+			"internal/traffic",
+		}},
+		{Of: "internal/machine/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
+		{Of: "internal/machine/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
+		{Of: "internal/machine/sleep", Libraries: system, Own: []string{
+			"api", "api/v1", "internal/finding", "internal/machine/gate", "internal/machine/observe", "internal/wake", "kinds/pod",
+			"lifecycle", "peer", "peer/engine",
+		}},
+		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
+			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
+			"internal/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
+		}},
+		{Of: "internal/udpstream", Own: []string{"internal/wake"}, Libraries: system},
+		{Of: "internal/history", Own: []string{"api", "internal/traffic"}},
+		{Of: "internal/machine/usage", Libraries: system, Own: []string{
+			"api", "host", "internal/history", "internal/traffic", "internal/wake", "kinds", "kinds/pod", "kinds/volume", "lifecycle",
+			"netstack", "oci", "peer",
+		}},
+		{Of: "internal/machine/images", Own: []string{"internal/machine/pressure", "internal/wake", "oci/imagestore"}},
+		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/printable", "internal/wake", "kinds"}},
+		{
+			Of: "internal/machine/podlogs", Libraries: system,
+			Own: []string{"api/v1", "host", "internal/fsync", "internal/logs", "internal/wake", "oci"},
+		},
+		{Of: "internal/machine/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/machine/podlogs"}},
+		{Of: "internal/machine/shipping",
+			Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"},
+			Own: []string{
+				"api/v1", "internal/finding", "internal/fsync", "internal/logs", "internal/machine/podlogs", "internal/printable",
+				"internal/retryafter", "internal/wake", "oci",
+			}},
+		{Of: "internal/machine/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
+		{Of: "internal/machine/pressure", Libraries: system, Own: []string{
+			"api", "host", "internal/wake", "oci", "oci/imagestore", "peer", "peer/engine",
+		}},
+		{Of: "internal/machine/probes", Libraries: probes, Own: []string{
+			"api", "host", "internal/finding", "internal/machine/mask", "internal/wake", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine",
+		}},
+	}
+}
+
+// alertRules covers the sender of alerts.
+func alertRules() []Rule {
+	return []Rule{
+		{Of: "internal/alerting", Own: []string{
+			"api", "internal/alerting/...", "internal/explain", "internal/finding", "kinds/alert", "lifecycle", "peer",
+		}},
+		{Of: "internal/alerting/decide", Own: []string{"api", "internal/finding"}},
+		{Of: "internal/alerting/notify", Own: []string{
+			"internal/finding", "internal/lazy", "internal/printable", "internal/retryafter", "kinds/alert",
+		}},
+	}
+}
+
+// siteRules covers the process that serves sites, and what feeds it.
+func siteRules() []Rule {
+	return []Rule{
+		{Of: "internal/forward", Libraries: []string{"golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"}},
+		{Of: "internal/routing", Own: []string{"internal/lazy"}},
+		{
+			Of: "internal/filter", Own: []string{"internal/forward", "internal/keyed", "internal/lobby", "internal/routing"},
+			Libraries: []string{"github.com/GehirnInc/crypt", "github.com/klauspost/compress/gzip", "golang.org/x/crypto/bcrypt"},
+		},
+		{Of: "internal/traffic", Own: []string{"api"}},
+		{
+			Of: "netstack/site",
+			Own: []string{
+				"api", "internal/filter", "internal/forward", "internal/lobby", "internal/routing", "internal/traffic", "internal/wake",
+				"netstack", "netstack/clat", "internal/lazy",
+			},
+			Libraries: []string{"golang.org/x/sync/errgroup"},
+		},
+		{Of: "daemon/follower", Libraries: system, Own: []string{
+			"api", "crdt", "host", "kinds/...", "lifecycle", "netstack/...", "peer", "peer/registry", "peer/turn",
+			"internal/forward", "internal/routing", "internal/traffic", "internal/wake",
+		}},
+	}
+}
+
+// fileRules returns the rules of the packages that read and print the files of users.
+func fileRules() []Rule {
+	return []Rule{
+		{
+			Of: "client/...", Own: []string{"api", "api/v1/...", "client", "internal/textfile", "kinds", "internal/lazy"},
+			Libraries: append([]string{"go.yaml.in/yaml/v4"}, wire...),
+		},
+		{
+			Of: "compose",
+			Own: []string{
+				"api", "api/v1", "client", "host", "internal/envfile", "internal/routing", "internal/textfile", "kinds/...", "sched",
+				"internal/lazy", "compose/internal/proxy",
+			},
+			Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
+		},
+		{
+			Of: "compose/internal/proxy", Own: []string{"internal/lazy", "internal/textfile"},
+			Libraries: []string{"github.com/BurntSushi/toml", "github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
+		},
+		{Of: "internal/textfile"},
+		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "internal/envfile", "kinds/secret"}},
+	}
+}
