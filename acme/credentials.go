@@ -7,9 +7,9 @@ import (
 
 	protocol "github.com/mholt/acmez/v3/acme"
 
+	"starling.dev/starling/acme/internal/dns01"
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/dns01"
 )
 
 // credentials are the values of the secrets that a site names for its orders.

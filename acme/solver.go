@@ -6,8 +6,8 @@ import (
 
 	protocol "github.com/mholt/acmez/v3/acme"
 
+	"starling.dev/starling/acme/internal/dns01"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/dns01"
 )
 
 // solver gives the proofs that the authority asks for.

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"starling.dev/starling/acme/acmetest"
+	"starling.dev/starling/acme/internal/dns01"
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/dev/dnstest"
-	"starling.dev/starling/internal/dns01"
 )
 
 func TestAWildcardAndItsApexByRFC2136(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/internal/machine/observe"
-	"starling.dev/starling/internal/machine/sleep"
 	"starling.dev/starling/netstack/linux"
 )
 

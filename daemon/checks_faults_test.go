@@ -6,8 +6,8 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/internal/machine/observe"
-	"starling.dev/starling/internal/machine/pressure"
 )
 
 func TestAFaultBeginsAndEndsInTheNextRoundOfChecks(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/netstack/site"

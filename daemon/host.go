@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/kinds/alert"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/machine/podlogs"
-	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/internal/machine/shipping"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"

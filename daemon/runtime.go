@@ -11,9 +11,9 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/internal/apparmor"
 	"starling.dev/starling/internal/machine/checks"
-	"starling.dev/starling/internal/machine/sleep"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"

@@ -6,10 +6,10 @@ import (
 	"io"
 	"time"
 
+	"starling.dev/starling/daemon/internal/probes"
+	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/internal/machine/checks"
 	"starling.dev/starling/internal/machine/mask"
-	"starling.dev/starling/internal/machine/probes"
-	"starling.dev/starling/internal/machine/sleep"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/oci"
 )

@@ -3,10 +3,10 @@ package daemon
 import (
 	"context"
 
+	"starling.dev/starling/daemon/internal/images"
+	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/internal/heap"
-	"starling.dev/starling/internal/machine/images"
 	"starling.dev/starling/internal/machine/mask"
-	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/store"
 )

@@ -11,9 +11,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/internal/machine/pressure"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"

@@ -34,7 +34,7 @@
 //
 // containerd's shim starts a logger for each task (`peer logger`, see [RunLogger]). The logger
 // hands the output to a keeper that all containers of the peer share, and that survives both
-// daemons (package internal/keeper). The keeper writes segments of limited size that anyone
+// daemons (package oci/internal/keeper). The keeper writes segments of limited size that anyone
 // can read and follow ([Runtime.Logs]).
 //
 // # Which containerd

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/keeper"
 	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/oci/internal/keeper"
 )
 
 // killAgain is the interval at which a guard kills after the deadline. A container that was

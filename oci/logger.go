@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/keeper"
 	"starling.dev/starling/internal/standby"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/oci/internal/keeper"
 )
 
 // File descriptors that containerd's shim passes to a logger process.

@@ -102,7 +102,7 @@ func outerRules() []Rule {
 		{Of: "netstack/dns64", Own: []string{"netstack/xlat"}, Libraries: []string{"github.com/miekg/dns"}},
 		{Of: "netstack/linux/firewall", Own: []string{"netstack", "netstack/linux/nft"},
 			Libraries: append([]string{"github.com/google/nftables"}, system...)},
-		{Of: "netstack/wireguard", Own: []string{"internal/udpstream", "internal/wake", "netstack", "netstack/linux"}, Libraries: kernel},
+		{Of: "netstack/wireguard", Own: []string{"netstack/wireguard/internal/udpstream", "internal/wake", "netstack", "netstack/linux"}, Libraries: kernel},
 		{Of: "netstack/...", Own: []string{"api", "host", "internal/lobby", "netstack/...", "internal/wake"}, Libraries: append([]string{"github.com/miekg/dns"}, kernel...)},
 		// Disk, connections and containerd.
 		{Of: "store", Own: []string{"api", "crdt", "internal/fsync"}, Libraries: append([]string{"github.com/dgraph-io/badger/v4"}, system...)},
@@ -112,7 +112,7 @@ func outerRules() []Rule {
 		}, system...)},
 		{Of: "gossip/join", Own: []string{"api", "crdt", "gossip", "identity", "internal/lobby"}},
 		{Of: "oci", Libraries: runtimes, Own: []string{
-			"api", "crdt", "host", "identity", "internal/keeper", "internal/keyed", "internal/printable",
+			"api", "crdt", "host", "identity", "oci/internal/keeper", "internal/keyed", "internal/printable",
 			"internal/standby", "internal/wake", "lifecycle", "netstack/relay",
 			"oci/confine", "oci/datadir", "oci/declared", "oci/fault", "oci/imagestore", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
 		}},
@@ -123,9 +123,9 @@ func outerRules() []Rule {
 		{Of: "oci/seed", Own: []string{"host", "oci/tree"}, Libraries: system},
 		{Of: "oci/users", Own: []string{"host", "oci/seed", "oci/tree"}, Libraries: runtimes},
 		{Of: "oci/datadir", Own: []string{"host"}, Libraries: runtimes},
-		{Of: "acme", Own: []string{"api", "host", "internal/dns01", "internal/retryafter", "internal/wake", "lifecycle"},
+		{Of: "acme", Own: []string{"api", "host", "acme/internal/dns01", "internal/retryafter", "internal/wake", "lifecycle"},
 			Libraries: []string{"github.com/mholt/acmez/v3"}},
-		{Of: "internal/dns01", Own: []string{"internal/wake"}, Libraries: []string{"github.com/libdns", "github.com/miekg/dns"}},
+		{Of: "acme/internal/dns01", Own: []string{"internal/wake"}, Libraries: []string{"github.com/libdns", "github.com/miekg/dns"}},
 		{Of: "internal/dev/dnstest", Libraries: []string{"github.com/miekg/dns"}},
 		{Of: "acme/acmetest", Libraries: []string{"github.com/letsencrypt/pebble/v2", "github.com/miekg/dns"}},
 		{Of: "vault", Own: []string{"api", "crdt", "internal/fsync", "internal/wake", "kinds/secret", "kinds/selector", "lifecycle", "peer"}},
@@ -202,7 +202,7 @@ func programRules() []Rule {
 		{Of: "release/...", Own: []string{"release", "internal/lazy"}, Libraries: []string{"aead.dev/minisign"}},
 		{Of: "internal/fsync"},
 		{Of: "internal/heap", Own: []string{"internal/wake"}},
-		{Of: "internal/keeper", Own: []string{"internal/heap", "internal/wake"}, Libraries: system},
+		{Of: "oci/internal/keeper", Own: []string{"internal/heap", "internal/wake"}, Libraries: system},
 		{Of: "internal/standby", Own: []string{"host", "internal/wake", "netstack/dns", "netstack/linux", "netstack/service"}, Libraries: system},
 		{Of: "internal/keyed"},
 		{Of: "internal/lobby"},
@@ -241,22 +241,22 @@ func machineRules() []Rule {
 			"internal/traffic",
 		}},
 		{Of: "internal/machine/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
-		{Of: "internal/machine/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
-		{Of: "internal/machine/sleep", Libraries: system, Own: []string{
-			"api", "api/v1", "internal/finding", "internal/machine/gate", "internal/machine/observe", "internal/wake", "kinds/pod",
+		{Of: "daemon/internal/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
+		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
+			"api", "api/v1", "internal/finding", "daemon/internal/gate", "internal/machine/observe", "internal/wake", "kinds/pod",
 			"lifecycle", "peer", "peer/engine",
 		}},
 		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
 			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
 			"internal/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
 		}},
-		{Of: "internal/udpstream", Own: []string{"internal/wake"}, Libraries: system},
+		{Of: "netstack/wireguard/internal/udpstream", Own: []string{"internal/wake"}, Libraries: system},
 		{Of: "internal/history", Own: []string{"api", "internal/traffic"}},
 		{Of: "internal/machine/usage", Libraries: system, Own: []string{
 			"api", "host", "internal/history", "internal/traffic", "internal/wake", "kinds", "kinds/pod", "kinds/volume", "lifecycle",
 			"netstack", "oci", "peer",
 		}},
-		{Of: "internal/machine/images", Own: []string{"internal/machine/pressure", "internal/wake", "oci/imagestore"}},
+		{Of: "daemon/internal/images", Own: []string{"daemon/internal/pressure", "internal/wake", "oci/imagestore"}},
 		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/printable", "internal/wake", "kinds"}},
 		{
 			Of: "internal/machine/podlogs", Libraries: system,
@@ -270,10 +270,10 @@ func machineRules() []Rule {
 				"internal/retryafter", "internal/wake", "oci",
 			}},
 		{Of: "internal/machine/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
-		{Of: "internal/machine/pressure", Libraries: system, Own: []string{
+		{Of: "daemon/internal/pressure", Libraries: system, Own: []string{
 			"api", "host", "internal/wake", "oci", "oci/imagestore", "peer", "peer/engine",
 		}},
-		{Of: "internal/machine/probes", Libraries: probes, Own: []string{
+		{Of: "daemon/internal/probes", Libraries: probes, Own: []string{
 			"api", "host", "internal/finding", "internal/machine/mask", "internal/wake", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine",
 		}},
 	}

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"starling.dev/starling/internal/machine/gate"
+	"starling.dev/starling/daemon/internal/gate"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer/engine"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/machine/pressure"
+	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci/imagestore"
 )
