@@ -10,8 +10,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/internal/machine/checks"
-	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/netstack/linux"
 )
 

@@ -6,8 +6,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
 )
 
 // faultCheck reports the faults of the container runtime and the disks. It only reads the monitor's last result, so it runs in

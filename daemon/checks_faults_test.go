@@ -7,7 +7,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/diagnose/observe"
 )
 
 func TestAFaultBeginsAndEndsInTheNextRoundOfChecks(t *testing.T) {

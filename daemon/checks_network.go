@@ -12,7 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
-	"starling.dev/starling/internal/machine/checks"
+	"starling.dev/starling/internal/diagnose/checks"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/machine/checks"
+	"starling.dev/starling/internal/diagnose/checks"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 )

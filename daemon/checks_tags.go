@@ -7,8 +7,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci/imagestore"

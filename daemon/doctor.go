@@ -16,7 +16,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
 	"starling.dev/starling/netstack/site"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/netstack/linux"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/internal/machine/mask"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/mask"
 	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"

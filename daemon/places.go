@@ -7,7 +7,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
-	"starling.dev/starling/internal/machine/checks"
+	"starling.dev/starling/internal/diagnose/checks"
 )
 
 // inviteAddresses returns the addresses for a token. Other places may be unable to dial this machine, so they include machines that

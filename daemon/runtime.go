@@ -13,7 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/internal/apparmor"
-	"starling.dev/starling/internal/machine/checks"
+	"starling.dev/starling/internal/diagnose/checks"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"

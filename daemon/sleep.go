@@ -8,8 +8,8 @@ import (
 
 	"starling.dev/starling/daemon/internal/probes"
 	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/internal/machine/checks"
-	"starling.dev/starling/internal/machine/mask"
+	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/diagnose/mask"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/oci"
 )

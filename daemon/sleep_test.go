@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/machine/checks"
+	"starling.dev/starling/internal/diagnose/checks"
 )
 
 func TestTheChecksSeeOnlyTheOutputSinceAPodWoke(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/gossip"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"

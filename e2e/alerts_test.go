@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"starling.dev/starling/internal/alerting/notify"
+	"starling.dev/starling/internal/diagnose/alerting/notify"
 )
 
 // receiver is a webhook on the lab's LAN, outside of the cluster.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 )
 
 func TestTunnelsAfterAJoinAreReportedOnlyIfTheyKeepFailing(t *testing.T) {

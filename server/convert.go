@@ -7,7 +7,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )

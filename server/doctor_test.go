@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/peer"
 )
 

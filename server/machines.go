@@ -16,7 +16,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/admit"
 	"starling.dev/starling/internal/audit"
-	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"

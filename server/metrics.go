@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/metrics"
 	"starling.dev/starling/volumes"
 )

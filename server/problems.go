@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
 )
 

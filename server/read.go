@@ -10,9 +10,9 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )

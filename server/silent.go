@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/finding"
-	"starling.dev/starling/internal/machine/observe"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
 )
 

@@ -17,7 +17,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/access"
 	"starling.dev/starling/internal/admit"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/internal/rollback"
 	"starling.dev/starling/peer"

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds"
 )
 

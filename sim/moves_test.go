@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/explain"
+	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/kinds/features"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/allow"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/netstack/policy"

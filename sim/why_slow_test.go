@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"

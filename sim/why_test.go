@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"

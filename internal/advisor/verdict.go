@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/measure"
 	"starling.dev/starling/internal/traffic"
 	"starling.dev/starling/kinds/deployment"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sched"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/machine"
 )
 

@@ -3,8 +3,8 @@ package metrics
 import (
 	"time"
 
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"

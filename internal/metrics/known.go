@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
 )
 

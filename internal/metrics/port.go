@@ -11,7 +11,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/netstack/service"

@@ -8,8 +8,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/explain"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/usage"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle"

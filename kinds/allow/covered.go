@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"

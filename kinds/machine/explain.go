@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"

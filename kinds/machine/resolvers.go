@@ -1,6 +1,6 @@
 package machine
 
-import "starling.dev/starling/internal/finding"
+import "starling.dev/starling/internal/diagnose/finding"
 
 // ResolversDown is the code of the finding that follows from the DNS queries that a machine forwards for its pods.
 const ResolversDown = "ResolversDown"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 )
 

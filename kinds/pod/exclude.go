@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"

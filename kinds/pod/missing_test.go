@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 )
 

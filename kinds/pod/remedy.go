@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )

@@ -6,7 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"
 )

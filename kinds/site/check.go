@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 )
 
 // expiryNotice is how long before its end a certificate becomes a finding.

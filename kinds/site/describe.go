@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/routing"
 	"starling.dev/starling/kinds/selector"
 	servicekind "starling.dev/starling/kinds/service"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/internal/backend"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"

@@ -2,7 +2,7 @@ package site
 
 import (
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle"
 )

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/pool"
 	servicekind "starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"

@@ -1,6 +1,6 @@
 package site
 
-import "starling.dev/starling/internal/finding"
+import "starling.dev/starling/internal/diagnose/finding"
 
 // The codes of the findings that follow from the requests that a machine has passed to pods.
 const (

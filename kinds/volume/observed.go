@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 )
 

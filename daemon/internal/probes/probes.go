@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/machine/mask"
+	"starling.dev/starling/internal/diagnose/mask"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"

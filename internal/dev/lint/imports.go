@@ -43,26 +43,26 @@ func coreRules() []Rule {
 		{Of: "internal/lazy"},
 		// Decisions: pure packages, and the core that consists of them.
 		{Of: "identity", Own: []string{"api", "crdt", "internal/fsync"}},
-		{Of: "lifecycle", Own: []string{"api", "internal/finding"}},
-		{Of: "internal/finding", Own: []string{"api", "internal/lazy"}},
+		{Of: "lifecycle", Own: []string{"api", "internal/diagnose/finding"}},
+		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/lazy"}},
 		{Of: "internal/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
-		{Of: "internal/explain", Own: []string{"api", "crdt", "internal/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/diagnose/explain", Own: []string{"api", "crdt", "internal/diagnose/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/loss", Own: []string{
-			"api", "internal/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
+			"api", "internal/diagnose/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
 		}},
 		{Of: "sched", Own: []string{"api"}},
 		{Of: "quorum", Own: []string{"crdt"}},
 		{Of: "rules", Own: []string{"api", "kinds/custom"}, Libraries: []string{"cel.dev/cel-go"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 		{Of: "kinds/...", Own: []string{
-			"api", "host", "internal/finding", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service", "netstack/policy",
+			"api", "host", "internal/diagnose/finding", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service", "netstack/policy",
 			"sched", "internal/keyproof", "internal/lazy",
 		}},
 		{
 			Of: "kinds/site",
 			Own: []string{
-				"api", "host", "internal/finding", "internal/lazy", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service",
+				"api", "host", "internal/diagnose/finding", "internal/lazy", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service",
 			},
 			Libraries: []string{"golang.org/x/net/idna"},
 		},
@@ -83,7 +83,7 @@ func coreRules() []Rule {
 		{Of: "peer/turn", Own: []string{"crdt", "host", "identity", "lifecycle", "peer/wire"}},
 		{Of: "peer/voters", Own: []string{"crdt", "host", "identity", "peer/turn", "peer/wire", "quorum", "sched"}},
 		{Of: "sim", Own: []string{
-			"api", "crdt", "host", "identity", "internal/admit", "internal/explain", "internal/finding", "internal/queue", "kinds/...",
+			"api", "crdt", "host", "identity", "internal/admit", "internal/diagnose/explain", "internal/diagnose/finding", "internal/queue", "kinds/...",
 			"lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault", "volumes/record", "volumes/volumetest",
 		}},
 		{Of: "internal/queue"},
@@ -154,8 +154,8 @@ func programRules() []Rule {
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
 			"internal/measure", "internal/traffic", "internal/history", "internal/machine/usage",
 			"internal/logs", "internal/machine/podlogs", "kinds/features", "kinds/selector", "internal/rollback", "internal/loss",
-			"internal/access", "internal/admit", "internal/explain", "internal/finding",
-			"internal/login", "internal/machine/backups", "internal/machine/observe", "internal/metrics", "internal/wake", "lifecycle",
+			"internal/access", "internal/admit", "internal/diagnose/explain", "internal/diagnose/finding",
+			"internal/login", "internal/machine/backups", "internal/diagnose/observe", "internal/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
 			"internal/lazy",
 		}},
@@ -169,7 +169,7 @@ func programRules() []Rule {
 			Libraries: []string{"google.golang.org/protobuf"},
 		},
 		{Of: "internal/advisor", Own: []string{
-			"api", "api/v1", "internal/finding", "internal/measure", "internal/traffic", "internal/wake", "kinds/deployment", "kinds/site",
+			"api", "api/v1", "internal/diagnose/finding", "internal/measure", "internal/traffic", "internal/wake", "kinds/deployment", "kinds/site",
 			"lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
 		{Of: "cmd/peer/internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
@@ -183,9 +183,9 @@ func programRules() []Rule {
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/advisor", "internal/measure", "internal/history", "internal/metrics", "kinds/machine",
 			"internal/logs", "internal/standby", "kinds/features", "kinds/selector",
-			"internal/alerting", "internal/explain", "internal/keyproof", "kinds/alert",
+			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/keyproof", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
-			"internal/apparmor", "internal/compat/format1", "internal/finding", "internal/fsync", "internal/heap", "internal/login",
+			"internal/apparmor", "internal/compat/format1", "internal/diagnose/finding", "internal/fsync", "internal/heap", "internal/login",
 			"internal/machine/...", "internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",
 			"kinds/volume", "lifecycle", "netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "peer/registry",
 			"peer/replica", "peer/turn", "peer/voters", "peer/wire", "server", "store", "upgrade", "vault", "volumes",
@@ -222,7 +222,7 @@ func programRules() []Rule {
 func remoteRules() []Rule {
 	return []Rule{
 		{Of: "remote", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
-			"api", "api/v1", "client", "internal/finding", "internal/fsync", "internal/login", "internal/progress", "internal/wake",
+			"api", "api/v1", "client", "internal/diagnose/finding", "internal/fsync", "internal/login", "internal/progress", "internal/wake",
 		}},
 		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
 	}
@@ -232,22 +232,22 @@ func remoteRules() []Rule {
 func machineRules() []Rule {
 	return []Rule{
 		{
-			Of:        "internal/machine/observe",
-			Own:       []string{"api", "api/v1", "internal/finding", "internal/logs", "internal/printable", "internal/wake", "kinds"},
+			Of:        "internal/diagnose/observe",
+			Own:       []string{"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/printable", "internal/wake", "kinds"},
 			Libraries: append([]string{"golang.org/x/sync/errgroup"}, wire...),
 		},
 		{Of: "internal/machine/...", Libraries: system, Own: []string{
-			"api", "api/v1", "internal/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...", "internal/lazy",
+			"api", "api/v1", "internal/diagnose/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...", "internal/lazy",
 			"internal/traffic",
 		}},
 		{Of: "internal/machine/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
 		{Of: "daemon/internal/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
 		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
-			"api", "api/v1", "internal/finding", "daemon/internal/gate", "internal/machine/observe", "internal/wake", "kinds/pod",
+			"api", "api/v1", "internal/diagnose/finding", "daemon/internal/gate", "internal/diagnose/observe", "internal/wake", "kinds/pod",
 			"lifecycle", "peer", "peer/engine",
 		}},
 		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
-			"api", "api/v1", "internal/explain", "internal/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
+			"api", "api/v1", "internal/diagnose/explain", "internal/diagnose/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
 			"internal/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
 		}},
 		{Of: "netstack/wireguard/internal/udpstream", Own: []string{"internal/wake"}, Libraries: system},
@@ -266,15 +266,15 @@ func machineRules() []Rule {
 		{Of: "internal/machine/shipping",
 			Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"},
 			Own: []string{
-				"api/v1", "internal/finding", "internal/fsync", "internal/logs", "internal/machine/podlogs", "internal/printable",
+				"api/v1", "internal/diagnose/finding", "internal/fsync", "internal/logs", "internal/machine/podlogs", "internal/printable",
 				"internal/retryafter", "internal/wake", "oci",
 			}},
-		{Of: "internal/machine/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
+		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
 		{Of: "daemon/internal/pressure", Libraries: system, Own: []string{
 			"api", "host", "internal/wake", "oci", "oci/imagestore", "peer", "peer/engine",
 		}},
 		{Of: "daemon/internal/probes", Libraries: probes, Own: []string{
-			"api", "host", "internal/finding", "internal/machine/mask", "internal/wake", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine",
+			"api", "host", "internal/diagnose/finding", "internal/diagnose/mask", "internal/wake", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine",
 		}},
 	}
 }
@@ -282,12 +282,12 @@ func machineRules() []Rule {
 // alertRules covers the sender of alerts.
 func alertRules() []Rule {
 	return []Rule{
-		{Of: "internal/alerting", Own: []string{
-			"api", "internal/alerting/...", "internal/explain", "internal/finding", "kinds/alert", "lifecycle", "peer",
+		{Of: "internal/diagnose/alerting", Own: []string{
+			"api", "internal/diagnose/alerting/...", "internal/diagnose/explain", "internal/diagnose/finding", "kinds/alert", "lifecycle", "peer",
 		}},
-		{Of: "internal/alerting/decide", Own: []string{"api", "internal/finding"}},
-		{Of: "internal/alerting/notify", Own: []string{
-			"internal/finding", "internal/lazy", "internal/printable", "internal/retryafter", "kinds/alert",
+		{Of: "internal/diagnose/alerting/decide", Own: []string{"api", "internal/diagnose/finding"}},
+		{Of: "internal/diagnose/alerting/notify", Own: []string{
+			"internal/diagnose/finding", "internal/lazy", "internal/printable", "internal/retryafter", "kinds/alert",
 		}},
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
 )
 

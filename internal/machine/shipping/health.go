@@ -8,7 +8,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/printable"
 )

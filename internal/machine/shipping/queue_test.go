@@ -16,7 +16,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
 	"starling.dev/starling/oci"
 )

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
 	"starling.dev/starling/internal/wake"

@@ -20,7 +20,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/machine/podlogs/logtest"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 )
 
 func doctorCommand(c *cli) *cobra.Command {

@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/finding"
+	"starling.dev/starling/internal/diagnose/finding"
 )
 
 // Exit codes of all commands. exec ends the exit code of its command.

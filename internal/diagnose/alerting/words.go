@@ -1,0 +1,72 @@
+package alerting
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/internal/diagnose/alerting/decide"
+	"starling.dev/starling/internal/diagnose/alerting/notify"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
+)
+
+const (
+	// maxID limits the bytes of an ID. A member chooses a part of the IDs of its own problems.
+	maxID = 200
+	// maxAffected limits the pods that a message names for one problem.
+	maxAffected = 100
+)
+
+// idOf returns a problem's ID, in a form whose size is known.
+func idOf(p explain.Problem) string {
+	id := strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' || strings.ContainsRune(`"\<>&`, r) {
+			return '_'
+		}
+		return r
+	}, p.ID())
+	return id[:min(len(id), maxID)]
+}
+
+func partsOf(id string) (object, code string) {
+	object, rest, _ := strings.Cut(id, ":")
+	code, _, _ = strings.Cut(rest, ":")
+	return object, code
+}
+
+// masked returns a problem without credentials. Any of its texts may quote a program or a spec, and come from an older peer.
+func masked(p explain.Problem) explain.Problem {
+	for _, text := range []*string{&p.Sentence, &p.Remedy.Text, &p.Remedy.Command} {
+		*text = finding.MaskCredentials(*text)
+	}
+	return p
+}
+
+// problemsOf describes entries for a message. words may lack those that only an earlier sender has seen.
+func problemsOf(entries []decide.Entry, words map[string]explain.Problem) []notify.Problem {
+	var firing, resolved []notify.Problem
+	for _, e := range entries {
+		seen := masked(words[e.ID])
+		p := notify.Problem{ID: e.ID, State: notify.Firing, Severity: e.Severity.String(), Since: e.Began()}
+		p.Object, p.Code = partsOf(e.ID)
+		p.Cause = cmp.Or(seen.Sentence, fmt.Sprintf("an earlier sender has found %s at %s", p.Code, p.Object))
+		if seen.Sentence != "" && seen.Severity < e.Severity {
+			p.Cause = fmt.Sprintf("an earlier sender has found it more severe than this: %s", seen.Sentence)
+		}
+		if e.Ended != 0 {
+			p.State, p.Ended, p.Missed = notify.Resolved, time.Unix(e.Ended, 0).UTC(), e.Told == 0
+			resolved = append(resolved, p)
+			continue
+		}
+
+		p.Remedy, p.Command = seen.Remedy.Text, seen.Remedy.Command
+		for _, key := range seen.Affected[:min(len(seen.Affected), maxAffected)] {
+			p.Affected = append(p.Affected, key.String())
+		}
+		firing = append(firing, p)
+	}
+	return slices.Concat(firing, resolved)
+}

@@ -1,0 +1,230 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/engine"
+)
+
+// Problem is one thing that is wrong in the cluster, however many pods and machines show it. It is a finding, or the cause that
+// holds up an object. Its Object is never a pod of a deployment or job, but that workload.
+type Problem struct {
+	finding.Finding
+	// Affected lists the pods that show the problem or, for a machine that is silent or lacks a majority, the objects that wait for it.
+	// It is sorted.
+	Affected []api.Key
+	// Witnesses lists the machines that observe the problem, that of the finding first. It has "" if the replicated state shows it.
+	Witnesses []string
+}
+
+// ID identifies a problem on every machine, for as long as it lasts.
+func (p Problem) ID() string {
+	return strings.TrimSuffix(p.Object.String()+":"+p.Code+":"+p.Figures[finding.FigureCheck], ":")
+}
+
+// unreadyFor is how long an object may wait for its readiness probe before that is a problem.
+const unreadyFor = 2 * time.Minute
+
+// Problems returns the problems of some objects, the worst first. The list should hold all objects.
+func Problems(e *Explainer, all []engine.Seen) []Problem {
+	e.Know(all)
+
+	var list []Problem
+	waiting := map[string][]api.Key{} // by silent machine
+	for _, s := range all {
+		key := s.Object.Key
+		if OwnerOf(s) != key || e.hidden(key) || Expelled(e.core, key) {
+			continue
+		}
+
+		chain := e.chainOf(s)
+		if machine := awaitedMachine(chain); machine != "" && key != machineKey(machine) {
+			waiting[machine] = append(waiting[machine], key)
+			list = append(list, besideSilence(e, s)...)
+		} else if p, ok := heldUp(e, s, chain); ok {
+			list = append(list, p)
+		}
+		if s.Eval.Silent == "" { // otherwise the cause includes the reason, and the rest is outdated
+			list = append(list, ownFindings(e, s)...)
+		}
+	}
+
+	for i, p := range list {
+		if p.Code == api.MachineSilent && p.Object == machineKey(p.Object.Name) {
+			list[i].Affected = waiting[p.Object.Name]
+		}
+		if intended(e, list[i]) {
+			list[i].Severity, list[i].Intended = finding.Notice, true
+		}
+	}
+	blameMajority(e, list)
+	return fold(list)
+}
+
+// blameMajority turns the problems of the objects that wait for a majority into that of this machine, if it reaches none.
+// They keep their severity, so the machine's problem is as bad as the worst of them.
+func blameMajority(e *Explainer, list []Problem) {
+	for _, cause := range e.NoQuorum() {
+		for i, p := range list {
+			if p.Code == api.NoMajority && p.Object != cause.Object {
+				list[i] = Problem{Finding: cause, Affected: []api.Key{p.Object}}
+				list[i].Severity = p.Severity
+			}
+		}
+	}
+}
+
+// OwnerOf returns the workload that has made a pod. For any other object, it returns the object's own key.
+func OwnerOf(s engine.Seen) api.Key {
+	if table := s.Kind.Table; table.HasContainers && table.OnMachine {
+		if parent, err := kinds.Catalog().KeyFromString(s.Object.Fields.String(engine.FieldParent)); err == nil {
+			return parent
+		}
+	}
+	return s.Object.Key
+}
+
+// awaitedMachine returns the silent machine at the end of a chain, or "".
+func awaitedMachine(chain []Link) string {
+	if len(chain) == 0 {
+		return ""
+	}
+
+	last := chain[len(chain)-1]
+	if last.Code == api.MachineSilent {
+		return cmp.Or(last.Of.Eval.Silent, last.Machine)
+	}
+	return last.Of.Eval.Silent
+}
+
+// heldUp returns the cause that holds up an object. It returns false if the object only needs more time.
+func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
+	if len(chain) == 0 {
+		return Problem{}, false
+	}
+
+	last := chain[len(chain)-1]
+	code := cmp.Or(last.Code, last.Result.Code)
+	if code == "" && last.Result.Failures > 0 { // a retry is running
+		code, _ = e.scene.LastFailure(last.Of.Object.Key, last.Step)
+	}
+	switch {
+	case last.Of.Eval.Silent != "":
+		code = api.MachineSilent
+	case last.State == lifecycle.StateBlocked, last.State == lifecycle.StateRetrying, last.Result.Failures > 0:
+	case last.Step == api.TargetReady && !last.Since.IsZero() && e.scene.Now.Sub(last.Since) > unreadyFor:
+	default:
+		return Problem{}, false
+	}
+
+	p := Problem{Finding: e.causeOf(s, chain, maxDepth)}
+	p.Object, p.Code, p.Severity = s.Object.Key, cmp.Or(code, finding.HeldUp), finding.Critical
+	p.Observed = time.Time{} // an observation may word the cause, but the steps show the problem
+	p.Intended = waitsForIntent(e, chain, maxDepth)
+	if last.Of.Eval.Silent != "" {
+		p.Since = last.Of.Eval.SilentSince
+	}
+
+	working, others := podsOf(e, s)
+	p.Affected = others
+	serves := s.Kind.Explainer.Serves
+	if working > 0 || (serves != nil && s.Eval.Silent == "" && serves(subject(s))) {
+		p.Severity = finding.Warning
+	}
+	return p, true
+}
+
+// besideSilence returns the cause that holds up a workload's pods on the machines that are not silent, if there is one.
+func besideSilence(e *Explainer, s engine.Seen) []Problem {
+	_, others := podsOf(e, s)
+	for _, key := range others {
+		pod, _ := e.see(key)
+		if chain := e.chainOf(pod); awaitedMachine(chain) == "" {
+			if p, ok := heldUp(e, s, chain); ok {
+				return []Problem{p}
+			}
+		}
+	}
+	return nil
+}
+
+// podsOf returns how many of a workload's pods work, and the others. It returns none unless the workload needs one to work at all.
+func podsOf(e *Explainer, s engine.Seen) (working int, others []api.Key) {
+	for _, group := range e.supports(s) {
+		for _, key := range group.Keys {
+			pod, ok := e.see(key)
+			switch {
+			case !ok || !group.Vital || OwnerOf(pod) != s.Object.Key:
+			case subject(pod).Works():
+				working++
+			default:
+				others = append(others, key)
+			}
+		}
+	}
+	return working, others
+}
+
+// ownFindings returns the findings about an object and its pods, without those that it inherits from others.
+func ownFindings(e *Explainer, s engine.Seen) (list []Problem) {
+	key := s.Object.Key
+	for _, f := range e.Findings(key) {
+		p := Problem{Finding: f}
+		if f.Continues != "" {
+			p.Code, p.Since = f.Continues, time.Time{} // the finding has the time of the last error
+		}
+		if origin, ok := e.see(f.Object); f.Object != key && (!ok || OwnerOf(origin) != key) {
+			continue
+		}
+		if f.Object != key {
+			p.Object, p.Affected = key, []api.Key{f.Object}
+		}
+		p.Finding = withCause(e, s, p.Finding)
+		list = append(list, p)
+	}
+	return list
+}
+
+// fold merges the problems with the same ID into the worst of them, and sorts the result.
+func fold(list []Problem) (folded []Problem) {
+	slices.SortStableFunc(list, func(a, b Problem) int { return cmp.Or(cmp.Compare(b.Severity, a.Severity), a.Object.Compare(b.Object)) })
+
+	index := map[string]int{}
+	for _, p := range list {
+		i, known := index[p.ID()]
+		if !known {
+			p.Witnesses = []string{witnessOf(p)}
+			index[p.ID()], folded = len(folded), append(folded, p)
+			continue
+		}
+
+		first := &folded[i]
+		first.Affected = append(first.Affected, p.Affected...)
+		if !slices.Contains(first.Witnesses, witnessOf(p)) {
+			first.Witnesses = append(first.Witnesses, witnessOf(p))
+		}
+		if !p.Since.IsZero() && (first.Since.IsZero() || p.Since.Before(first.Since)) {
+			first.Since = p.Since
+		}
+	}
+
+	for i := range folded {
+		slices.SortFunc(folded[i].Affected, api.Key.Compare)
+		folded[i].Affected = slices.Compact(folded[i].Affected)
+	}
+	return folded
+}
+
+func witnessOf(p Problem) string {
+	if p.Observed.IsZero() && !p.IsReported() {
+		return ""
+	}
+	return p.Machine
+}

@@ -1,0 +1,160 @@
+package observe
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/diagnose/finding"
+)
+
+// Check looks at one aspect of this machine.
+type Check struct {
+	Name string
+	// Every is the time between two runs, unless somebody asks earlier.
+	Every time.Duration
+	// Changed delivers a value when the findings should be spread before the next round. It is never closed. Optional.
+	Changed <-chan struct{}
+	// Run returns the findings in the words of `peer doctor`. One without an object is about this machine, and one without a
+	// severity is a warning. Findings count even if it also returns an error.
+	Run func(context.Context) ([]*apiv1.Finding, error)
+}
+
+// local holds the findings of this machine's checks.
+type local struct {
+	checks []Check
+
+	running chan struct{} // capacity 1: held while checks run, so that their results are stored in order
+
+	mu      sync.Mutex // guards the fields below
+	results []result   // of each check
+	began   time.Time  // of the check that is running, or zero
+	active  string     // its name
+	version uint64     // grows when a finding appears, disappears or changes its words
+
+	stopNotice []*apiv1.Finding // once the peer is about to end
+}
+
+type result struct {
+	at    time.Time
+	found []*apiv1.Finding // never modified
+}
+
+// lifetime returns how long a result counts. A warning is checked again soon, so that it ends when a person has fixed its cause.
+func (r result) lifetime(c Check) time.Duration {
+	if slices.ContainsFunc(r.found, func(f *apiv1.Finding) bool { return f.GetSeverity() != finding.Notice.String() }) {
+		return min(c.Every, time.Minute)
+	}
+	return c.Every
+}
+
+func newLocal(checks []Check) *local {
+	return &local{checks: checks, running: make(chan struct{}, 1), results: make([]result, len(checks))}
+}
+
+// look runs the checks that are due. If fresh is set, those are due that have not begun since the call.
+func (l *local) look(ctx context.Context, self string, now func() time.Time, fresh bool) {
+	asked := now()
+	select {
+	case l.running <- struct{}{}:
+		defer func() { <-l.running }()
+	case <-ctx.Done():
+		return
+	}
+
+	for i, c := range l.checks {
+		last := l.results[i] // only the holder of running writes it
+		age := asked.Sub(last.at)
+		if !last.at.IsZero() && (age < 0 || (!fresh && age < last.lifetime(c))) {
+			continue
+		}
+
+		began := now()
+		l.setActive(c.Name, began)
+		found, err := c.Run(ctx)
+		l.setActive("", time.Time{})
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			found = append(found, &apiv1.Finding{
+				What: "checks", Code: finding.ChecksUnavailable, Rule: fmt.Sprintf("the check of %s failed: %v", c.Name, err),
+			})
+		}
+		l.store(i, result{began, completed(found, last.found, self, began)})
+	}
+}
+
+func (l *local) setActive(name string, began time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.active, l.began = name, began
+}
+
+// stuck returns a finding if a check has been running for too long. No other check runs meanwhile.
+func (l *local) stuck(self string, now time.Time) []*apiv1.Finding {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.began.IsZero() || now.Sub(l.began) < longestLook {
+		return nil
+	}
+	return completed([]*apiv1.Finding{{
+		What: "checks", Code: finding.ChecksUnavailable, SinceMs: l.began.UnixMilli(),
+		Rule: fmt.Sprintf("the check of %s does not end, so the machine's other findings may be out of date", l.active),
+	}}, nil, self, now)
+}
+
+// completed fills in the defaults of findings. Those that were there before keep the time at which they were first seen.
+func completed(found, before []*apiv1.Finding, self string, now time.Time) []*apiv1.Finding {
+	for _, f := range found {
+		if f.Object == nil {
+			f.Object = &apiv1.Key{Kind: "Machine", Name: self}
+		}
+		if f.Code == "" {
+			f.Code, f.Figures = finding.MachineCheck, map[string]string{finding.FigureCheck: f.What}
+		}
+		f.Severity = cmp.Or(f.Severity, finding.Warning.String())
+		f.Machine, f.ObservedMs = self, now.UnixMilli()
+
+		i := slices.IndexFunc(before, func(old *apiv1.Finding) bool { return sameProblem(old, f) })
+		if i >= 0 {
+			f.SinceMs = cmp.Or(f.SinceMs, before[i].SinceMs)
+		}
+		f.SinceMs = cmp.Or(f.SinceMs, now.UnixMilli())
+	}
+	return found
+}
+
+func sameProblem(a, b *apiv1.Finding) bool {
+	return a.Code == b.Code && a.What == b.What && proto.Equal(a.Object, b.Object)
+}
+
+func (l *local) store(i int, r result) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	unchanged := slices.EqualFunc(l.results[i].found, r.found, func(a, b *apiv1.Finding) bool {
+		return sameProblem(a, b) && a.Rule == b.Rule && a.Severity == b.Severity
+	})
+	if !unchanged {
+		l.version++
+	}
+	l.results[i] = r
+}
+
+// current returns all findings, which must not be modified, and their version.
+func (l *local) current() (found []*apiv1.Finding, version uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	found = slices.Clone(l.stopNotice)
+	for _, r := range l.results {
+		found = append(found, r.found...)
+	}
+	return found, l.version
+}

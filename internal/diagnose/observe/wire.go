@@ -1,0 +1,73 @@
+package observe
+
+import (
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds"
+)
+
+// Decode turns the finding of a check, which has the words of `peer doctor`, into one with whole sentences.
+func Decode(f *apiv1.Finding) finding.Finding {
+	key := api.Key{Kind: f.GetObject().GetKind(), Namespace: f.GetObject().GetNamespace(), Name: f.GetObject().GetName()}
+	out := finding.Finding{
+		Object: key, Code: f.GetCode(), Severity: finding.ParseSeverity(f.GetSeverity()), Machine: f.GetMachine(), Figures: f.GetFigures(),
+		Since: timeOf(f.GetSinceMs()), Observed: timeOf(f.GetObservedMs()), Remedy: finding.Remedy{Command: f.GetCommand()},
+	}
+
+	out.Sentence = fmt.Sprintf("%s on %s: %s", f.GetWhat(), f.GetMachine(), f.GetRule())
+	if f.GetWhat() == key.String() {
+		out.Sentence = fmt.Sprintf("%s: %s", key, f.GetRule())
+	}
+
+	switch remedy := f.GetRemedy(); {
+	case remedy == "":
+	case kinds.Catalog().Table(key.Kind).IsMachine:
+		out.Remedy.Text = fmt.Sprintf("On %s, %s", key.Name, remedy) // without a full stop, since it may end with a command
+	case key.Name == "":
+		out.Remedy.Text = fmt.Sprintf("On %s, %s.", f.GetMachine(), remedy)
+	default:
+		first, size := utf8.DecodeRuneInString(remedy)
+		out.Remedy.Text = string(unicode.ToUpper(first)) + remedy[size:] + "."
+	}
+	return out
+}
+
+// Encode returns a finding in the form of the API.
+func Encode(f finding.Finding) *apiv1.Finding {
+	return &apiv1.Finding{
+		What: f.Object.String(), Rule: f.Sentence, Remedy: f.Remedy.Text, Command: f.Remedy.Command,
+		Object: &apiv1.Key{Kind: f.Object.Kind, Namespace: f.Object.Namespace, Name: f.Object.Name},
+		Code:   f.Code, Severity: f.Severity.String(), Machine: f.Machine, Figures: f.Figures,
+		SinceMs: millis(f.Since), ObservedMs: millis(f.Observed),
+	}
+}
+
+// ForDoctor is like Encode, and writes the remedy as a clause, as the findings of checks have it.
+func ForDoctor(f finding.Finding) *apiv1.Finding {
+	out := Encode(f)
+	if text := strings.TrimSuffix(out.Remedy, "."); text != "" {
+		out.Remedy = strings.ToLower(text[:1]) + text[1:]
+	}
+	return out
+}
+
+func timeOf(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms)
+}
+
+func millis(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixMilli()
+}
