@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/mask"
-	"starling.dev/starling/internal/machine/usage"
+	"starling.dev/starling/internal/telemetry/usage"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"

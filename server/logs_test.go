@@ -13,7 +13,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/internal/machine/podlogs/logtest"
+	"starling.dev/starling/internal/logs/podlogs/logtest"
 )
 
 // interrupted is a server that is told to stop during each call for logs.

@@ -12,8 +12,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/measure"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/measure"
+	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/oci"
 )
 

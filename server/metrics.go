@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/metrics"
+	"starling.dev/starling/internal/telemetry/metrics"
 	"starling.dev/starling/volumes"
 )
 

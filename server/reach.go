@@ -14,7 +14,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/measure"
+	"starling.dev/starling/internal/telemetry/measure"
 )
 
 // The limits of one message from another member, after decompression. Without them, a member could take all of

@@ -8,8 +8,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/history"
-	"starling.dev/starling/internal/measure"
+	"starling.dev/starling/internal/telemetry/history"
+	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )

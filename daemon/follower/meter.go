@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/netstack/service"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 )
 
 // maxLogged limits each text of an entry of the access log, in bytes.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 )
 
 // countRoute counts a request as its visitor saw it.

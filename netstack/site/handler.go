@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/filter"
 	"starling.dev/starling/internal/forward"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 )
 
 // handler finds the route of each request.

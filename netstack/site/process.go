@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/internal/wake"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 )
 
 // State is the complete input of a machine's server for sites.

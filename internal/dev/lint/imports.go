@@ -152,10 +152,10 @@ func programRules() []Rule {
 		// A running peer, and its clients.
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
-			"internal/measure", "internal/traffic", "internal/history", "internal/machine/usage",
-			"internal/logs", "internal/machine/podlogs", "kinds/features", "kinds/selector", "internal/rollback", "internal/loss",
+			"internal/telemetry/measure", "internal/telemetry/traffic", "internal/telemetry/history", "internal/telemetry/usage",
+			"internal/logs", "internal/logs/podlogs", "kinds/features", "kinds/selector", "internal/rollback", "internal/loss",
 			"internal/access", "internal/admit", "internal/diagnose/explain", "internal/diagnose/finding",
-			"internal/login", "internal/machine/backups", "internal/diagnose/observe", "internal/metrics", "internal/wake", "lifecycle",
+			"internal/login", "internal/machine/backups", "internal/diagnose/observe", "internal/telemetry/metrics", "internal/wake", "lifecycle",
 			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
 			"internal/lazy",
 		}},
@@ -164,12 +164,12 @@ func programRules() []Rule {
 			"peer", "peer/engine", "vault",
 		}},
 		{
-			Of:        "internal/measure",
-			Own:       []string{"api", "api/v1", "internal/history", "internal/logs", "internal/printable", "internal/traffic"},
+			Of:        "internal/telemetry/measure",
+			Own:       []string{"api", "api/v1", "internal/telemetry/history", "internal/logs", "internal/printable", "internal/telemetry/traffic"},
 			Libraries: []string{"google.golang.org/protobuf"},
 		},
-		{Of: "internal/advisor", Own: []string{
-			"api", "api/v1", "internal/diagnose/finding", "internal/measure", "internal/traffic", "internal/wake", "kinds/deployment", "kinds/site",
+		{Of: "internal/telemetry/advisor", Own: []string{
+			"api", "api/v1", "internal/diagnose/finding", "internal/telemetry/measure", "internal/telemetry/traffic", "internal/wake", "kinds/deployment", "kinds/site",
 			"lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
 		{Of: "cmd/peer/internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
@@ -181,7 +181,7 @@ func programRules() []Rule {
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
-			"internal/advisor", "internal/measure", "internal/history", "internal/metrics", "kinds/machine",
+			"internal/telemetry/advisor", "internal/telemetry/measure", "internal/telemetry/history", "internal/telemetry/metrics", "kinds/machine",
 			"internal/logs", "internal/standby", "kinds/features", "kinds/selector",
 			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/keyproof", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
@@ -238,7 +238,7 @@ func machineRules() []Rule {
 		},
 		{Of: "internal/machine/...", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...", "internal/lazy",
-			"internal/traffic",
+			"internal/telemetry/traffic",
 		}},
 		{Of: "internal/machine/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
 		{Of: "daemon/internal/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
@@ -246,27 +246,27 @@ func machineRules() []Rule {
 			"api", "api/v1", "internal/diagnose/finding", "daemon/internal/gate", "internal/diagnose/observe", "internal/wake", "kinds/pod",
 			"lifecycle", "peer", "peer/engine",
 		}},
-		{Of: "internal/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
-			"api", "api/v1", "internal/diagnose/explain", "internal/diagnose/finding", "internal/machine/usage", "internal/traffic", "internal/wake", "kinds/...",
+		{Of: "internal/telemetry/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
+			"api", "api/v1", "internal/diagnose/explain", "internal/diagnose/finding", "internal/telemetry/usage", "internal/telemetry/traffic", "internal/wake", "kinds/...",
 			"internal/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
 		}},
 		{Of: "netstack/wireguard/internal/udpstream", Own: []string{"internal/wake"}, Libraries: system},
-		{Of: "internal/history", Own: []string{"api", "internal/traffic"}},
-		{Of: "internal/machine/usage", Libraries: system, Own: []string{
-			"api", "host", "internal/history", "internal/traffic", "internal/wake", "kinds", "kinds/pod", "kinds/volume", "lifecycle",
+		{Of: "internal/telemetry/history", Own: []string{"api", "internal/telemetry/traffic"}},
+		{Of: "internal/telemetry/usage", Libraries: system, Own: []string{
+			"api", "host", "internal/telemetry/history", "internal/telemetry/traffic", "internal/wake", "kinds", "kinds/pod", "kinds/volume", "lifecycle",
 			"netstack", "oci", "peer",
 		}},
 		{Of: "daemon/internal/images", Own: []string{"daemon/internal/pressure", "internal/wake", "oci/imagestore"}},
 		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/printable", "internal/wake", "kinds"}},
 		{
-			Of: "internal/machine/podlogs", Libraries: system,
+			Of: "internal/logs/podlogs", Libraries: system,
 			Own: []string{"api/v1", "host", "internal/fsync", "internal/logs", "internal/wake", "oci"},
 		},
-		{Of: "internal/machine/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/machine/podlogs"}},
-		{Of: "internal/machine/shipping",
+		{Of: "internal/logs/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/logs/podlogs"}},
+		{Of: "internal/logs/shipping",
 			Libraries: []string{"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"},
 			Own: []string{
-				"api/v1", "internal/diagnose/finding", "internal/fsync", "internal/logs", "internal/machine/podlogs", "internal/printable",
+				"api/v1", "internal/diagnose/finding", "internal/fsync", "internal/logs", "internal/logs/podlogs", "internal/printable",
 				"internal/retryafter", "internal/wake", "oci",
 			}},
 		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
@@ -301,18 +301,18 @@ func siteRules() []Rule {
 			Of: "internal/filter", Own: []string{"internal/forward", "internal/keyed", "internal/lobby", "internal/routing"},
 			Libraries: []string{"github.com/GehirnInc/crypt", "github.com/klauspost/compress/gzip", "golang.org/x/crypto/bcrypt"},
 		},
-		{Of: "internal/traffic", Own: []string{"api"}},
+		{Of: "internal/telemetry/traffic", Own: []string{"api"}},
 		{
 			Of: "netstack/site",
 			Own: []string{
-				"api", "internal/filter", "internal/forward", "internal/lobby", "internal/routing", "internal/traffic", "internal/wake",
+				"api", "internal/filter", "internal/forward", "internal/lobby", "internal/routing", "internal/telemetry/traffic", "internal/wake",
 				"netstack", "netstack/clat", "internal/lazy",
 			},
 			Libraries: []string{"golang.org/x/sync/errgroup"},
 		},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "kinds/...", "lifecycle", "netstack/...", "peer", "peer/registry", "peer/turn",
-			"internal/forward", "internal/routing", "internal/traffic", "internal/wake",
+			"internal/forward", "internal/routing", "internal/telemetry/traffic", "internal/wake",
 		}},
 	}
 }

@@ -14,7 +14,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"

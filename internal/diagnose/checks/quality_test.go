@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/traffic"
+	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 )

@@ -14,7 +14,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/internal/measure"
+	"starling.dev/starling/internal/telemetry/measure"
 )
 
 const logsHelp = `Print the output of a container, on any machine of the cluster; for a deployment or job, of one of its pods.
