@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/textfile"
+	"starling.dev/starling/internal/spec/textfile"
 )
 
 // Limits of a project's files. Nodes and bytes count for all files together, and those of an alias each time.

@@ -16,7 +16,7 @@ import (
 	loaderpaths "github.com/compose-spec/compose-go/v2/paths"
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/spec/envfile"
 )
 
 // maxServices is the maximum number of services in a project.

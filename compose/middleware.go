@@ -15,7 +15,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/secret"
 )
 

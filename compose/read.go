@@ -15,7 +15,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/textfile"
+	"starling.dev/starling/internal/spec/textfile"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"

@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/machine/shares"
+	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/wireguard"

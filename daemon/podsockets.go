@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"starling.dev/starling/internal/podsocket"
+	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/peer"
 )
 

@@ -13,7 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/internal/telemetry/advisor"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/internal/telemetry/metrics"

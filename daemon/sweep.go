@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"starling.dev/starling/internal/machine/shares"
+	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/peer"
 )
 

@@ -14,7 +14,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 )
 
 // BenchmarkUserWrites compares the median time of a write by an operator, over TLS and with its audit record, with that of root's on

@@ -23,7 +23,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/lab"
 )
 

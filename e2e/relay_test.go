@@ -9,7 +9,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 )
 
 const podOnMember = `kind: Pod

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/machine/shares"
+	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/oci"

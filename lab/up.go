@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/machine/shares"
+	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/netstack/site"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"

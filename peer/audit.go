@@ -1,6 +1,6 @@
 package peer
 
-import "starling.dev/starling/internal/audit"
+import "starling.dev/starling/internal/auth/audit"
 
 // recordAudit adds the record of a request to this machine's trail.
 func recordAudit(c *Core, req Write, set [16]byte) {

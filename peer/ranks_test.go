@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/audit"
 )
 
 // demote asks a node to demote itself in bob's name, and returns its refusal.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 )
 
 // KeepLogin stores the context of a login, makes it the current one, and returns its name. Unless a name is wanted, it replaces

@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )

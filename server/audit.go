@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/peer"
 )
 

@@ -11,9 +11,9 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/audit"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/peer"
 )
 

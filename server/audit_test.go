@@ -15,8 +15,8 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/peer"
 )
 

@@ -12,10 +12,10 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/admit"
-	"starling.dev/starling/internal/login"
-	"starling.dev/starling/internal/podsocket"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/internal/auth/podsocket"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
 )
 

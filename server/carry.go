@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/peer"
 )
 

@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 )

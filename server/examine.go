@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/peer"
 )

@@ -10,7 +10,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/auth/access"
 )
 
 // The servers have no core, so a call that passed the gate would not get this answer.

@@ -16,7 +16,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/dev/bench/rig"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/volume"

@@ -8,9 +8,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/data/loss"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/loss"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes/record"

@@ -14,10 +14,10 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/admit"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )

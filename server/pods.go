@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/podsocket"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/podsocket"
 )
 
 // identifyPod returns the caller on a pod's socket. The gate treats it like a user, also in a cluster without users.

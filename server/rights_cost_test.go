@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
 )
 

@@ -12,8 +12,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/admit"
-	"starling.dev/starling/internal/rollback"
+	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/admit"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"

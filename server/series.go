@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/access"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/lifecycle"

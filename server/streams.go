@@ -13,7 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"

@@ -12,8 +12,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/peer"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
-	"starling.dev/starling/internal/audit"
-	"starling.dev/starling/internal/machine/backups"
-	"starling.dev/starling/internal/rollback"
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/data/backups"
+	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )

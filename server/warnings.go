@@ -8,8 +8,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"

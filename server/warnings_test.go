@@ -5,8 +5,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/access"
-	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"

@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/rollback"
+	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/pod"

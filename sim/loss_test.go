@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/loss"
+	"starling.dev/starling/internal/data/loss"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/sim/random"

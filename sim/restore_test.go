@@ -10,7 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/rollback"
+	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/volume"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/admit"
+	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"

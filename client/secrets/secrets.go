@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/envfile"
+	"starling.dev/starling/internal/spec/envfile"
 	"starling.dev/starling/kinds/secret"
 )
 

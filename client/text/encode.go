@@ -17,7 +17,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/textfile"
+	"starling.dev/starling/internal/spec/textfile"
 	"starling.dev/starling/kinds"
 )
 

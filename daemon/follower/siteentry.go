@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/forward"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/secret"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"

@@ -19,7 +19,7 @@ import (
 
 	"starling.dev/starling/internal/keyed"
 	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 // askForConsent does forward authentication. A status of 200 to 299 admits the request, and any other response goes to the visitor.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/internal/forward"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 // Filters holds the password cache and the compressors of all routes. It is safe for concurrent use.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 // cutPrefix returns the rest of a request's path after a prefix, as the visitor has written it, and its query with the question mark.

@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"

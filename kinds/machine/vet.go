@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/keyproof"
+	"starling.dev/starling/internal/auth/keyproof"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"

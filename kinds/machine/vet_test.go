@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/keyproof"
+	"starling.dev/starling/internal/auth/keyproof"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/lifecycle"

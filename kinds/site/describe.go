@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/selector"
 	servicekind "starling.dev/starling/kinds/service"
 	"starling.dev/starling/lifecycle"

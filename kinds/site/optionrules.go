@@ -10,7 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 var (

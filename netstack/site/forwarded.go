@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/internal/filter"
 	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 // origin says who sent a request, and how.

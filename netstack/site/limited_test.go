@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 func TestRoutesThatEndRequestsAtTheirLimits(t *testing.T) {

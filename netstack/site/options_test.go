@@ -16,7 +16,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 // front is a handler before a pod that describes each request, and a service for authentication that admits the cookie "good".

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 // RefusingRoute describes a route whose list of permitted addresses has recently admitted nobody.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 func TestRoutesThatAdmitNobody(t *testing.T) {

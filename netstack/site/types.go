@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/forward"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 // Site maps requests for some hosts to services. It is immutable.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"starling.dev/starling/internal/textfile"
+	"starling.dev/starling/internal/spec/textfile"
 )
 
 // maxFile is the most bytes in a file of settings.

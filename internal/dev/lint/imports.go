@@ -37,7 +37,7 @@ func Rules() []Rule {
 func coreRules() []Rule {
 	return []Rule{
 		// Basic vocabulary, used everywhere.
-		{Of: "api", Own: []string{"internal/textfile"}, Libraries: []string{"go.yaml.in/yaml/v4"}},
+		{Of: "api", Own: []string{"internal/spec/textfile"}, Libraries: []string{"go.yaml.in/yaml/v4"}},
 		{Of: "api/v1/...", Own: []string{"api/v1"}, Libraries: wire},
 		{Of: "crdt"},
 		{Of: "internal/lazy"},
@@ -45,10 +45,10 @@ func coreRules() []Rule {
 		{Of: "identity", Own: []string{"api", "crdt", "internal/fsync"}},
 		{Of: "lifecycle", Own: []string{"api", "internal/diagnose/finding"}},
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/lazy"}},
-		{Of: "internal/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
+		{Of: "internal/auth/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
 		{Of: "internal/diagnose/explain", Own: []string{"api", "crdt", "internal/diagnose/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine"}},
-		{Of: "internal/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
-		{Of: "internal/loss", Own: []string{
+		{Of: "internal/data/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/data/loss", Own: []string{
 			"api", "internal/diagnose/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
 		}},
 		{Of: "sched", Own: []string{"api"}},
@@ -56,13 +56,13 @@ func coreRules() []Rule {
 		{Of: "rules", Own: []string{"api", "kinds/custom"}, Libraries: []string{"cel.dev/cel-go"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 		{Of: "kinds/...", Own: []string{
-			"api", "host", "internal/diagnose/finding", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service", "netstack/policy",
-			"sched", "internal/keyproof", "internal/lazy",
+			"api", "host", "internal/diagnose/finding", "internal/spec/routing", "kinds/...", "lifecycle", "netstack", "netstack/service", "netstack/policy",
+			"sched", "internal/auth/keyproof", "internal/lazy",
 		}},
 		{
 			Of: "kinds/site",
 			Own: []string{
-				"api", "host", "internal/diagnose/finding", "internal/lazy", "internal/routing", "kinds/...", "lifecycle", "netstack", "netstack/service",
+				"api", "host", "internal/diagnose/finding", "internal/lazy", "internal/spec/routing", "kinds/...", "lifecycle", "netstack", "netstack/service",
 			},
 			Libraries: []string{"golang.org/x/net/idna"},
 		},
@@ -72,9 +72,9 @@ func coreRules() []Rule {
 		{Of: "volumes/volumetest", Own: []string{"api", "host", "kinds/volume", "lifecycle", "volumes/record"}},
 		{Of: "peer", Own: []string{
 			"api", "crdt", "host", "identity", "kinds", "kinds/custom", "kinds/features", "kinds/pod", "kinds/volume", "lifecycle", "peer/...",
-			"internal/audit", "kinds/namespace", "kinds/selector",
+			"internal/auth/audit", "kinds/namespace", "kinds/selector",
 		}},
-		{Of: "internal/audit", Own: []string{"api", "crdt"}},
+		{Of: "internal/auth/audit", Own: []string{"api", "crdt"}},
 		{Of: "peer/wire", Own: []string{"crdt", "quorum"}},
 		{Of: "peer/engine", Own: []string{"api", "crdt", "host", "kinds/...", "lifecycle", "internal/queue", "peer/engine/note", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "sched"}},
 		{Of: "peer/engine/note", Own: []string{"lifecycle"}},
@@ -83,7 +83,7 @@ func coreRules() []Rule {
 		{Of: "peer/turn", Own: []string{"crdt", "host", "identity", "lifecycle", "peer/wire"}},
 		{Of: "peer/voters", Own: []string{"crdt", "host", "identity", "peer/turn", "peer/wire", "quorum", "sched"}},
 		{Of: "sim", Own: []string{
-			"api", "crdt", "host", "identity", "internal/admit", "internal/diagnose/explain", "internal/diagnose/finding", "internal/queue", "kinds/...",
+			"api", "crdt", "host", "identity", "internal/spec/admit", "internal/diagnose/explain", "internal/diagnose/finding", "internal/queue", "kinds/...",
 			"lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault", "volumes/record", "volumes/volumetest",
 		}},
 		{Of: "internal/queue"},
@@ -151,15 +151,15 @@ func programRules() []Rule {
 	return []Rule{
 		// A running peer, and its clients.
 		{Of: "server", Libraries: wire, Own: []string{
-			"api", "api/v1/...", "crdt", "host", "identity", "internal/podsocket", "internal/printable",
+			"api", "api/v1/...", "crdt", "host", "identity", "internal/auth/podsocket", "internal/printable",
 			"internal/telemetry/measure", "internal/telemetry/traffic", "internal/telemetry/history", "internal/telemetry/usage",
-			"internal/logs", "internal/logs/podlogs", "kinds/features", "kinds/selector", "internal/rollback", "internal/loss",
-			"internal/access", "internal/admit", "internal/diagnose/explain", "internal/diagnose/finding",
-			"internal/login", "internal/machine/backups", "internal/diagnose/observe", "internal/telemetry/metrics", "internal/wake", "lifecycle",
-			"internal/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
+			"internal/logs", "internal/logs/podlogs", "kinds/features", "kinds/selector", "internal/data/rollback", "internal/data/loss",
+			"internal/auth/access", "internal/spec/admit", "internal/diagnose/explain", "internal/diagnose/finding",
+			"internal/auth/login", "internal/data/backups", "internal/diagnose/observe", "internal/telemetry/metrics", "internal/wake", "lifecycle",
+			"internal/auth/audit", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
 			"internal/lazy",
 		}},
-		{Of: "internal/admit", Own: []string{
+		{Of: "internal/spec/admit", Own: []string{
 			"api", "crdt", "kinds", "kinds/features", "kinds/legacy", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle",
 			"peer", "peer/engine", "vault",
 		}},
@@ -173,27 +173,27 @@ func programRules() []Rule {
 			"lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
 		{Of: "cmd/peer/internal/web", Own: []string{"api", "api/v1", "client"}, Libraries: append([]string{"github.com/coder/websocket"}, wire...)},
-		{Of: "internal/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
-		{Of: "internal/machine/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
-		{Of: "internal/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
+		{Of: "internal/auth/podsocket", Own: []string{"api", "internal/wake", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/data/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
+		{Of: "internal/auth/access", Own: []string{"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod"}, Libraries: wire},
 		{
-			Of: "internal/login", Own: []string{"api", "crdt", "identity", "internal/printable", "internal/progress"},
+			Of: "internal/auth/login", Own: []string{"api", "crdt", "identity", "internal/printable", "internal/progress"},
 			Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"},
 		},
 		{Of: "daemon", Libraries: system, Own: []string{
 			"internal/telemetry/advisor", "internal/telemetry/measure", "internal/telemetry/history", "internal/telemetry/metrics", "kinds/machine",
 			"internal/logs", "internal/standby", "kinds/features", "kinds/selector",
-			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/keyproof", "kinds/alert",
+			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/auth/keyproof", "kinds/alert",
 			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "gossip", "gossip/join", "host", "identity",
-			"internal/apparmor", "internal/compat/format1", "internal/diagnose/finding", "internal/fsync", "internal/heap", "internal/login",
-			"internal/machine/...", "internal/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",
+			"internal/apparmor", "internal/compat/format1", "internal/diagnose/finding", "internal/fsync", "internal/heap", "internal/auth/login",
+			"internal/machine/...", "internal/auth/podsocket", "internal/wake", "kinds", "kinds/config", "kinds/pod", "kinds/secret",
 			"kinds/volume", "lifecycle", "netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "peer/registry",
 			"peer/replica", "peer/turn", "peer/voters", "peer/wire", "server", "store", "upgrade", "vault", "volumes",
 		}},
 		{Of: "loop", Own: []string{"api", "api/v1/...", "client", "kinds/custom"}, Libraries: wire},
 		{Of: "systemd", Own: []string{"api", "daemon", "netstack/linux"}},
 		{Of: "lab", Libraries: system, Own: []string{
-			"api", "api/v1/...", "client", "internal/machine/shares", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci",
+			"api", "api/v1/...", "client", "internal/data/shares", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci",
 			"oci/datadir", "volumes",
 		}},
 		{Of: "upgrade", Own: []string{"api", "api/v1/...", "client", "host", "internal/fsync", "internal/progress", "internal/wake", "release"},
@@ -222,7 +222,7 @@ func programRules() []Rule {
 func remoteRules() []Rule {
 	return []Rule{
 		{Of: "remote", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
-			"api", "api/v1", "client", "internal/diagnose/finding", "internal/fsync", "internal/login", "internal/progress", "internal/wake",
+			"api", "api/v1", "client", "internal/diagnose/finding", "internal/fsync", "internal/auth/login", "internal/progress", "internal/wake",
 		}},
 		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
 	}
@@ -237,10 +237,10 @@ func machineRules() []Rule {
 			Libraries: append([]string{"golang.org/x/sync/errgroup"}, wire...),
 		},
 		{Of: "internal/machine/...", Libraries: system, Own: []string{
-			"api", "api/v1", "internal/diagnose/finding", "internal/machine/...", "internal/routing", "kinds/...", "netstack/...", "internal/lazy",
+			"api", "api/v1", "internal/diagnose/finding", "internal/machine/...", "internal/spec/routing", "kinds/...", "netstack/...", "internal/lazy",
 			"internal/telemetry/traffic",
 		}},
-		{Of: "internal/machine/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
+		{Of: "internal/data/shares", Own: []string{"host", "internal/wake", "netstack/linux"}, Libraries: system},
 		{Of: "daemon/internal/gate", Own: []string{"internal/wake", "netstack", "netstack/linux", "netstack/relay"}, Libraries: kernel},
 		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "daemon/internal/gate", "internal/diagnose/observe", "internal/wake", "kinds/pod",
@@ -248,7 +248,7 @@ func machineRules() []Rule {
 		}},
 		{Of: "internal/telemetry/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
 			"api", "api/v1", "internal/diagnose/explain", "internal/diagnose/finding", "internal/telemetry/usage", "internal/telemetry/traffic", "internal/wake", "kinds/...",
-			"internal/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
+			"internal/spec/routing", "lifecycle", "netstack", "netstack/service", "netstack/site", "peer",
 		}},
 		{Of: "netstack/wireguard/internal/udpstream", Own: []string{"internal/wake"}, Libraries: system},
 		{Of: "internal/telemetry/history", Own: []string{"api", "internal/telemetry/traffic"}},
@@ -296,23 +296,23 @@ func alertRules() []Rule {
 func siteRules() []Rule {
 	return []Rule{
 		{Of: "internal/forward", Libraries: []string{"golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"}},
-		{Of: "internal/routing", Own: []string{"internal/lazy"}},
+		{Of: "internal/spec/routing", Own: []string{"internal/lazy"}},
 		{
-			Of: "internal/filter", Own: []string{"internal/forward", "internal/keyed", "internal/lobby", "internal/routing"},
+			Of: "internal/filter", Own: []string{"internal/forward", "internal/keyed", "internal/lobby", "internal/spec/routing"},
 			Libraries: []string{"github.com/GehirnInc/crypt", "github.com/klauspost/compress/gzip", "golang.org/x/crypto/bcrypt"},
 		},
 		{Of: "internal/telemetry/traffic", Own: []string{"api"}},
 		{
 			Of: "netstack/site",
 			Own: []string{
-				"api", "internal/filter", "internal/forward", "internal/lobby", "internal/routing", "internal/telemetry/traffic", "internal/wake",
+				"api", "internal/filter", "internal/forward", "internal/lobby", "internal/spec/routing", "internal/telemetry/traffic", "internal/wake",
 				"netstack", "netstack/clat", "internal/lazy",
 			},
 			Libraries: []string{"golang.org/x/sync/errgroup"},
 		},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "kinds/...", "lifecycle", "netstack/...", "peer", "peer/registry", "peer/turn",
-			"internal/forward", "internal/routing", "internal/telemetry/traffic", "internal/wake",
+			"internal/forward", "internal/spec/routing", "internal/telemetry/traffic", "internal/wake",
 		}},
 	}
 }
@@ -321,22 +321,22 @@ func siteRules() []Rule {
 func fileRules() []Rule {
 	return []Rule{
 		{
-			Of: "client/...", Own: []string{"api", "api/v1/...", "client", "internal/textfile", "kinds", "internal/lazy"},
+			Of: "client/...", Own: []string{"api", "api/v1/...", "client", "internal/spec/textfile", "kinds", "internal/lazy"},
 			Libraries: append([]string{"go.yaml.in/yaml/v4"}, wire...),
 		},
 		{
 			Of: "compose",
 			Own: []string{
-				"api", "api/v1", "client", "host", "internal/envfile", "internal/routing", "internal/textfile", "kinds/...", "sched",
+				"api", "api/v1", "client", "host", "internal/spec/envfile", "internal/spec/routing", "internal/spec/textfile", "kinds/...", "sched",
 				"internal/lazy", "compose/internal/proxy",
 			},
 			Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
 		},
 		{
-			Of: "compose/internal/proxy", Own: []string{"internal/lazy", "internal/textfile"},
+			Of: "compose/internal/proxy", Own: []string{"internal/lazy", "internal/spec/textfile"},
 			Libraries: []string{"github.com/BurntSushi/toml", "github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"},
 		},
-		{Of: "internal/textfile"},
-		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "internal/envfile", "kinds/secret"}},
+		{Of: "internal/spec/textfile"},
+		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "internal/spec/envfile", "kinds/secret"}},
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 )

@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 )

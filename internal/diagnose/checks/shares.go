@@ -5,9 +5,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/data/shares"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/machine/shares"
 	"starling.dev/starling/kinds/pod"
 )
 

@@ -12,7 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/secret"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/netstack/site"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle"

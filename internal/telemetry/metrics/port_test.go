@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/routing"
+	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/lifecycle"

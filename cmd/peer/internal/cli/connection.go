@@ -14,7 +14,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/remote"
 )
 

@@ -15,7 +15,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/textfile"
+	"starling.dev/starling/internal/spec/textfile"
 	"starling.dev/starling/kinds"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/remote"
 )
 

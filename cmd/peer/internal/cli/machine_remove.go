@@ -13,7 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/volumes"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/kinds/selector"
 )
 

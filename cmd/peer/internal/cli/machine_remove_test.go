@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/kinds/selector"
 )
 

@@ -16,7 +16,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/login"
+	"starling.dev/starling/internal/auth/login"
 )
 
 const rolesHelp = `The roles are:

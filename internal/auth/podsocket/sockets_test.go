@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/internal/dev/bench/rig"
-	"starling.dev/starling/internal/podsocket"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"

@@ -11,7 +11,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
 
-	"starling.dev/starling/internal/textfile"
+	"starling.dev/starling/internal/spec/textfile"
 )
 
 // Limits of a file.

@@ -10,7 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/audit"
+	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/kinds"
 )
 

@@ -120,7 +120,7 @@ func TestVerdicts(t *testing.T) {
 		}
 	}
 	if want, err := os.ReadFile(file); err != nil || string(want) != heading+got.String() {
-		t.Errorf("%s is not current (%v); run go test ./internal/access -rewrite, and review the difference", file, err)
+		t.Errorf("%s is not current (%v); run go test ./internal/auth/access -rewrite, and review the difference", file, err)
 	}
 }
 
