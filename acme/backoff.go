@@ -10,7 +10,7 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/retryafter"
+	"starling.dev/starling/internal/base/retryafter"
 	"starling.dev/starling/lifecycle"
 )
 

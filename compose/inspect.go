@@ -11,7 +11,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/textfile"
 )
 

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/textfile"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/config"

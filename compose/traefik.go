@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/kinds/pod"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/envfile"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"

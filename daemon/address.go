@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/gossip"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"

@@ -9,9 +9,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/alerting"
 	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"

@@ -18,7 +18,7 @@ import (
 	"starling.dev/starling/backup"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/voters"
 	"starling.dev/starling/vault"

@@ -8,7 +8,7 @@ import (
 	"starling.dev/starling/acme"
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/peer"
 )

@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // ErrCloned is in the error of a peer that has stopped because another computer has its machine's key. Starting it again won't help.

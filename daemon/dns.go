@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"path/filepath"
 
-	"starling.dev/starling/internal/standby"
+	"starling.dev/starling/internal/machine/standby"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/dns"

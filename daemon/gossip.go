@@ -11,7 +11,7 @@ import (
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/login"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/clat"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci/imagestore"

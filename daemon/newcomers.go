@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/peer"
 )
 

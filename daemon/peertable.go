@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/gossip"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // peerTable keeps the addresses of other machines across restarts.

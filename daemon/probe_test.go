@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 func TestProbesWaitForFarMachinesOnly(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/internal/apparmor"
 	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/machine/apparmor"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"

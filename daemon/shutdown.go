@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"

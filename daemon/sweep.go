@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/data/shares"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"

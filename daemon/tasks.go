@@ -5,8 +5,8 @@ import (
 
 	"starling.dev/starling/daemon/internal/images"
 	"starling.dev/starling/daemon/internal/pressure"
+	"starling.dev/starling/internal/base/heap"
 	"starling.dev/starling/internal/diagnose/mask"
-	"starling.dev/starling/internal/heap"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/store"
 )

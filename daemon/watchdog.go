@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // The peer proves each watchdogEvery that it works. After watchdogLimit without a proof, the service manager restarts it.

@@ -26,7 +26,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/compose"
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/pod"
 )

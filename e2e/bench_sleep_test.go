@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // BenchmarkWake compares the median time until a sleeping pod on another machine answers with the time that its program needs to

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // browserTests holds the tests that drive Chromium. With the variable SCREENSHOTS, they save a picture of each page in that directory.

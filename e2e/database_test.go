@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // engine is a database of this computer, which a pod runs from mounted directories.

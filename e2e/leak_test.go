@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // secrets has a key for each value that a test has set or was shown. The labs are searched for them at their end.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // If a firewall on the machine drops the pods' traffic, `peer doctor` and `peer why` name the rule and a

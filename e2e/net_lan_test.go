@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lab"
 	"starling.dev/starling/netstack/linux/lan"
 )

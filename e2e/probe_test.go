@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // probed returns a pod with one container and the given probes, which are lines of YAML.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 func TestWhyNamesAConnectionThatNoAllowPermits(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // maxOpen limits the open connections of one member, API included. More are refused. A

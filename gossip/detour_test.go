@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // eventually polls, for states that no callback reports.

@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // connect opens a connection to a machine by any way that works. It checks that the other side is that machine, and is admitted.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // The limits for connections whose peer is not authenticated yet. Together these

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 func TestUnwantedConnectionIsClosedAlthoughItCarriesData(t *testing.T) {

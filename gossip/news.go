@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // news reports which peers are connected to a callback that may be slow. It drops a change

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // The protocol "starling-passage/1" prepares a socket for a further handshake. After mutual TLS, the dialer sends one

@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Paths is the part of a [Transport] that knows how each machine is reached: directly, by a call back, or through a carrier.

@@ -11,7 +11,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // tunnel opens a connection from one machine to another, checks that text passes both ways, and returns both ends.

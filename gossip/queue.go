@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // The limits of the send queue of one peer.

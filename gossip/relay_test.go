@@ -11,8 +11,8 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/lobby"
+	"starling.dev/starling/internal/base/wake"
 )
 
 func echoToUsers(cfg *TransportConfig) {

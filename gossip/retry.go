@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // retryDirect dials the machines that are reached by other ways, until ctx ends. It sleeps while there are none.

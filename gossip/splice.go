@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // splicer copies between pairs of connections.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // maxOutsiders limits how many machines outside the cluster are remembered.

@@ -13,8 +13,8 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/lobby"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Transport is the task that keeps connections to other members.

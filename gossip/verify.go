@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // patience is the number of failed attempts in a row after which a member is silent even if

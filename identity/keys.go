@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // The private key's PEM block carries the key's own ID. PKCS#8 holds only a seed, and every seed is

@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 // PodLinkPrefix begins the name of the machine's end of every pod's link. Firewall rules match

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // maxUntold limits the exits that wait for a watcher. Beyond it the oldest are dropped.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // holders returns the processes that have a file open whose link in /proc begins with prefix, by their command lines.

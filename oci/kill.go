@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Kill kills all processes of a pod, and waits until they have ended. [Runtime.Watch] reports the exits.

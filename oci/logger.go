@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/standby"
+	"starling.dev/starling/internal/machine/standby"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/oci/internal/keeper"
 )

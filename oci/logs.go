@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/internal/base/printable"
 )
 
 // LogOptions selects the lines of a log. The zero value selects all stored lines of all

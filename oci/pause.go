@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Pause freezes all processes of a pod and waits until they have stopped, or thaws them.

@@ -12,7 +12,7 @@ import (
 	"github.com/containerd/containerd/v2/defaults"
 	"github.com/containerd/containerd/v2/pkg/namespaces"
 
-	"starling.dev/starling/internal/keyed"
+	"starling.dev/starling/internal/base/keyed"
 	"starling.dev/starling/oci/fault"
 	"starling.dev/starling/oci/imagestore"
 )

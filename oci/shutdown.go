@@ -9,7 +9,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // ShutdownPlan orders and bounds the stops before a machine goes down. The zero value does neither.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci/datadir"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lifecycle"
 )
 

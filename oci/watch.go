@@ -14,7 +14,7 @@ import (
 	"github.com/containerd/typeurl/v2"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Topics of containerd's events. The second one is our own.

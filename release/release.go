@@ -16,7 +16,7 @@ import (
 
 	"aead.dev/minisign"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 // The names of the files in an archive. They may be in a directory.

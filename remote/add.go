@@ -18,7 +18,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 )
 
 // Installer makes hosts members of a cluster.

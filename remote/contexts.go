@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // Local is the name of the context that means this machine's own peer.

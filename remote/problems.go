@@ -6,8 +6,8 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/wake"
 )
 
 // tunnelPatience is how long the tunnels of a new machine may take to work. Behind a NAT, they first have to find a carrier.

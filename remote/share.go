@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"sync"
 
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 )
 
 // sharedKey is the key of a context's value: the directory of ssh's control sockets.

@@ -8,8 +8,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/admit"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 )
 

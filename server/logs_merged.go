@@ -12,8 +12,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"

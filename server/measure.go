@@ -12,9 +12,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/internal/base/printable"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/telemetry/measure"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )

@@ -7,10 +7,10 @@ import (
 	"connectrpc.com/connect"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )

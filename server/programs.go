@@ -10,7 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -11,8 +11,8 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/admit"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 )
 

@@ -14,8 +14,8 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/admit"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
 )

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 func TestSlowAnswerIsComputedRarelyAndOutlivesItsCaller(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/telemetry/usage"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/volumes/record"
 )

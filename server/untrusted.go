@@ -12,7 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"

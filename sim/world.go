@@ -9,7 +9,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/queue"
+	"starling.dev/starling/internal/base/queue"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"

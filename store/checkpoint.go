@@ -12,7 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // ErrBehind means that the log does not hold the entries that a checkpoint was made from.

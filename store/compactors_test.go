@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // The compactors start when tables pile up, stop when they are done, and no value is lost on the way.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // formatVersion is the version of the layout that this program reads and writes.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // mark is the data that the high-water file and the record of the last commit have in

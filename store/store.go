@@ -12,7 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 const highWaterName = "highwater"

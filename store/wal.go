@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // walKeeper tracks and syncs Badger's write-ahead logs. Badger creates each log as a sparse

@@ -13,8 +13,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/progress"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/progress"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/release"
 )
 

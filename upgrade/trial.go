@@ -17,8 +17,8 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/fsync"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/fsync"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // roleEnv tells a process its part in an upgrade. All parts have the arguments of the original peer.

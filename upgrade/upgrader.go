@@ -18,12 +18,12 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/release"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"

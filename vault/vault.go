@@ -16,7 +16,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 	"starling.dev/starling/kinds/secret"
 )
 

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/volumes/mirror"

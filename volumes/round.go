@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 	"starling.dev/starling/volumes/mirror"
 	"starling.dev/starling/volumes/record"
 )

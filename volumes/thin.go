@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // An image is thin while no pod writes to it: it takes only the space of its files. The file thin beside it says so.

@@ -15,7 +15,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/volumes/record"
 )

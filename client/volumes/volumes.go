@@ -12,7 +12,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/volume"
 )
 

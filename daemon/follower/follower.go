@@ -14,7 +14,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"

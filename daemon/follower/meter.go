@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/telemetry/traffic"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"

@@ -8,7 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // joinThrough asks the machine that has made a referral to pass the newcomer on, since the sponsor may be behind a NAT. If that

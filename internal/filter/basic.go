@@ -17,8 +17,8 @@ import (
 	"github.com/GehirnInc/crypt/apr1_crypt"
 	"golang.org/x/crypto/bcrypt"
 
-	"starling.dev/starling/internal/keyed"
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/keyed"
+	"starling.dev/starling/internal/base/lobby"
 	"starling.dev/starling/internal/spec/routing"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // errShortTail ends a resumed read whose tail begins after the moment from which the log is followed.

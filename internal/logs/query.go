@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/kinds"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 // AttributesFile is the file of an archive that lists the attributes of the others, as a JSON list of the lines of

@@ -13,7 +13,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/lifecycle"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/spec/routing"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // TestHolderLeavesAddressesInUseAlone shows that a machine takes neither its own address nor a neighbour's, and takes

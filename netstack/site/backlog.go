@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // A client of HTTP/2 may send a window of bytes that no pod has taken yet. An upload needs a wide window on a long way, and the server

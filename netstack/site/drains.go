@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // A drain is a wait for the requests that are open at a pod. The peer lists its drains in each [order] until it stops waiting,

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/internal/base/lobby"
 	"starling.dev/starling/internal/filter"
-	"starling.dev/starling/internal/lobby"
 	"starling.dev/starling/internal/spec/routing"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 // Limits for clients. An idle connection uses about 20 KB, or 50 KB with TLS. A request that waits

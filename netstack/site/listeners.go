@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 var (

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"starling.dev/starling/internal/lobby"
+	"starling.dev/starling/internal/base/lobby"
 )
 
 func eventually(t *testing.T, what string, holds func() bool) {

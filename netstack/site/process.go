@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/telemetry/traffic"
-	"starling.dev/starling/internal/wake"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/lobby"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/lobby"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/wireguard/internal/udpstream"
 )
 

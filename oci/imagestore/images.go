@@ -17,7 +17,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/keyed"
+	"starling.dev/starling/internal/base/keyed"
 	"starling.dev/starling/oci/fault"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/containerd/containerd/v2/core/snapshots"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lifecycle"
 )
 

@@ -23,7 +23,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci/fault"
 )

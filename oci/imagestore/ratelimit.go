@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/retryafter"
+	"starling.dev/starling/internal/base/retryafter"
 )
 
 // quota is what a rate limit applies to. Another login has another quota. Some registries limit single repositories.

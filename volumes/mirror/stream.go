@@ -18,7 +18,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 )
 
 // The sender lists its files. The receiver answers with the files that may differ, and with the hashes of its own

@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Record is a TXT record. A [Provider] gets names in lower case, with a dot at the end.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/daemon/internal/pressure"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci/imagestore"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"

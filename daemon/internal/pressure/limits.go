@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // diskRound is the shortest pause between two measurements of the containers' writable layers.

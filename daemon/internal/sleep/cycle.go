@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/daemon/internal/gate"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/peer/engine"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // A pod's traffic is looked at ten times in its idle time, within these bounds. It falls asleep at most two looks late.

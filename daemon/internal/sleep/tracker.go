@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Phase says how far a pod is from serving. A greater one is further.

@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/printable"
+	"starling.dev/starling/internal/base/printable"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 )
 
 // Signers returns the keys of the SSH agent, and those in a home directory. OpenSSH signs with them, so it handles passphrases and

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/linux"
 )
 

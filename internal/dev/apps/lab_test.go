@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // program is the peer that `make apps` has built.

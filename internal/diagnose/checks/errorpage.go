@@ -13,9 +13,9 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/lazy"
 	sitekind "starling.dev/starling/kinds/site"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"

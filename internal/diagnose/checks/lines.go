@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/lazy"
 )
 
 const (

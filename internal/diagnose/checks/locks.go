@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/pod"
 )
 

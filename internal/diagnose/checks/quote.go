@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strings"
 
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/lazy"
 )
 
 // cutWord and wordsEnd match the parts of words at the two sides of a gap in a line.

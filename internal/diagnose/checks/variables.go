@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/pod"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/lazy"
 	"starling.dev/starling/kinds/pod"
 )
 

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 // hidden replaces each masked part of a text, whatever its length.

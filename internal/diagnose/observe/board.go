@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/wake"
 )
 
 // Config connects a board to its peer. All fields but Untrusted are required.

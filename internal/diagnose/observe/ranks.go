@@ -7,8 +7,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/kinds"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 	"starling.dev/starling/internal/logs"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/oci"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // notifier is the one inotify instance of a store, since a machine has only few. It is open while there is a watcher.

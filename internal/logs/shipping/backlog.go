@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"starling.dev/starling/internal/fsync"
+	"starling.dev/starling/internal/base/fsync"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/logs/podlogs"
 	"starling.dev/starling/oci"

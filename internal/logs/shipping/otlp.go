@@ -15,8 +15,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"starling.dev/starling/internal/base/retryafter"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/internal/retryafter"
 )
 
 // otlp posts lines as an ExportLogsServiceRequest of the OpenTelemetry protocol. It encodes the few fields itself, because the

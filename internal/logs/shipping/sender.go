@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/internal/wake"
 )
 
 const (

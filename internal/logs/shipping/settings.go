@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/internal/wake"
 )
 
 // The entries of the config.

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/logs/podlogs"
-	"starling.dev/starling/internal/wake"
 )
 
 // Config configures a [Shipper].

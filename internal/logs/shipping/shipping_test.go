@@ -21,10 +21,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/logs/podlogs/logtest"
-	"starling.dev/starling/internal/wake"
 )
 
 const token = "Bearer token-of-the-receiver"

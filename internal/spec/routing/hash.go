@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 var (

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/internal/telemetry/traffic"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/internal/printable"
 	"starling.dev/starling/internal/telemetry/traffic"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/peer"

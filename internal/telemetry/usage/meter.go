@@ -9,9 +9,9 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/internal/telemetry/traffic"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/heap"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/heap"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/backup"
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 	"starling.dev/starling/remote"
 )
 

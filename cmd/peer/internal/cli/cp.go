@@ -14,7 +14,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 	"starling.dev/starling/oci/tree"
 )
 

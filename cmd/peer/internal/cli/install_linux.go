@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/daemon"
-	"starling.dev/starling/internal/apparmor"
+	"starling.dev/starling/internal/machine/apparmor"
 	"starling.dev/starling/systemd"
 )
 

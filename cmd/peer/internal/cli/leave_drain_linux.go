@@ -14,7 +14,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/text"
 	"starling.dev/starling/client/volumes"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/features"
 	machinekind "starling.dev/starling/kinds/machine"
 	"starling.dev/starling/kinds/pod"

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // frame prints one answer, as text or in the format of -o. A live view calls it several times.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 )
 
 // activities has the progress text of each slow command, until it ends. ARGS stands for their arguments. Any other command waits for the

@@ -20,7 +20,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/secrets"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/oci/imagestore"
 )

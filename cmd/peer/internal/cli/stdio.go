@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/internal/progress"
+	"starling.dev/starling/internal/base/progress"
 )
 
 // execute runs a command line and returns its exit code. A command ends and fails once its output can't be written.

@@ -9,10 +9,10 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/dev/bench/durable"
 	"starling.dev/starling/internal/dev/bench/report"
 	"starling.dev/starling/internal/dev/bench/rig"
-	"starling.dev/starling/internal/wake"
 )
 
 // missingEntries is the minimum number of entries that one side lacks.

@@ -15,10 +15,10 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/internal/base/heap"
 	"starling.dev/starling/internal/dev/bench/durable"
 	"starling.dev/starling/internal/dev/bench/report"
 	"starling.dev/starling/internal/dev/bench/rig"
-	"starling.dev/starling/internal/heap"
 	"starling.dev/starling/peer"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // trial is the state of one run of an event.

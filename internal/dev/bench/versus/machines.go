@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/dev/bench/report"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lab"
 )
 

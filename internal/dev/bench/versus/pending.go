@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/dev/bench/report"
-	"starling.dev/starling/internal/wake"
 )
 
 // The figures of a lab with many pending pods.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci/testimage"
 )
 

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/dev/bench/report"
-	"starling.dev/starling/internal/wake"
 	"starling.dev/starling/lab"
 )
 

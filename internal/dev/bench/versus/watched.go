@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/linux"
 )
 

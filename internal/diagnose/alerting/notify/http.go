@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/base/retryafter"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/retryafter"
 )
 
 // patience limits one delivery.

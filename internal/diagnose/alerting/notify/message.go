@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/internal/lazy"
-	"starling.dev/starling/internal/printable"
 )
 
 // Message is all the news of one alert at one time. Its JSON is the body of a webhook, so its keys never change.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 // maxReply is the most bytes of a mail server's text in a reason.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 // Only an end that awaits an acknowledgement has a deadline. So none would notice a needless one that blocks the writer.

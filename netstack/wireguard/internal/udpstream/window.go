@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"starling.dev/starling/internal/lazy"
+	"starling.dev/starling/internal/base/lazy"
 )
 
 // escapes matches the escape sequences of a terminal: control sequences such as colours, strings such as links, and the short ones.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/dns"
 	"starling.dev/starling/netstack/service"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/service"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/dns"
 )
 

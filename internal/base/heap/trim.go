@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (

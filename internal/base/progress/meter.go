@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/printable"
-	"starling.dev/starling/internal/wake"
+	"starling.dev/starling/internal/base/printable"
+	"starling.dev/starling/internal/base/wake"
 )
 
 const (
