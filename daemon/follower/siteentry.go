@@ -7,7 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/forward"
 	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/kinds/secret"
 	sitekind "starling.dev/starling/kinds/site"
@@ -28,10 +27,10 @@ func siteEntry(o *lifecycle.Object) site.Site {
 		route := site.Route{
 			Path: r.Path, Port: r.Port, HTTP2: f.String(r.At+".protocol") == sitekind.ProtocolHTTP2,
 			Retries: int(f.Int(r.At + ".retries")), Options: sitekind.Options(o.Key, f, r),
-			PodTLS: forward.TLS{
-				On: f.Bool(r.At + ".https.enabled"), ServerName: f.String(r.At + ".https.name"), Roots: f.String(r.At + ".https.trust"),
-			},
 		}
+		route.PodTLS.On = f.Bool(r.At + ".https.enabled")
+		route.PodTLS.ServerName = f.String(r.At + ".https.name")
+		route.PodTLS.Roots = f.String(r.At + ".https.trust")
 		if !f.Bool(r.At + ".noTimeout") {
 			route.Timeout = f.Duration(r.At + ".timeout")
 		}

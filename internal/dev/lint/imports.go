@@ -312,7 +312,7 @@ func siteRules() []Rule {
 		},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "kinds/...", "lifecycle", "netstack/...", "peer", "peer/registry", "peer/turn",
-			"internal/forward", "internal/spec/routing", "internal/telemetry/traffic", "internal/base/wake",
+			"internal/spec/routing", "internal/telemetry/traffic", "internal/base/wake",
 		}},
 	}
 }
