@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"starling.dev/starling/internal/forward"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // Cause says why a request to a pod failed.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/forward"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // Defect says why an answer with a good status is useless to a visitor.

@@ -2,7 +2,7 @@
 // host and path to the pods of services. Every machine runs it on ports 80 and 443 while there is a
 // site.
 //
-// Package internal/forward passes requests on, WebSockets and other upgrades included. Clients use
+// Package netstack/site/internal/forward passes requests on, WebSockets and other upgrades included. Clients use
 // HTTP/1.1 or HTTP/2. Pods get HTTP/1.1, or HTTP/2 if the route says so (for gRPC). The
 // server repeats a failed request with another pod only if that can't do anything twice.
 //

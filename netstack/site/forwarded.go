@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"starling.dev/starling/internal/base/lobby"
-	"starling.dev/starling/internal/filter"
 	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/netstack/site/internal/filter"
 )
 
 // origin says who sent a request, and how.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/filter"
-	"starling.dev/starling/internal/forward"
 	"starling.dev/starling/internal/telemetry/traffic"
+	"starling.dev/starling/netstack/site/internal/filter"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // handler finds the route of each request.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"starling.dev/starling/internal/forward"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // A site can pass TLS through to its pods. crypto/tls reads the client's hello from a connection that records it. If the hello names

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/forward"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // Errors of a request that no pod answered.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/forward"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // RejectingRoute describes a route whose pods have recently served nothing. They answer with a status of 400 to 499, or redirect

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/forward"
 	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // Site maps requests for some hosts to services. It is immutable.

@@ -295,17 +295,17 @@ func alertRules() []Rule {
 // siteRules covers the process that serves sites, and what feeds it.
 func siteRules() []Rule {
 	return []Rule{
-		{Of: "internal/forward", Libraries: []string{"golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"}},
+		{Of: "netstack/site/internal/forward", Libraries: []string{"golang.org/x/net/http/httpguts", "golang.org/x/sys/unix"}},
 		{Of: "internal/spec/routing", Own: []string{"internal/base/lazy"}},
 		{
-			Of: "internal/filter", Own: []string{"internal/forward", "internal/base/keyed", "internal/base/lobby", "internal/spec/routing"},
+			Of: "netstack/site/internal/filter", Own: []string{"netstack/site/internal/forward", "internal/base/keyed", "internal/base/lobby", "internal/spec/routing"},
 			Libraries: []string{"github.com/GehirnInc/crypt", "github.com/klauspost/compress/gzip", "golang.org/x/crypto/bcrypt"},
 		},
 		{Of: "internal/telemetry/traffic", Own: []string{"api"}},
 		{
 			Of: "netstack/site",
 			Own: []string{
-				"api", "internal/filter", "internal/forward", "internal/base/lobby", "internal/spec/routing", "internal/telemetry/traffic", "internal/base/wake",
+				"api", "netstack/site/internal/filter", "netstack/site/internal/forward", "internal/base/lobby", "internal/spec/routing", "internal/telemetry/traffic", "internal/base/wake",
 				"netstack", "netstack/clat", "internal/base/lazy",
 			},
 			Libraries: []string{"golang.org/x/sync/errgroup"},

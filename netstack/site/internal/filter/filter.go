@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"starling.dev/starling/internal/forward"
 	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/netstack/site/internal/forward"
 )
 
 // Filters holds the password cache and the compressors of all routes. It is safe for concurrent use.
