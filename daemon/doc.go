@@ -2,7 +2,7 @@
 // network, containers and API. [Daemon.Run] runs them as tasks of one group until the context ends.
 //
 // The package connects the parts. Start reading at daemon.go and tasks.go. Package follower, below this one, applies
-// the core's state to the machine's network. The packages below internal/machine hold tasks that the daemon only starts.
+// the core's state to the machine's network. The packages below daemon/internal hold tasks that the daemon only starts.
 //
 // At its first start, a peer chooses the system's containerd if a program listens at its socket, and its own
 // otherwise. It keeps that choice, because its containers and images are there.
