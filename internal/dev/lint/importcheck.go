@@ -14,9 +14,13 @@ func (t *Tree) CheckImports(rules []Rule) (problems []string) {
 		}
 		rule, ok := ruleOf(rules, f.Package())
 		if !ok {
-			problems = append(problems, t.at(f.Syntax.Package, "package %s has no rule; add one to internal/dev/lint/imports.go and say why in an ADR", f.Package()))
+			problems = append(problems, t.at(f.Syntax.Package, "package %s has no rule; add one to internal/dev/lint/imports_*.go", f.Package()))
 			continue
 		}
+		if !deterministic(f.Package()) {
+			rule.Own = append(slices.Clone(rule.Own), "internal/base/...")
+		}
+
 		for _, spec := range f.Syntax.Imports {
 			name, err := strconv.Unquote(spec.Path.Value)
 			if err == nil && !rule.allows(name) {
@@ -25,6 +29,11 @@ func (t *Tree) CheckImports(rules []Rule) (problems []string) {
 		}
 	}
 	return problems
+}
+
+// deterministic reports whether a simulation depends on the package reading no clock, as some helpers do.
+func deterministic(pkg string) bool {
+	return slices.ContainsFunc(append(Pure(), "sim/..."), func(p string) bool { return fits(p, pkg) })
 }
 
 func (r Rule) allows(name string) bool {

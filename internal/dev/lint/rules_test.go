@@ -49,6 +49,12 @@ func TestImportsBeyondTheTable(t *testing.T) {
 	)
 }
 
+func TestOnlyDeterministicPackagesListTheirHelpers(t *testing.T) {
+	const file = "package p\nimport \"starling.dev/starling/internal/base/wake\""
+	got := tree(t, map[string]string{"sched/a.go": file, "sim/a.go": file, "store/a.go": file}).CheckImports(Rules())
+	want(t, got, "sched/a.go:2: sched may not import", "sim/a.go:2: sim may not import")
+}
+
 func TestRuleOfIsTheClosest(t *testing.T) {
 	rules := []Rule{{Of: "a/..."}, {Of: "a/b/..."}, {Of: "a"}}
 	for pkg, of := range map[string]string{"a": "a", "a/c": "a/...", "a/b": "a/b/...", "a/b/c": "a/b/...", "ab": ""} {

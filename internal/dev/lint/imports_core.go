@@ -1,0 +1,85 @@
+package lint
+
+import "slices"
+
+func userRules() []Rule {
+	return []Rule{
+		{Of: "api", Libraries: []string{"go.yaml.in/yaml/v4"}, Own: []string{"internal/spec/textfile"}},
+		{Of: "api/v1/...", Libraries: wire, Own: []string{"api/v1"}},
+		{Of: "client/...", Libraries: slices.Concat(wire, []string{"go.yaml.in/yaml/v4"}), Own: []string{
+			"api", "api/v1/...", "client", "internal/spec/textfile", "kinds",
+		}},
+		{Of: "client/forward", Libraries: slices.Concat(system, []string{"github.com/vishvananda/netlink"}), Own: []string{
+			"api/v1", "client",
+		}},
+		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "internal/spec/envfile", "kinds/secret"}},
+		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "kinds/volume"}},
+		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "kinds/..."}},
+		{Of: "loop", Libraries: wire, Own: []string{"api", "api/v1/...", "client", "kinds/custom"}},
+		{Of: "compose", Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"}, Own: []string{
+			"api", "api/v1", "client", "compose/internal/proxy", "host", "internal/spec/envfile", "internal/spec/routing",
+			"internal/spec/textfile", "kinds/...", "sched",
+		}},
+		{
+			Of: "compose/internal/proxy",
+			Libraries: []string{
+				"github.com/BurntSushi/toml", "github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4",
+			},
+			Own: []string{"internal/spec/textfile"},
+		},
+		{
+			Of:        "deploy",
+			Libraries: slices.Concat(registry, []string{"github.com/klauspost/compress/zstd", "github.com/distribution/reference"}),
+			Own:       []string{"api", "api/v1", "client", "client/text", "client/volumes", "compose", "kinds/..."},
+		},
+	}
+}
+
+func decisionRules() []Rule {
+	return []Rule{
+		{Of: "crdt"},
+		{Of: "lifecycle", Own: []string{"api", "internal/diagnose/finding"}},
+		{Of: "sched", Own: []string{"api"}},
+		{Of: "identity", Own: []string{"api", "crdt", "internal/base/fsync"}},
+		{Of: "quorum", Own: []string{"crdt"}},
+		{Of: "rules", Libraries: []string{"cel.dev/cel-go"}, Own: []string{"api", "kinds/custom"}},
+		{Of: "kinds/...", Own: []string{
+			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/diagnose/finding", "internal/spec/routing",
+			"kinds/...", "lifecycle", "netstack", "netstack/policy", "netstack/service", "sched",
+		}},
+		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},
+		{Of: "kinds/schedule", Libraries: []string{"github.com/robfig/cron/v3"}, Own: []string{"api"}},
+		{Of: "kinds/site", Libraries: []string{"golang.org/x/net/idna"}, Own: []string{
+			"api", "host", "internal/base/lazy", "internal/diagnose/finding", "internal/spec/routing", "kinds/...", "lifecycle",
+			"netstack", "netstack/service",
+		}},
+		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
+	}
+}
+
+func coreRules() []Rule {
+	return []Rule{
+		{Of: "peer", Own: []string{
+			"api", "crdt", "host", "identity", "internal/auth/audit", "kinds", "kinds/custom", "kinds/features", "kinds/namespace",
+			"kinds/pod", "kinds/selector", "kinds/volume", "lifecycle", "peer/...",
+		}},
+		{Of: "peer/engine", Own: []string{
+			"api", "crdt", "host", "internal/base/queue", "kinds/...", "lifecycle", "peer/engine/note", "peer/registry", "peer/replica",
+			"peer/turn", "peer/voters", "sched",
+		}},
+		{Of: "peer/engine/note", Own: []string{"lifecycle"}},
+		{Of: "peer/registry", Own: []string{"api", "crdt", "kinds", "kinds/custom", "lifecycle", "rules"}},
+		{Of: "peer/replica", Own: []string{"api", "crdt", "identity", "kinds", "lifecycle", "peer/turn", "peer/wire"}},
+		{Of: "peer/turn", Own: []string{"crdt", "host", "identity", "lifecycle", "peer/wire"}},
+		{Of: "peer/voters", Own: []string{"crdt", "host", "identity", "peer/turn", "peer/wire", "quorum", "sched"}},
+		{Of: "peer/wire", Own: []string{"crdt", "quorum"}},
+		{Of: "sim", Own: []string{
+			"api", "crdt", "host", "identity", "internal/base/queue", "internal/diagnose/explain", "internal/diagnose/finding",
+			"internal/spec/admit", "kinds/...", "lifecycle", "netstack", "peer/...", "quorum", "sched", "sim/...", "vault",
+			"volumes/record", "volumes/volumetest",
+		}},
+		{Of: "sim/disk", Own: []string{"crdt"}},
+		{Of: "sim/random", Own: []string{"crdt", "quorum"}},
+		{Of: "sim/specs", Own: []string{"api", "host", "kinds/pod", "peer", "sim/random"}},
+	}
+}

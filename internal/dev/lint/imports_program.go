@@ -1,0 +1,84 @@
+package lint
+
+import "slices"
+
+func daemonRules() []Rule {
+	return []Rule{
+		{Of: "daemon", Libraries: system, Own: []string{
+			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "daemon/internal/...", "gossip", "gossip/join", "host",
+			"identity", "internal/auth/keyproof", "internal/auth/login", "internal/auth/podsocket", "internal/compat/format1",
+			"internal/data/shares", "internal/diagnose/alerting", "internal/diagnose/checks", "internal/diagnose/explain",
+			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/logs",
+			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/standby",
+			"internal/telemetry/advisor", "internal/telemetry/history", "internal/telemetry/measure", "internal/telemetry/metrics",
+			"internal/telemetry/usage", "kinds", "kinds/alert", "kinds/config", "kinds/features", "kinds/machine", "kinds/pod",
+			"kinds/secret", "kinds/selector", "kinds/volume", "lifecycle", "netstack/...", "oci", "oci/datadir", "oci/imagestore",
+			"peer", "peer/engine", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "peer/wire", "server", "store",
+			"upgrade", "vault", "volumes",
+		}},
+		{Of: "daemon/follower", Libraries: system, Own: []string{
+			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",
+			"peer", "peer/registry", "peer/turn",
+		}},
+		{Of: "daemon/internal/gate", Libraries: kernel, Own: []string{"netstack", "netstack/linux", "netstack/relay"}},
+		{Of: "daemon/internal/images", Own: []string{"daemon/internal/pressure", "oci/imagestore"}},
+		{Of: "daemon/internal/pressure", Libraries: system, Own: []string{"api", "host", "oci", "oci/imagestore", "peer", "peer/engine"}},
+		{Of: "daemon/internal/probes", Libraries: probes, Own: []string{
+			"api", "host", "internal/diagnose/finding", "internal/diagnose/mask", "kinds/pod", "lifecycle", "oci", "peer",
+			"peer/engine",
+		}},
+		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
+			"api", "api/v1", "daemon/internal/gate", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/pod", "lifecycle",
+			"peer", "peer/engine",
+		}},
+	}
+}
+
+func serverRules() []Rule {
+	return []Rule{
+		{Of: "server", Libraries: wire, Own: []string{
+			"api", "api/v1/...", "crdt", "host", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login",
+			"internal/auth/podsocket", "internal/data/backups", "internal/data/loss", "internal/data/rollback",
+			"internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/observe", "internal/logs",
+			"internal/logs/podlogs", "internal/spec/admit", "internal/telemetry/history", "internal/telemetry/measure",
+			"internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage", "kinds/features", "kinds/selector",
+			"lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
+		}},
+	}
+}
+
+func programRules() []Rule {
+	return []Rule{
+		{Of: "cmd/...", Libraries: []string{everything}, Own: []string{everything}},
+		{Of: "cmd/peer/internal/web", Libraries: slices.Concat(wire, []string{"github.com/coder/websocket"}), Own: []string{
+			"api", "api/v1", "client",
+		}},
+		{Of: "upgrade", Libraries: slices.Concat(wire, []string{"aead.dev/minisign"}), Own: []string{
+			"api", "api/v1/...", "client", "host", "release",
+		}},
+		{Of: "backup", Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}, Own: []string{
+			"crdt", "identity", "peer", "peer/replica", "store", "vault",
+		}},
+		{Of: "release/...", Libraries: []string{"aead.dev/minisign"}, Own: []string{"release"}},
+		{Of: "remote", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
+			"api", "api/v1", "client", "internal/auth/login", "internal/diagnose/finding",
+		}},
+		{Of: "remote/sshtest", Libraries: []string{"golang.org/x/crypto/ssh"}},
+		{Of: "systemd", Own: []string{"api", "daemon", "netstack/linux"}},
+	}
+}
+
+func toolRules() []Rule {
+	return []Rule{
+		{Of: "lab", Libraries: system, Own: []string{
+			"api", "api/v1/...", "client", "internal/data/shares", "netstack/linux", "netstack/linux/lan", "netstack/site", "oci",
+			"oci/datadir", "volumes",
+		}},
+		{Of: "e2e", Libraries: []string{everything}, Own: []string{everything}},
+		{Of: "examples/..."},
+		{Of: "examples/loops/...", Own: []string{"api", "loop"}},
+		{Of: "internal/dev/...", Libraries: []string{everything}, Own: []string{everything}},
+		{Of: "internal/dev/dnstest", Libraries: []string{"github.com/miekg/dns"}},
+		{Of: "internal/compat/...", Libraries: []string{everything}, Own: []string{everything}},
+	}
+}

@@ -1,0 +1,107 @@
+package lint
+
+import "slices"
+
+func diagnoseRules() []Rule {
+	return []Rule{
+		{Of: "internal/diagnose/alerting", Own: []string{
+			"api", "internal/diagnose/alerting/...", "internal/diagnose/explain", "internal/diagnose/finding", "kinds/alert",
+			"lifecycle", "peer",
+		}},
+		{Of: "internal/diagnose/alerting/decide", Own: []string{"api", "internal/diagnose/finding"}},
+		{Of: "internal/diagnose/alerting/notify", Own: []string{"internal/diagnose/finding", "kinds/alert"}},
+		{Of: "internal/diagnose/checks", Libraries: system, Own: []string{
+			"api", "api/v1", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/observe", "internal/spec/routing",
+			"internal/telemetry/traffic", "kinds/...", "netstack/...",
+		}},
+		{Of: "internal/diagnose/explain", Own: []string{
+			"api", "crdt", "internal/diagnose/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine",
+		}},
+		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy"}},
+		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
+		{Of: "internal/diagnose/observe", Libraries: slices.Concat(wire, []string{"golang.org/x/sync/errgroup"}), Own: []string{
+			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "kinds",
+		}},
+	}
+}
+
+func telemetryRules() []Rule {
+	return []Rule{
+		{Of: "internal/telemetry/advisor", Own: []string{
+			"api", "api/v1", "internal/diagnose/finding", "internal/telemetry/measure", "internal/telemetry/traffic",
+			"kinds/deployment", "kinds/site", "lifecycle", "netstack/service", "peer", "peer/engine",
+		}},
+		{Of: "internal/telemetry/history", Own: []string{"api", "internal/telemetry/traffic"}},
+		{Of: "internal/telemetry/measure", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
+			"api", "api/v1", "internal/logs", "internal/telemetry/history", "internal/telemetry/traffic",
+		}},
+		{Of: "internal/telemetry/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
+			"api", "api/v1", "internal/diagnose/explain", "internal/diagnose/finding", "internal/spec/routing",
+			"internal/telemetry/traffic", "internal/telemetry/usage", "kinds/...", "lifecycle", "netstack", "netstack/service",
+			"netstack/site", "peer",
+		}},
+		{Of: "internal/telemetry/traffic", Own: []string{"api"}},
+		{Of: "internal/telemetry/usage", Libraries: system, Own: []string{
+			"api", "host", "internal/telemetry/history", "internal/telemetry/traffic", "kinds", "kinds/pod", "kinds/volume",
+			"lifecycle", "netstack", "oci", "peer",
+		}},
+	}
+}
+
+func logRules() []Rule {
+	return []Rule{
+		{Of: "internal/logs", Own: []string{"api", "api/v1", "kinds"}},
+		{Of: "internal/logs/podlogs", Libraries: system, Own: []string{"api/v1", "host", "internal/logs", "oci"}},
+		{Of: "internal/logs/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/logs/podlogs"}},
+		{
+			Of: "internal/logs/shipping",
+			Libraries: []string{
+				"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix",
+			},
+			Own: []string{"api/v1", "internal/diagnose/finding", "internal/logs", "internal/logs/podlogs", "oci"},
+		},
+	}
+}
+
+func authRules() []Rule {
+	return []Rule{
+		{Of: "internal/auth/access", Libraries: wire, Own: []string{
+			"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod",
+		}},
+		{Of: "internal/auth/audit", Own: []string{"api", "crdt"}},
+		{Of: "internal/auth/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
+		{Of: "internal/auth/login", Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"}, Own: []string{
+			"api", "crdt", "identity",
+		}},
+		{Of: "internal/auth/podsocket", Own: []string{"api", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
+	}
+}
+
+func dataRules() []Rule {
+	return []Rule{
+		{Of: "internal/data/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
+		{Of: "internal/data/loss", Own: []string{
+			"api", "internal/diagnose/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
+		}},
+		{Of: "internal/data/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
+	}
+}
+
+func helperRules() []Rule {
+	return []Rule{
+		{Of: "internal/spec/admit", Own: []string{
+			"api", "crdt", "kinds", "kinds/features", "kinds/legacy", "kinds/pod", "kinds/secret", "kinds/volume", "lifecycle", "peer",
+			"peer/engine", "vault",
+		}},
+		{Of: "internal/spec/envfile", Libraries: []string{"github.com/compose-spec/compose-go/v2"}, Own: []string{"internal/spec/textfile"}},
+		{Of: "internal/spec/routing"},
+		{Of: "internal/spec/textfile"},
+		{Of: "internal/machine/apparmor", Libraries: runtimes},
+		{Of: "internal/machine/standby", Libraries: system, Own: []string{"host", "netstack/dns", "netstack/linux", "netstack/service"}},
+		{Of: "internal/base/..."},
+		{Of: "internal/base/printable", Libraries: wire},
+		{Of: "internal/base/progress", Own: []string{"api"}},
+		{Of: "internal/base/retryafter", Own: []string{"lifecycle"}},
+	}
+}
