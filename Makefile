@@ -34,9 +34,7 @@ release: VERSION := 0.1.0
 release: ## Build Debian packages, and archives for Linux, macOS and Windows, in dist, signed with the file KEY (VERSION=0.1.0, ARCHS="amd64 arm64")
 	@scripts/release '$(DIST)' '$(KEY)' $(VERSION) $(ARCHS)
 
-demo: ## Bring up three machines on this one and run the example (root)
-	@scripts/packages run
-	@$(MAKE) --no-print-directory build
+demo: ## Bring up three machines on this one and run the examples (calls sudo)
 	@examples/demo/run
 
 test: ## Run all tests (as root, or what needs it is skipped)
@@ -49,7 +47,7 @@ apps: ## Run real software from its Compose files, or the tests that match APPS 
 	@$(MAKE) --no-print-directory build
 	go test -count=1 -timeout 0 -v -tags apps -run '$(APPS)' ./internal/dev/apps
 
-vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; VM=DIRECTORY, see docs/testing.md)
+vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; DEBIAN=13, see docs/testing.md)
 	@scripts/vm-test '$(VM)' $(STAGES)
 
 lint: ## Check format, vet, staticcheck, the project's own rules, and the dashboard's JavaScript
