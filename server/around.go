@@ -2,12 +2,14 @@ package server
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/peer"
 )
 
@@ -54,18 +56,14 @@ func callable(c *peer.Core) []peer.MemberInfo {
 // fail are added to unreachable.
 func (o others) ask(unreachable *[]string, question func(apiv1connect.StarlingClient) (take func(), err error)) (wait func()) {
 	var mu sync.Mutex
-	var asked sync.WaitGroup
-	for name, client := range o {
-		asked.Go(func() {
-			take, err := question(client)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				*unreachable = append(*unreachable, name)
-				return
-			}
-			take()
-		})
-	}
-	return asked.Wait
+	return fanout.Start(slices.Collect(maps.Keys(o)), fanout.All, func(name string) {
+		take, err := question(o[name])
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			*unreachable = append(*unreachable, name)
+			return
+		}
+		take()
+	})
 }

@@ -6,13 +6,14 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 )
 
 // linesWithin bounds how long a pod's machine may take to return log lines. A status without them is better
 // than a late one.
-const linesWithin = connectTime + time.Second
+const linesWithin = rpc.ConnectTime + time.Second
 
 // maxLines bounds the number of lines per container.
 const maxLines = 100

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/oci"
 )
@@ -129,8 +130,7 @@ func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1
 	defer in.Close()
 
 	more := in.Receive()
-	answered := in.Err() == nil || connect.IsWireError(in.Err())
-	if answered && (req.GetAll() || req.GetGrep() != "") && in.ResponseHeader().Get(apiv1.LogsHeader) == "" {
+	if (req.GetAll() || req.GetGrep() != "") && rpc.LacksFields(in, apiv1.LogsHeader) {
 		if req.GetAll() {
 			return logs.ErrOldRelease
 		}

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/printable"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/selector"
@@ -163,7 +164,7 @@ func readLogsOf(ctx context.Context, s *Server, m peer.MemberInfo, q logs.Query,
 	if err == nil || errors.Is(err, logs.ErrOldRelease) {
 		return err
 	}
-	return fmt.Errorf("%.500s", printable.Line(messageOf(err)))
+	return fmt.Errorf("%.500s", printable.Line(rpc.Message(err)))
 }
 
 // memberLines confines the stream of a machine with the rank member, which may be stolen.

@@ -12,6 +12,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/base/rpc"
 )
 
 func TestAMemberSpeaksOnlyForItsOwnPods(t *testing.T) {
@@ -70,7 +71,7 @@ func TestASingleLogOfAMemberIsConfined(t *testing.T) {
 				}
 				return nil
 			})
-			if got != "x" || err == nil || !strings.HasPrefix(messageOf(err), want) {
+			if got != "x" || err == nil || !strings.HasPrefix(rpc.Message(err), want) {
 				t.Errorf("%s: got %q, %v", container, got, err)
 			}
 		}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/data/loss"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
@@ -112,23 +114,19 @@ func askForFacts(ctx context.Context, s *Server, secrets map[api.Key][]string, v
 	return facts, err
 }
 
+// secretsAtOnce is how many secrets are checked at once. Each check asks all machines of its secret at once.
+const secretsAtOnce = 8
+
 // confirmHolders returns those of the machines of each secret that confirm that they have its values.
 func confirmHolders(ctx context.Context, s *Server, secrets map[api.Key][]string) map[api.Key][]string {
 	confirmed := map[api.Key][]string{}
 	var mu sync.Mutex
-	var asked sync.WaitGroup
-	turns := make(chan struct{}, 8) // each check asks all machines of its secret at once
-	for key, machines := range secrets {
-		turns <- struct{}{}
-		asked.Go(func() {
-			defer func() { <-turns }()
-			got, _ := checkSecret(ctx, s, &apiv1.CheckSecretRequest{Key: keyTo(key)}, false) // a secret that is gone is no machine's fault
-			mu.Lock()
-			defer mu.Unlock()
-			confirmed[key] = slices.DeleteFunc(machines, func(m string) bool { return slices.Contains(got.GetBehind(), m) })
-		})
-	}
-	asked.Wait()
+	fanout.Each(slices.Collect(maps.Keys(secrets)), secretsAtOnce, func(key api.Key) {
+		got, _ := checkSecret(ctx, s, &apiv1.CheckSecretRequest{Key: keyTo(key)}, false) // a secret that is gone is no machine's fault
+		mu.Lock()
+		defer mu.Unlock()
+		confirmed[key] = slices.DeleteFunc(secrets[key], func(m string) bool { return slices.Contains(got.GetBehind(), m) })
+	})
 	return confirmed
 }
 

@@ -12,7 +12,9 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/printable"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/lifecycle"
@@ -106,13 +108,12 @@ func gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest, only stri
 	if req.GetWait() {
 		limit += windowOf(req)
 	} else { // requests that wait are repeated, and so keep their connections open
-		limit += connectTime
+		limit += rpc.ConnectTime
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
 	var mu sync.Mutex
-	var asked sync.WaitGroup
 	ask := func(machine string, call func(context.Context, *apiv1.MeasureRequest) (*apiv1.Measurements, error)) {
 		if skips(machine) {
 			return
@@ -127,11 +128,9 @@ func gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest, only stri
 		result.Answers[machine] = answer
 		delete(result.Missing, machine)
 	}
-	for machine, client := range clients {
-		asked.Go(func() { ask(machine, client.Measure) })
-	}
+	wait := fanout.Start(slices.Collect(maps.Keys(clients)), fanout.All, func(machine string) { ask(machine, clients[machine].Measure) })
 	ask(self, s.Measure)
-	asked.Wait()
+	wait()
 	return result, ctx.Err()
 }
 
@@ -166,11 +165,11 @@ func unanswered(ctx context.Context, s *Server, v *apiv1.View) (measure.Result, 
 }
 
 func whyUnanswered(err error) string {
-	switch connect.CodeOf(err) {
-	case connect.CodeUnimplemented:
+	switch {
+	case rpc.LacksCall(err):
 		return "runs an older release, which measures nothing"
-	case connect.CodeUnavailable:
-		return "can't be asked (" + messageOf(err) + ")"
+	case connect.CodeOf(err) == connect.CodeUnavailable:
+		return "can't be asked (" + rpc.Message(err) + ")"
 	}
-	return "failed to measure (" + messageOf(err) + ")"
+	return "failed to measure (" + rpc.Message(err) + ")"
 }

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
@@ -61,7 +62,7 @@ func demoteOther(ctx context.Context, s *Server, id crdt.MachineID, req *apiv1.D
 	_, err := s.memberClient(id, req.GetName()).DemoteMachine(ctx, req)
 	if connect.CodeOf(err) == connect.CodeUnavailable && !connect.IsWireError(err) {
 		return api.Errorf(api.MachineUnreachable, "%s. Only the machine itself can sign its demotion; "+
-			"if it is lost, run `peer machine remove %s`", messageOf(err), req.GetName())
+			"if it is lost, run `peer machine remove %s`", rpc.Message(err), req.GetName())
 	}
 	if err != nil {
 		return err

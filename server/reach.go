@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"time"
 
 	"connectrpc.com/connect"
 
@@ -14,6 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/telemetry/measure"
 )
 
@@ -66,10 +66,6 @@ func (s *Server) memberClient(id crdt.MachineID, machine string) apiv1connect.St
 	return NewMemberClient(s.cfg.Members.HTTPClient(id), machine)
 }
 
-// connectTime is how long a new connection to another machine may take, as through a carrier. An idle one is closed after a minute, so
-// every short timeout of a call includes this.
-const connectTime = 3 * time.Second
-
 // reach is the name of a called machine. As an interceptor, it adds the name to connection errors.
 type reach string
 
@@ -79,7 +75,7 @@ func (m reach) fault(ctx context.Context, err error) error {
 	switch {
 	case !errors.As(err, &said), errors.Is(err, io.EOF), connect.IsWireError(said), errors.Is(ctx.Err(), context.Canceled):
 		return err
-	case said.Code() == connect.CodeUnimplemented: // its handler has no route for the call
+	case rpc.LacksCall(said):
 		return connect.NewError(said.Code(), fmt.Errorf("machine %s runs an older release, which lacks this call; run `peer upgrade`", string(m)))
 	case ctx.Err() != nil:
 		return wire(api.Errorf(api.MachineUnreachable, "machine %s did not answer in time", string(m)))

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/rpc"
 )
 
 // Connection errors name the machine. Errors that the machine returns are passed on unchanged.
@@ -38,8 +39,8 @@ func TestFaultsOnTheWayNameTheMachine(t *testing.T) {
 	late, cancel := context.WithTimeout(ctx, 0)
 	defer cancel()
 	slow := m.fault(late, connect.NewError(connect.CodeDeadlineExceeded, context.DeadlineExceeded))
-	if want := "machine m3 did not answer in time"; messageOf(slow) != want {
-		t.Errorf("got %q, want %q", messageOf(slow), want)
+	if want := "machine m3 did not answer in time"; rpc.Message(slow) != want {
+		t.Errorf("got %q, want %q", rpc.Message(slow), want)
 	}
 }
 
@@ -55,7 +56,7 @@ func TestAStreamThatBreaksOffSaysThatTheConnectionWasLost(t *testing.T) {
 
 		name := machine.Listener.Addr().String()
 		err := passLogs(t.Context(), NewMemberClient(machine.Client(), name), &apiv1.LogsRequest{}, nil)
-		if want := "the connection to machine " + name + " was lost"; err == nil || messageOf(err) != want {
+		if want := "the connection to machine " + name + " was lost"; err == nil || rpc.Message(err) != want {
 			t.Errorf("after %q, got %v, want %q", sent, err, want)
 		} else if code := api.CodeOf(err); code != api.MachineUnreachable {
 			t.Errorf("after %q, the code is %s", sent, code)

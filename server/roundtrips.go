@@ -6,12 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/peer"
 )
 
@@ -21,7 +20,7 @@ type Latencies interface {
 }
 
 // roundTripsTimeout limits the wait for other machines' measurements.
-const roundTripsTimeout = connectTime + time.Second
+const roundTripsTimeout = rpc.ConnectTime + time.Second
 
 // RoundTrips returns the round trips between machines. The reachable machines report their measurements, and this one
 // estimates the rest. A member gets only this machine's measurements.
@@ -95,7 +94,7 @@ func (o others) roundTrips(ctx context.Context, unreachable *[]string) map[[2]st
 	trips := map[[2]string]*apiv1.RoundTrip{}
 	wait := o.ask(unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
 		theirs, err := c.RoundTrips(ctx, &apiv1.RoundTripsRequest{})
-		if connect.CodeOf(err) == connect.CodeUnimplemented { // an older release
+		if rpc.LacksCall(err) {
 			err = nil
 		}
 		return func() {

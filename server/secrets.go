@@ -7,13 +7,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/base/fanout"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/peer"
@@ -57,7 +58,7 @@ func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 }
 
 // confirmTime is how long a machine may take to fetch or erase values. It opens its own connection while it is being called.
-const confirmTime = connectTime + 2*time.Second
+const confirmTime = rpc.ConnectTime + 2*time.Second
 
 // CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones. Apart from those, it lists
 // the members that may not have the secret, but have not confirmed that they lack it.
@@ -95,22 +96,19 @@ func checkSecret(ctx context.Context, s *Server, req *apiv1.CheckSecretRequest, 
 		machines = holders
 	}
 
-	errs := make([]error, len(machines))
-	var asked sync.WaitGroup
-	for i, m := range machines {
+	errs := fanout.Map(machines, fanout.All, func(m peer.MemberInfo) (err error) {
 		question := req
 		if !isHolder(m) {
 			question = &apiv1.CheckSecretRequest{Key: req.GetKey(), Withheld: true}
 		}
-		asked.Go(func() {
-			if m.ID == s.self() {
-				errs[i] = s.awaitSecret(ctx, question)
-			} else if m.Alive {
-				_, errs[i] = s.memberClient(m.ID, m.Name).CheckSecret(ctx, question)
-			}
-		})
-	}
-	asked.Wait()
+
+		if m.ID == s.self() {
+			err = s.awaitSecret(ctx, question)
+		} else if m.Alive {
+			_, err = s.memberClient(m.ID, m.Name).CheckSecret(ctx, question)
+		}
+		return err
+	})
 
 	for i, m := range machines {
 		switch {

@@ -259,15 +259,6 @@ func wire(err error) error {
 	return out
 }
 
-// messageOf returns an error's message for people, without the protocol's status.
-func messageOf(err error) string {
-	var known *connect.Error
-	if errors.As(err, &known) {
-		return known.Message()
-	}
-	return err.Error()
-}
-
 // passOn copies an error that another machine returned. The original would lose its code on the way.
 func passOn(err *connect.Error) error {
 	if !connect.IsWireError(err) {

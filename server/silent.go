@@ -5,11 +5,11 @@ import (
 	"errors"
 	"net"
 	"slices"
-	"sync"
 	"syscall"
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
@@ -33,27 +33,24 @@ func knock(ctx context.Context, cfg Config, silent []peer.MemberInfo) []finding.
 	ctx, cancel := context.WithTimeout(ctx, knockPatience)
 	defer cancel()
 
-	found := make([]finding.Finding, min(len(silent), maxKnocks))
-	var all sync.WaitGroup
-	for i, m := range silent[:len(found)] {
+	found := fanout.Map(silent[:min(len(silent), maxKnocks)], fanout.All, func(m peer.MemberInfo) finding.Finding {
 		if cfg.Elsewhere != nil && cfg.Elsewhere(m.ID) {
-			continue
+			return finding.Finding{}
 		}
-		all.Go(func() {
-			isUp := make(chan bool, 1)
-			go func() { isUp <- cfg.Ping != nil && cfg.Ping(ctx, m.ID) }()
 
-			switch conn, err := dialer.DialAPI(ctx, m.ID); {
-			case err == nil:
-				conn.Close() // it has just returned
-			case allRefused(err):
-				found[i] = observe.DeadPeer(m.Name, m.Since)
-			case ctx.Err() != nil && !errors.Is(err, syscall.ECONNREFUSED) && <-isUp:
-				found[i] = observe.MutePeer(m.Name, m.Since)
-			}
-		})
-	}
-	all.Wait()
+		isUp := make(chan bool, 1)
+		go func() { isUp <- cfg.Ping != nil && cfg.Ping(ctx, m.ID) }()
+
+		switch conn, err := dialer.DialAPI(ctx, m.ID); {
+		case err == nil:
+			conn.Close() // it has just returned
+		case allRefused(err):
+			return observe.DeadPeer(m.Name, m.Since)
+		case ctx.Err() != nil && !errors.Is(err, syscall.ECONNREFUSED) && <-isUp:
+			return observe.MutePeer(m.Name, m.Since)
+		}
+		return finding.Finding{}
+	})
 	return slices.DeleteFunc(found, func(f finding.Finding) bool { return f.Code == "" })
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -16,6 +15,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/diagnose/finding"
@@ -144,20 +144,14 @@ func (t snapshotter) mayMark(caller access.Caller, c *peer.Core, author string, 
 
 // each calls the home of each volume, all at once. It returns the answers in the order of the volumes, with errors as problems.
 func (t snapshotter) each(ctx context.Context, p rollback.Plan, tag string) []*apiv1.VolumeSnapshot {
-	list := make([]*apiv1.VolumeSnapshot, len(p.Takes))
-	var calls sync.WaitGroup
-	for i, v := range p.Takes {
-		calls.Go(func() {
-			answer := &apiv1.VolumeSnapshot{Problem: v.Busy}
-			if answer.Problem == "" {
-				answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: keyTo(v.Volume), Tag: tag})
-			}
-			answer.Key, answer.Machine = keyTo(v.Volume), v.Machine
-			list[i] = answer
-		})
-	}
-	calls.Wait()
-	return list
+	return fanout.Map(p.Takes, fanout.All, func(v rollback.Take) *apiv1.VolumeSnapshot {
+		answer := &apiv1.VolumeSnapshot{Problem: v.Busy}
+		if answer.Problem == "" {
+			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: keyTo(v.Volume), Tag: tag})
+		}
+		answer.Key, answer.Machine = keyTo(v.Volume), v.Machine
+		return answer
+	})
 }
 
 func (t snapshotter) call(ctx context.Context, machine string, req *apiv1.TakeSnapshotRequest) (answer *apiv1.VolumeSnapshot) {

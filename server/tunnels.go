@@ -6,11 +6,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/fanout"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
 )
@@ -23,7 +24,7 @@ func (s *Server) Tunnels(ctx context.Context, _ *apiv1.TunnelsRequest) (*apiv1.T
 
 // Timeouts for asking one machine and all machines about their tunnels, and how many are asked at once.
 const (
-	sideTimeout  = connectTime + time.Second
+	sideTimeout  = rpc.ConnectTime + time.Second
 	sidesTimeout = 5 * time.Second
 	sidesAtOnce  = 32
 )
@@ -42,29 +43,21 @@ func (s *Server) tunnelFaults(ctx context.Context, key api.Key) []finding.Findin
 	if err != nil {
 		return []finding.Finding{{
 			Object: key, Code: finding.ChecksUnavailable, Severity: finding.Notice, Machine: machine,
-			Sentence: fmt.Sprintf("the state of the tunnels of %s is not available: %s", machine, messageOf(err)),
+			Sentence: fmt.Sprintf("the state of the tunnels of %s is not available: %s", machine, rpc.Message(err)),
 		}}
 	}
 	ctx, cancel := context.WithTimeout(ctx, sidesTimeout)
 	defer cancel()
-	faults := make([]finding.Finding, len(mine.GetTunnels()))
-	var asked sync.WaitGroup
-	turns := make(chan struct{}, sidesAtOnce)
-	for i, t := range mine.GetTunnels() {
-		asked.Go(func() {
-			turns <- struct{}{}
-			defer func() { <-turns }()
-			sentence, fix := judge(sideOf(machine, mine, t), s.otherSide(ctx, t.GetMachine(), machine))
-			if t.GetCarrier() != "" {
-				fix = fmt.Sprintf("%s carries the tunnel: see `peer why machine/%[1]s`.", t.GetCarrier())
-			}
-			faults[i] = finding.Finding{
-				Object: key, Code: finding.TunnelFailed, Severity: finding.Warning, Machine: machine, Observed: time.Now(),
-				Figures: map[string]string{"to": t.GetMachine()}, Sentence: sentence, Remedy: finding.Remedy{Text: fix},
-			}
-		})
-	}
-	asked.Wait()
+	faults := fanout.Map(mine.GetTunnels(), sidesAtOnce, func(t *apiv1.Tunnel) finding.Finding {
+		sentence, fix := judge(sideOf(machine, mine, t), s.otherSide(ctx, t.GetMachine(), machine))
+		if t.GetCarrier() != "" {
+			fix = fmt.Sprintf("%s carries the tunnel: see `peer why machine/%[1]s`.", t.GetCarrier())
+		}
+		return finding.Finding{
+			Object: key, Code: finding.TunnelFailed, Severity: finding.Warning, Machine: machine, Observed: time.Now(),
+			Figures: map[string]string{"to": t.GetMachine()}, Sentence: sentence, Remedy: finding.Remedy{Text: fix},
+		}
+	})
 	faults = slices.DeleteFunc(faults, func(f finding.Finding) bool { return f.Sentence == "" })
 	return append(faults, carriedTunnels(key, mine)...)
 }
@@ -123,7 +116,7 @@ func (s *Server) tunnelsOf(ctx context.Context, machine string) (*apiv1.TunnelsR
 func (s *Server) otherSide(ctx context.Context, machine, to string) side {
 	theirs, err := s.tunnelsOf(ctx, machine)
 	if err != nil {
-		return side{machine: machine, problem: messageOf(err)}
+		return side{machine: machine, problem: rpc.Message(err)}
 	}
 	for _, t := range theirs.GetTunnels() {
 		if t.GetMachine() == to {

@@ -10,6 +10,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/base/rpc"
 )
 
 // liar is a member that answers in the name of m1.
@@ -58,7 +59,7 @@ func TestAMemberAnswersOnlyForItself(t *testing.T) {
 	}
 
 	_, err = m2.Backups(ctx, &apiv1.BackupsRequest{})
-	if connect.CodeOf(err) != connect.CodeNotFound || messageOf(err) != "none  [2Km1: lost" {
+	if connect.CodeOf(err) != connect.CodeNotFound || rpc.Message(err) != "none  [2Km1: lost" {
 		t.Errorf("got %q", err)
 	}
 }

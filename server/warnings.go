@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -16,7 +17,7 @@ import (
 )
 
 // sizesWithin bounds the wait for the sizes of volumes, since a warning must not hold up the write.
-const sizesWithin = connectTime + time.Second
+const sizesWithin = rpc.ConnectTime + time.Second
 
 // warnings describes the surprises in edits that have not been written yet. It hands inCore a function to run in the core. The core
 // can't wait for other machines, so if a kind asks how much data there is, that function returns false, and inCore is called a

@@ -118,7 +118,7 @@ func (f *feed) keepReading(ctx context.Context, m Machine, late bool, running *s
 		f.live = late || f.failed // the merge waits for no machine twice
 		q := f.resumed(f.live)
 		r := &reading{feed: f, stop: f.stop, repeated: f.sameTime, tail: q.Tail}
-		running.Go(func() { r.run(ctx, m, q) })
+		running.Go(func() { r.run(ctx, m, q) }) // no fanout: each stream starts, fails and resumes at its own time
 	}
 }
 

@@ -1,7 +1,5 @@
 package lint
 
-import "slices"
-
 func diagnoseRules() []Rule {
 	return []Rule{
 		{Of: "internal/diagnose/alerting", Own: []string{
@@ -19,7 +17,7 @@ func diagnoseRules() []Rule {
 		}},
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy"}},
 		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
-		{Of: "internal/diagnose/observe", Libraries: slices.Concat(wire, []string{"golang.org/x/sync/errgroup"}), Own: []string{
+		{Of: "internal/diagnose/observe", Libraries: wire, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "kinds",
 		}},
 	}
@@ -101,6 +99,7 @@ func helperRules() []Rule {
 		{Of: "internal/machine/standby", Libraries: system, Own: []string{"host", "netstack/dns", "netstack/linux", "netstack/service"}},
 		{Of: "internal/base/..."},
 		{Of: "internal/base/printable", Libraries: wire},
+		{Of: "internal/base/rpc", Libraries: wire},
 		{Of: "internal/base/progress", Own: []string{"api"}},
 		{Of: "internal/base/retryafter", Own: []string{"lifecycle"}},
 	}

@@ -8,10 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
-	"golang.org/x/sync/errgroup"
-
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/fanout"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
 )
@@ -164,7 +163,7 @@ func (b *Board) due(others []string) (list []string) {
 	var latest time.Time
 	for _, name := range others {
 		m := b.memberLocked(name)
-		unsure := (m.failure != nil && !isTooOld(m.failure)) || m.ahead.Abs() > maxSkew
+		unsure := (m.failure != nil && !rpc.LacksCall(m.failure)) || m.ahead.Abs() > maxSkew
 		if m.told != version+1 || unsure {
 			list = append(list, name)
 		}
@@ -244,22 +243,16 @@ func (b *Board) Synchronize(ctx context.Context) error {
 
 // exchange sends this machine's findings to other machines, and stores theirs.
 func (b *Board) exchange(ctx context.Context, machines []string, fresh bool) {
-	var group errgroup.Group
-	group.SetLimit(atOnce)
-	for _, name := range machines {
-		group.Go(func() error {
-			limited, cancel := context.WithTimeout(ctx, patience)
-			defer cancel()
+	fanout.Each(machines, atOnce, func(name string) {
+		limited, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
 
-			mine := b.report(name)
-			theirs, err := b.cfg.Call(limited, name, &apiv1.ObserveRequest{Mine: mine, Fresh: fresh})
-			if ctx.Err() == nil {
-				b.record(name, mine.Version, theirs, err)
-			}
-			return nil
-		})
-	}
-	_ = group.Wait() // the failures are recorded
+		mine := b.report(name)
+		theirs, err := b.cfg.Call(limited, name, &apiv1.ObserveRequest{Mine: mine, Fresh: fresh})
+		if ctx.Err() == nil {
+			b.record(name, mine.Version, theirs, err)
+		}
+	})
 }
 
 func (b *Board) record(name string, told uint64, theirs *apiv1.Observations, err error) {
@@ -275,13 +268,10 @@ func (b *Board) record(name string, told uint64, theirs *apiv1.Observations, err
 	if err == nil {
 		m.take(name, theirs, m.asked, b.cfg.Untrusted(name))
 	}
-	if err == nil || isTooOld(err) {
+	if err == nil || rpc.LacksCall(err) {
 		m.told = told + 1
 	}
 }
-
-// isTooOld reports whether the error says that the other machine's release lacks the call.
-func isTooOld(err error) bool { return connect.CodeOf(err) == connect.CodeUnimplemented }
 
 // report returns this machine's findings for another machine.
 func (b *Board) report(to string) *apiv1.Observations {

@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/kinds"
@@ -126,16 +126,12 @@ func (b *Board) All(self string) (list []finding.Finding) {
 // unavailable describes a connected machine that gave no findings. A machine behind a firewall connects to the others,
 // so it looks healthy although they can't call it.
 func unavailable(machine string, err error) finding.Finding {
-	reason := err.Error()
-	if known, ok := errors.AsType[*connect.Error](err); ok {
-		reason = known.Message()
-	}
-
+	reason := rpc.Message(err)
 	f := finding.Finding{
 		Object: api.Key{Kind: "Machine", Name: machine}, Code: finding.ChecksUnavailable, Severity: finding.Warning, Machine: machine,
 	}
 	switch {
-	case isTooOld(err):
+	case rpc.LacksCall(err):
 		reason, f.Severity = "its release does not report them", finding.Notice
 		f.Remedy = finding.Run("Run %s there.", "peer doctor")
 	case connect.CodeOf(err) == connect.CodeUnavailable:
