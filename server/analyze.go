@@ -6,6 +6,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
 )
@@ -15,18 +17,18 @@ func (s *Server) Analyze(ctx context.Context, req *apiv1.AnalyzeRequest) (*apiv1
 	out := &apiv1.AnalyzeResponse{}
 	since := time.UnixMilli(req.GetSinceMs())
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		for _, t := range c.Timings(since) {
 			out.Steps = append(out.Steps, timingTo(t, c.StepsBefore(t.Kind, t.Step)))
 		}
 		churn, from := c.Churn(since)
 		for _, l := range churn {
 			out.Loops = append(out.Loops, &apiv1.LoopChurn{
-				Loop: l.Loop, Entries: uint32(l.Entries), Objects: uint32(l.Objects), Worst: keyTo(l.Worst),
+				Loop: l.Loop, Entries: uint32(l.Entries), Objects: uint32(l.Objects), Worst: wire.KeyTo(l.Worst),
 				WorstEntries: uint32(l.WorstEntries), Held: uint32(l.Held), Budget: uint32(l.Budget),
 			})
 		}
-		out.FromMs = millis(from)
+		out.FromMs = wire.Millis(from)
 		return nil
 	})
 }

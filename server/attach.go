@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -17,12 +18,12 @@ import (
 // Attach registers the calling program as a loop of this machine, and streams the loop's calls to it.
 func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *connect.ServerStream[apiv1.StepCall]) error {
 	if s.cfg.Programs == nil {
-		return wire(api.Errorf(api.Invalid, "this peer accepts no custom loops"))
+		return wire.Error(api.Errorf(api.Invalid, "this peer accepts no custom loops"))
 	}
 	if err := api.CheckName(req.GetLoop()); err != nil {
-		return wire(api.Errorf(api.SpecInvalid, "attach loop: %w", err))
+		return wire.Error(api.Errorf(api.SpecInvalid, "attach loop: %w", err))
 	}
-	if len(req.GetSteps()) > 0 && !declaredElsewhere(ctx, s, req) {
+	if len(req.GetSteps()) > 0 && !s.declaredElsewhere(ctx, req) {
 		declaring, message := declaration(ctx, req.GetLoop())
 		if _, err := s.write(declaring, "loop-"+req.GetLoop(), message, stepEdits(req), admit.Apply); err != nil {
 			return err
@@ -30,7 +31,7 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 	}
 	session, err := s.cfg.Programs.attach(req.GetLoop())
 	if err != nil {
-		return wire(err)
+		return wire.Error(err)
 	}
 	defer s.cfg.Programs.detach(session)
 	if err := out.Send(&apiv1.StepCall{Session: session.id}); err != nil {
@@ -52,7 +53,7 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 }
 
 // declaredElsewhere reports whether this machine is a member, which can't write, and the cluster has a program's steps already.
-func declaredElsewhere(ctx context.Context, s *Server, req *apiv1.AttachRequest) bool {
+func (s *Server) declaredElsewhere(ctx context.Context, req *apiv1.AttachRequest) bool {
 	if !s.callers.onMember() {
 		return false
 	}
@@ -73,7 +74,7 @@ func (s *Server) Finish(_ context.Context, r *apiv1.StepResult) (*apiv1.FinishRe
 			return &apiv1.FinishResponse{}, nil
 		}
 	}
-	return nil, wire(api.Errorf(api.NotFound, "unknown session of a loop; attach again"))
+	return nil, wire.Error(api.Errorf(api.NotFound, "unknown session of a loop; attach again"))
 }
 
 // stepEdits returns one edit for each step that a program declares. It writes a Step named LOOP-STEP.

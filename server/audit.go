@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -73,7 +74,7 @@ func (t *trail) before(ctx context.Context, r audit.Record) error {
 	if err == nil || access.CallerOf(ctx).Kind != access.User {
 		return nil
 	}
-	return wire(api.Errorf(api.CodeOf(err), "%s was refused, because the audit trail can't be written: %w", r.Action, err))
+	return wire.Error(api.Errorf(api.CodeOf(err), "%s was refused, because the audit trail can't be written: %w", r.Action, err))
 }
 
 // after records an action that has happened, even if the caller has left.

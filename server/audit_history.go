@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -52,12 +53,12 @@ func audited(ctx context.Context, c *peer.Core, req *apiv1.HistoryRequest, chang
 	}
 
 	return slices.DeleteFunc(entries, func(e *apiv1.HistoryEntry) bool {
-		return !access.CallerOf(ctx).Has(access.NeedFor(access.Audit, keyOf(e.GetKey())))
+		return !access.CallerOf(ctx).Has(access.NeedFor(access.Audit, wire.KeyOf(e.GetKey())))
 	})
 }
 
 func selects(req *apiv1.HistoryRequest, e audit.Entry) bool {
-	key, authors := keyOf(req.GetKey()), api.Authors{By: req.GetBy(), NotBy: req.GetNotBy()}
+	key, authors := wire.KeyOf(req.GetKey()), api.Authors{By: req.GetBy(), NotBy: req.GetNotBy()}
 	return crdt.Millis(e.Rev.HLC) >= req.GetSinceMs() && authors.Has(e.Rev.Author) && (key.Name == "" || key == e.Key())
 }
 
@@ -67,7 +68,7 @@ func removals(c *peer.Core, req *apiv1.HistoryRequest) (entries []*apiv1.History
 		return nil
 	}
 
-	for _, e := range withDemotion(peer.AuditTrail(c), c.Trust(), keyOf(req.GetKey())) {
+	for _, e := range withDemotion(peer.AuditTrail(c), c.Trust(), wire.KeyOf(req.GetKey())) {
 		if e.IsAlwaysKept() && selects(req, e) {
 			entry := actionTo(e)
 			entry.Action, entry.From, entry.Via = "", "", ""
@@ -99,7 +100,7 @@ func actionTo(e audit.Entry) *apiv1.HistoryEntry {
 		Message: e.Detail, Action: e.Action, From: e.From, Via: e.Via,
 	}
 	if e.Name != "" {
-		out.Key = keyTo(e.Key())
+		out.Key = wire.KeyTo(e.Key())
 	}
 	return out
 }

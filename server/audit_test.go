@@ -17,12 +17,13 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
 // admitted returns the context that the gate gives to a call.
 func admitted(caller access.Caller) (got context.Context) {
-	gate := access.Gate{Identify: func(context.Context) (access.Caller, error) { return caller, nil }, Refuse: wire}
+	gate := access.Gate{Identify: func(context.Context) (access.Caller, error) { return caller, nil }, Refuse: wire.Error}
 	top := func(ctx context.Context, _ *connect.Request[apiv1.TopRequest]) (*connect.Response[apiv1.TopResponse], error) {
 		got = ctx
 		return connect.NewResponse(&apiv1.TopResponse{}), nil

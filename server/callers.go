@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -45,7 +46,7 @@ func (c callers) gate(kind access.Callers) access.Gate {
 		caller.User, caller.Users, err = conn.User()
 		return caller, err
 	}
-	return access.Gate{Identify: identify, Refuse: wire, Journal: c.journal}
+	return access.Gate{Identify: identify, Refuse: wire.Error, Journal: c.journal}
 }
 
 // identifyMachine looks up the rank of a calling machine for each call, since a connection can outlive a demotion.
@@ -146,14 +147,14 @@ func (c callers) mayReach(caller access.Caller, core *peer.Core, key api.Key) *a
 }
 
 // checkReach applies mayReach to the caller of a call.
-func checkReach(ctx context.Context, s *Server, keys ...*apiv1.Key) error {
+func (s *Server) checkReach(ctx context.Context, keys ...*apiv1.Key) error {
 	caller := access.CallerOf(ctx)
 	if caller.Has(access.Need{Right: access.Privileged}) {
 		return nil
 	}
 	return s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		for _, key := range keys {
-			fault = cmp.Or(fault, s.callers.mayReach(caller, c, keyOf(key)))
+			fault = cmp.Or(fault, s.callers.mayReach(caller, c, wire.KeyOf(key)))
 		}
 		return fault
 	})

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -40,7 +41,7 @@ func relay[In, Out any](client *connect.BidiStream[In, Out], other *connect.Bidi
 			return nil
 		}
 		if err != nil {
-			return wire(err)
+			return wire.Error(err)
 		}
 		if err := client.Send(out); err != nil {
 			return err
@@ -67,9 +68,9 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	if err != nil {
 		return err
 	}
-	key := keyOf(first.GetKey())
+	key := wire.KeyOf(first.GetKey())
 	if first.GetPort() == 0 || first.GetPort() > 65535 {
-		return wire(api.Errorf(api.SpecInvalid, "port %d: a port is between 1 and 65535", first.GetPort()))
+		return wire.Error(api.Errorf(api.SpecInvalid, "port %d: a port is between 1 and 65535", first.GetPort()))
 	}
 	isPod := false
 	if err := s.read(ctx, func(c *peer.Core) *api.Error { isPod = c.Catalog().Table(key.Kind).HasContainers; return nil }); err != nil {
@@ -78,9 +79,9 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	if !isPod {
 		pod, port, err := s.cfg.Network.Behind(key, uint16(first.GetPort()))
 		if err != nil {
-			return wire(err)
+			return wire.Error(err)
 		}
-		key, first = pod, &apiv1.ForwardData{Key: keyTo(pod), Port: uint32(port), Close: first.GetClose()}
+		key, first = pod, &apiv1.ForwardData{Key: wire.KeyTo(pod), Port: uint32(port), Close: first.GetClose()}
 	}
 	p, err := s.enter(ctx, key, anyContainer)
 	if err != nil || first.GetClose() {
@@ -95,7 +96,7 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	}
 	conn, err := s.cfg.Network.Dial(ctx, p.id, uint16(first.GetPort()))
 	if err != nil {
-		return wire(api.Errorf(api.MachineUnreachable, "connect to port %d of %s: %w", first.GetPort(), key, err))
+		return wire.Error(api.Errorf(api.MachineUnreachable, "connect to port %d of %s: %w", first.GetPort(), key, err))
 	}
 	defer conn.Close()
 	return carry(stream, conn)

@@ -2,12 +2,12 @@ package server
 
 import (
 	"slices"
-	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )
@@ -16,7 +16,7 @@ import (
 // If there are paths, it keeps only the fields at or below them.
 func objectTo(s engine.Seen, paths ...string) *apiv1.Object {
 	o := &apiv1.Object{
-		Key: keyTo(s.Object.Key), Id: s.Object.ID, Status: api.Fields{}, Verdict: string(s.Eval.Verdict),
+		Key: wire.KeyTo(s.Object.Key), Id: s.Object.ID, Status: api.Fields{}, Verdict: string(s.Eval.Verdict),
 		Phase: explain.Phase(s), Deleting: s.Object.Deleted,
 	}
 	for _, r := range s.Object.Results {
@@ -62,16 +62,9 @@ func stateTo(s engine.Seen) *apiv1.ObjectState {
 func stepTo(g *lifecycle.Graph, st lifecycle.StepState) *apiv1.StepStatus {
 	return &apiv1.StepStatus{
 		Step: st.Step, Loop: st.Loop, Target: st.Target, State: string(st.State), Machine: st.Machine, WaitsFor: st.For,
-		SinceMs: millis(st.Since), UntilMs: millis(st.Until), Code: st.Code, Message: st.Message,
+		SinceMs: wire.Millis(st.Since), UntilMs: wire.Millis(st.Until), Code: st.Code, Message: st.Message,
 		Attempt: st.Result.Attempt, Failures: uint32(st.Result.Failures),
-		QueuedMs: millis(st.Result.Queued), StartedMs: millis(st.Result.Started), FinishedMs: millis(st.Result.Finished),
+		QueuedMs: wire.Millis(st.Result.Queued), StartedMs: wire.Millis(st.Result.Started), FinishedMs: wire.Millis(st.Result.Finished),
 		Requires: g.RequiresOf(st.Step), Dirty: st.Dirty,
 	}
-}
-
-func millis(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return t.UnixMilli()
 }

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/spec/wire"
 )
 
 // Copy carries files into or out of a running container.
@@ -21,9 +22,9 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	}
 	start := first.GetStart()
 	if start.GetPath() == "" {
-		return wire(api.Errorf(api.SpecInvalid, "name the files: peer cp OBJ:PATH PATH"))
+		return wire.Error(api.Errorf(api.SpecInvalid, "name the files: peer cp OBJ:PATH PATH"))
 	}
-	p, err := s.enter(ctx, keyOf(start.GetKey()), start.GetContainer())
+	p, err := s.enter(ctx, wire.KeyOf(start.GetKey()), start.GetContainer())
 	if err != nil {
 		return err
 	}
@@ -31,7 +32,7 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	if start.GetWrite() {
 		verb = "writes "
 	}
-	if err := s.trail.before(ctx, audit.Of("cp", keyOf(start.GetKey()), verb+p.container+":"+start.GetPath())); err != nil {
+	if err := s.trail.before(ctx, audit.Of("cp", wire.KeyOf(start.GetKey()), verb+p.container+":"+start.GetPath())); err != nil {
 		return err
 	}
 	if p.other != nil {
@@ -49,10 +50,10 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return wire(api.Errorf(api.NotFound, "container %s of %s: %w", p.container, keyOf(start.GetKey()), err))
+		return wire.Error(api.Errorf(api.NotFound, "container %s of %s: %w", p.container, wire.KeyOf(start.GetKey()), err))
 	}
 	if err != nil {
-		return wire(api.Errorf(api.Invalid, "container %s of %s: %w", p.container, keyOf(start.GetKey()), err))
+		return wire.Error(api.Errorf(api.Invalid, "container %s of %s: %w", p.container, wire.KeyOf(start.GetKey()), err))
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -17,11 +18,11 @@ import (
 // issues it, and only while it is in touch with all the others.
 func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest) (*apiv1.ChangeUserResponse, error) {
 	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
-		return nil, wire(api.Errorf(api.Invalid, "this peer accepts no users"))
+		return nil, wire.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
 	}
 	lock, err := lockOf(req)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 
 	var oldest identity.Machine
@@ -41,13 +42,13 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 	case err != nil:
 		return nil, err
 	case oldest.ID != s.self() && s.member:
-		return nil, wire(api.Errorf(api.MachineUnreachable, "the machines don't agree on the cluster's members yet; try again"))
+		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the machines don't agree on the cluster's members yet; try again"))
 	case oldest.ID != s.self():
 		out, err := s.memberClient(oldest.ID, oldest.Name).EnableUsers(ctx, req)
 		if err == nil {
-			recordFirstUser(ctx, s, req)
+			s.recordFirstUser(ctx, req)
 		}
-		return out, wire(err)
+		return out, wire.Error(err)
 	}
 
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
@@ -55,10 +56,10 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 		return err
 	})
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
-	recordFirstUser(ctx, s, req)
-	return changedUser(ctx, s, req.GetName())
+	s.recordFirstUser(ctx, req)
+	return s.changedUser(ctx, req.GetName())
 }
 
 func lockOf(req *apiv1.EnableUsersRequest) (identity.Lock, error) {
@@ -78,14 +79,14 @@ func lockOf(req *apiv1.EnableUsersRequest) (identity.Lock, error) {
 }
 
 // recordFirstUser begins the audit trail, which is written only once this machine knows of the users.
-func recordFirstUser(ctx context.Context, s *Server, req *apiv1.EnableUsersRequest) {
-	awaitUsers(ctx, s)
+func (s *Server) recordFirstUser(ctx context.Context, req *apiv1.EnableUsersRequest) {
+	s.awaitUsers(ctx)
 	admin := []*apiv1.UserRole{{Role: identity.AdminRole}}
 	s.trail.after(ctx, userRecord(&apiv1.ChangeUserRequest{Name: req.GetName(), Create: true, AddKeys: req.GetKeys(), AddRoles: admin}))
 }
 
 // awaitUsers waits a moment for the Lock to reach this machine, so that the caller's next command finds it here.
-func awaitUsers(ctx context.Context, s *Server) {
+func (s *Server) awaitUsers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
 	for {

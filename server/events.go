@@ -13,6 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/replica"
 )
@@ -58,11 +59,11 @@ func (s *Server) Events(ctx context.Context, req *apiv1.EventsRequest, out *conn
 }
 
 func wanted(e *apiv1.Event, req *apiv1.EventsRequest, authors api.Authors) bool {
-	key := keyOf(req.GetKey())
+	key := wire.KeyOf(req.GetKey())
 	if e.GetTimeMs() < req.GetSinceMs() || !authors.Has(api.LoopAuthor+e.GetLoop()) {
 		return false
 	}
-	return (key.Name == "" || key == keyOf(e.GetKey())) && (req.GetLoop() == "" || req.GetLoop() == e.GetLoop())
+	return (key.Name == "" || key == wire.KeyOf(e.GetKey())) && (req.GetLoop() == "" || req.GetLoop() == e.GetLoop())
 }
 
 // eventsOf returns results and a machine's contacts as events, oldest first.
@@ -90,7 +91,7 @@ func eventTo(h replica.Happened) *apiv1.Event {
 	phases := map[crdt.Phase]string{crdt.PhaseStarted: "started", crdt.PhaseDone: "done", crdt.PhaseFailed: "failed", crdt.PhaseUndone: "undone"}
 	r := h.Register
 	e := &apiv1.Event{
-		Key: keyTo(h.Key), TimeMs: crdt.Millis(h.HLC), Loop: h.Loop, Step: h.Step, Phase: phases[r.Phase],
+		Key: wire.KeyTo(h.Key), TimeMs: crdt.Millis(h.HLC), Loop: h.Loop, Step: h.Step, Phase: phases[r.Phase],
 		Attempt: r.Attempt, Machine: h.Machine, Code: r.Code, Message: r.Message,
 	}
 	if r.Finished > 0 {

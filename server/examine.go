@@ -15,8 +15,8 @@ const examineSlice = 30 * time.Millisecond
 
 // examine evaluates all objects that an input does not hide. After each slice of the work, it calls after on the core, and then
 // between, which may be nil. At the last calls, the examination is done.
-func examine(
-	ctx context.Context, s *Server, input func(*peer.Core) explain.Input, after func(*peer.Core, *explain.Examination), between func() error,
+func (s *Server) examine(
+	ctx context.Context, input func(*peer.Core) explain.Input, after func(*peer.Core, *explain.Examination), between func() error,
 ) error {
 	var x *explain.Examination
 	var of *peer.Core
@@ -42,6 +42,6 @@ func examine(
 }
 
 // callersInput returns the input with which [examine] has the caller's rights.
-func callersInput(ctx context.Context, s *Server) func(*peer.Core) explain.Input {
-	return func(c *peer.Core) explain.Input { return inputFor(s, access.CallerOf(ctx), c) }
+func (s *Server) callersInput(ctx context.Context) func(*peer.Core) explain.Input {
+	return func(c *peer.Core) explain.Input { return s.inputFor(access.CallerOf(ctx), c) }
 }

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -28,10 +29,10 @@ func (s *Server) ExportImage(ctx context.Context, req *apiv1.ExportImageRequest,
 	w := bufio.NewWriterSize(apiv1.ChunkWriter(func(b []byte) error { return out.Send(&apiv1.ImageChunk{Data: b}) }), apiv1.ChunkSize)
 	err := images.Export(ctx, req.GetRef(), w)
 	if known, ok := errors.AsType[*lifecycle.Error](err); ok && known.Code == api.ImageNotFound {
-		return wire(api.Errorf(api.NotFound, "image %s is not on this machine", req.GetRef()))
+		return wire.Error(api.Errorf(api.NotFound, "image %s is not on this machine", req.GetRef()))
 	}
 	if err != nil {
-		return wire(err)
+		return wire.Error(err)
 	}
-	return wire(w.Flush())
+	return wire.Error(w.Flush())
 }

@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 )
@@ -23,7 +24,7 @@ const maxLines = 100
 func (s *Server) lastLines(ctx context.Context, req *apiv1.StatusRequest) (lines []string) {
 	ctx, cancel := context.WithTimeout(ctx, linesWithin)
 	defer cancel()
-	key := keyOf(req.GetKey())
+	key := wire.KeyOf(req.GetKey())
 	var containers []string
 	if err := s.read(ctx, func(c *peer.Core) *api.Error {
 		if seen, ok := c.See(key); ok && seen.Kind.Table.HasContainers {

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/oci"
 )
 
@@ -26,35 +27,35 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 	switch {
 	case err != nil:
 	case req.GetAll() && s.member:
-		err = sendOwnLogs(ctx, s, q, out.Send)
+		err = s.sendOwnLogs(ctx, q, out.Send)
 	case req.GetAll():
-		err = sendMergedLogs(ctx, s, q, out.ResponseHeader(), out.Send)
+		err = s.sendMergedLogs(ctx, q, out.ResponseHeader(), out.Send)
 	default:
-		err = sendOneLog(ctx, s, req, q, out.Send)
+		err = s.sendOneLog(ctx, req, q, out.Send)
 	}
 
 	if req.GetFollow() && isStopping(ctx) { // the caller must not take this for the end of the log
-		return wire(api.Errorf(api.MachineUnreachable, "the peer has stopped"))
+		return wire.Error(api.Errorf(api.MachineUnreachable, "the peer has stopped"))
 	}
 	if ctx.Err() != nil && req.GetFollow() {
 		return nil
 	}
-	return wire(err)
+	return wire.Error(err)
 }
 
-func sendOneLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, q logs.Query, send sendLine) error {
+func (s *Server) sendOneLog(ctx context.Context, req *apiv1.LogsRequest, q logs.Query, send sendLine) error {
 	p, err := s.locate(ctx, q.Key, q.Container)
-	if err != nil && isSite(ctx, s, q.Key) {
-		return sendAccessLog(ctx, s, req, q.Grep, send)
+	if err != nil && s.isSite(ctx, q.Key) {
+		return s.sendAccessLog(ctx, req, q.Grep, send)
 	}
 	if err != nil {
 		return err
 	}
 	if p.other != nil && q.Follow {
-		return followOtherLog(ctx, s, p, q, send)
+		return s.followOtherLog(ctx, p, q, send)
 	}
 	if p.other != nil {
-		return passOneLog(ctx, s, p, req, send)
+		return s.passOneLog(ctx, p, req, send)
 	}
 
 	o := oci.LogOptions{Follow: req.GetFollow(), Previous: q.Previous, Tail: q.Tail, Since: q.Since, Grep: q.Grep}
@@ -68,7 +69,7 @@ func sendOneLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, q logs.Q
 }
 
 // followOtherLog follows a container on another machine, also through restarts of that machine's peer.
-func followOtherLog(ctx context.Context, s *Server, first place, q logs.Query, send sendLine) error {
+func (s *Server) followOtherLog(ctx context.Context, first place, q logs.Query, send sendLine) error {
 	return logs.Follow(ctx, first.machine, q, func(ctx context.Context, rest logs.Query, each sendLine) error {
 		p, err := s.locate(ctx, q.Key, first.container)
 		if api.CodeOf(err) == api.NotFound || (err == nil && p.machine != first.machine) {
@@ -77,10 +78,10 @@ func followOtherLog(ctx context.Context, s *Server, first place, q logs.Query, s
 		if err == nil {
 			req := requestOf(rest)
 			req.All, req.Container = false, p.container
-			err = passOneLog(ctx, s, p, req, each)
+			err = s.passOneLog(ctx, p, req, each)
 		}
 
-		if err != nil && connect.CodeOf(wire(err)) == connect.CodeUnavailable {
+		if err != nil && connect.CodeOf(wire.Error(err)) == connect.CodeUnavailable {
 			return api.Errorf(api.MachineUnreachable, "it can't be reached")
 		}
 		return err
@@ -88,7 +89,7 @@ func followOtherLog(ctx context.Context, s *Server, first place, q logs.Query, s
 }
 
 // passOneLog passes on the output of one container from another machine.
-func passOneLog(ctx context.Context, s *Server, p place, req *apiv1.LogsRequest, send sendLine) error {
+func (s *Server) passOneLog(ctx context.Context, p place, req *apiv1.LogsRequest, send sendLine) error {
 	if s.callers.isUntrusted(p.machine) {
 		return passMemberLog(ctx, p, req, send)
 	}
@@ -98,7 +99,7 @@ func passOneLog(ctx context.Context, s *Server, p place, req *apiv1.LogsRequest,
 // passMemberLog passes on the output of one container from a machine with the rank member, which may be stolen.
 func passMemberLog(ctx context.Context, p place, req *apiv1.LogsRequest, send sendLine) error {
 	read := func(ctx context.Context, each sendLine) error {
-		return confineError(passLogs(ctx, p.other, req, func(l *apiv1.LogLine) error {
+		return wire.ConfineError(passLogs(ctx, p.other, req, func(l *apiv1.LogLine) error {
 			if l.GetStream() != oci.Stdout && l.GetStream() != oci.Stderr {
 				return fmt.Errorf("machine %s: %w", p.machine, errNoOutput)
 			}
@@ -134,7 +135,7 @@ func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1
 		if req.GetAll() {
 			return logs.ErrOldRelease
 		}
-		return api.Errorf(api.Invalid, "the machine of %s: %w", keyOf(req.GetKey()), logs.ErrOldRelease)
+		return api.Errorf(api.Invalid, "the machine of %s: %w", wire.KeyOf(req.GetKey()), logs.ErrOldRelease)
 	}
 
 	for ; more; more = in.Receive() {
@@ -148,7 +149,7 @@ func passLogs(ctx context.Context, other apiv1connect.StarlingClient, req *apiv1
 // requestOf returns the request for a machine's part of a merged stream.
 func requestOf(q logs.Query) *apiv1.LogsRequest {
 	req := &apiv1.LogsRequest{
-		All: true, Key: keyTo(q.Key), Labels: q.Labels, Container: q.Container, Follow: q.Follow, Previous: q.Previous, Tail: int32(q.Tail),
+		All: true, Key: wire.KeyTo(q.Key), Labels: q.Labels, Container: q.Container, Follow: q.Follow, Previous: q.Previous, Tail: int32(q.Tail),
 		SinceMs: max(0, q.Since.UnixMilli()), TailEach: q.TailEach,
 	}
 	if q.Grep != nil {

@@ -23,7 +23,7 @@ import (
 )
 
 // sendOwnLogs sends this machine's part of a merged stream.
-func sendOwnLogs(ctx context.Context, s *Server, q logs.Query, send sendLine) error {
+func (s *Server) sendOwnLogs(ctx context.Context, q logs.Query, send sendLine) error {
 	if s.cfg.Logs == nil {
 		return errors.New("it keeps no logs")
 	}
@@ -31,7 +31,7 @@ func sendOwnLogs(ctx context.Context, s *Server, q logs.Query, send sendLine) er
 }
 
 // sendMergedLogs sends the selected lines of all machines in the order of time.
-func sendMergedLogs(ctx context.Context, s *Server, q logs.Query, header http.Header, send sendLine) error {
+func (s *Server) sendMergedLogs(ctx context.Context, q logs.Query, header http.Header, send sendLine) error {
 	var noLog *api.Error
 	var expected bool
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
@@ -51,7 +51,7 @@ func sendMergedLogs(ctx context.Context, s *Server, q logs.Query, header http.He
 	}
 
 	merge := logs.Merge{Query: q, Send: send, Wait: expected}
-	merge.Machines = func(ctx context.Context) (map[string]logs.Machine, error) { return machinesWithLogs(ctx, s, q) }
+	merge.Machines = func(ctx context.Context) (map[string]logs.Machine, error) { return s.machinesWithLogs(ctx, q) }
 	if err := merge.Run(ctx); !errors.Is(err, logs.ErrNoLog) {
 		return err
 	}
@@ -115,7 +115,7 @@ func podsByMachine(c *peer.Core, q logs.Query) map[string][]string {
 
 // machinesWithLogs returns the machines that may have selected logs. Any may have those of a pod that has ended, except for a
 // member that the namespace rules out, and an older release.
-func machinesWithLogs(ctx context.Context, s *Server, q logs.Query) (map[string]logs.Machine, error) {
+func (s *Server) machinesWithLogs(ctx context.Context, q logs.Query) (map[string]logs.Machine, error) {
 	var members []peer.MemberInfo
 	var placed map[string][]string
 	var self, manager string
@@ -135,7 +135,7 @@ func machinesWithLogs(ctx context.Context, s *Server, q logs.Query) (map[string]
 		machine := logs.Machine{HasPods: len(placed[m.Name]) > 0}
 		switch {
 		case m.Name == self:
-			machine.Read = func(ctx context.Context, q logs.Query, each sendLine) error { return sendOwnLogs(ctx, s, q, each) }
+			machine.Read = func(ctx context.Context, q logs.Query, each sendLine) error { return s.sendOwnLogs(ctx, q, each) }
 		case s.callers.onMember() && !machine.HasPods:
 			continue
 		case s.callers.onMember():
@@ -143,14 +143,14 @@ func machinesWithLogs(ctx context.Context, s *Server, q logs.Query) (map[string]
 		case !m.Connected && !m.Reached:
 			machine.Absent = errors.New("it can't be reached")
 		default:
-			machine.Read = func(ctx context.Context, q logs.Query, each sendLine) error { return readLogsOf(ctx, s, m, q, each) }
+			machine.Read = func(ctx context.Context, q logs.Query, each sendLine) error { return s.readLogsOf(ctx, m, q, each) }
 		}
 		machines[m.Name] = machine
 	}
 	return machines, err
 }
 
-func readLogsOf(ctx context.Context, s *Server, m peer.MemberInfo, q logs.Query, each sendLine) error {
+func (s *Server) readLogsOf(ctx context.Context, m peer.MemberInfo, q logs.Query, each sendLine) error {
 	if m.Member {
 		own := &memberLines{machine: m.Name, pods: map[string]bool{}, next: each}
 		own.placed = func() (names []string) {

@@ -13,6 +13,8 @@ import (
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/data/loss"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes/record"
@@ -25,23 +27,23 @@ func (s *Server) PlanLoss(ctx context.Context, req *apiv1.PlanLossRequest) (*api
 	case refusal != nil && req.GetBrief(): // each `peer status` asks, and the journal is for real refusals
 		return &apiv1.PlanLossResponse{}, nil
 	case refusal != nil:
-		return nil, wire(refusal)
+		return nil, wire.Error(refusal)
 	case req.GetBrief() && len(req.GetLose()) == 0:
-		return s.weakPoints.get(ctx, func(ctx context.Context) (*apiv1.PlanLossResponse, error) { return planLoss(ctx, s, req) })
+		return s.weakPoints.get(ctx, func(ctx context.Context) (*apiv1.PlanLossResponse, error) { return s.planLoss(ctx, req) })
 	}
 
-	if err := refuseOnMember(ctx, s, "ask the other machines for their copies and images"); err != nil {
-		return nil, wire(err)
+	if err := s.refuseOnMember(ctx, "ask the other machines for their copies and images"); err != nil {
+		return nil, wire.Error(err)
 	}
-	return planLoss(ctx, s, req)
+	return s.planLoss(ctx, req)
 }
 
-func planLoss(ctx context.Context, s *Server, req *apiv1.PlanLossRequest) (*apiv1.PlanLossResponse, error) {
+func (s *Server) planLoss(ctx context.Context, req *apiv1.PlanLossRequest) (*apiv1.PlanLossResponse, error) {
 	out := &apiv1.PlanLossResponse{}
 	var cases []loss.Case
 	secrets := map[api.Key][]string{} // with the machines that may hold each
 	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		out.View = view(c)
+		out.View = sources.View(c)
 		if cases, fault = loss.Cases(c, req.GetLose()); fault != nil || req.GetBrief() {
 			return fault
 		}
@@ -62,7 +64,7 @@ func planLoss(ctx context.Context, s *Server, req *apiv1.PlanLossRequest) (*apiv
 
 	var facts loss.Facts
 	if !req.GetBrief() {
-		if facts, err = askForFacts(ctx, s, secrets, out.View); err != nil {
+		if facts, err = s.askForFacts(ctx, secrets, out.View); err != nil {
 			return nil, err
 		}
 	}
@@ -71,7 +73,7 @@ func planLoss(ctx context.Context, s *Server, req *apiv1.PlanLossRequest) (*apiv
 	forecasts := make([]loss.Forecast, len(cases))
 	for i, each := range cases { // one at a time, so that the core can work in between
 		if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { forecasts[i] = loss.Predict(c, each.Machines, facts) }); err != nil {
-			return nil, wire(err)
+			return nil, wire.Error(err)
 		}
 		out.Losses = append(out.Losses, lossTo(each.Name, forecasts[i], req.GetBrief()))
 	}
@@ -80,10 +82,10 @@ func planLoss(ctx context.Context, s *Server, req *apiv1.PlanLossRequest) (*apiv
 }
 
 // askForFacts asks all machines for their copies, their images, and the values of some secrets. It adds those that don't answer to a view.
-func askForFacts(ctx context.Context, s *Server, secrets map[api.Key][]string, v *apiv1.View) (loss.Facts, error) {
-	facts := loss.Facts{Copies: map[api.Key]map[string]time.Time{}, Images: map[string][]string{}, Secrets: confirmHolders(ctx, s, secrets)}
+func (s *Server) askForFacts(ctx context.Context, secrets map[api.Key][]string, v *apiv1.View) (loss.Facts, error) {
+	facts := loss.Facts{Copies: map[api.Key]map[string]time.Time{}, Images: map[string][]string{}, Secrets: s.confirmHolders(ctx, secrets)}
 	if err := s.board.Refresh(ctx, observe.Scope{}); err != nil {
-		return facts, wire(err)
+		return facts, wire.Error(err)
 	}
 
 	images, err := s.Images(ctx, &apiv1.ImagesRequest{})
@@ -100,7 +102,7 @@ func askForFacts(ctx context.Context, s *Server, secrets map[api.Key][]string, v
 
 	data, err := s.Volumes(ctx, &apiv1.VolumesRequest{}) // last, since copies age
 	for _, d := range data.GetData() {
-		if key := keyOf(d.GetKey()); d.GetRole() == string(record.Copy) {
+		if key := wire.KeyOf(d.GetKey()); d.GetRole() == string(record.Copy) {
 			if facts.Copies[key] == nil {
 				facts.Copies[key] = map[string]time.Time{}
 			}
@@ -118,11 +120,11 @@ func askForFacts(ctx context.Context, s *Server, secrets map[api.Key][]string, v
 const secretsAtOnce = 8
 
 // confirmHolders returns those of the machines of each secret that confirm that they have its values.
-func confirmHolders(ctx context.Context, s *Server, secrets map[api.Key][]string) map[api.Key][]string {
+func (s *Server) confirmHolders(ctx context.Context, secrets map[api.Key][]string) map[api.Key][]string {
 	confirmed := map[api.Key][]string{}
 	var mu sync.Mutex
 	fanout.Each(slices.Collect(maps.Keys(secrets)), secretsAtOnce, func(key api.Key) {
-		got, _ := checkSecret(ctx, s, &apiv1.CheckSecretRequest{Key: keyTo(key)}, false) // a secret that is gone is no machine's fault
+		got, _ := s.checkSecret(ctx, &apiv1.CheckSecretRequest{Key: wire.KeyTo(key)}, false) // a secret that is gone is no machine's fault
 		mu.Lock()
 		defer mu.Unlock()
 		confirmed[key] = slices.DeleteFunc(secrets[key], func(m string) bool { return slices.Contains(got.GetBehind(), m) })
@@ -141,7 +143,7 @@ func lossTo(name string, f loss.Forecast, brief bool) *apiv1.Loss {
 			Subject: s.Subject, Parent: s.Parent, Fate: string(s.Fate), AfterMs: s.After.Milliseconds(), Copy: s.Heir, Why: s.Why,
 		}
 		if s.Subject == "" {
-			statement.Key = keyTo(s.Object)
+			statement.Key = wire.KeyTo(s.Object)
 		}
 		if !s.CopyTime.IsZero() {
 			statement.LostMs = max(time.Since(s.CopyTime).Milliseconds(), 0)

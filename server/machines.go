@@ -17,7 +17,9 @@ import (
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -26,7 +28,7 @@ import (
 func (s *Server) Machines(ctx context.Context, _ *apiv1.MachinesRequest) (*apiv1.MachinesResponse, error) {
 	out := &apiv1.MachinesResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		out.Cluster = c.Trust().Cluster().String()
 		for _, m := range c.Members() {
 			out.Machines = append(out.Machines, machineTo(c, m))
@@ -75,11 +77,11 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 	}
 	addresses, err := s.cfg.Addresses(ctx)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	call, err := callAddress(s.cfg, req.GetCall())
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	record := audit.Record{Action: "invite", Detail: req.GetNote()}
 	if call != "" {
@@ -102,13 +104,13 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 		return err
 	})
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 
 	command := "peer join"
 	if call != "" {
 		if err := s.cfg.Call(call, token.Key().Public().(ed25519.PublicKey)); err != nil {
-			return nil, wire(err)
+			return nil, wire.Error(err)
 		}
 		command += " --wait 1m"
 	}
@@ -163,17 +165,17 @@ func (s *Server) self() crdt.MachineID {
 // RemoveMachine removes a machine from the cluster. With self, it removes this one.
 func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error) {
 	if _, fault := s.callers.authorOf(ctx, req.GetAuthor()); fault != nil {
-		return nil, wire(fault)
+		return nil, wire.Error(fault)
 	}
 	if n, limit := len(req.GetReason()), identity.MaxReason; n > limit {
-		return nil, wire(api.Errorf(api.TooLarge, "the reason has %d bytes, and the limit is %d; nothing was changed", n, limit))
+		return nil, wire.Error(api.Errorf(api.TooLarge, "the reason has %d bytes, and the limit is %d; nothing was changed", n, limit))
 	}
 
 	out := &apiv1.RemoveMachineResponse{}
 	remove := identity.Remove{Reason: req.GetReason()}
 	var record audit.Record
 	prepare := func(c *peer.Core) (fault *api.Error) {
-		out.View = view(c)
+		out.View = sources.View(c)
 		if remove.Machine, fault = machineToRemove(c, req); fault == nil {
 			remove.Cut = c.CutOf(remove.Machine)
 			record = audit.Of(audit.Removal, api.Key{Kind: "Machine", Name: c.NameOf(remove.Machine)}, remove.Reason)
@@ -200,7 +202,7 @@ func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequ
 	if err == nil && !self {
 		s.trail.afterAs(ctx, req.GetAuthor(), record)
 	}
-	return out, wire(err)
+	return out, wire.Error(err)
 }
 
 func machineToRemove(c *peer.Core, req *apiv1.RemoveMachineRequest) (crdt.MachineID, *api.Error) {
@@ -227,7 +229,7 @@ func (s *Server) ResetQuorum(ctx context.Context, _ *apiv1.ResetQuorumRequest) (
 	out := &apiv1.ResetQuorumResponse{}
 	var seat identity.Seat
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View, seat = view(c), c.Seat()
+		out.View, seat = sources.View(c), c.Seat()
 		if lost := c.LostVoters(); len(lost) > 0 {
 			return api.Errorf(api.MachineUnreachable, "voters can't be reached: %s; if they are permanently lost, make sure that they are off, and remove each with `peer machine remove` first",
 				strings.Join(lost, ", "))
@@ -243,5 +245,5 @@ func (s *Server) ResetQuorum(ctx context.Context, _ *apiv1.ResetQuorumRequest) (
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
 		return log.ResetVoters(s.cfg.Key, identity.ClockAt(now), seat.Token)
 	})
-	return out, wire(err)
+	return out, wire.Error(err)
 }

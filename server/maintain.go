@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -25,17 +26,17 @@ type Releases interface {
 // LoadRelease verifies the archive of a release, and keeps it for an upgrade.
 func (s *Server) LoadRelease(_ context.Context, in *connect.ClientStream[apiv1.Chunk]) (*apiv1.Release, error) {
 	added, err := s.cfg.Releases.Add(apiv1.ReadChunks(in))
-	return added, wire(err)
+	return added, wire.Error(err)
 }
 
 // ExportRelease sends the archive of a release to another machine.
 func (s *Server) ExportRelease(_ context.Context, req *apiv1.Release, out *connect.ServerStream[apiv1.Chunk]) error {
 	archive, err := s.cfg.Releases.Open(req)
 	if err != nil {
-		return wire(err)
+		return wire.Error(err)
 	}
 	defer archive.Close()
-	return wire(apiv1.CopyChunks(out.Send, archive))
+	return wire.Error(apiv1.CopyChunks(out.Send, archive))
 }
 
 // Backup sends the cluster's state, with this machine's keys.
@@ -43,7 +44,7 @@ func (s *Server) Backup(ctx context.Context, _ *apiv1.BackupRequest, out *connec
 	if err := s.trail.before(ctx, audit.Record{Action: "backup"}); err != nil {
 		return err
 	}
-	return wire(apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Backup(ctx, w) }))
+	return wire.Error(apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Backup(ctx, w) }))
 }
 
 // Health checks this machine, its pods, and its connections to the other machines.

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -27,13 +28,13 @@ const measureWithin = 3 * time.Second
 // Measure returns this machine's measurements.
 func (s *Server) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1.Measurements, error) {
 	if req.GetHistory() != nil {
-		return ownHistory(ctx, s, req.GetHistory())
+		return s.ownHistory(ctx, req.GetHistory())
 	}
 
 	out, window := &apiv1.Measurements{}, windowOf(req)
 	if req.GetWait() {
 		over := time.After(window) // also if the runtime fails at once
-		out.Containers, out.CpuError = usageIn(ctx, s, req.GetCpuIn(), window)
+		out.Containers, out.CpuError = s.usageIn(ctx, req.GetCpuIn(), window)
 		if !wake.On(ctx, over) {
 			return nil, ctx.Err()
 		}
@@ -43,7 +44,7 @@ func (s *Server) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1
 		counts, covered := s.cfg.Traffic.Recent(time.Now().Add(-window))
 		out.WindowMs = covered.Milliseconds()
 		for series, c := range counts {
-			if slices.ContainsFunc(req.GetRequestsOf(), func(k *apiv1.Key) bool { return keyOf(k) == series.Of }) {
+			if slices.ContainsFunc(req.GetRequestsOf(), func(k *apiv1.Key) bool { return wire.KeyOf(k) == series.Of }) {
 				out.Requests = append(out.Requests, measure.Encode(series, c))
 			}
 		}
@@ -57,7 +58,7 @@ func (s *Server) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1
 	if err := s.read(ctx, func(c *peer.Core) *api.Error { self = c.Self().Name; return nil }); err != nil {
 		return nil, err
 	}
-	added, cursor := s.cfg.Accesses.Since(keyOf(req.GetAccessLogOf()), max(req.GetCursors()[self], 0))
+	added, cursor := s.cfg.Accesses.Since(wire.KeyOf(req.GetAccessLogOf()), max(req.GetCursors()[self], 0))
 	out.Skipped, out.Cursor = added.Skipped, cursor
 	for _, a := range added.Entries {
 		out.Accesses = append(out.Accesses, &apiv1.LogLine{TimeNs: a.At.UnixNano(), Line: []byte(a.String())})
@@ -68,7 +69,7 @@ func (s *Server) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*apiv1
 
 // usageIn returns what the containers of some namespaces use during a window, or why that is unknown. It gives up early enough
 // that the rest of the answer arrives in time.
-func usageIn(ctx context.Context, s *Server, namespaces []string, window time.Duration) (list []*apiv1.ContainerUsage, failure string) {
+func (s *Server) usageIn(ctx context.Context, namespaces []string, window time.Duration) (list []*apiv1.ContainerUsage, failure string) {
 	if len(namespaces) == 0 {
 		return nil, ""
 	}
@@ -88,16 +89,16 @@ func windowOf(req *apiv1.MeasureRequest) time.Duration {
 
 // Gather asks all machines at once for their measurements, this one included. It checks no rights.
 func Gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest) (measure.Result, error) {
-	return gather(ctx, s, req, "", new(*apiv1.View))
+	return s.gather(ctx, req, "", new(*apiv1.View))
 }
 
 // gather is like [Gather]. It asks only one machine if that is named, and *v receives this machine's view.
-func gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest, only string, v **apiv1.View) (measure.Result, error) {
+func (s *Server) gather(ctx context.Context, req *apiv1.MeasureRequest, only string, v **apiv1.View) (measure.Result, error) {
 	self, clients, err := s.around(ctx, v)
 	if err != nil {
 		return measure.Result{}, err
 	}
-	result, err := unanswered(ctx, s, *v)
+	result, err := s.unanswered(ctx, *v)
 	if err != nil {
 		return measure.Result{}, err
 	}
@@ -135,7 +136,7 @@ func gather(ctx context.Context, s *Server, req *apiv1.MeasureRequest, only stri
 }
 
 // unanswered returns the result in which no machine has answered.
-func unanswered(ctx context.Context, s *Server, v *apiv1.View) (measure.Result, error) {
+func (s *Server) unanswered(ctx context.Context, v *apiv1.View) (measure.Result, error) {
 	r := measure.Result{
 		Answers: map[string]*apiv1.Measurements{}, Missing: map[string]string{}, Members: map[string]map[api.Key]measure.Parent{},
 	}

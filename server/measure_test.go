@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/oci"
@@ -54,7 +55,8 @@ func TestFailingRuntimeHidesNoRequests(t *testing.T) {
 	}
 
 	s := &Server{cfg: Config{Runtime: unmeasurable{}, Traffic: recorder}}
-	got, err := s.Measure(t.Context(), &apiv1.MeasureRequest{Wait: true, CpuIn: []string{"default"}, RequestsOf: []*apiv1.Key{keyTo(shop)}})
+	req := &apiv1.MeasureRequest{Wait: true, CpuIn: []string{"default"}, RequestsOf: []*apiv1.Key{wire.KeyTo(shop)}}
+	got, err := s.Measure(t.Context(), req)
 	if len(got.GetRequests()) != 1 || got.GetCpuError() != "no cgroup" {
 		t.Errorf("got %v, %v", got, err)
 	}

@@ -10,11 +10,12 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
 // newBoard returns the board of findings of the server for the local socket.
-func newBoard(s *Server) *observe.Board {
+func (s *Server) newBoard() *observe.Board {
 	machine := observe.Check{Name: "the machine", Every: time.Minute, Run: s.cfg.Network.Findings}
 	return observe.New(observe.Config{
 		Checks: slices.Concat([]observe.Check{machine}, s.cfg.Checks),
@@ -30,7 +31,7 @@ func newBoard(s *Server) *observe.Board {
 			return self, others, err
 		},
 		Call: func(ctx context.Context, machine string, req *apiv1.ObserveRequest) (*apiv1.Observations, error) {
-			other, err := clientOf(ctx, s, machine)
+			other, err := s.clientOf(ctx, machine)
 			if err != nil {
 				return nil, err
 			}
@@ -52,7 +53,7 @@ func (s *Server) AnnounceStop(ctx context.Context, shutdown bool) {
 func (s *Server) Observe(ctx context.Context, req *apiv1.ObserveRequest) (*apiv1.Observations, error) {
 	id, err := callerID(ctx)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 
 	var name string
@@ -73,7 +74,7 @@ func (s *Server) Observe(ctx context.Context, req *apiv1.ObserveRequest) (*apiv1
 // Doctor reports problems on this machine that keep the cluster from working.
 func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{}
-	self, _, err := allAround(ctx, s, &out.View)
+	self, _, err := s.allAround(ctx, &out.View)
 	if err == nil {
 		err = s.board.Refresh(ctx, observe.Scope{Machines: []string{self}})
 	}
@@ -84,7 +85,7 @@ func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.Doc
 		return nil, err
 	}
 
-	zones, err := zoneFindings(ctx, s)
+	zones, err := s.zoneFindings(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -34,7 +35,7 @@ func (s *Server) Overview(ctx context.Context, _ *apiv1.OverviewRequest, out *co
 		}
 
 		turned, began := s.cfg.Driver.Turned(), time.Now()
-		if err := sendOverview(ctx, s, out, first); err != nil {
+		if err := s.sendOverview(ctx, out, first); err != nil {
 			return err
 		}
 
@@ -49,7 +50,7 @@ func (s *Server) Overview(ctx context.Context, _ *apiv1.OverviewRequest, out *co
 }
 
 // sendOverview sends one overview. With early, it sends a part of it first if the whole takes long.
-func sendOverview(ctx context.Context, s *Server, out *connect.ServerStream[apiv1.OverviewResponse], early bool) error {
+func (s *Server) sendOverview(ctx context.Context, out *connect.ServerStream[apiv1.OverviewResponse], early bool) error {
 	var answer *apiv1.OverviewResponse
 	due := time.Now().Add(overviewPause)
 	prepare := func(c *peer.Core, x *explain.Examination) {
@@ -58,7 +59,7 @@ func sendOverview(ctx context.Context, s *Server, out *connect.ServerStream[apiv
 		}
 	}
 
-	return examine(ctx, s, callersInput(ctx, s), prepare, func() (err error) {
+	return s.examine(ctx, s.callersInput(ctx), prepare, func() (err error) {
 		if answer != nil {
 			err, answer = out.Send(answer), nil
 		}
@@ -70,7 +71,7 @@ func overviewOf(c *peer.Core, x *explain.Examination) *apiv1.OverviewResponse {
 	problems := explain.Problems(x.Explainer, x.Seen)
 	shown := min(len(problems), maxProblems)
 	out := &apiv1.OverviewResponse{
-		View: view(c), Objects: summaries(x.Explainer, x.Seen), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),
+		View: sources.View(c), Objects: summaries(x.Explainer, x.Seen), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),
 	}
 	for _, p := range problems[:shown] {
 		out.Problems = append(out.Problems, &apiv1.Problem{

@@ -8,6 +8,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -22,7 +24,7 @@ func (s *Server) statusAt(ctx context.Context, key api.Key, when string) (*apiv1
 	out := &apiv1.StatusResponse{}
 	var r run
 	if err := s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		o, fault := newest(c, key)
 		if fault == nil {
 			r, fault = runOf(key, o, when)
@@ -33,10 +35,10 @@ func (s *Server) statusAt(ctx context.Context, key api.Key, when string) (*apiv1
 	}
 	seen, err := s.cfg.Driver.SeeAt(ctx, key, r.until)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	if seen.Object == nil {
-		return nil, wire(api.Errorf(api.NotFound, "%s: the log on %s has no data for %s", key, out.View.GetMachine(), when))
+		return nil, wire.Error(api.Errorf(api.NotFound, "%s: the log on %s has no data for %s", key, out.View.GetMachine(), when))
 	}
 	out.FromMs, out.Objects = r.from, []*apiv1.ObjectState{stateTo(seen)}
 	return out, nil

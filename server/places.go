@@ -31,7 +31,7 @@ type located struct {
 
 // zoneFindings suggests zone labels if some machines are far from this one, and some lack the label. Only then does it ask
 // the others for their round trips.
-func zoneFindings(ctx context.Context, s *Server) ([]*apiv1.Finding, error) {
+func (s *Server) zoneFindings(ctx context.Context) ([]*apiv1.Finding, error) {
 	network, ok := s.cfg.Network.(distances)
 	if !ok || s.member {
 		return nil, nil

@@ -14,7 +14,7 @@ func Problems(ctx context.Context, s *Server) (list []explain.Problem, err error
 		return nil, err
 	}
 
-	err = examine(ctx, s, callersInput(ctx, s), func(_ *peer.Core, x *explain.Examination) {
+	err = s.examine(ctx, s.callersInput(ctx), func(_ *peer.Core, x *explain.Examination) {
 		if x.Done() {
 			list = explain.Problems(x.Explainer, x.Seen)
 		}

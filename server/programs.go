@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/host"
 	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -83,7 +84,7 @@ func (p *Programs) Call(ctx context.Context, c host.LoopCall) (lifecycle.Outputs
 	id, result := s.expect()
 	defer s.forget(id)
 	call := &apiv1.StepCall{
-		Session: s.id, Id: id, Step: c.Step, Undo: c.Undo, Key: keyTo(in.Key), ObjectId: in.ID, Rev: in.Rev,
+		Session: s.id, Id: id, Step: c.Step, Undo: c.Undo, Key: wire.KeyTo(in.Key), ObjectId: in.ID, Rev: in.Rev,
 		Fields: in.Fields, Previous: in.Previous, Machine: in.Machine, Attempt: in.Attempt,
 	}
 	if deadline, ok := ctx.Deadline(); ok {

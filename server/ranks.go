@@ -13,7 +13,9 @@ import (
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -23,13 +25,13 @@ const demotionPatience = 5 * time.Second
 // DemoteMachine makes a manager a member. Only that machine can sign the record, so the call is passed on to it.
 func (s *Server) DemoteMachine(ctx context.Context, req *apiv1.DemoteMachineRequest) (*apiv1.DemoteMachineResponse, error) {
 	if _, fault := s.callers.authorOf(ctx, req.GetAuthor()); fault != nil {
-		return nil, wire(fault)
+		return nil, wire.Error(fault)
 	}
 
 	out := &apiv1.DemoteMachineResponse{}
 	var id crdt.MachineID
 	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		out.View, out.Warnings = view(c), admit.DemotionWarnings(c, req.GetName())
+		out.View, out.Warnings = sources.View(c), admit.DemotionWarnings(c, req.GetName())
 		id, fault = admit.Demotion(c, req.GetName())
 		return fault
 	})
@@ -39,14 +41,14 @@ func (s *Server) DemoteMachine(ctx context.Context, req *apiv1.DemoteMachineRequ
 
 	switch {
 	case id == s.self():
-		return out, wire(demoteSelf(ctx, s, req))
+		return out, wire.Error(s.demoteSelf(ctx, req))
 	case s.member:
-		return nil, wire(api.Errorf(api.MachineUnreachable, "the machines don't agree on which one is %s yet; try again", req.GetName()))
+		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the machines don't agree on which one is %s yet; try again", req.GetName()))
 	}
-	return out, wire(demoteOther(ctx, s, id, req))
+	return out, wire.Error(s.demoteOther(ctx, id, req))
 }
 
-func demoteSelf(ctx context.Context, s *Server, req *apiv1.DemoteMachineRequest) error {
+func (s *Server) demoteSelf(ctx context.Context, req *apiv1.DemoteMachineRequest) error {
 	if prepare := s.cfg.BeforeDemotion; prepare != nil {
 		if err := prepare(ctx); err != nil {
 			return err
@@ -58,7 +60,7 @@ func demoteSelf(ctx context.Context, s *Server, req *apiv1.DemoteMachineRequest)
 	return s.cfg.Driver.DemoteAs(ctx, who, s.trail.message(ctx, demotionRecord(req)))
 }
 
-func demoteOther(ctx context.Context, s *Server, id crdt.MachineID, req *apiv1.DemoteMachineRequest) error {
+func (s *Server) demoteOther(ctx context.Context, id crdt.MachineID, req *apiv1.DemoteMachineRequest) error {
 	_, err := s.memberClient(id, req.GetName()).DemoteMachine(ctx, req)
 	if connect.CodeOf(err) == connect.CodeUnavailable && !connect.IsWireError(err) {
 		return api.Errorf(api.MachineUnreachable, "%s. Only the machine itself can sign its demotion; "+
@@ -99,7 +101,7 @@ func (c callers) onMember() bool {
 }
 
 // refuseOnMember returns an error that names a manager if this machine is a member. action completes "only managers can".
-func refuseOnMember(ctx context.Context, s *Server, action string) error {
+func (s *Server) refuseOnMember(ctx context.Context, action string) error {
 	if !s.callers.onMember() {
 		return nil
 	}
@@ -107,8 +109,8 @@ func refuseOnMember(ctx context.Context, s *Server, action string) error {
 }
 
 // peopleGate returns the gate for a kind of people. On a member, it also refuses the calls that only a manager can serve.
-func peopleGate(s *Server, kind access.Callers) access.Gate {
+func (s *Server) peopleGate(kind access.Callers) access.Gate {
 	gate := s.callers.gate(kind)
-	gate.NeedManager = func(ctx context.Context, action string) error { return refuseOnMember(ctx, s, action) }
+	gate.NeedManager = func(ctx context.Context, action string) error { return s.refuseOnMember(ctx, action) }
 	return gate
 }

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
 )
 
@@ -78,9 +79,9 @@ func (m reach) fault(ctx context.Context, err error) error {
 	case rpc.LacksCall(said):
 		return connect.NewError(said.Code(), fmt.Errorf("machine %s runs an older release, which lacks this call; run `peer upgrade`", string(m)))
 	case ctx.Err() != nil:
-		return wire(api.Errorf(api.MachineUnreachable, "machine %s did not answer in time", string(m)))
+		return wire.Error(api.Errorf(api.MachineUnreachable, "machine %s did not answer in time", string(m)))
 	}
-	return wire(api.Errorf(api.MachineUnreachable, "machine %s can't be reached: %w", string(m), said.Unwrap()))
+	return wire.Error(api.Errorf(api.MachineUnreachable, "machine %s can't be reached: %w", string(m), said.Unwrap()))
 }
 
 // WrapUnary implements connect.Interceptor.
@@ -114,7 +115,7 @@ type reaching struct {
 func (r reaching) Receive(msg any) error {
 	err := r.StreamingClientConn.Receive(msg)
 	if r.brokeOff(err) {
-		return wire(api.Errorf(api.MachineUnreachable, "the connection to machine %s was lost", string(r.m)))
+		return wire.Error(api.Errorf(api.MachineUnreachable, "the connection to machine %s was lost", string(r.m)))
 	}
 	return r.m.fault(r.ctx, err)
 }

@@ -13,6 +13,8 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -41,7 +43,7 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 const maxPaths = 32
 
 func get(c *peer.Core, key api.Key, req *apiv1.GetRequest, out *apiv1.GetResponse) *api.Error {
-	out.View = view(c)
+	out.View = sources.View(c)
 	if when := req.GetAt(); when != "" {
 		o, fault := at(c, key, when)
 		out.Objects = []*apiv1.Object{o}
@@ -97,13 +99,13 @@ func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 	if err != nil {
 		return nil, api.Errorf(api.NotFound, "%s: %w", key, err)
 	}
-	return &apiv1.Object{Key: keyTo(key), Rev: o.RevName(revs...), Fields: spec}, nil
+	return &apiv1.Object{Key: wire.KeyTo(key), Rev: o.RevName(revs...), Fields: spec}, nil
 }
 
 // Status returns the state of each step of the selected objects, and their findings.
 func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
 	out := &apiv1.StatusResponse{}
-	key := keyOf(req.GetKey())
+	key := wire.KeyOf(req.GetKey())
 	if req.GetAt() != "" {
 		return s.statusAt(ctx, key, req.GetAt())
 	}
@@ -113,7 +115,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 		}
 	}
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		list, e := selected(c, key.Kind, key.Namespace, key.Name, ""), s.explainer(ctx, c)
 		e.Know(list)
 		for _, seen := range list {
@@ -133,7 +135,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 		out.LastLines = s.lastLines(ctx, req)
 	}
 	if req.GetTraffic() && key.Name != "" {
-		if out.Traffic, err = trafficOf(ctx, s, key); err != nil {
+		if out.Traffic, err = s.trafficOf(ctx, key); err != nil {
 			return nil, err
 		}
 	}
@@ -155,22 +157,22 @@ func (s *Server) withNet(ctx context.Context, req *apiv1.StatusRequest, out *api
 			out.Net = theirs.GetNet()
 			return out, nil
 		}
-		return theirs, wire(err)
+		return theirs, wire.Error(err)
 	}
 	out.Net, err = s.cfg.Network.State(ctx)
-	return out, wire(err)
+	return out, wire.Error(err)
 }
 
 // History lists changes and their authors.
 func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error) {
 	out := &apiv1.HistoryResponse{}
-	key := keyOf(req.GetKey())
+	key := wire.KeyOf(req.GetKey())
 	authors, err := authorsOf(req)
 	if err != nil {
 		return nil, err
 	}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View, out.Audit = view(c), req.GetAudit()
+		out.View, out.Audit = sources.View(c), req.GetAudit()
 		if out.Audit {
 			if fault := mayAudit(ctx, c, key); fault != nil {
 				return fault
@@ -212,7 +214,7 @@ func entriesOf(key api.Key, o *crdt.Object, req *apiv1.HistoryRequest, authors a
 			continue // filtered out, or a merge without edits
 		}
 		e := &apiv1.HistoryEntry{
-			Key: keyTo(key), Change: hex.EncodeToString(r.Change[:]), ChangeSet: setName(r.Set), Author: r.Author,
+			Key: wire.KeyTo(key), Change: hex.EncodeToString(r.Change[:]), ChangeSet: setName(r.Set), Author: r.Author,
 			TimeMs: ms, Message: r.Message, Refused: r.Refused, Deletes: r.Deletes, Current: slices.Contains(heads, r.Change) && !o.Deleted(),
 		}
 		if r.IsRev {
@@ -233,7 +235,7 @@ func authorsOf(req interface {
 }) (api.Authors, error) {
 	a := api.Authors{By: req.GetBy(), NotBy: req.GetNotBy()}
 	if err := a.Check(); err != nil {
-		return a, wire(api.Errorf(api.SpecInvalid, "%w", err))
+		return a, wire.Error(api.Errorf(api.SpecInvalid, "%w", err))
 	}
 	return a, nil
 }
@@ -270,7 +272,7 @@ func (s *Server) Debug(ctx context.Context, _ *apiv1.DebugRequest) (*apiv1.Debug
 	out := &apiv1.DebugResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		hash := c.StateHash()
-		out.StateHash, out.Figures, out.View = hex.EncodeToString(hash[:]), c.Figures(), view(c)
+		out.StateHash, out.Figures, out.View = hex.EncodeToString(hash[:]), c.Figures(), sources.View(c)
 		return nil
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes"
 )
@@ -21,7 +22,7 @@ import (
 func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
 	which := req.GetRollback()
 	if len(which.GetOnly()) > 0 {
-		return nil, wire(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
+		return nil, wire.Error(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
 	}
 	data, err := s.Volumes(ctx, &apiv1.VolumesRequest{}) // first, since it takes long, and the edits must be fresh
 	if err != nil {
@@ -44,7 +45,7 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 
 	out := restoreTo(point, restore, now)
 	if out.Snapshots, err = locateSnapshots(point, data); err != nil || req.GetPlan() {
-		return out, wire(err)
+		return out, wire.Error(err)
 	}
 	edits, warnings := asUndo(restore.Edits)
 	message := cmp.Or(which.GetMessage(), "roll back change set "+point.Set+" with its data")
@@ -53,7 +54,7 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 	}
 	out.Applied.Warnings = append(out.Applied.Warnings, warnings...)
 	out.Applied.Outcomes = slices.DeleteFunc(out.Applied.Outcomes, func(o *apiv1.Outcome) bool {
-		return !slices.ContainsFunc(restore.Specs, func(e peer.Edit) bool { return e.Key == keyOf(o.GetKey()) })
+		return !slices.ContainsFunc(restore.Specs, func(e peer.Edit) bool { return e.Key == wire.KeyOf(o.GetKey()) })
 	})
 	return out, nil
 }
@@ -61,7 +62,7 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 // findPoint returns the point that a request names. It fails unless the caller may change its volumes.
 func findPoint(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (p rollback.Point, fault *api.Error) {
 	caller := access.CallerOf(ctx)
-	switch key := keyOf(req.GetKey()); {
+	switch key := wire.KeyOf(req.GetKey()); {
 	case req.GetChangeSet() != "":
 		p, fault = rollback.FindSet(c, req.GetChangeSet())
 	case !caller.Has(access.NeedFor(access.Change, key)):
@@ -80,14 +81,14 @@ func restoreTo(p rollback.Point, r rollback.Restore, now time.Time) *apiv1.Rollb
 	out := &apiv1.RollbackWithDataResponse{ChangeSet: p.Set, NowMs: now.UnixMilli(), Warnings: r.Warnings}
 	specs, _ := asUndo(r.Specs)
 	for _, e := range specs {
-		spec := &apiv1.Outcome{Key: keyTo(e.Key), Result: "changed", Rev: fmt.Sprint(e.Restores)}
+		spec := &apiv1.Outcome{Key: wire.KeyTo(e.Key), Result: "changed", Rev: fmt.Sprint(e.Restores)}
 		if e.Kind == peer.EditDelete {
 			spec.Result, spec.Rev = "deleted", ""
 		}
 		out.Specs = append(out.Specs, spec)
 	}
 	for _, key := range r.Halted {
-		out.Halted = append(out.Halted, keyTo(key))
+		out.Halted = append(out.Halted, wire.KeyTo(key))
 	}
 	return out
 }
@@ -96,12 +97,12 @@ func restoreTo(p rollback.Point, r rollback.Restore, now time.Time) *apiv1.Rollb
 func locateSnapshots(p rollback.Point, all *apiv1.VolumesResponse) (list []*apiv1.VolumeSnapshot, err error) {
 	for _, s := range p.Snapshots {
 		i := slices.IndexFunc(all.GetData(), func(d *apiv1.VolumeData) bool {
-			return keyOf(d.GetKey()) == s.Volume && d.GetMachine() == s.Machine && d.GetBefore() == p.Set
+			return wire.KeyOf(d.GetKey()) == s.Volume && d.GetMachine() == s.Machine && d.GetBefore() == p.Set
 		})
 		switch {
 		case i >= 0:
 			name := all.GetData()[i].GetName()
-			list = append(list, &apiv1.VolumeSnapshot{Key: keyTo(s.Volume), Machine: s.Machine, Name: name, TimeMs: s.Time.UnixMilli()})
+			list = append(list, &apiv1.VolumeSnapshot{Key: wire.KeyTo(s.Volume), Machine: s.Machine, Name: name, TimeMs: s.Time.UnixMilli()})
 		case slices.Contains(all.GetView().GetUnreachable(), s.Machine):
 			return nil, api.Errorf(api.MachineUnreachable, "the snapshot of %s is on %s, which can't be reached; nothing was changed",
 				s.Volume, s.Machine)
@@ -131,7 +132,7 @@ func addSnapshots(ctx context.Context, c *peer.Core, entries []*apiv1.HistoryEnt
 	for _, p := range rollback.Points(c) {
 		for _, s := range p.Snapshots {
 			if access.CallerOf(ctx).Has(access.NeedFor(access.Read, s.Volume)) {
-				bySet[p.Set] = append(bySet[p.Set], keyTo(s.Volume))
+				bySet[p.Set] = append(bySet[p.Set], wire.KeyTo(s.Volume))
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -31,7 +32,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 		}
 		var edit peer.Edit
 		var to string
-		edit, to, fault = undoOne(c, keyOf(req.GetKey()), req.GetTo())
+		edit, to, fault = undoOne(c, wire.KeyOf(req.GetKey()), req.GetTo())
 		edits = []peer.Edit{edit}
 		if fault == nil && req.GetTo() == "" {
 			kept = restOfChangeSet(c, edit.Key)
@@ -45,7 +46,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	rest, secrets := asUndo(edits)
 	kept = append(kept, secrets...)
 	if len(rest) == 0 {
-		return nil, wire(api.Errorf(api.Invalid, "%s", strings.Join(kept, "\n")))
+		return nil, wire.Error(api.Errorf(api.Invalid, "%s", strings.Join(kept, "\n")))
 	}
 	mode := admit.Exact
 	if req.GetChangeSet() != "" {
@@ -153,7 +154,8 @@ func undoSet(c *peer.Core, set string, only []*apiv1.Key) ([]peer.Edit, *api.Err
 	for _, key := range c.Keys() {
 		for _, o := range c.Incarnations(key) {
 			for _, rev := range o.Revs() {
-				if hex.EncodeToString(rev.Set[:6]) != set || len(only) > 0 && !slices.ContainsFunc(only, func(k *apiv1.Key) bool { return keyOf(k) == key }) {
+				if hex.EncodeToString(rev.Set[:6]) != set ||
+					len(only) > 0 && !slices.ContainsFunc(only, func(k *apiv1.Key) bool { return wire.KeyOf(k) == key }) {
 					continue
 				}
 				if rollback.IsMark(rev) {

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/peer"
 )
 
@@ -37,7 +38,7 @@ func (s *Server) RoundTrips(ctx context.Context, req *apiv1.RoundTripsRequest) (
 	out.Machines = slices.Sorted(maps.Keys(ids))
 
 	maps.DeleteFunc(others, func(name string, _ apiv1connect.StarlingClient) bool { return ids[name].IsZero() })
-	reported := others.roundTrips(ctx, &out.View.Unreachable)
+	reported := roundTrips(ctx, others, &out.View.Unreachable)
 
 	for _, from := range out.Machines {
 		if s.member && from != self {
@@ -87,12 +88,12 @@ func (s *Server) roundTrip(ids map[string]crdt.MachineID, from, to string) *apiv
 }
 
 // roundTrips returns the members' measurements, by source and destination.
-func (o others) roundTrips(ctx context.Context, unreachable *[]string) map[[2]string]*apiv1.RoundTrip {
+func roundTrips(ctx context.Context, o sources.Clients, unreachable *[]string) map[[2]string]*apiv1.RoundTrip {
 	ctx, cancel := context.WithTimeout(ctx, roundTripsTimeout)
 	defer cancel()
 
 	trips := map[[2]string]*apiv1.RoundTrip{}
-	wait := o.ask(unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
+	wait := o.Ask(unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
 		theirs, err := c.RoundTrips(ctx, &apiv1.RoundTripsRequest{})
 		if rpc.LacksCall(err) {
 			err = nil

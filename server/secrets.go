@@ -16,7 +16,9 @@ import (
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
 )
@@ -34,13 +36,13 @@ func (s *Server) discard(ctx context.Context, items []vault.Item) {
 func (s *Server) confirm(ctx context.Context, out *apiv1.ApplyResponse) {
 	deadline := time.Now().Add(confirmTime + time.Second)
 	for _, o := range out.GetOutcomes() {
-		key := keyOf(o.GetKey())
+		key := wire.KeyOf(o.GetKey())
 		if !admit.Sealed(key) || o.GetResult() == "unchanged" {
 			continue
 		}
 
 		limited, cancel := context.WithDeadline(ctx, deadline)
-		got, err := checkSecret(limited, s, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "deleted")
+		got, err := s.checkSecret(limited, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "deleted")
 		cancel()
 		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "deleted" {
 			out.HeldBy = ""
@@ -63,16 +65,16 @@ const confirmTime = rpc.ConnectTime + 2*time.Second
 // CheckSecret lists the machines that lack current values of a secret, or have not erased deleted ones. Apart from those, it lists
 // the members that may not have the secret, but have not confirmed that they lack it.
 func (s *Server) CheckSecret(ctx context.Context, req *apiv1.CheckSecretRequest) (*apiv1.CheckSecretResponse, error) {
-	return checkSecret(ctx, s, req, true)
+	return s.checkSecret(ctx, req, true)
 }
 
 // checkSecret asks the machines that are allowed to have a secret. If everyone is true, it also asks the others.
-func checkSecret(ctx context.Context, s *Server, req *apiv1.CheckSecretRequest, everyone bool) (*apiv1.CheckSecretResponse, error) {
-	key, out := keyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
+func (s *Server) checkSecret(ctx context.Context, req *apiv1.CheckSecretRequest, everyone bool) (*apiv1.CheckSecretResponse, error) {
+	key, out := wire.KeyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
 	if s.member {
-		return out, wire(s.awaitSecret(ctx, req))
+		return out, wire.Error(s.awaitSecret(ctx, req))
 	}
 	var machines, holders []peer.MemberInfo
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
@@ -82,7 +84,7 @@ func checkSecret(ctx context.Context, s *Server, req *apiv1.CheckSecretRequest, 
 		refs := vault.RefsOf(c.Incarnations(key))
 		req.Current, req.Erased = slices.Collect(maps.Values(refs.Current)), refs.Erased
 		machines, holders = c.Members(), vault.Holders(c, key)
-		out.View, out.Deleted = view(c), refs.Current == nil
+		out.View, out.Deleted = sources.View(c), refs.Current == nil
 		return nil
 	})
 	if err != nil {
@@ -125,7 +127,7 @@ func checkSecret(ctx context.Context, s *Server, req *apiv1.CheckSecretRequest, 
 // awaitSecret waits until this machine has the current values, and has erased the others. If the secret is withheld from it, it must
 // know that, and have erased all.
 func (s *Server) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest) error {
-	for key := keyOf(req.GetKey()); ; {
+	for key := wire.KeyOf(req.GetKey()); ; {
 		refs, err := s.cfg.Vault.Refs(ctx, key)
 		held := s.cfg.Vault.List()[key]
 		lacks := func(ref string) bool { _, intact := s.cfg.Vault.Get(key, ref); return !intact }
@@ -147,17 +149,17 @@ func (s *Server) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest)
 // that allow it.
 func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretRequest) (*apiv1.ExportSecretResponse, error) {
 	if len(req.GetRefs()) > vault.MaxAsked {
-		return nil, wire(api.Errorf(api.Unauthorized, "a machine can fetch at most %d values at once", vault.MaxAsked))
+		return nil, wire.Error(api.Errorf(api.Unauthorized, "a machine can fetch at most %d values at once", vault.MaxAsked))
 	}
 	if caller := access.CallerOf(ctx); caller.Kind != access.Manager {
-		if err := s.cfg.Vault.MayShare(ctx, keyOf(req.GetKey()), caller.Machine); err != nil {
-			return nil, wire(err)
+		if err := s.cfg.Vault.MayShare(ctx, wire.KeyOf(req.GetKey()), caller.Machine); err != nil {
+			return nil, wire.Error(err)
 		}
 	}
 
 	out, room := &apiv1.ExportSecretResponse{}, vault.MaxAnswer
 	for _, ref := range req.GetRefs() {
-		if item, ok := s.cfg.Vault.Get(keyOf(req.GetKey()), ref); ok {
+		if item, ok := s.cfg.Vault.Get(wire.KeyOf(req.GetKey()), ref); ok {
 			out.Salted = append(out.Salted, item.Salted)
 			if room -= len(item.Salted); room < 0 {
 				break // the machine asks again for the others
@@ -169,26 +171,27 @@ func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretReques
 
 // Reveal returns the current value of a secret, and logs who asked.
 func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.RevealResponse, error) {
-	key := keyOf(req.GetKey())
+	key := wire.KeyOf(req.GetKey())
 	who, _ := s.callers.authorOf(ctx, req.GetAuthor()) // a malformed name only leaves the line in the log without one
-	if err := checkReach(ctx, s, keyTo(key)); err != nil {
+	if err := s.checkReach(ctx, wire.KeyTo(key)); err != nil {
 		return nil, err
 	}
 
 	if withheld := s.cfg.Vault.MayHold(key); withheld != nil {
-		return nil, cmp.Or(refuseOnMember(ctx, s, "reveal the secrets of namespace/"+key.Namespace), wire(withheld))
+		return nil, cmp.Or(s.refuseOnMember(ctx, "reveal the secrets of namespace/"+key.Namespace), wire.Error(withheld))
 	}
 
 	refs, err := s.cfg.Vault.Refs(ctx, key)
 	ref, ok := refs.Current[req.GetName()]
 	if !ok {
 		_, missing := s.Get(ctx, &apiv1.GetRequest{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name})
-		return nil, cmp.Or(wire(err), missing, wire(api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())))
+		noValue := api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())
+		return nil, cmp.Or(wire.Error(err), missing, wire.Error(noValue))
 	}
 	if err := s.trail.before(ctx, audit.Of("reveal", key, req.GetName())); err != nil {
 		return nil, err
 	}
 	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", strings.TrimPrefix(who, personAuthor))
 	item, err := s.cfg.Vault.Read(ctx, key, ref)
-	return &apiv1.RevealResponse{Value: item.Value()}, wire(err)
+	return &apiv1.RevealResponse{Value: item.Value()}, wire.Error(err)
 }

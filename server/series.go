@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/lifecycle"
@@ -16,7 +17,7 @@ import (
 
 // Series returns the history of an object, summed over the machines that answer.
 func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.SeriesResponse, error) {
-	key, now := keyOf(req.GetKey()), time.Now()
+	key, now := wire.KeyOf(req.GetKey()), time.Now()
 	since := now.Add(-time.Hour)
 	if req.GetSinceMs() != 0 {
 		since = time.UnixMilli(req.GetSinceMs())
@@ -37,7 +38,7 @@ func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.S
 
 	window := history.WindowSince(since, now)
 	out := &apiv1.SeriesResponse{StartMs: window.Start.UnixMilli(), StepMs: window.Step.Milliseconds()}
-	result, err := gather(ctx, s, &apiv1.MeasureRequest{History: measure.Query(key, window)}, only, &out.View)
+	result, err := s.gather(ctx, &apiv1.MeasureRequest{History: measure.Query(key, window)}, only, &out.View)
 	if err != nil {
 		return nil, err
 	}
@@ -86,14 +87,14 @@ func hostsOf(c *peer.Core, workload api.Key) map[string]bool {
 }
 
 // ownHistory answers a question about this machine's history, which then includes the present.
-func ownHistory(ctx context.Context, s *Server, q *apiv1.HistoryQuery) (*apiv1.Measurements, error) {
+func (s *Server) ownHistory(ctx context.Context, q *apiv1.HistoryQuery) (*apiv1.Measurements, error) {
 	if s.cfg.Meter == nil {
 		return &apiv1.Measurements{HasHistory: true}, nil
 	}
 	if _, err := s.cfg.Meter.Current(ctx); err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 
 	share, err := measure.Share(ctx, s.cfg.Meter.History(), q)
-	return &apiv1.Measurements{History: share, HasHistory: true}, wire(err)
+	return &apiv1.Measurements{History: share, HasHistory: true}, wire.Error(err)
 }

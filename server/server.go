@@ -26,6 +26,7 @@ import (
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/logs/podlogs"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/metrics"
 	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/internal/telemetry/usage"
@@ -140,7 +141,7 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, answers: &answers{}}
 	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now), weakened: &admit.Weakened{}}
 	s.trail = newTrail(cfg, s.callers)
-	s.board = newBoard(s)
+	s.board = s.newBoard()
 	return s, nil
 }
 
@@ -182,16 +183,16 @@ func (s *Server) Handler() http.Handler {
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
 		})
 	}
-	return peopleHandler(s, peopleGate(s, access.Person))
+	return s.peopleHandler(s.peopleGate(access.Person))
 }
 
 // UserHandler returns the handler for the connections of a [login.Door], and for those of pods. A request is decoded before its
 // rights can be checked, so none is compressed, and only those who may change something can send large ones.
 func UserHandler(s *Server) http.Handler {
-	gate, plain := peopleGate(s, access.User), connect.WithCompression("gzip", nil, nil)
+	gate, plain := s.peopleGate(access.User), connect.WithCompression("gzip", nil, nil)
 	// Each takes 200 kB, and most machines get no such request.
-	small := sync.OnceValue(func() http.Handler { return peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxReadersRequest)) })
-	large := sync.OnceValue(func() http.Handler { return peopleHandler(s, gate, plain, connect.WithReadMaxBytes(maxWritersRequest)) })
+	small := sync.OnceValue(func() http.Handler { return s.peopleHandler(gate, plain, connect.WithReadMaxBytes(maxReadersRequest)) })
+	large := sync.OnceValue(func() http.Handler { return s.peopleHandler(gate, plain, connect.WithReadMaxBytes(maxWritersRequest)) })
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		caller, err := gate.Identify(r.Context())
@@ -203,7 +204,7 @@ func UserHandler(s *Server) http.Handler {
 	})
 }
 
-func peopleHandler(s *Server, gate access.Gate, options ...connect.HandlerOption) http.Handler {
+func (s *Server) peopleHandler(gate access.Gate, options ...connect.HandlerOption) http.Handler {
 	readsAll := func(*http.Request) access.Need { return access.Need{Right: access.Read} }
 	forbid := func(w http.ResponseWriter, err error) { http.Error(w, err.Error(), http.StatusForbidden) }
 
@@ -214,85 +215,16 @@ func peopleHandler(s *Server, gate access.Gate, options ...connect.HandlerOption
 	return mux
 }
 
-// view describes whose view an answer is, and which machines are silent in it.
-func view(c *peer.Core) *apiv1.View { return viewTo(c.View()) }
-
-func viewTo(from peer.View) *apiv1.View {
-	v := &apiv1.View{Machine: from.Machine, TimeMs: time.Now().UnixMilli(), Voters: uint32(from.Voters), Majority: uint32(from.Majority)}
-	for _, m := range from.Silent {
-		v.Unreachable = append(v.Unreachable, m.Machine)
-		if v.SilentSinceMs == nil {
-			v.SilentSinceMs = map[string]int64{}
-		}
-		v.SilentSinceMs[m.Machine] = m.Since.UnixMilli()
-	}
-	return v
-}
-
 // read runs do on the core, between two turns of its loop.
 func (s *Server) read(ctx context.Context, do func(*peer.Core) *api.Error) error {
 	var fault *api.Error
 	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { fault = do(c) }); err != nil {
-		return wire(err)
+		return wire.Error(err)
 	}
 	if fault != nil {
-		return wire(fault)
+		return wire.Error(fault)
 	}
 	return nil
-}
-
-// wire gives an error the status that clients see, and its code as metadata.
-func wire(err error) error {
-	if err == nil {
-		return nil
-	}
-	var known *connect.Error
-	if errors.As(err, &known) {
-		return passOn(known)
-	}
-	code := api.CodeOf(err)
-	out := connect.NewError(status(code), err)
-	out.Meta().Set(apiv1.CodeHeader, code)
-	if said, ok := errors.AsType[*api.Error](err); ok && said.Object.Name != "" {
-		out.Meta().Set(apiv1.ObjectHeader, said.Object.Kind+"/"+said.Object.Namespace+"/"+said.Object.Name)
-	}
-	return out
-}
-
-// passOn copies an error that another machine returned. The original would lose its code on the way.
-func passOn(err *connect.Error) error {
-	if !connect.IsWireError(err) {
-		return err
-	}
-	out := connect.NewError(err.Code(), errors.New(err.Message()))
-	for _, header := range []string{apiv1.CodeHeader, apiv1.ObjectHeader} {
-		if value := err.Meta().Get(header); value != "" {
-			out.Meta().Set(header, value)
-		}
-	}
-	return out
-}
-
-func status(code string) connect.Code {
-	switch code {
-	case api.NotFound:
-		return connect.CodeNotFound
-	case api.AlreadyExists, api.NameTaken:
-		return connect.CodeAlreadyExists
-	case api.Invalid, api.SpecInvalid, api.TooLarge, api.AmbiguousRev, api.WrongOwner:
-		return connect.CodeInvalidArgument
-	case api.Conflict, api.SwitchRefused:
-		return connect.CodeAborted
-	case api.Unauthorized, api.Forbidden, api.LoginRefused, api.TokenInvalid, api.TokenUsed, api.TokenExpired:
-		return connect.CodePermissionDenied
-	case api.TimedOut:
-		return connect.CodeDeadlineExceeded
-	case api.MachineUnreachable, api.MachineSilent, api.RuntimeUnavailable:
-		return connect.CodeUnavailable
-	case api.DiskFull, api.QuotaExceeded:
-		return connect.CodeResourceExhausted
-	}
-	return connect.CodeInternal
 }
 
 // noSuch returns the error for an object that doesn't exist.
@@ -312,14 +244,6 @@ func plural(c *peer.Core, kind string) string {
 		return k.Plural
 	}
 	return kind
-}
-
-func keyOf(k *apiv1.Key) api.Key {
-	return api.Key{Kind: k.GetKind(), Namespace: k.GetNamespace(), Name: k.GetName()}
-}
-
-func keyTo(k api.Key) *apiv1.Key {
-	return &apiv1.Key{Kind: k.Kind, Namespace: k.Namespace, Name: k.Name}
 }
 
 // servingKey is the key of the context of [Serve], in the context of a call.

@@ -20,6 +20,7 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes"
@@ -27,14 +28,15 @@ import (
 
 // TakeSnapshot takes a snapshot of a volume whose home is this machine, or says what that would cost.
 func (s *Server) TakeSnapshot(ctx context.Context, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error) {
-	key := keyOf(req.GetKey())
+	key := wire.KeyOf(req.GetKey())
 	if req.GetTag() != "" {
 		kept, err := volumes.TakeSnapshot(ctx, s.cfg.Volumes, key, req.GetTag())
-		return &apiv1.VolumeSnapshot{Name: kept.Name, TimeMs: kept.Time.UnixMilli()}, wire(err)
+		return &apiv1.VolumeSnapshot{Name: kept.Name, TimeMs: kept.Time.UnixMilli()}, wire.Error(err)
 	}
 
 	cost, err := volumes.SnapshotCost(ctx, s.cfg.Volumes, key)
-	return &apiv1.VolumeSnapshot{Used: cost.Used, Copied: cost.Copied, Needs: cost.Needs, Spare: cost.Spare, Evicts: cost.Evicts}, wire(err)
+	out := &apiv1.VolumeSnapshot{Used: cost.Used, Copied: cost.Copied, Needs: cost.Needs, Spare: cost.Spare, Evicts: cost.Evicts}
+	return out, wire.Error(err)
 }
 
 func planSnapshots(c *peer.Core, req *apiv1.ApplyRequest, plans []peer.ObjectPlan) rollback.Plan {
@@ -89,7 +91,7 @@ func (t snapshotter) write(ctx context.Context, req *apiv1.ApplyRequest, edits [
 	}
 	out.Snapshots, out.Warnings = taken, append(out.Warnings, plan.Warnings...)
 	for _, o := range out.GetOutcomes() {
-		o.Result = plan.Result(keyOf(o.GetKey()), o.GetResult())
+		o.Result = plan.Result(wire.KeyOf(o.GetKey()), o.GetResult())
 	}
 	out.Outcomes = slices.DeleteFunc(out.Outcomes, func(o *apiv1.Outcome) bool { return o.GetResult() == "" })
 	return out, nil
@@ -98,7 +100,7 @@ func (t snapshotter) write(ctx context.Context, req *apiv1.ApplyRequest, edits [
 // plan returns the snapshots that edits need. If there are any, it also checks that the edits would be accepted.
 func (t snapshotter) plan(ctx context.Context, req *apiv1.ApplyRequest, edits []peer.Edit) (p rollback.Plan, err error) {
 	if req.GetSnapshot() && req.GetNoSnapshot() {
-		return p, wire(api.Errorf(api.Invalid, "the request asks for snapshots and for none"))
+		return p, wire.Error(api.Errorf(api.Invalid, "the request asks for snapshots and for none"))
 	}
 	needed := req.GetSnapshot()
 	if !needed && !req.GetNoSnapshot() && slices.ContainsFunc(edits, func(e peer.Edit) bool { return rollback.IsWorkload(e.Key) }) {
@@ -114,11 +116,11 @@ func (t snapshotter) plan(ctx context.Context, req *apiv1.ApplyRequest, edits []
 	caller := access.CallerOf(ctx)
 	who, fault := t.s.callers.authorOf(ctx, req.GetAuthor())
 	if fault = cmp.Or(fault, mayEdit(caller, edits)); fault != nil {
-		return p, wire(fault)
+		return p, wire.Error(fault)
 	}
 	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: t.s.cfg.Vault, Random: vault.Random}, edits, admit.Plan)
 	if err != nil {
-		return p, wire(err)
+		return p, wire.Error(err)
 	}
 	err = t.s.read(ctx, func(c *peer.Core) *api.Error {
 		plans, fault := c.Plan(who, prepared.Edits)
@@ -147,9 +149,9 @@ func (t snapshotter) each(ctx context.Context, p rollback.Plan, tag string) []*a
 	return fanout.Map(p.Takes, fanout.All, func(v rollback.Take) *apiv1.VolumeSnapshot {
 		answer := &apiv1.VolumeSnapshot{Problem: v.Busy}
 		if answer.Problem == "" {
-			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: keyTo(v.Volume), Tag: tag})
+			answer = t.call(ctx, v.Machine, &apiv1.TakeSnapshotRequest{Key: wire.KeyTo(v.Volume), Tag: tag})
 		}
-		answer.Key, answer.Machine = keyTo(v.Volume), v.Machine
+		answer.Key, answer.Machine = wire.KeyTo(v.Volume), v.Machine
 		return answer
 	})
 }
@@ -228,14 +230,14 @@ func snapshotsFailed(list []*apiv1.VolumeSnapshot) error {
 	var problems []string
 	for _, s := range list {
 		if s.GetProblem() != "" {
-			problems = append(problems, fmt.Sprintf("can't take a snapshot of %s on %s: %s", keyOf(s.GetKey()), s.GetMachine(), s.GetProblem()))
+			problems = append(problems, fmt.Sprintf("can't take a snapshot of %s on %s: %s", wire.KeyOf(s.GetKey()), s.GetMachine(), s.GetProblem()))
 		}
 	}
 	if len(problems) == 0 {
 		return nil
 	}
 	const remedy = "Nothing was changed. `peer volume discard` makes room. To go on without snapshots, apply or deploy with --snapshot=false"
-	return wire(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), remedy))
+	return wire.Error(api.Errorf(api.SnapshotFailed, "%s\n%s", strings.Join(problems, "\n"), remedy))
 }
 
 // discard deletes the snapshots of a change set that was not written. Those that it misses expire. It acts as the peer, since the
@@ -245,7 +247,7 @@ func (t snapshotter) discard(ctx context.Context, list []*apiv1.VolumeSnapshot) 
 	defer cancel()
 	for _, s := range list {
 		if s.GetName() != "" {
-			_, _ = discardData(ctx, t.s, &apiv1.VolumeData{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName()})
+			_, _ = t.s.discardData(ctx, &apiv1.VolumeData{Key: s.GetKey(), Machine: s.GetMachine(), Name: s.GetName()})
 		}
 	}
 }

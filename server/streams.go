@@ -15,6 +15,8 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
@@ -57,7 +59,7 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 
 // enter is like locate, for a caller who gets access to the pod's processes, files or ports.
 func (s *Server) enter(ctx context.Context, key api.Key, container string) (place, error) {
-	if err := checkReach(ctx, s, keyTo(key)); err != nil {
+	if err := s.checkReach(ctx, wire.KeyTo(key)); err != nil {
 		return place{}, err
 	}
 	return s.locate(ctx, key, container)
@@ -85,18 +87,18 @@ func chooseContainer(key api.Key, name string, f, status api.Fields) (string, *a
 
 // elsewhere returns a client for another machine's API, or nil for this machine. On a member, it refuses other machines.
 func (s *Server) elsewhere(ctx context.Context, machine string) (apiv1connect.StarlingClient, error) {
-	other, err := clientOf(ctx, s, machine)
+	other, err := s.clientOf(ctx, machine)
 	if other == nil {
 		return nil, err
 	}
-	if err := refuseOnMember(ctx, s, "reach into "+machine); err != nil {
+	if err := s.refuseOnMember(ctx, "reach into "+machine); err != nil {
 		return nil, err
 	}
 	return other, nil
 }
 
 // clientOf is like elsewhere, for the calls that a member may make too.
-func clientOf(ctx context.Context, s *Server, machine string) (apiv1connect.StarlingClient, error) {
+func (s *Server) clientOf(ctx context.Context, machine string) (apiv1connect.StarlingClient, error) {
 	var id crdt.MachineID
 	here := false
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
@@ -112,7 +114,7 @@ func clientOf(ctx context.Context, s *Server, machine string) (apiv1connect.Star
 	case err != nil || here:
 		return nil, err
 	case s.member:
-		return nil, wire(api.Errorf(api.MachineUnreachable, "the pod has left the machine that received this request; try again"))
+		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the pod has left the machine that received this request; try again"))
 	}
 	return s.memberClient(id, machine), nil
 }
@@ -125,14 +127,14 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	}
 	start := first.GetStart()
 	if start == nil || len(start.GetArgs()) == 0 {
-		return wire(api.Errorf(api.SpecInvalid, "name the command to run: peer exec OBJ -- COMMAND"))
+		return wire.Error(api.Errorf(api.SpecInvalid, "name the command to run: peer exec OBJ -- COMMAND"))
 	}
-	p, err := s.enter(ctx, keyOf(start.GetKey()), start.GetContainer())
+	p, err := s.enter(ctx, wire.KeyOf(start.GetKey()), start.GetContainer())
 	if err != nil {
 		return err
 	}
 	detail := programOf(start.GetArgs()) + " in container " + p.container
-	if err := s.trail.before(ctx, audit.Of("exec", keyOf(start.GetKey()), detail)); err != nil {
+	if err := s.trail.before(ctx, audit.Of("exec", wire.KeyOf(start.GetKey()), detail)); err != nil {
 		return err
 	}
 	if p.other != nil {
@@ -158,7 +160,7 @@ func (s *Server) execHere(ctx context.Context, p place, start *apiv1.ExecStart, 
 	})
 	stdin.Close()
 	if err != nil {
-		return wire(api.Errorf(api.Invalid, "%w", err))
+		return wire.Error(api.Errorf(api.Invalid, "%w", err))
 	}
 	return out.send(&apiv1.ExecOutput{Exited: true, ExitCode: code})
 }
@@ -189,18 +191,18 @@ func receiveInput(stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput],
 // Images lists the images of all reachable machines. A member that asks gets those of this machine only.
 func (s *Server) Images(ctx context.Context, _ *apiv1.ImagesRequest) (*apiv1.ImagesResponse, error) {
 	out := &apiv1.ImagesResponse{}
-	self, others, err := allAround(ctx, s, &out.View)
+	self, others, err := s.allAround(ctx, &out.View)
 	if err != nil {
 		return nil, err
 	}
-	done := others.ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
+	done := others.Ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
 		theirs, err := c.Images(ctx, &apiv1.ImagesRequest{})
 		return func() { out.Images = append(out.Images, theirs.GetImages()...) }, err
 	})
 	list, err := s.cfg.Runtime.List(ctx)
 	done()
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	out.Images = append(out.Images, imagesTo(self, list)...)
 	slices.SortFunc(out.Images, func(a, b *apiv1.Image) int {
@@ -221,14 +223,14 @@ func imagesTo(machine string, list []imagestore.Image) []*apiv1.Image {
 func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 	list, err := s.cfg.Runtime.Import(ctx, apiv1.ReadChunks(in))
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	for _, image := range list {
 		s.trail.after(ctx, audit.Record{Action: "image load", Detail: image.Ref + " " + image.Digest})
 	}
 	out := &apiv1.ImagesResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View, out.Images = view(c), imagesTo(c.Self().Name, list)
+		out.View, out.Images = sources.View(c), imagesTo(c.Self().Name, list)
 		return nil
 	})
 }
@@ -237,14 +239,14 @@ func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.C
 func (s *Server) RemoveImages(ctx context.Context, req *apiv1.RemoveImagesRequest) (*apiv1.ImagesResponse, error) {
 	gone, err := s.removeImages(ctx, req.GetRefs())
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	for _, image := range gone {
 		s.trail.after(ctx, audit.Record{Action: "image rm", Detail: image.Ref + " " + image.Digest})
 	}
 	out := &apiv1.ImagesResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View, out.Images = view(c), imagesTo(c.Self().Name, gone)
+		out.View, out.Images = sources.View(c), imagesTo(c.Self().Name, gone)
 		return nil
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 )
@@ -42,7 +43,7 @@ func summaries(e *explain.Explainer, all []engine.Seen) (list []*apiv1.Summary) 
 			owner = summaryOf(e, s)
 			byKey[key] = owner
 		case byKey[rest] == nil:
-			owner = &apiv1.Summary{Object: &apiv1.Object{Key: keyTo(rest)}}
+			owner = &apiv1.Summary{Object: &apiv1.Object{Key: wire.KeyTo(rest)}}
 			byKey[rest] = owner
 		default:
 			owner = byKey[rest]
@@ -54,7 +55,7 @@ func summaries(e *explain.Explainer, all []engine.Seen) (list []*apiv1.Summary) 
 		list = append(list, summary)
 	}
 	slices.SortFunc(list, func(a, b *apiv1.Summary) int {
-		return keyOf(a.GetObject().GetKey()).Compare(keyOf(b.GetObject().GetKey()))
+		return wire.KeyOf(a.GetObject().GetKey()).Compare(wire.KeyOf(b.GetObject().GetKey()))
 	})
 	return list
 }

@@ -24,12 +24,12 @@ func Survey(ctx context.Context, s *Server, namespace string) (survey explain.Su
 	viewer := access.Caller{Kind: access.User, User: identity.User{Roles: []identity.Role{{Name: "viewer", Namespace: namespace}}}}
 	var began time.Time
 	input := func(c *peer.Core) explain.Input {
-		in := inputFor(s, viewer, c)
+		in := s.inputFor(viewer, c)
 		in.Observed, began = markHearsay(in, c.Catalog(), s.callers.isUntrusted), in.Now
 		return in
 	}
 
-	err = examine(ctx, s, input, func(_ *peer.Core, x *explain.Examination) {
+	err = s.examine(ctx, input, func(_ *peer.Core, x *explain.Examination) {
 		if x.Done() {
 			survey = explain.NewSurvey(x.Explainer, x.Seen)
 			survey.Took = time.Since(began)

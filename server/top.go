@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/usage"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/volumes/record"
@@ -29,7 +30,7 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	if err != nil {
 		return nil, err
 	}
-	done := others.ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
+	done := others.Ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
 		theirs, err := c.Top(ctx, req)
 		return func() {
 			out.Containers = append(out.Containers, theirs.GetContainers()...)
@@ -39,9 +40,9 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	here, machine, err := s.measure(ctx, time.Duration(req.GetWindowMs())*time.Millisecond)
 	done()
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
-	out.Containers, err = withoutFalseClaims(ctx, s, out.Containers, func(*apiv1.ContainerUsage) bool { return true })
+	out.Containers, err = withoutFalseClaims(ctx, s.read, s.doubts, out.Containers, func(*apiv1.ContainerUsage) bool { return true })
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +57,7 @@ func (s *Server) Top(ctx context.Context, req *apiv1.TopRequest) (*apiv1.TopResp
 	slices.SortFunc(out.Machines, func(a, b *apiv1.MachineUsage) int { return cmp.Compare(a.GetMachine(), b.GetMachine()) })
 	out.Containers = append(out.Containers, here...)
 	slices.SortFunc(out.Containers, func(a, b *apiv1.ContainerUsage) int {
-		return cmp.Or(keyOf(a.GetKey()).Compare(keyOf(b.GetKey())), cmp.Compare(a.GetContainer(), b.GetContainer()))
+		return cmp.Or(wire.KeyOf(a.GetKey()).Compare(wire.KeyOf(b.GetKey())), cmp.Compare(a.GetContainer(), b.GetContainer()))
 	})
 	if s.member {
 		return out, nil
@@ -110,8 +111,8 @@ func (s *Server) measure(ctx context.Context, window time.Duration) ([]*apiv1.Co
 
 	list := rates(before.containers, after.containers, passed)
 	for _, u := range list {
-		if earlier, known := before.links[keyOf(u.GetKey())]; known {
-			link := after.links[keyOf(u.GetKey())].Since(earlier)
+		if earlier, known := before.links[wire.KeyOf(u.GetKey())]; known {
+			link := after.links[wire.KeyOf(u.GetKey())].Since(earlier)
 			u.Received, u.Sent = perSecond(link.Received, passed), perSecond(link.Sent, passed)
 		}
 	}
@@ -145,7 +146,7 @@ func rates(before, after []oci.Usage, passed time.Duration) (list []*apiv1.Conta
 			continue
 		}
 		list = append(list, &apiv1.ContainerUsage{
-			Key:       keyTo(api.Key{Kind: "Pod", Namespace: u.Namespace, Name: u.Name}),
+			Key:       wire.KeyTo(api.Key{Kind: "Pod", Namespace: u.Namespace, Name: u.Name}),
 			Container: u.Container, Memory: u.Memory, MemoryLimit: u.GivenMemory, CpuLimitMilli: u.GivenCPU,
 			CpuMilli: int64(1000 * (u.CPU - then.CPU) / passed),
 			DiskRead: perSecond(u.DiskRead-then.DiskRead, passed), DiskWritten: perSecond(u.DiskWritten-then.DiskWritten, passed),

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/lifecycle"
@@ -19,7 +20,7 @@ import (
 const followEvery = time.Second
 
 // isSite reports whether a key is that of an existing site.
-func isSite(ctx context.Context, s *Server, key api.Key) (is bool) {
+func (s *Server) isSite(ctx context.Context, key api.Key) (is bool) {
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		is = slices.ContainsFunc(c.Objects("Site"), func(o *lifecycle.Object) bool { return o.Key == key })
 		return nil
@@ -28,7 +29,7 @@ func isSite(ctx context.Context, s *Server, key api.Key) (is bool) {
 }
 
 // trafficOf returns the figures of a site or a deployment. It asks no machine, and returns nil, if no site can lead to the object.
-func trafficOf(ctx context.Context, s *Server, key api.Key) (*apiv1.Traffic, error) {
+func (s *Server) trafficOf(ctx context.Context, key api.Key) (*apiv1.Traffic, error) {
 	var byRevision bool
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		if slices.ContainsFunc(c.Objects("Site"), func(o *lifecycle.Object) bool { return o.Key.Namespace == key.Namespace }) {
@@ -37,11 +38,11 @@ func trafficOf(ctx context.Context, s *Server, key api.Key) (*apiv1.Traffic, err
 		}
 		return nil
 	})
-	if err != nil || (!byRevision && !isSite(ctx, s, key)) {
+	if err != nil || (!byRevision && !s.isSite(ctx, key)) {
 		return nil, err
 	}
 
-	result, err := Gather(ctx, s, &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds(), RequestsOf: []*apiv1.Key{keyTo(key)}})
+	result, err := Gather(ctx, s, &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds(), RequestsOf: []*apiv1.Key{wire.KeyTo(key)}})
 	if err != nil {
 		return nil, err
 	}
@@ -52,10 +53,10 @@ func trafficOf(ctx context.Context, s *Server, key api.Key) (*apiv1.Traffic, err
 }
 
 // sendAccessLog sends the requests of a site on all machines, in the order of their times.
-func sendAccessLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, grep *regexp.Regexp, send sendLine) error {
-	key := keyOf(req.GetKey())
+func (s *Server) sendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep *regexp.Regexp, send sendLine) error {
+	key := wire.KeyOf(req.GetKey())
 	if req.GetPrevious() || req.GetContainer() != "" {
-		return wire(api.Errorf(api.Invalid, "%s has no containers; leave out --previous and --container to see its requests", key))
+		return wire.Error(api.Errorf(api.Invalid, "%s has no containers; leave out --previous and --container to see its requests", key))
 	}
 
 	reader := measure.AccessReader{Since: time.UnixMilli(req.GetSinceMs()), Tail: int(req.GetTail()), Grep: grep}
@@ -73,7 +74,7 @@ func sendAccessLog(ctx context.Context, s *Server, req *apiv1.LogsRequest, grep 
 				return err
 			}
 		}
-		if !req.GetFollow() || !wake.After(ctx, followEvery) || !isSite(ctx, s, key) {
+		if !req.GetFollow() || !wake.After(ctx, followEvery) || !s.isSite(ctx, key) {
 			return nil
 		}
 	}
@@ -95,5 +96,5 @@ func verdictOf(c *peer.Core, key api.Key, req *apiv1.HistoryRequest, authors api
 	if at.IsZero() || at.UnixMilli() < req.GetSinceMs() || !authors.Has(author) {
 		return nil
 	}
-	return []*apiv1.HistoryEntry{{Key: keyTo(key), Author: author, TimeMs: at.UnixMilli(), Message: verdict.String("reason")}}
+	return []*apiv1.HistoryEntry{{Key: wire.KeyTo(key), Author: author, TimeMs: at.UnixMilli(), Message: verdict.String("reason")}}
 }

@@ -13,13 +13,14 @@ import (
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
 // Tunnels returns the state of this machine's tunnels, as this machine sees them.
 func (s *Server) Tunnels(ctx context.Context, _ *apiv1.TunnelsRequest) (*apiv1.TunnelsResponse, error) {
 	out, err := s.cfg.Network.Tunnels(ctx)
-	return out, wire(err)
+	return out, wire.Error(err)
 }
 
 // Timeouts for asking one machine and all machines about their tunnels, and how many are asked at once.

@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,6 +11,8 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/printable"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
@@ -47,7 +47,7 @@ func confined(machine string) connect.UnaryInterceptorFunc {
 
 			res, err := next(ctx, req)
 			if err != nil {
-				return nil, confineError(err)
+				return nil, wire.ConfineError(err)
 			}
 			confineAnswer(machine, res.Any().(proto.Message)) // the service has only such answers
 			return res, nil
@@ -64,21 +64,6 @@ func patienceFor(request any) time.Duration {
 		return listWithin + min(time.Duration(max(r.GetWindowMs(), 0))*time.Millisecond, maxWindow)
 	}
 	return 0
-}
-
-func confineError(err error) error {
-	said, ok := errors.AsType[*connect.Error](err)
-	if !ok || !connect.IsWireError(said) {
-		return err
-	}
-
-	out := connect.NewWireError(said.Code(), fmt.Errorf("%.2000s", printable.Line(said.Message())))
-	for _, header := range []string{apiv1.CodeHeader, apiv1.ObjectHeader} {
-		if value := said.Meta().Get(header); value != "" {
-			out.Meta().Set(header, printable.Line(value))
-		}
-	}
-	return out
 }
 
 func confineAnswer(machine string, answer proto.Message) {
@@ -127,21 +112,26 @@ type claim interface {
 	GetMachine() string
 }
 
+// doubts reports whether the claims of a machine need a check. The answer to another machine has only this one's own.
+func (s *Server) doubts(machine string) bool { return !s.member && s.callers.isUntrusted(machine) }
+
 // withoutFalseClaims drops the statements by which members claim to host an object that is placed elsewhere. hosts selects those.
-func withoutFalseClaims[T claim](ctx context.Context, s *Server, list []T, hosts func(T) bool) ([]T, error) {
-	doubtful := func(item T) bool { return hosts(item) && s.callers.isUntrusted(item.GetMachine()) }
-	if s.member || !slices.ContainsFunc(list, doubtful) {
+func withoutFalseClaims[T claim](
+	ctx context.Context, read sources.Read, doubts func(machine string) bool, list []T, hosts func(T) bool,
+) ([]T, error) {
+	doubtful := func(item T) bool { return hosts(item) && doubts(item.GetMachine()) }
+	if !slices.ContainsFunc(list, doubtful) {
 		return list, nil
 	}
 
 	placed := map[api.Key]string{}
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
+	err := read(ctx, func(c *peer.Core) *api.Error {
 		for _, o := range slices.Concat(c.Cluster(nil).Objects("Pod"), c.Cluster(nil).Objects("Volume")) {
 			placed[o.Key] = placedOn(o)
 		}
 		return nil
 	})
-	return slices.DeleteFunc(list, func(item T) bool { return doubtful(item) && placed[keyOf(item.GetKey())] != item.GetMachine() }), err
+	return slices.DeleteFunc(list, func(item T) bool { return doubtful(item) && placed[wire.KeyOf(item.GetKey())] != item.GetMachine() }), err
 }
 
 // isHome reports whether data is a volume's current one, or is being sent as such.

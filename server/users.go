@@ -14,6 +14,8 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -25,7 +27,7 @@ func (s *Server) Users(ctx context.Context, _ *apiv1.UsersRequest) (*apiv1.Users
 	out := &apiv1.UsersResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		users := c.Trust().Users()
-		out.View, out.Enabled = view(c), users != nil
+		out.View, out.Enabled = sources.View(c), users != nil
 		if users == nil {
 			return nil
 		}
@@ -38,7 +40,7 @@ func (s *Server) Users(ctx context.Context, _ *apiv1.UsersRequest) (*apiv1.Users
 
 func userTo(ctx context.Context, user identity.User) *apiv1.UserInfo {
 	out := &apiv1.UserInfo{
-		Name: user.Name, Token: user.IsToken(), ExpiresMs: millis(user.Expires), Creator: user.Creator, CreatedMs: millis(user.Created),
+		Name: user.Name, Token: user.IsToken(), ExpiresMs: wire.Millis(user.Expires), Creator: user.Creator, CreatedMs: wire.Millis(user.Created),
 		Self: access.CallerOf(ctx).User.Name == user.Name,
 	}
 	for _, key := range user.Keys {
@@ -55,11 +57,11 @@ func userTo(ctx context.Context, user identity.User) *apiv1.UserInfo {
 // ChangeUser creates, changes or removes a user or a token.
 func (s *Server) ChangeUser(ctx context.Context, req *apiv1.ChangeUserRequest) (*apiv1.ChangeUserResponse, error) {
 	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
-		return nil, wire(api.Errorf(api.Invalid, "this peer accepts no users"))
+		return nil, wire.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
 	}
 	by, fault := s.callers.authorOf(ctx, "")
 	if fault != nil {
-		return nil, wire(fault)
+		return nil, wire.Error(fault)
 	}
 
 	err := s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
@@ -88,10 +90,10 @@ func (s *Server) ChangeUser(ctx context.Context, req *apiv1.ChangeUserRequest) (
 		return err
 	})
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	s.trail.after(ctx, userRecord(req))
-	return changedUser(ctx, s, req.GetName())
+	return s.changedUser(ctx, req.GetName())
 }
 
 // changesNothing reports whether a change only adds keys and roles that the user has.
@@ -196,15 +198,15 @@ func placeOf(role identity.Role) string {
 }
 
 // changedUser returns the answer to a change of a user.
-func changedUser(ctx context.Context, s *Server, name string) (*apiv1.ChangeUserResponse, error) {
+func (s *Server) changedUser(ctx context.Context, name string) (*apiv1.ChangeUserResponse, error) {
 	addresses, err := s.cfg.Entrances(ctx)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 
 	out := &apiv1.ChangeUserResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		for _, m := range c.Members() {
 			if !m.Alive {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("machine %s is silent; it learns of this change when it is back", m.Name))
@@ -234,12 +236,12 @@ func (s *Server) Can(ctx context.Context, req *apiv1.CanRequest) (*apiv1.CanResp
 	key := api.Key{Kind: req.GetObjectKind(), Namespace: req.GetObjectNamespace(), Name: req.GetObjectName()}
 	right, fault := access.ParseRight(req.GetRight())
 	if fault != nil {
-		return nil, wire(fault)
+		return nil, wire.Error(fault)
 	}
 
 	out := &apiv1.CanResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		if req.GetUser() == "" { // the caller asks about its own role
 			refusal := access.CallerOf(ctx).May(access.NeedFor(right, key))
 			out.Allowed = refusal == nil

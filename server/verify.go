@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -14,7 +15,7 @@ import (
 func (s *Server) Verify(ctx context.Context, req *apiv1.VerifyRequest) (*apiv1.VerifyResponse, error) {
 	out := &apiv1.VerifyResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		graphs := c.Graphs()
 		if req.GetKind() != "" {
 			graphs = slices.DeleteFunc(graphs, func(g *lifecycle.Graph) bool { return g.Kind != req.GetKind() })
@@ -52,7 +53,7 @@ func draw(out *apiv1.VerifyResponse, graphs []*lifecycle.Graph, how string) *api
 func (s *Server) Explain(ctx context.Context, req *apiv1.ExplainRequest) (*apiv1.ExplainResponse, error) {
 	out := &apiv1.ExplainResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = view(c)
+		out.View = sources.View(c)
 		for _, g := range c.Graphs() {
 			if g.Kind != req.GetKind() {
 				continue

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/backups"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
@@ -27,24 +28,24 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 	}
 	var points []rollback.Point
 	if err := s.cfg.Driver.Query(ctx, func(c *peer.Core) { points = rollback.Points(c) }); err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	for _, i := range s.cfg.Volumes.List(ctx) {
 		out.Data = append(out.Data, &apiv1.VolumeData{
-			Key: keyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation, TimeMs: max(i.Time.UnixMilli(), 0),
-			Dir: i.Dir, Used: i.Used, Size: i.Size, SendingTo: i.To, Sent: i.Done, ToSend: i.Total,
+			Key: wire.KeyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation,
+			TimeMs: max(i.Time.UnixMilli(), 0), Dir: i.Dir, Used: i.Used, Size: i.Size, SendingTo: i.To, Sent: i.Done, ToSend: i.Total,
 			Before: changeSetAfter(points, self, i),
 		})
 	}
-	others.ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
+	others.Ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
 		theirs, err := c.Volumes(ctx, req)
 		return func() { out.Data = append(out.Data, theirs.GetData()...) }, err
 	})()
-	if out.Data, err = withoutFalseClaims(ctx, s, out.Data, isHome); err != nil {
+	if out.Data, err = withoutFalseClaims(ctx, s.read, s.doubts, out.Data, isHome); err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(out.Data, func(a, b *apiv1.VolumeData) int {
-		return cmp.Or(keyOf(a.GetKey()).Compare(keyOf(b.GetKey())), cmp.Compare(a.GetMachine(), b.GetMachine()))
+		return cmp.Or(wire.KeyOf(a.GetKey()).Compare(wire.KeyOf(b.GetKey())), cmp.Compare(a.GetMachine(), b.GetMachine()))
 	})
 	return out, nil
 }
@@ -53,47 +54,47 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 func (s *Server) SendVolume(ctx context.Context, stream *connect.BidiStream[apiv1.Chunk, apiv1.Chunk]) error {
 	id, err := callerID(ctx)
 	if err != nil {
-		return wire(err)
+		return wire.Error(err)
 	}
 	r := ctx.Value(requestKey{}).(*http.Request) // the handler for members, which alone admits this call, has set it
-	return wire(s.cfg.Volumes.Serve(ctx, id, stream, func() { r.Body.Close() }))
+	return wire.Error(s.cfg.Volumes.Serve(ctx, id, stream, func() { r.Body.Close() }))
 }
 
 // Backups lists the backups of a volume, and verifies or fetches them on request.
 func (s *Server) Backups(ctx context.Context, req *apiv1.BackupsRequest) (*apiv1.BackupsResponse, error) {
-	if err := checkReach(ctx, s, req.GetKey(), req.GetInto()); err != nil {
+	if err := s.checkReach(ctx, req.GetKey(), req.GetInto()); err != nil {
 		return nil, err
 	}
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
 		return nil, err
 	} else if other != nil {
 		out, err := other.Backups(ctx, req)
-		return out, wire(err)
+		return out, wire.Error(err)
 	}
-	out, err := backups.Answer(ctx, s.cfg.Volumes, keyOf(req.GetKey()), keyOf(req.GetInto()), req)
-	return out, wire(err)
+	out, err := backups.Answer(ctx, s.cfg.Volumes, wire.KeyOf(req.GetKey()), wire.KeyOf(req.GetInto()), req)
+	return out, wire.Error(err)
 }
 
 // DiscardData deletes data that was set aside.
 func (s *Server) DiscardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
-	if err := checkReach(ctx, s, req.GetKey()); err != nil {
+	if err := s.checkReach(ctx, req.GetKey()); err != nil {
 		return nil, err
 	}
-	if err := s.trail.before(ctx, audit.Of("volume discard", keyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
+	if err := s.trail.before(ctx, audit.Of("volume discard", wire.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
 		return nil, err
 	}
-	return discardData(ctx, s, req)
+	return s.discardData(ctx, req)
 }
 
 // discardData deletes data on any machine. It neither checks the caller's rights, nor writes the audit trail.
-func discardData(ctx context.Context, s *Server, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
+func (s *Server) discardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1.DiscardDataResponse, error) {
 	if other, err := s.elsewhere(ctx, req.GetMachine()); err != nil {
 		return nil, err
 	} else if other != nil {
 		out, err := other.DiscardData(ctx, req)
-		return out, wire(err)
+		return out, wire.Error(err)
 	}
-	return &apiv1.DiscardDataResponse{}, wire(s.cfg.Volumes.Discard(ctx, keyOf(req.GetKey()), req.GetName()))
+	return &apiv1.DiscardDataResponse{}, wire.Error(s.cfg.Volumes.Discard(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
 }
 
 // describeMoves says which volumes an edit moves, and how much data that is.
@@ -105,7 +106,7 @@ func (s *Server) describeMoves(ctx context.Context, moves []peer.Move) (list []s
 	for _, m := range moves {
 		text := fmt.Sprintf("%s moves from %s to %s", m.Volume, m.From, m.To)
 		for _, d := range got.GetData() {
-			if keyOf(d.GetKey()) == m.Volume && d.GetRole() == string(record.Home) {
+			if wire.KeyOf(d.GetKey()) == m.Volume && d.GetRole() == string(record.Home) {
 				text += fmt.Sprintf(" with %dMi", (d.GetUsed()+1<<20-1)>>20)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
@@ -78,7 +79,7 @@ func (s *Server) volumeSizes(ctx context.Context) map[api.Key]int64 {
 	got, _ := s.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, one warning is left out
 	for _, d := range got.GetData() {
 		if d.GetRole() == string(record.Home) {
-			sizes[keyOf(d.GetKey())] = d.GetUsed()
+			sizes[wire.KeyOf(d.GetKey())] = d.GetUsed()
 		}
 	}
 	return sizes

@@ -14,6 +14,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -122,7 +123,7 @@ func sendChanges(out *connect.ServerStream[apiv1.ObjectState], seen, now map[api
 		if _, there := now[key]; there {
 			continue
 		}
-		if err := out.Send(&apiv1.ObjectState{Object: &apiv1.Object{Key: keyTo(key)}, Gone: true}); err != nil {
+		if err := out.Send(&apiv1.ObjectState{Object: &apiv1.Object{Key: wire.KeyTo(key)}, Gone: true}); err != nil {
 			return err
 		}
 	}

@@ -11,13 +11,15 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
 // Why returns the shortest causal chain from an object's goal to what blocks it, and the object's findings. The machines that
 // work for the object run their checks first.
 func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResponse, error) {
-	key := keyOf(req.GetKey())
+	key := wire.KeyOf(req.GetKey())
 	var scope observe.Scope
 	var silent []peer.MemberInfo
 	isMachine := false
@@ -43,7 +45,7 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 		err = s.board.Synchronize(ctx)
 	}
 	if err == nil {
-		err = refreshFor(ctx, s, key, scope)
+		err = s.refreshFor(ctx, key, scope)
 	}
 	if err != nil {
 		return nil, err
@@ -57,7 +59,7 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 			return noSuch(c, key)
 		}
 		out = answerTo(a)
-		out.View = view(c)
+		out.View = sources.View(c)
 		return nil
 	})
 	return out, err
@@ -65,11 +67,11 @@ func (s *Server) Why(ctx context.Context, req *apiv1.WhyRequest) (*apiv1.WhyResp
 
 // explainer returns an explainer that has the machines' findings, and some more.
 func (s *Server) explainer(ctx context.Context, c *peer.Core, more ...finding.Finding) *explain.Explainer {
-	return explain.New(c, inputFor(s, access.CallerOf(ctx), c, more...))
+	return explain.New(c, s.inputFor(access.CallerOf(ctx), c, more...))
 }
 
 // inputFor returns the data that an explanation for a caller needs beside the core.
-func inputFor(s *Server, caller access.Caller, c *peer.Core, more ...finding.Finding) explain.Input {
+func (s *Server) inputFor(caller access.Caller, c *peer.Core, more ...finding.Finding) explain.Input {
 	var broken []finding.Finding
 	for _, m := range c.Members() {
 		if m.Alive {
@@ -109,7 +111,7 @@ func findingsTo(list []finding.Finding) (out []*apiv1.Finding) {
 }
 
 // refreshFor runs the checks of the machines in a scope. If their findings involve the servers of an object, those machines follow.
-func refreshFor(ctx context.Context, s *Server, key api.Key, scope observe.Scope) error {
+func (s *Server) refreshFor(ctx context.Context, key api.Key, scope observe.Scope) error {
 	if err := s.board.Refresh(ctx, scope); err != nil || scope.All {
 		return err
 	}

@@ -12,7 +12,9 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/vault"
@@ -46,7 +48,7 @@ func foreignToAuthor(r rune) bool {
 func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
 	edits, err := editsOf(req)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	return snapshotter{s}.write(ctx, req, edits)
 }
@@ -56,7 +58,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	caller := access.CallerOf(ctx)
 	who, fault := s.callers.authorOf(ctx, by)
 	if fault = cmp.Or(fault, mayEdit(caller, edits)); fault != nil {
-		return nil, wire(fault)
+		return nil, wire.Error(fault)
 	}
 	if admit.Seals(edits) {
 		s.cfg.Vault.Writing.Lock()
@@ -68,7 +70,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 		err = s.cfg.Vault.Put(p.Items...)
 	}
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	var a peer.Answer
 	var origin string
@@ -88,14 +90,14 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 		return err
 	})
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	if a.Err != nil {
 		s.discard(ctx, p.Items)
-		return nil, wire(a.Err)
+		return nil, wire.Error(a.Err)
 	}
 	warnings = append(warnings, p.Notes...)
-	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: viewTo(a.View), Warnings: warnings}
+	out := &apiv1.ApplyResponse{ChangeSet: a.Set, HeldBy: a.HeldBy, Alone: a.Alone, View: sources.ViewTo(a.View), Warnings: warnings}
 	for _, o := range a.Objects {
 		out.Outcomes = append(out.Outcomes, outcomeTo(o))
 		out.Warnings = append(out.Warnings, o.Warnings...)
@@ -105,7 +107,7 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 }
 
 func outcomeTo(o peer.Outcome) *apiv1.Outcome {
-	out := &apiv1.Outcome{Key: keyTo(o.Key), Id: o.ID, Result: o.Result, Rev: o.Shown}
+	out := &apiv1.Outcome{Key: wire.KeyTo(o.Key), Id: o.ID, Result: o.Result, Rev: o.Shown}
 	if !o.Change.IsZero() {
 		out.Change = hex.EncodeToString(o.Change[:])
 	}
@@ -116,7 +118,7 @@ func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {
 	var edits []peer.Edit
 	for _, e := range req.GetEdits() {
 		edit := peer.Edit{
-			Key: keyOf(e.GetKey()), Fields: api.Fields(e.GetFields()), Unset: e.GetUnset(),
+			Key: wire.KeyOf(e.GetKey()), Fields: api.Fields(e.GetFields()), Unset: e.GetUnset(),
 			MustExist: e.GetMustExist(), MustNotExist: e.GetMustNotExist(),
 		}
 		switch e.GetKind() {
@@ -160,15 +162,15 @@ func parseID(s string, id *crdt.ID) error {
 func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.PlanResponse, error) {
 	edits, err := editsOf(req)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	who, fault := s.callers.authorOf(ctx, req.GetAuthor())
 	if fault != nil {
-		return nil, wire(fault)
+		return nil, wire.Error(fault)
 	}
 	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: s.cfg.Vault, Random: vault.Random}, edits, admit.Plan)
 	if err != nil {
-		return nil, wire(err)
+		return nil, wire.Error(err)
 	}
 	out, edits := &apiv1.PlanResponse{TakesSnapshots: true}, prepared.Edits
 	var plans []peer.ObjectPlan
@@ -181,7 +183,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 		for _, p := range plans {
 			out.Objects = append(out.Objects, planTo(c, p))
 		}
-		out.View, snapshots = view(c), planSnapshots(c, req, plans)
+		out.View, snapshots = sources.View(c), planSnapshots(c, req, plans)
 		snapshotter{s}.suggest(access.CallerOf(ctx), c, plans, snapshots, out)
 		return cmp.Or(fault, snapshotter{s}.mayMark(access.CallerOf(ctx), c, who, snapshots, edits))
 	})
@@ -200,7 +202,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 }
 
 func planTo(c *peer.Core, p peer.ObjectPlan) *apiv1.ObjectPlan {
-	out := &apiv1.ObjectPlan{Key: keyTo(p.Outcome.Key), Result: p.Outcome.Result, FromMachine: p.From, ToMachine: p.To}
+	out := &apiv1.ObjectPlan{Key: wire.KeyTo(p.Outcome.Key), Result: p.Outcome.Result, FromMachine: p.From, ToMachine: p.To}
 	for _, d := range p.Diff {
 		out.Diff = append(out.Diff, &apiv1.FieldDiff{Path: d.Path, Old: d.Old, New: d.New})
 	}

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/printable"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds"
 )
 
@@ -78,7 +79,7 @@ type Query struct {
 func Parse(req *apiv1.LogsRequest) (Query, error) {
 	key := req.GetKey()
 	q := Query{
-		Key: api.Key{Kind: key.GetKind(), Namespace: key.GetNamespace(), Name: key.GetName()}, Labels: req.GetLabels(),
+		Key: wire.KeyOf(key), Labels: req.GetLabels(),
 		Container: req.GetContainer(), Follow: req.GetFollow() && !req.GetPrevious(), Previous: req.GetPrevious(), Tail: int(req.GetTail()),
 		TailEach: req.GetTailEach(),
 	}

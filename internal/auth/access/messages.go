@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/wire"
 )
 
 // This file finds the objects in requests and answers by the type of their keys, so that a new field is covered without a change here.
@@ -38,7 +39,7 @@ func (r rule) needs(request proto.Message) (list []Need) {
 // keysIn returns the keys in a message, and optionally those in its lists. It leaves out empty keys.
 func keysIn(m protoreflect.Message, lists bool) (keys []api.Key) {
 	if k, isKey := m.Interface().(*apiv1.Key); isKey {
-		key := api.Key{Kind: k.GetKind(), Namespace: k.GetNamespace(), Name: k.GetName()}
+		key := wire.KeyOf(k)
 		if key == (api.Key{}) {
 			return nil
 		}

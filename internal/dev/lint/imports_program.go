@@ -40,9 +40,10 @@ func serverRules() []Rule {
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login",
 			"internal/auth/podsocket", "internal/data/backups", "internal/data/loss", "internal/data/rollback",
 			"internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/observe", "internal/logs",
-			"internal/logs/podlogs", "internal/spec/admit", "internal/telemetry/history", "internal/telemetry/measure",
-			"internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage", "kinds/features", "kinds/selector",
-			"lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "vault", "volumes", "volumes/record",
+			"internal/logs/podlogs", "internal/machine/sources", "internal/spec/admit", "internal/spec/wire",
+			"internal/telemetry/history", "internal/telemetry/measure", "internal/telemetry/metrics", "internal/telemetry/traffic",
+			"internal/telemetry/usage", "kinds/features", "kinds/selector", "lifecycle", "oci", "oci/imagestore", "peer", "peer/engine",
+			"peer/replica", "vault", "volumes", "volumes/record",
 		}},
 	}
 }

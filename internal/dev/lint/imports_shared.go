@@ -18,7 +18,7 @@ func diagnoseRules() []Rule {
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy"}},
 		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
 		{Of: "internal/diagnose/observe", Libraries: wire, Own: []string{
-			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "kinds",
+			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/spec/wire", "kinds",
 		}},
 	}
 }
@@ -26,12 +26,12 @@ func diagnoseRules() []Rule {
 func telemetryRules() []Rule {
 	return []Rule{
 		{Of: "internal/telemetry/advisor", Own: []string{
-			"api", "api/v1", "internal/diagnose/finding", "internal/telemetry/measure", "internal/telemetry/traffic",
-			"kinds/deployment", "kinds/site", "lifecycle", "netstack/service", "peer", "peer/engine",
+			"api", "api/v1", "internal/diagnose/finding", "internal/spec/wire", "internal/telemetry/measure",
+			"internal/telemetry/traffic", "kinds/deployment", "kinds/site", "lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
 		{Of: "internal/telemetry/history", Own: []string{"api", "internal/telemetry/traffic"}},
 		{Of: "internal/telemetry/measure", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
-			"api", "api/v1", "internal/logs", "internal/telemetry/history", "internal/telemetry/traffic",
+			"api", "api/v1", "internal/logs", "internal/spec/wire", "internal/telemetry/history", "internal/telemetry/traffic",
 		}},
 		{Of: "internal/telemetry/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
 			"api", "api/v1", "internal/diagnose/explain", "internal/diagnose/finding", "internal/spec/routing",
@@ -48,7 +48,7 @@ func telemetryRules() []Rule {
 
 func logRules() []Rule {
 	return []Rule{
-		{Of: "internal/logs", Own: []string{"api", "api/v1", "kinds"}},
+		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/spec/wire", "kinds"}},
 		{Of: "internal/logs/podlogs", Libraries: system, Own: []string{"api/v1", "host", "internal/logs", "oci"}},
 		{Of: "internal/logs/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/logs/podlogs"}},
 		{
@@ -64,7 +64,7 @@ func logRules() []Rule {
 func authRules() []Rule {
 	return []Rule{
 		{Of: "internal/auth/access", Libraries: wire, Own: []string{
-			"api", "api/v1/...", "crdt", "identity", "kinds", "kinds/namespace", "kinds/pod",
+			"api", "api/v1/...", "crdt", "identity", "internal/spec/wire", "kinds", "kinds/namespace", "kinds/pod",
 		}},
 		{Of: "internal/auth/audit", Own: []string{"api", "crdt"}},
 		{Of: "internal/auth/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
@@ -95,7 +95,9 @@ func helperRules() []Rule {
 		{Of: "internal/spec/envfile", Libraries: []string{"github.com/compose-spec/compose-go/v2"}, Own: []string{"internal/spec/textfile"}},
 		{Of: "internal/spec/routing"},
 		{Of: "internal/spec/textfile"},
+		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},
 		{Of: "internal/machine/apparmor", Libraries: runtimes},
+		{Of: "internal/machine/sources", Own: []string{"api", "api/v1/...", "peer"}},
 		{Of: "internal/machine/standby", Libraries: system, Own: []string{"host", "netstack/dns", "netstack/linux", "netstack/service"}},
 		{Of: "internal/base/..."},
 		{Of: "internal/base/printable", Libraries: wire},

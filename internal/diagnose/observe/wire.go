@@ -7,15 +7,15 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds"
 )
 
 // Decode turns the finding of a check, which has the words of `peer doctor`, into one with whole sentences.
 func Decode(f *apiv1.Finding) finding.Finding {
-	key := api.Key{Kind: f.GetObject().GetKind(), Namespace: f.GetObject().GetNamespace(), Name: f.GetObject().GetName()}
+	key := wire.KeyOf(f.GetObject())
 	out := finding.Finding{
 		Object: key, Code: f.GetCode(), Severity: finding.ParseSeverity(f.GetSeverity()), Machine: f.GetMachine(), Figures: f.GetFigures(),
 		Since: timeOf(f.GetSinceMs()), Observed: timeOf(f.GetObservedMs()), Remedy: finding.Remedy{Command: f.GetCommand()},
@@ -43,7 +43,7 @@ func Decode(f *apiv1.Finding) finding.Finding {
 func Encode(f finding.Finding) *apiv1.Finding {
 	return &apiv1.Finding{
 		What: f.Object.String(), Rule: f.Sentence, Remedy: f.Remedy.Text, Command: f.Remedy.Command,
-		Object: &apiv1.Key{Kind: f.Object.Kind, Namespace: f.Object.Namespace, Name: f.Object.Name},
+		Object: wire.KeyTo(f.Object),
 		Code:   f.Code, Severity: f.Severity.String(), Machine: f.Machine, Figures: f.Figures,
 		SinceMs: millis(f.Since), ObservedMs: millis(f.Observed),
 	}

@@ -8,6 +8,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/kinds/deployment"
@@ -117,7 +118,7 @@ func (a *Advisor) recordsOf(ctx context.Context, list []subject) (map[string]rec
 	req := &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds()}
 	for _, s := range list {
 		if s.trial.ID != "" && s.trial != a.records[s.id].trial {
-			req.RequestsOf = append(req.RequestsOf, keyTo(s.key))
+			req.RequestsOf = append(req.RequestsOf, wire.KeyTo(s.key))
 		}
 	}
 
@@ -145,7 +146,7 @@ func (a *Advisor) recordsOf(ctx context.Context, list []subject) (map[string]rec
 func requestFor(list []subject) *apiv1.MeasureRequest {
 	req := &apiv1.MeasureRequest{WindowMs: window.Milliseconds(), Wait: true}
 	for _, s := range list {
-		req.RequestsOf = append(req.RequestsOf, keyTo(s.key))
+		req.RequestsOf = append(req.RequestsOf, wire.KeyTo(s.key))
 		if s.scale.ByCPU && !slices.Contains(req.CpuIn, s.key.Namespace) {
 			req.CpuIn = append(req.CpuIn, s.key.Namespace)
 		}
@@ -189,7 +190,7 @@ func (a *Advisor) Findings(context.Context) (list []*apiv1.Finding, err error) {
 
 	for _, p := range a.found {
 		list = append(list, &apiv1.Finding{
-			Object: keyTo(p.key), What: p.key.String(), Code: p.code, Severity: p.severity.String(), Rule: p.why, Remedy: p.remedy,
+			Object: wire.KeyTo(p.key), What: p.key.String(), Code: p.code, Severity: p.severity.String(), Rule: p.why, Remedy: p.remedy,
 		})
 	}
 	return list, nil

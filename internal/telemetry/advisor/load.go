@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/kinds/deployment"
@@ -121,8 +120,4 @@ func problemsOf(s subject, rounds []load, d doubt) (list []problem) {
 		add(deployment.CodeScaleAtMax, rule, fmt.Sprintf("raise max, or the target if the pods can bear it, with `peer edit %s`", s.key))
 	}
 	return list
-}
-
-func keyTo(k api.Key) *apiv1.Key {
-	return &apiv1.Key{Kind: k.Kind, Namespace: k.Namespace, Name: k.Name}
 }

@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/kinds/deployment"
@@ -100,7 +101,7 @@ func podKey(name string) api.Key { return api.Key{Kind: "Pod", Namespace: "defau
 
 func TestLoadByCPU(t *testing.T) {
 	uses := func(name string) *apiv1.ContainerUsage {
-		return &apiv1.ContainerUsage{Key: keyTo(podKey(name)), CpuMilli: 300}
+		return &apiv1.ContainerUsage{Key: wire.KeyTo(podKey(name)), CpuMilli: 300}
 	}
 	result := measure.Result{Missing: map[string]string{"m3": "is away"}, Answers: map[string]*apiv1.Measurements{
 		"m1": {Containers: []*apiv1.ContainerUsage{uses("busy"), uses("starting")}},

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/traffic"
 )
 
@@ -60,7 +61,7 @@ const (
 // Encode returns the counts of a series in the form of the API.
 func Encode(s traffic.Series, c traffic.Counts) *apiv1.RequestCounts {
 	return &apiv1.RequestCounts{
-		Of:   &apiv1.Key{Kind: s.Of.Kind, Namespace: s.Of.Namespace, Name: s.Of.Name},
+		Of:   wire.KeyTo(s.Of),
 		Path: s.Path, Pod: s.Pod, Revision: s.Revision, Failed: c.Failed, Latency: c.Latency[:], Started: c.Started,
 	}
 }
@@ -74,11 +75,7 @@ func decode(in *apiv1.RequestCounts) (s traffic.Series, c traffic.Counts) {
 	}
 	c.Failed = min(max(in.GetFailed(), 0), c.Requests)
 	c.Started = min(max(in.GetStarted(), 0), maxCount)
-	return traffic.Series{Of: keyOf(in.GetOf()), Path: in.GetPath(), Pod: in.GetPod(), Revision: in.GetRevision()}, c
-}
-
-func keyOf(k *apiv1.Key) api.Key {
-	return api.Key{Kind: k.GetKind(), Namespace: k.GetNamespace(), Name: k.GetName()}
+	return traffic.Series{Of: wire.KeyOf(in.GetOf()), Path: in.GetPath(), Pod: in.GetPod(), Revision: in.GetRevision()}, c
 }
 
 // Requests returns the counts of a site's routes, or of a deployment's pods, sorted by machine.
@@ -89,7 +86,7 @@ func (r Result) Requests(of api.Key) (list []Requests) {
 		own, untrusted := r.Members[machine]
 
 		for _, in := range answer.GetRequests()[:min(len(answer.GetRequests()), maxSeries)] {
-			if keyOf(in.GetOf()) != of {
+			if wire.KeyOf(in.GetOf()) != of {
 				continue
 			}
 			series, counts := decode(in)
@@ -112,7 +109,7 @@ func (r Result) Requests(of api.Key) (list []Requests) {
 func (r Result) CPU(pod api.Key, machine string) (milli int64, gap string) {
 	answer, answered := r.Answers[machine]
 	for _, u := range answer.GetContainers() {
-		if keyOf(u.GetKey()) == pod {
+		if wire.KeyOf(u.GetKey()) == pod {
 			milli += min(max(u.GetCpuMilli(), 0), maxCount)
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package sources
 
 import (
 	"errors"
@@ -9,16 +9,16 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 )
 
-// ask stores every answer, one at a time, and names the members that gave none.
+// Ask stores every answer, one at a time, and names the members that gave none.
 func TestAskTakesEveryAnswer(t *testing.T) {
-	o := others{}
+	o := Clients{}
 	for _, name := range []string{"m1", "m2", "m3", "m4", "m5"} {
 		o[name] = nil
 	}
 	var unreachable []string
 	var asked atomic.Int32
 	answers := 0 // the race detector reports concurrent increments
-	o.ask(&unreachable, func(apiv1connect.StarlingClient) (func(), error) {
+	o.Ask(&unreachable, func(apiv1connect.StarlingClient) (func(), error) {
 		if asked.Add(1) == 3 {
 			return nil, errors.New("no answer")
 		}

@@ -1,0 +1,3 @@
+// Package sources declares where a subject gets the data for an answer of the API: [Read] gives it this machine's core, and
+// [Clients] the other machines. The server provides both.
+package sources
