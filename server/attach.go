@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
@@ -24,7 +25,7 @@ func (s *Server) Attach(ctx context.Context, req *apiv1.AttachRequest, out *conn
 		return wire.Error(api.Errorf(api.SpecInvalid, "attach loop: %w", err))
 	}
 	if len(req.GetSteps()) > 0 && !s.declaredElsewhere(ctx, req) {
-		declaring, message := declaration(ctx, req.GetLoop())
+		declaring, message := access.Declaration(ctx, req.GetLoop())
 		if _, err := s.write(declaring, "loop-"+req.GetLoop(), message, stepEdits(req), admit.Apply); err != nil {
 			return err
 		}
@@ -60,7 +61,7 @@ func (s *Server) declaredElsewhere(ctx context.Context, req *apiv1.AttachRequest
 
 	declared := false
 	err := s.cfg.Driver.Query(ctx, func(c *peer.Core) {
-		plans, fault := c.Plan(personAuthor+"loop-"+req.GetLoop(), stepEdits(req))
+		plans, fault := c.Plan(access.PersonAuthor+"loop-"+req.GetLoop(), stepEdits(req))
 		declared = fault == nil && !slices.ContainsFunc(plans, func(p peer.ObjectPlan) bool { return p.Outcome.Result != "unchanged" })
 	})
 	return err == nil && declared

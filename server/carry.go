@@ -87,8 +87,8 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	if err != nil || first.GetClose() {
 		return err
 	}
-	if err := s.trail.beforeFrequent(ctx, audit.Of("forward", key, fmt.Sprint("port ", first.GetPort()))); err != nil {
-		return err
+	if err := s.trail.BeforeFrequent(ctx, audit.Of("forward", key, fmt.Sprint("port ", first.GetPort()))); err != nil {
+		return wire.Error(err)
 	}
 	if p.other != nil {
 		other, err := p.other.Forward(ctx)

@@ -32,8 +32,8 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	if start.GetWrite() {
 		verb = "writes "
 	}
-	if err := s.trail.before(ctx, audit.Of("cp", wire.KeyOf(start.GetKey()), verb+p.container+":"+start.GetPath())); err != nil {
-		return err
+	if err := s.trail.Before(ctx, audit.Of("cp", wire.KeyOf(start.GetKey()), verb+p.container+":"+start.GetPath())); err != nil {
+		return wire.Error(err)
 	}
 	if p.other != nil {
 		other, err := p.other.Copy(ctx)

@@ -2,12 +2,13 @@ package server
 
 import (
 	"context"
-	"crypto/ed25519"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/users"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
@@ -20,7 +21,7 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
 		return nil, wire.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
 	}
-	lock, err := lockOf(req)
+	lock, err := users.Lock(req)
 	if err != nil {
 		return nil, wire.Error(err)
 	}
@@ -32,9 +33,9 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 		}
 
 		oldest = c.Trust().Managers()[0]
-		lock.Admin.By = rootOn(c.Trust(), s.self())
+		lock.Admin.By = access.RootOn(c.Trust(), s.self())
 		if id, err := callerID(ctx); err == nil {
-			lock.Admin.By = rootOn(c.Trust(), id)
+			lock.Admin.By = access.RootOn(c.Trust(), id)
 		}
 		return admit.ReadyForUsers(c)
 	})
@@ -62,27 +63,10 @@ func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest)
 	return s.changedUser(ctx, req.GetName())
 }
 
-func lockOf(req *apiv1.EnableUsersRequest) (identity.Lock, error) {
-	if err := identity.CheckUserName(req.GetName()); err != nil {
-		return identity.Lock{}, err
-	}
-	keys, err := keysOf(req.GetKeys())
-	if err != nil {
-		return identity.Lock{}, err
-	}
-	if len(keys) == 0 || len(req.GetRecoveryKey()) != ed25519.PublicKeySize {
-		return identity.Lock{}, api.Errorf(api.Invalid, "the first user needs a public SSH key, and the cluster a recovery key")
-	}
-
-	admin := identity.UserChange{Name: req.GetName(), Create: true, AddKeys: keys, AddRoles: []identity.Role{{Name: identity.AdminRole}}}
-	return identity.Lock{Recovery: req.GetRecoveryKey(), Level: admit.UsersLevel, Admin: admin}, nil
-}
-
 // recordFirstUser begins the audit trail, which is written only once this machine knows of the users.
 func (s *Server) recordFirstUser(ctx context.Context, req *apiv1.EnableUsersRequest) {
 	s.awaitUsers(ctx)
-	admin := []*apiv1.UserRole{{Role: identity.AdminRole}}
-	s.trail.after(ctx, userRecord(&apiv1.ChangeUserRequest{Name: req.GetName(), Create: true, AddKeys: req.GetKeys(), AddRoles: admin}))
+	s.trail.After(ctx, users.FirstRecord(req))
 }
 
 // awaitUsers waits a moment for the Lock to reach this machine, so that the caller's next command finds it here.

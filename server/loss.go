@@ -29,7 +29,7 @@ func (s *Server) PlanLoss(ctx context.Context, req *apiv1.PlanLossRequest) (*api
 	case refusal != nil:
 		return nil, wire.Error(refusal)
 	case req.GetBrief() && len(req.GetLose()) == 0:
-		return s.weakPoints.get(ctx, func(ctx context.Context) (*apiv1.PlanLossResponse, error) { return s.planLoss(ctx, req) })
+		return s.weakPoints.Get(ctx, func(ctx context.Context) (*apiv1.PlanLossResponse, error) { return s.planLoss(ctx, req) })
 	}
 
 	if err := s.refuseOnMember(ctx, "ask the other machines for their copies and images"); err != nil {

@@ -93,8 +93,8 @@ func (s *Server) Invite(ctx context.Context, req *apiv1.InviteRequest) (*apiv1.I
 		}
 		record.Action = "invite --member"
 	}
-	if err := s.trail.before(ctx, record); err != nil {
-		return nil, err
+	if err := s.trail.Before(ctx, record); err != nil {
+		return nil, wire.Error(err)
 	}
 	var token identity.Token
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) (err error) {
@@ -164,7 +164,7 @@ func (s *Server) self() crdt.MachineID {
 
 // RemoveMachine removes a machine from the cluster. With self, it removes this one.
 func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequest) (*apiv1.RemoveMachineResponse, error) {
-	if _, fault := s.callers.authorOf(ctx, req.GetAuthor()); fault != nil {
+	if _, fault := s.authors.Of(ctx, req.GetAuthor()); fault != nil {
 		return nil, wire.Error(fault)
 	}
 	if n, limit := len(req.GetReason()), identity.MaxReason; n > limit {
@@ -189,7 +189,7 @@ func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequ
 	// A removed machine can't write, so it records its own removal first. That may take a while, and the cut must be recent.
 	self := remove.Machine == s.self()
 	if self {
-		s.trail.afterAs(ctx, req.GetAuthor(), record)
+		s.trail.AfterAs(ctx, req.GetAuthor(), record)
 		if err := s.read(ctx, prepare); err != nil {
 			return nil, err
 		}
@@ -200,7 +200,7 @@ func (s *Server) RemoveMachine(ctx context.Context, req *apiv1.RemoveMachineRequ
 		return err
 	})
 	if err == nil && !self {
-		s.trail.afterAs(ctx, req.GetAuthor(), record)
+		s.trail.AfterAs(ctx, req.GetAuthor(), record)
 	}
 	return out, wire.Error(err)
 }
@@ -239,8 +239,8 @@ func (s *Server) ResetQuorum(ctx context.Context, _ *apiv1.ResetQuorumRequest) (
 	if err != nil {
 		return nil, err
 	}
-	if err := s.trail.before(ctx, audit.Record{Action: "machine reset-quorum"}); err != nil {
-		return nil, err
+	if err := s.trail.Before(ctx, audit.Record{Action: "machine reset-quorum"}); err != nil {
+		return nil, wire.Error(err)
 	}
 	err = s.cfg.Driver.Manage(ctx, func(log *identity.Log, now time.Time) error {
 		return log.ResetVoters(s.cfg.Key, identity.ClockAt(now), seat.Token)

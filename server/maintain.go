@@ -41,8 +41,8 @@ func (s *Server) ExportRelease(_ context.Context, req *apiv1.Release, out *conne
 
 // Backup sends the cluster's state, with this machine's keys.
 func (s *Server) Backup(ctx context.Context, _ *apiv1.BackupRequest, out *connect.ServerStream[apiv1.Chunk]) error {
-	if err := s.trail.before(ctx, audit.Record{Action: "backup"}); err != nil {
-		return err
+	if err := s.trail.Before(ctx, audit.Record{Action: "backup"}); err != nil {
+		return wire.Error(err)
 	}
 	return wire.Error(apiv1.WriteChunks(out.Send, func(w io.Writer) error { return s.cfg.Backup(ctx, w) }))
 }

@@ -24,7 +24,7 @@ const demotionPatience = 5 * time.Second
 
 // DemoteMachine makes a manager a member. Only that machine can sign the record, so the call is passed on to it.
 func (s *Server) DemoteMachine(ctx context.Context, req *apiv1.DemoteMachineRequest) (*apiv1.DemoteMachineResponse, error) {
-	if _, fault := s.callers.authorOf(ctx, req.GetAuthor()); fault != nil {
+	if _, fault := s.authors.Of(ctx, req.GetAuthor()); fault != nil {
 		return nil, wire.Error(fault)
 	}
 
@@ -56,8 +56,8 @@ func (s *Server) demoteSelf(ctx context.Context, req *apiv1.DemoteMachineRequest
 	}
 
 	// The record is empty if another manager has taken the call. That one writes it.
-	who, _ := s.callers.authorOf(ctx, req.GetAuthor()) // the name is valid
-	return s.cfg.Driver.DemoteAs(ctx, who, s.trail.message(ctx, demotionRecord(req)))
+	who, _ := s.authors.Of(ctx, req.GetAuthor()) // the name is valid
+	return s.cfg.Driver.DemoteAs(ctx, who, s.trail.Message(ctx, demotionRecord(req)))
 }
 
 func (s *Server) demoteOther(ctx context.Context, id crdt.MachineID, req *apiv1.DemoteMachineRequest) error {
@@ -77,7 +77,7 @@ func (s *Server) demoteOther(ctx context.Context, id crdt.MachineID, req *apiv1.
 		isManager := true
 		err := s.cfg.Driver.Query(wait, func(c *peer.Core) { isManager = c.Trust().IsManager(id) })
 		if err == nil && !isManager {
-			s.trail.afterAs(ctx, req.GetAuthor(), demotionRecord(req))
+			s.trail.AfterAs(ctx, req.GetAuthor(), demotionRecord(req))
 			return nil
 		}
 		if err != nil || !wake.After(wait, 20*time.Millisecond) {

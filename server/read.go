@@ -4,19 +4,19 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
-	"sync"
-	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/auth/trail"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/server/internal/present"
 )
 
 // Get lists objects, or returns one as of a revision or a time.
@@ -24,7 +24,7 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 	key := api.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}
 	single := req.GetAt() == "" && key.Name != ""
 	if single {
-		if known, ok := s.answers.of(s.cfg.Driver.Version(), key); ok {
+		if known, ok := s.answers.Of(s.cfg.Driver.Version(), key); ok {
 			return known, nil
 		}
 	}
@@ -34,7 +34,7 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 		return get(c, key, req, out)
 	})
 	if err == nil && single {
-		s.answers.keep(version, key, out)
+		s.answers.Keep(version, key, out)
 	}
 	return out, err
 }
@@ -91,7 +91,7 @@ func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 	if fault != nil {
 		return nil, fault
 	}
-	revs, fault := revsAt(key, o, when)
+	revs, fault := revisions.At(key, o, when)
 	if fault != nil {
 		return nil, fault
 	}
@@ -174,7 +174,7 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View, out.Audit = sources.View(c), req.GetAudit()
 		if out.Audit {
-			if fault := mayAudit(ctx, c, key); fault != nil {
+			if fault := trail.MayRead(ctx, c, key); fault != nil {
 				return fault
 			}
 		}
@@ -187,14 +187,14 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 		for _, k := range keys {
 			for _, o := range c.Incarnations(k) {
 				incarnations++
-				out.Entries = append(out.Entries, entriesOf(k, o, req, authors)...)
+				out.Entries = append(out.Entries, present.History(k, o, req, authors)...)
 			}
-			out.Entries = append(out.Entries, verdictOf(c, k, req, authors)...)
+			out.Entries = append(out.Entries, present.Verdict(c, k, req, authors)...)
 		}
 		if out.Audit {
-			out.Entries = audited(ctx, c, req, out.Entries)
+			out.Entries = trail.Entries(ctx, c, req, out.Entries)
 		} else {
-			out.Entries = append(out.Entries, removals(c, req)...)
+			out.Entries = append(out.Entries, trail.Removals(c, req)...)
 		}
 		if key.Name != "" && incarnations == 0 && len(out.Entries) == 0 {
 			return noSuch(c, key)
@@ -203,29 +203,6 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 		slices.SortStableFunc(out.Entries, func(a, b *apiv1.HistoryEntry) int { return int(a.TimeMs - b.TimeMs) })
 		return nil
 	})
-}
-
-func entriesOf(key api.Key, o *crdt.Object, req *apiv1.HistoryRequest, authors api.Authors) []*apiv1.HistoryEntry {
-	var entries []*apiv1.HistoryEntry
-	heads := o.Heads()
-	for _, r := range o.Revs() {
-		ms := crdt.Millis(r.HLC)
-		if ms < req.GetSinceMs() || !authors.Has(r.Author) || len(r.Ops) == 0 {
-			continue // filtered out, or a merge without edits
-		}
-		e := &apiv1.HistoryEntry{
-			Key: wire.KeyTo(key), Change: hex.EncodeToString(r.Change[:]), ChangeSet: setName(r.Set), Author: r.Author,
-			TimeMs: ms, Message: r.Message, Refused: r.Refused, Deletes: r.Deletes, Current: slices.Contains(heads, r.Change) && !o.Deleted(),
-		}
-		if r.IsRev {
-			e.Rev = o.RevName(r.Change)
-		}
-		if req.GetDiff() {
-			e.Diff = diffOf(o, r)
-		}
-		entries = append(entries, e)
-	}
-	return entries
 }
 
 // authorsOf returns the author selector of a request.
@@ -240,33 +217,6 @@ func authorsOf(req interface {
 	return a, nil
 }
 
-func setName(set [16]byte) string {
-	if set == [16]byte{} {
-		return ""
-	}
-	return hex.EncodeToString(set[:6])
-}
-
-// diffOf returns a change's edits, compared with the spec that its author saw.
-func diffOf(o *crdt.Object, r crdt.Rev) []*apiv1.FieldDiff {
-	before, err := o.SpecAt(r.Parents...)
-	if err != nil || len(r.Parents) == 0 {
-		before = map[string]string{}
-	}
-	var diff []*apiv1.FieldDiff
-	for _, op := range r.Ops {
-		switch op.Kind {
-		case crdt.OpSet:
-			diff = append(diff, &apiv1.FieldDiff{Path: op.Path, Old: before[op.Path], New: op.Value})
-		case crdt.OpUnset:
-			if old, had := before[op.Path]; had {
-				diff = append(diff, &apiv1.FieldDiff{Path: op.Path, Old: old})
-			}
-		}
-	}
-	return diff
-}
-
 // Debug returns figures for tests and troubleshooting.
 func (s *Server) Debug(ctx context.Context, _ *apiv1.DebugRequest) (*apiv1.DebugResponse, error) {
 	out := &apiv1.DebugResponse{}
@@ -275,45 +225,4 @@ func (s *Server) Debug(ctx context.Context, _ *apiv1.DebugRequest) (*apiv1.Debug
 		out.StateHash, out.Figures, out.View = hex.EncodeToString(hash[:]), c.Figures(), sources.View(c)
 		return nil
 	})
-}
-
-// answers caches answers about single objects. They are valid for one version of the core: until it changes,
-// the core would answer the same.
-type answers struct {
-	mu sync.RWMutex // guards the fields below
-	// version is the core's version that all cached answers belong to.
-	version uint64
-	byKey   map[api.Key]*apiv1.GetResponse
-}
-
-// maxAnswers bounds the number of cached answers.
-const maxAnswers = 4096
-
-// of returns the cached answer about an object at a version, with the current time.
-func (a *answers) of(version uint64, key api.Key) (*apiv1.GetResponse, bool) {
-	a.mu.RLock()
-	res, ok := a.byKey[key]
-	ok = ok && a.version == version
-	a.mu.RUnlock()
-	if !ok {
-		return nil, false
-	}
-	v := res.GetView()
-	return &apiv1.GetResponse{Objects: res.GetObjects(), View: &apiv1.View{
-		Machine: v.GetMachine(), TimeMs: time.Now().UnixMilli(), Unreachable: v.GetUnreachable(), SilentSinceMs: v.GetSilentSinceMs(),
-		Voters: v.GetVoters(), Majority: v.GetMajority(),
-	}}, true
-}
-
-// keep caches an answer. It must not be modified afterwards.
-func (a *answers) keep(version uint64, key api.Key, res *apiv1.GetResponse) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if version < a.version {
-		return
-	}
-	if a.byKey == nil || version > a.version || len(a.byKey) >= maxAnswers {
-		a.version, a.byKey = version, map[api.Key]*apiv1.GetResponse{}
-	}
-	a.byKey[key] = res
 }

@@ -37,7 +37,7 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 			return fault
 		}
 		restore, fault = rollback.WithData(c, point, rand.Text(), now)
-		return cmp.Or(fault, s.callers.mayWrite(access.CallerOf(ctx), c, restore.Edits))
+		return cmp.Or(fault, s.privileges.MayWrite(access.CallerOf(ctx), c, restore.Edits))
 	})
 	if err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -14,6 +13,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
@@ -82,7 +82,7 @@ func undoOne(c *peer.Core, key api.Key, to string) (peer.Edit, string, *api.Erro
 	if to != "" {
 		var err error
 		if revs, err = o.ParseRev(to); err != nil {
-			return peer.Edit{}, "", revFault(key, o, to, err)
+			return peer.Edit{}, "", revisions.NameFault(key, o, to, err)
 		}
 	}
 	if len(revs) == 0 {
@@ -119,21 +119,6 @@ func restOfChangeSet(c *peer.Core, key api.Key) []string {
 	}
 	return []string{fmt.Sprintf("the same change set also changed %s; to undo that too, run `peer rollback %s`",
 		strings.Join(others, " and "), set)}
-}
-
-// revFault returns the error for a name that denotes no single revision: malformed, ambiguous or unknown.
-func revFault(key api.Key, o *crdt.Object, name string, err error) *api.Error {
-	digits, _, _ := strings.Cut(name, ".")
-	number, fault := strconv.ParseUint(digits, 10, 64)
-	if fault != nil {
-		return api.Errorf(api.Invalid, "%s: %w", key, err)
-	}
-	for _, r := range o.Revs() {
-		if r.IsRev && r.Number == number {
-			return api.Errorf(api.AmbiguousRev, "%s: %w", key, err)
-		}
-	}
-	return api.Errorf(api.NotFound, "%s: %w; `peer history %s` lists the revisions", key, err, key)
 }
 
 // newest returns the latest incarnation of a name, even if it is deleted, because a rollback can restore it.

@@ -172,7 +172,7 @@ func (s *Server) ExportSecret(ctx context.Context, req *apiv1.ExportSecretReques
 // Reveal returns the current value of a secret, and logs who asked.
 func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.RevealResponse, error) {
 	key := wire.KeyOf(req.GetKey())
-	who, _ := s.callers.authorOf(ctx, req.GetAuthor()) // a malformed name only leaves the line in the log without one
+	who, _ := s.authors.Of(ctx, req.GetAuthor()) // a malformed name only leaves the line in the log without one
 	if err := s.checkReach(ctx, wire.KeyTo(key)); err != nil {
 		return nil, err
 	}
@@ -188,10 +188,10 @@ func (s *Server) Reveal(ctx context.Context, req *apiv1.RevealRequest) (*apiv1.R
 		noValue := api.Errorf(api.NotFound, "%s has no value %q; see `peer get %[1]s -o yaml`", key, req.GetName())
 		return nil, cmp.Or(wire.Error(err), missing, wire.Error(noValue))
 	}
-	if err := s.trail.before(ctx, audit.Of("reveal", key, req.GetName())); err != nil {
-		return nil, err
+	if err := s.trail.Before(ctx, audit.Of("reveal", key, req.GetName())); err != nil {
+		return nil, wire.Error(err)
 	}
-	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", strings.TrimPrefix(who, personAuthor))
+	s.cfg.Logger.Info("revealing a secret", "object", key, "value", req.GetName(), "to", strings.TrimPrefix(who, access.PersonAuthor))
 	item, err := s.cfg.Vault.Read(ctx, key, ref)
 	return &apiv1.RevealResponse{Value: item.Value()}, wire.Error(err)
 }

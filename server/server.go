@@ -22,10 +22,10 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/trail"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/logs/podlogs"
-	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/metrics"
 	"starling.dev/starling/internal/telemetry/traffic"
@@ -34,6 +34,7 @@ import (
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/cache"
 	"starling.dev/starling/vault"
 	"starling.dev/starling/volumes"
 )
@@ -122,13 +123,15 @@ type Config struct {
 // Server implements the service. Its only state is a cache of answers, and the machines' findings.
 type Server struct {
 	apiv1connect.UnimplementedStarlingHandler
-	cfg     Config
-	answers *answers
-	board   *observe.Board
-	callers callers
-	trail   *trail
+	cfg        Config
+	answers    *cache.Objects
+	board      *observe.Board
+	callers    callers
+	authors    access.Authors
+	privileges *access.Privileges
+	trail      *trail.Trail
 	// weakPoints is the answer that each `peer status` asks for.
-	weakPoints slowAnswer[*apiv1.PlanLossResponse]
+	weakPoints *cache.Slow[*apiv1.PlanLossResponse]
 	// member says that the callers are other machines, of either rank, not people.
 	member bool
 }
@@ -138,16 +141,19 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Driver == nil || cfg.Runtime == nil || cfg.Network == nil || cfg.Members == nil || cfg.Addresses == nil || cfg.Logger == nil {
 		return nil, errors.New("configure server: every field is required")
 	}
-	s := &Server{cfg: cfg, answers: &answers{}}
-	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now), weakened: &admit.Weakened{}}
-	s.trail = newTrail(cfg, s.callers)
+	s := &Server{cfg: cfg, answers: &cache.Objects{}, weakPoints: &cache.Slow[*apiv1.PlanLossResponse]{}}
+	s.callers = callers{trust: cfg.Trust, self: s.self, journal: access.NewJournal(cfg.Logger, time.Now)}
+	s.authors, s.privileges = access.Authors{Trust: cfg.Trust, Self: s.self}, &access.Privileges{}
+	s.trail = trail.New(s.authors, cfg.Driver.Write, cfg.Logger)
 	s.board = s.newBoard()
 	return s, nil
 }
 
 // ForMembers returns the server for other members.
 func (s *Server) ForMembers() *Server {
-	return &Server{cfg: s.cfg, answers: s.answers, board: s.board, callers: s.callers, trail: s.trail, member: true}
+	members := *s
+	members.member = true
+	return &members
 }
 
 // Keys of a call's context, for its *http.Request and its net.Conn.

@@ -59,7 +59,7 @@ func (t snapshotter) suggest(caller access.Caller, c *peer.Core, plans []peer.Ob
 			names = append(names, key.String())
 			wanted.Takes = append(wanted.Takes, rollback.Take{Volume: key})
 		}
-		if len(names) > 0 && t.s.callers.mayWrite(caller, c, wanted.Marks()) == nil {
+		if len(names) > 0 && t.s.privileges.MayWrite(caller, c, wanted.Marks()) == nil {
 			hint := fmt.Sprintf("the new image may change the data in %s; with --snapshot, `peer rollback --with-data` can undo that",
 				finding.List(names))
 			out.Objects[i].Concerns = append(out.Objects[i].Concerns, hint)
@@ -114,8 +114,8 @@ func (t snapshotter) plan(ctx context.Context, req *apiv1.ApplyRequest, edits []
 	}
 
 	caller := access.CallerOf(ctx)
-	who, fault := t.s.callers.authorOf(ctx, req.GetAuthor())
-	if fault = cmp.Or(fault, mayEdit(caller, edits)); fault != nil {
+	who, fault := t.s.authors.Of(ctx, req.GetAuthor())
+	if fault = cmp.Or(fault, caller.MayEdit(edits)); fault != nil {
 		return p, wire.Error(fault)
 	}
 	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: t.s.cfg.Vault, Random: vault.Random}, edits, admit.Plan)
@@ -127,7 +127,7 @@ func (t snapshotter) plan(ctx context.Context, req *apiv1.ApplyRequest, edits []
 		if p = planSnapshots(c, req, plans); fault != nil || len(p.Takes) == 0 {
 			return fault
 		}
-		return cmp.Or(t.s.callers.mayWeaken(caller, c, prepared.Edits), t.mayMark(caller, c, who, p, prepared.Edits))
+		return cmp.Or(t.s.privileges.MayWeaken(caller, c, prepared.Edits), t.mayMark(caller, c, who, p, prepared.Edits))
 	})
 	return p, err
 }
@@ -137,7 +137,7 @@ func (t snapshotter) mayMark(caller access.Caller, c *peer.Core, author string, 
 	if len(p.Takes) == 0 {
 		return nil
 	}
-	if fault := t.s.callers.mayWrite(caller, c, p.Marks()); fault != nil {
+	if fault := t.s.privileges.MayWrite(caller, c, p.Marks()); fault != nil {
 		return api.Errorf(api.Forbidden, "can't take the snapshots: %s\nTo go on without them, apply or deploy with --snapshot=false", fault)
 	}
 	_, fault := c.Plan(author, append(p.Marks(), edits...))

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/auth/trail"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
@@ -133,9 +134,9 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	if err != nil {
 		return err
 	}
-	detail := programOf(start.GetArgs()) + " in container " + p.container
-	if err := s.trail.before(ctx, audit.Of("exec", wire.KeyOf(start.GetKey()), detail)); err != nil {
-		return err
+	detail := trail.ProgramOf(start.GetArgs()) + " in container " + p.container
+	if err := s.trail.Before(ctx, audit.Of("exec", wire.KeyOf(start.GetKey()), detail)); err != nil {
+		return wire.Error(err)
 	}
 	if p.other != nil {
 		other, err := p.other.Exec(ctx)
@@ -226,7 +227,7 @@ func (s *Server) LoadImage(ctx context.Context, in *connect.ClientStream[apiv1.C
 		return nil, wire.Error(err)
 	}
 	for _, image := range list {
-		s.trail.after(ctx, audit.Record{Action: "image load", Detail: image.Ref + " " + image.Digest})
+		s.trail.After(ctx, audit.Record{Action: "image load", Detail: image.Ref + " " + image.Digest})
 	}
 	out := &apiv1.ImagesResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {
@@ -242,7 +243,7 @@ func (s *Server) RemoveImages(ctx context.Context, req *apiv1.RemoveImagesReques
 		return nil, wire.Error(err)
 	}
 	for _, image := range gone {
-		s.trail.after(ctx, audit.Record{Action: "image rm", Detail: image.Ref + " " + image.Digest})
+		s.trail.After(ctx, audit.Record{Action: "image rm", Detail: image.Ref + " " + image.Digest})
 	}
 	out := &apiv1.ImagesResponse{}
 	return out, s.read(ctx, func(c *peer.Core) *api.Error {

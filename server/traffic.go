@@ -79,22 +79,3 @@ func (s *Server) sendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep
 		}
 	}
 }
-
-// verdictOf returns an entry of the history for the last revision of an object that was rolled back for its failed requests.
-func verdictOf(c *peer.Core, key api.Key, req *apiv1.HistoryRequest, authors api.Authors) []*apiv1.HistoryEntry {
-	table := c.Catalog().Table(key.Kind)
-	if table.Children == "" || req.GetAudit() {
-		return nil
-	}
-	o, exists := c.Cluster(nil).Object(key)
-	if !exists {
-		return nil
-	}
-
-	verdict, author := o.Status().Sub(api.LoopStatus(table.Parent)+".verdict"), api.LoopAuthor+table.Parent
-	at := verdict.Time("at")
-	if at.IsZero() || at.UnixMilli() < req.GetSinceMs() || !authors.Has(author) {
-		return nil
-	}
-	return []*apiv1.HistoryEntry{{Key: wire.KeyTo(key), Author: author, TimeMs: at.UnixMilli(), Message: verdict.String("reason")}}
-}

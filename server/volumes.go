@@ -80,8 +80,8 @@ func (s *Server) DiscardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1
 	if err := s.checkReach(ctx, req.GetKey()); err != nil {
 		return nil, err
 	}
-	if err := s.trail.before(ctx, audit.Of("volume discard", wire.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
-		return nil, err
+	if err := s.trail.Before(ctx, audit.Of("volume discard", wire.KeyOf(req.GetKey()), req.GetName()+" on "+req.GetMachine())); err != nil {
+		return nil, wire.Error(err)
 	}
 	return s.discardData(ctx, req)
 }

@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"iter"
-	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -12,7 +10,6 @@ import (
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
@@ -31,7 +28,7 @@ func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(lo
 	)
 	look := func(c *peer.Core) bool {
 		lacking = false
-		list = admit.Warnings(readable{c.Cluster(nil), access.CallerOf(ctx)}, edits, func(key api.Key) (int64, bool) {
+		list = admit.Warnings(access.CallerOf(ctx).Readable(c.Cluster(nil)), edits, func(key api.Key) (int64, bool) {
 			used, known := sizes[key]
 			lacking = sizes == nil
 			return used, known
@@ -48,26 +45,6 @@ func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(lo
 		return nil, err
 	}
 	return list, nil
-}
-
-// cluster can be embedded without hiding the method Cluster.
-type cluster = lifecycle.Cluster
-
-// readable is a cluster whose lists have only the objects that a caller may read, so that no warning names another.
-type readable struct {
-	cluster
-	caller access.Caller
-}
-
-func (r readable) Objects(kind string) []*lifecycle.Object {
-	return slices.Collect(r.Find(kind, func(lifecycle.Outline) bool { return true }))
-}
-
-// Find implements [lifecycle.Finder].
-func (r readable) Find(kind string, wanted func(lifecycle.Outline) bool) iter.Seq[*lifecycle.Object] {
-	return lifecycle.Find(r.cluster, kind, func(o lifecycle.Outline) bool {
-		return wanted(o) && r.caller.Has(access.NeedFor(access.Read, o.Key))
-	})
 }
 
 // volumeSizes returns the bytes in each volume whose machine answers in time.

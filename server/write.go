@@ -20,30 +20,6 @@ import (
 	"starling.dev/starling/vault"
 )
 
-// authorLimit is the maximum length of an author's name, in bytes.
-const authorLimit = 64
-
-// personAuthor is the prefix of authors that are people.
-const personAuthor = "user:"
-
-// author returns the author for a person's name on the local socket. The default name is root.
-func author(name string) (string, *api.Error) {
-	name = cmp.Or(name, "root")
-	if len(name) > authorLimit || strings.ContainsFunc(name, foreignToAuthor) {
-		return "", api.Errorf(api.SpecInvalid, "author %q: use letters, digits, dots, dashes, underscores and @, at most %d", name, authorLimit)
-	}
-	return personAuthor + name, nil
-}
-
-// foreignToAuthor reports whether a rune isn't allowed in an author's name.
-func foreignToAuthor(r rune) bool {
-	switch {
-	case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
-		return false
-	}
-	return !strings.ContainsRune("._@-", r)
-}
-
 // Apply writes a change set.
 func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
 	edits, err := editsOf(req)
@@ -56,8 +32,8 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 // write completes, seals and writes edits.
 func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edit, mode admit.Mode) (*apiv1.ApplyResponse, error) {
 	caller := access.CallerOf(ctx)
-	who, fault := s.callers.authorOf(ctx, by)
-	if fault = cmp.Or(fault, mayEdit(caller, edits)); fault != nil {
+	who, fault := s.authors.Of(ctx, by)
+	if fault = cmp.Or(fault, caller.MayEdit(edits)); fault != nil {
 		return nil, wire.Error(fault)
 	}
 	if admit.Seals(edits) {
@@ -75,12 +51,12 @@ func (s *Server) write(ctx context.Context, by, message string, edits []peer.Edi
 	var a peer.Answer
 	var origin string
 	if len(p.Edits) > 0 {
-		origin = s.trail.origin(ctx)
+		origin = s.trail.Origin(ctx)
 	}
 	warnings, err := s.warnings(ctx, p.Edits, func(look func(*peer.Core) bool) (err error) {
 		var refusal *api.Error
 		permitted := func(c *peer.Core) bool { // in the write's own turn, so that no other write comes between
-			refusal = s.callers.mayWeaken(caller, c, p.Edits)
+			refusal = s.privileges.MayWeaken(caller, c, p.Edits)
 			return refusal == nil && look(c)
 		}
 		a, err = s.cfg.Driver.Write(ctx, peer.Write{Author: who, Message: message, Edits: p.Edits, Audit: origin, Look: permitted})
@@ -164,7 +140,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	if err != nil {
 		return nil, wire.Error(err)
 	}
-	who, fault := s.callers.authorOf(ctx, req.GetAuthor())
+	who, fault := s.authors.Of(ctx, req.GetAuthor())
 	if fault != nil {
 		return nil, wire.Error(fault)
 	}
@@ -176,7 +152,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	var plans []peer.ObjectPlan
 	var snapshots rollback.Plan
 	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if fault = s.callers.mayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
+		if fault = s.privileges.MayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
 			return fault
 		}
 		plans, fault = c.Plan(who, edits)

@@ -4,5 +4,5 @@
 // is refused. rights.go says which roles have a right. The [Gate] applies both to every call, and removes the objects that a user
 // may not read from its answers.
 //
-// Some rights depend on the cluster's state, such as the one to edit a privileged pod. The server checks these with [Caller.May].
+// Some rights depend on the cluster's state, such as the one to edit a privileged pod. [Privileges] checks these.
 package access

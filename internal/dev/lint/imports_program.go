@@ -38,13 +38,15 @@ func serverRules() []Rule {
 	return []Rule{
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login",
-			"internal/auth/podsocket", "internal/data/backups", "internal/data/loss", "internal/data/rollback",
-			"internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/observe", "internal/logs",
-			"internal/logs/podlogs", "internal/machine/sources", "internal/spec/admit", "internal/spec/wire",
-			"internal/telemetry/history", "internal/telemetry/measure", "internal/telemetry/metrics", "internal/telemetry/traffic",
-			"internal/telemetry/usage", "kinds/features", "kinds/selector", "lifecycle", "oci", "oci/imagestore", "peer", "peer/engine",
-			"peer/replica", "vault", "volumes", "volumes/record",
+			"internal/auth/podsocket", "internal/auth/trail", "internal/auth/users", "internal/data/backups", "internal/data/loss",
+			"internal/data/rollback", "internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/observe",
+			"internal/logs", "internal/logs/podlogs", "internal/machine/sources", "internal/spec/admit", "internal/spec/revisions",
+			"internal/spec/wire", "internal/telemetry/history", "internal/telemetry/measure", "internal/telemetry/metrics",
+			"internal/telemetry/traffic", "internal/telemetry/usage", "kinds/features", "kinds/selector", "lifecycle", "oci",
+			"oci/imagestore", "peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes", "volumes/record",
 		}},
+		{Of: "server/internal/cache", Own: []string{"api", "api/v1"}},
+		{Of: "server/internal/present", Own: []string{"api", "api/v1", "crdt", "internal/spec/revisions", "internal/spec/wire", "peer"}},
 	}
 }
 

@@ -64,7 +64,8 @@ func logRules() []Rule {
 func authRules() []Rule {
 	return []Rule{
 		{Of: "internal/auth/access", Libraries: wire, Own: []string{
-			"api", "api/v1/...", "crdt", "identity", "internal/spec/wire", "kinds", "kinds/namespace", "kinds/pod",
+			"api", "api/v1/...", "crdt", "identity", "internal/spec/admit", "internal/spec/wire", "kinds", "kinds/namespace", "kinds/pod",
+			"lifecycle", "peer",
 		}},
 		{Of: "internal/auth/audit", Own: []string{"api", "crdt"}},
 		{Of: "internal/auth/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
@@ -72,6 +73,14 @@ func authRules() []Rule {
 			"api", "crdt", "identity",
 		}},
 		{Of: "internal/auth/podsocket", Own: []string{"api", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/auth/trail", Own: []string{
+			"api", "api/v1", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/spec/revisions",
+			"internal/spec/wire", "peer",
+		}},
+		{Of: "internal/auth/users", Own: []string{
+			"api", "api/v1", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login", "internal/machine/sources",
+			"internal/spec/admit", "internal/spec/wire", "peer",
+		}},
 	}
 }
 
@@ -93,6 +102,7 @@ func helperRules() []Rule {
 			"peer/engine", "vault",
 		}},
 		{Of: "internal/spec/envfile", Libraries: []string{"github.com/compose-spec/compose-go/v2"}, Own: []string{"internal/spec/textfile"}},
+		{Of: "internal/spec/revisions", Own: []string{"api", "crdt"}},
 		{Of: "internal/spec/routing"},
 		{Of: "internal/spec/textfile"},
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},

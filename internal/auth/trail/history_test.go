@@ -1,4 +1,4 @@
-package server
+package trail
 
 import (
 	"crypto/ed25519"

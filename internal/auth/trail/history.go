@@ -1,4 +1,4 @@
-package server
+package trail
 
 import (
 	"cmp"
@@ -13,13 +13,13 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/audit"
-	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
-// mayAudit returns an error unless there is a trail, and the caller may read some of it.
-func mayAudit(ctx context.Context, c *peer.Core, key api.Key) *api.Error {
+// MayRead returns an error unless there is a trail, and the caller may read some of it.
+func MayRead(ctx context.Context, c *peer.Core, key api.Key) *api.Error {
 	if c.Trust().Users() == nil {
 		return api.Errorf(api.Invalid, "this cluster has no users, so it keeps no audit trail; add the first one with `peer user add`")
 	}
@@ -31,21 +31,21 @@ func mayAudit(ctx context.Context, c *peer.Core, key api.Key) *api.Error {
 	return access.CallerOf(ctx).May(need)
 }
 
-// audited returns people's changes with their origin, and their other actions, as far as the caller may audit them.
-func audited(ctx context.Context, c *peer.Core, req *apiv1.HistoryRequest, changes []*apiv1.HistoryEntry) []*apiv1.HistoryEntry {
+// Entries returns people's changes with their origin, and their other actions, as far as the caller may audit them.
+func Entries(ctx context.Context, c *peer.Core, req *apiv1.HistoryRequest, changes []*apiv1.HistoryEntry) []*apiv1.HistoryEntry {
 	origins := map[string]audit.Record{} // by change set
 	var entries []*apiv1.HistoryEntry
 	for _, e := range peer.AuditTrail(c) {
 		switch {
 		case e.Action == audit.Change:
-			origins[setName(e.Rev.Set)] = e.Record
+			origins[revisions.SetName(e.Rev.Set)] = e.Record
 		case selects(req, e):
 			entries = append(entries, actionTo(e))
 		}
 	}
 
 	for _, e := range changes {
-		if strings.HasPrefix(e.GetAuthor(), personAuthor) {
+		if strings.HasPrefix(e.GetAuthor(), access.PersonAuthor) {
 			origin := origins[e.GetChangeSet()]
 			e.Action, e.From, e.Via = audit.Change, origin.From, origin.Via
 			entries = append(entries, e)
@@ -62,8 +62,8 @@ func selects(req *apiv1.HistoryRequest, e audit.Entry) bool {
 	return crdt.Millis(e.Rev.HLC) >= req.GetSinceMs() && authors.Has(e.Rev.Author) && (key.Name == "" || key == e.Key())
 }
 
-// removals returns the removals and demotions of machines as entries of the plain history.
-func removals(c *peer.Core, req *apiv1.HistoryRequest) (entries []*apiv1.HistoryEntry) {
+// Removals returns the removals and demotions of machines as entries of the plain history.
+func Removals(c *peer.Core, req *apiv1.HistoryRequest) (entries []*apiv1.HistoryEntry) {
 	if key := req.GetKey(); key.GetName() != "" && !c.Catalog().Table(key.GetKind()).IsMachine {
 		return nil
 	}
@@ -90,7 +90,8 @@ func withDemotion(trail []audit.Entry, trust *identity.Snapshot, machine api.Key
 		return trail
 	}
 
-	e := audit.Entry{Record: audit.Of(audit.Demotion, machine, ""), Rev: crdt.Rev{HLC: stamp, Author: personAuthor + rootOn(trust, m.ID)}}
+	root := access.PersonAuthor + access.RootOn(trust, m.ID)
+	e := audit.Entry{Record: audit.Of(audit.Demotion, machine, ""), Rev: crdt.Rev{HLC: stamp, Author: root}}
 	return append(trail, e)
 }
 
@@ -103,49 +104,4 @@ func actionTo(e audit.Entry) *apiv1.HistoryEntry {
 		out.Key = wire.KeyTo(e.Key())
 	}
 	return out
-}
-
-// programOf returns the program in the first argument of a command. The rest may hold passwords, and so may that argument, if a
-// whole command line was quoted by mistake.
-func programOf(args []string) string {
-	if end := strings.IndexAny(args[0], " \t\n="); end >= 0 {
-		return args[0][:end] + "..."
-	}
-	return args[0]
-}
-
-// userRecord returns the record of a change of a user.
-func userRecord(req *apiv1.ChangeUserRequest) audit.Record {
-	action := "user change"
-	switch {
-	case len(req.GetTokenKey()) > 0:
-		action = "user token"
-	case req.GetCreate():
-		action = "user add"
-	case req.GetRemove():
-		action = "user remove"
-	}
-
-	var parts []string
-	for _, role := range req.GetAddRoles() {
-		parts = append(parts, "grants "+roleText(role))
-	}
-	for _, role := range req.GetDropRoles() {
-		parts = append(parts, "revokes "+roleText(role))
-	}
-	for _, line := range req.GetAddKeys() {
-		key, _ := login.ParseKey(line) // the change has succeeded, so the key is valid
-		parts = append(parts, "adds key "+login.Fingerprint(key))
-	}
-	if len(req.GetDropKeys()) > 0 {
-		parts = append(parts, "removes keys")
-	}
-	return audit.Of(action, api.Key{Kind: "User", Name: req.GetName()}, strings.Join(parts, ", "))
-}
-
-func roleText(role *apiv1.UserRole) string {
-	if role.GetNamespace() == "" {
-		return role.GetRole()
-	}
-	return role.GetRole() + " in " + role.GetNamespace()
 }

@@ -1,4 +1,4 @@
-package server
+package trail
 
 import (
 	"context"
@@ -42,7 +42,7 @@ func userFrom(name, address string) context.Context {
 
 // testTrail is a trail with a clock and a disk that a test controls.
 type testTrail struct {
-	*trail
+	*Trail
 	clock   time.Time
 	full    bool
 	written int
@@ -51,7 +51,7 @@ type testTrail struct {
 
 func newTestTrail() *testTrail {
 	t := &testTrail{}
-	t.trail = &trail{
+	t.Trail = &Trail{
 		machine: func() (string, bool) { return "m1", true }, now: func() time.Time { return t.clock },
 		log: slog.New(slog.NewTextHandler(&t.journal, nil)), recorded: map[repetition]time.Time{},
 		write: func(context.Context, peer.Write) (peer.Answer, error) {
@@ -69,14 +69,14 @@ func TestOnlyRootActsWithoutARecord(t *testing.T) {
 	trail, exec := newTestTrail(), audit.Record{Action: "exec"}
 	trail.full = true
 
-	if err := trail.before(admitted(access.Caller{Kind: access.Person}), exec); err != nil {
+	if err := trail.Before(admitted(access.Caller{Kind: access.Person}), exec); err != nil {
 		t.Errorf("root is refused: %v", err)
 	}
 	if !strings.Contains(trail.journal.String(), "exec") {
 		t.Errorf("the journal lacks root's action: %q", trail.journal.String())
 	}
 	for range 2 { // the failed record must not stand for the second try
-		if err := trail.beforeFrequent(userFrom("bob", "192.0.2.1:1"), exec); api.CodeOf(err) != api.DiskFull {
+		if err := trail.BeforeFrequent(userFrom("bob", "192.0.2.1:1"), exec); api.CodeOf(err) != api.DiskFull {
 			t.Errorf("a user gets %v", err)
 		}
 	}
@@ -100,7 +100,7 @@ func TestConnectionsOfOneForwardShareARecord(t *testing.T) {
 		{"much later", userFrom("bob", "192.0.2.1:1"), "80", repeatAfter / 2, 1},
 	} {
 		trail.written, trail.clock = 0, trail.clock.Add(tt.later)
-		if err := trail.beforeFrequent(tt.caller, audit.Record{Action: "forward", Detail: tt.port}); err != nil || trail.written != tt.want {
+		if err := trail.BeforeFrequent(tt.caller, audit.Record{Action: "forward", Detail: tt.port}); err != nil || trail.written != tt.want {
 			t.Errorf("%s: %d records, want %d; %v", tt.name, trail.written, tt.want, err)
 		}
 	}
@@ -110,7 +110,7 @@ func TestNoPartOfACommandLineReachesTheTrail(t *testing.T) {
 	for first, want := range map[string]string{
 		"/bin/psql": "/bin/psql", "PGPASSWORD=hunter2 psql": "PGPASSWORD...", "mysql -phunter2": "mysql...",
 	} {
-		if got := programOf([]string{first, "hunter2"}); got != want {
+		if got := ProgramOf([]string{first, "hunter2"}); got != want {
 			t.Errorf("%q is recorded as %q", first, got)
 		}
 	}

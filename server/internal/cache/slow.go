@@ -1,4 +1,4 @@
-package server
+package cache
 
 import (
 	"context"
@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// slowAnswer holds an answer that is often asked for, and that takes long in a large cluster. It lasts dutyCycle times as long as it
+// Slow holds an answer that is often asked for, and that takes long in a large cluster. It lasts dutyCycle times as long as it
 // took, so a small cluster has a fresh one. The zero value is ready.
-type slowAnswer[T any] struct {
+type Slow[T any] struct {
 	mu      sync.Mutex // guards the fields below
 	value   T
 	err     error
@@ -26,8 +26,8 @@ const (
 	maxLifetime = 5 * time.Minute
 )
 
-// get returns the answer. A computation goes on if its caller leaves, so that the next one finds its result.
-func (c *slowAnswer[T]) get(ctx context.Context, compute func(context.Context) (T, error)) (value T, err error) {
+// Get returns the answer. A computation goes on if its caller leaves, so that the next one finds its result.
+func (c *Slow[T]) Get(ctx context.Context, compute func(context.Context) (T, error)) (value T, err error) {
 	c.mu.Lock()
 	if c.running == nil && !time.Now().Before(c.expires) {
 		c.running = make(chan struct{})
@@ -54,7 +54,7 @@ func (c *slowAnswer[T]) get(ctx context.Context, compute func(context.Context) (
 	return c.value, c.err
 }
 
-func (c *slowAnswer[T]) refresh(ctx context.Context, compute func(context.Context) (T, error)) {
+func (c *Slow[T]) refresh(ctx context.Context, compute func(context.Context) (T, error)) {
 	ctx, cancel := context.WithTimeout(ctx, longestComputation)
 	defer cancel()
 	began := time.Now()

@@ -1,4 +1,4 @@
-package server
+package cache
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 func TestSlowAnswerIsComputedRarelyAndOutlivesItsCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c slowAnswer[int]
+		var c Slow[int]
 		computed := 0
 		compute := func(ctx context.Context) (int, error) {
 			wake.After(ctx, 2*time.Second)
@@ -21,14 +21,14 @@ func TestSlowAnswerIsComputedRarelyAndOutlivesItsCaller(t *testing.T) {
 		want := func(after time.Duration, value int) {
 			t.Helper()
 			wake.After(t.Context(), after)
-			if got, err := c.get(t.Context(), compute); got != value || err != nil {
+			if got, err := c.Get(t.Context(), compute); got != value || err != nil {
 				t.Errorf("got %d, %v; want %d", got, err, value)
 			}
 		}
 
 		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := c.get(impatient, compute); err == nil {
+		if _, err := c.Get(impatient, compute); err == nil {
 			t.Error("there is an answer before the first computation has ended")
 		}
 		want(0, 1)

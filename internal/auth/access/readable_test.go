@@ -1,11 +1,10 @@
-package server
+package access
 
 import (
 	"testing"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/kinds/kindtest"
 	"starling.dev/starling/kinds/volume"
@@ -21,8 +20,8 @@ func TestWarningsNameNoVolumeThatTheCallerMayNotRead(t *testing.T) {
 	edits := []peer.Edit{{Kind: peer.EditApply, Key: volume.Key("shop", "data"), Fields: api.Fields{"spec.copies": "0"}}}
 
 	for namespace, want := range map[string]int{"": 1, "shop": 0} {
-		caller := access.Caller{Kind: access.User, User: identity.User{Roles: []identity.Role{{Name: "operator", Namespace: namespace}}}}
-		got := admit.Warnings(readable{c, caller}, edits, func(api.Key) (int64, bool) { return 0, false }, nil)
+		caller := Caller{Kind: User, User: identity.User{Roles: []identity.Role{{Name: "operator", Namespace: namespace}}}}
+		got := admit.Warnings(caller.Readable(c), edits, func(api.Key) (int64, bool) { return 0, false }, nil)
 		if len(got) != want {
 			t.Errorf("an operator of %q gets %q", namespace, got)
 		}

@@ -1,0 +1,69 @@
+package users
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/peer"
+)
+
+// List describes all users and tokens to a caller. enabled says whether the cluster has users.
+func List(ctx context.Context, c *peer.Core) (list []*apiv1.UserInfo, enabled bool) {
+	users := c.Trust().Users()
+	if users == nil {
+		return nil, false
+	}
+	for _, user := range users.List() {
+		list = append(list, userTo(ctx, user))
+	}
+	return list, true
+}
+
+func userTo(ctx context.Context, user identity.User) *apiv1.UserInfo {
+	out := &apiv1.UserInfo{
+		Name: user.Name, Token: user.IsToken(), ExpiresMs: wire.Millis(user.Expires), Creator: user.Creator, CreatedMs: wire.Millis(user.Created),
+		Self: access.CallerOf(ctx).User.Name == user.Name,
+	}
+	for _, key := range user.Keys {
+		if fingerprint := login.Fingerprint(key); fingerprint != "" {
+			out.Keys = append(out.Keys, fingerprint)
+		}
+	}
+	for _, role := range user.Roles {
+		out.Roles = append(out.Roles, &apiv1.UserRole{Role: role.Name, Namespace: role.Namespace})
+	}
+	return out
+}
+
+// Changed returns the answer to a change of a user, with its warnings. addresses are where users can reach the cluster.
+func Changed(ctx context.Context, c *peer.Core, name string, addresses []string) *apiv1.ChangeUserResponse {
+	out := &apiv1.ChangeUserResponse{View: sources.View(c)}
+	for _, m := range c.Members() {
+		if !m.Alive {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("machine %s is silent; it learns of this change when it is back", m.Name))
+		}
+	}
+
+	users := c.Trust().Users()
+	if !access.HasAdmin(users, time.Now()) {
+		out.Warnings = append(out.Warnings, "no admin of the cluster is left; only root on a manager can add one, with `peer user add`")
+	}
+	if user, exists := users.ByName(name); exists {
+		out.User, out.Invitation = userTo(ctx, user), login.Invitation(c.Trust().Cluster(), user.Record, addresses).String()
+		return out
+	}
+	for _, user := range users.List() {
+		if user.Creator == name && user.IsToken() {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s created the token %s, which stays valid; `peer user remove %[2]s` ends it",
+				name, user.Name))
+		}
+	}
+	return out
+}

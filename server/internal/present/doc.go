@@ -1,0 +1,2 @@
+// Package present turns the core's data into the messages of the wire API. It does no I/O.
+package present
