@@ -90,11 +90,11 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 	if err := s.trail.BeforeFrequent(ctx, audit.Of("forward", key, fmt.Sprint("port ", first.GetPort()))); err != nil {
 		return wire.Error(err)
 	}
-	if p.other != nil {
-		other, err := p.other.Forward(ctx)
+	if p.Other != nil {
+		other, err := p.Other.Forward(ctx)
 		return relay(stream, other, err, first)
 	}
-	conn, err := s.cfg.Network.Dial(ctx, p.id, uint16(first.GetPort()))
+	conn, err := s.cfg.Network.Dial(ctx, p.PodID, uint16(first.GetPort()))
 	if err != nil {
 		return wire.Error(api.Errorf(api.MachineUnreachable, "connect to port %d of %s: %w", first.GetPort(), key, err))
 	}

@@ -32,28 +32,28 @@ func (s *Server) Copy(ctx context.Context, stream *connect.BidiStream[apiv1.Copy
 	if start.GetWrite() {
 		verb = "writes "
 	}
-	if err := s.trail.Before(ctx, audit.Of("cp", wire.KeyOf(start.GetKey()), verb+p.container+":"+start.GetPath())); err != nil {
+	if err := s.trail.Before(ctx, audit.Of("cp", wire.KeyOf(start.GetKey()), verb+p.Container+":"+start.GetPath())); err != nil {
 		return wire.Error(err)
 	}
-	if p.other != nil {
-		other, err := p.other.Copy(ctx)
+	if p.Other != nil {
+		other, err := p.Other.Copy(ctx)
 		return relay(stream, other, err, first)
 	}
 	if start.GetWrite() {
-		err = s.cfg.Runtime.WriteFiles(ctx, p.id, p.container, start.GetPath(), &apiv1.ChunkReader[*apiv1.CopyData]{Receive: stream.Receive})
+		err = s.cfg.Runtime.WriteFiles(ctx, p.PodID, p.Container, start.GetPath(), &apiv1.ChunkReader[*apiv1.CopyData]{Receive: stream.Receive})
 	} else {
 		w := bufio.NewWriterSize(apiv1.ChunkWriter(func(b []byte) error {
 			return stream.Send(&apiv1.CopyData{Data: b})
 		}), apiv1.ChunkSize)
-		if err = s.cfg.Runtime.ReadFiles(ctx, p.id, p.container, start.GetPath(), w); err == nil {
+		if err = s.cfg.Runtime.ReadFiles(ctx, p.PodID, p.Container, start.GetPath(), w); err == nil {
 			err = w.Flush()
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return wire.Error(api.Errorf(api.NotFound, "container %s of %s: %w", p.container, wire.KeyOf(start.GetKey()), err))
+		return wire.Error(api.Errorf(api.NotFound, "container %s of %s: %w", p.Container, wire.KeyOf(start.GetKey()), err))
 	}
 	if err != nil {
-		return wire.Error(api.Errorf(api.Invalid, "container %s of %s: %w", p.container, wire.KeyOf(start.GetKey()), err))
+		return wire.Error(api.Errorf(api.Invalid, "container %s of %s: %w", p.Container, wire.KeyOf(start.GetKey()), err))
 	}
 	return nil
 }

@@ -8,16 +8,12 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 )
 
 // linesWithin bounds how long a pod's machine may take to return log lines. A status without them is better
 // than a late one.
 const linesWithin = rpc.ConnectTime + time.Second
-
-// maxLines bounds the number of lines per container.
-const maxLines = 100
 
 // lastLines returns the last lines that a pod's containers wrote, as its machine reports them. It returns nil
 // if the object isn't a running pod or its machine can't be reached; `peer logs` reports the reason.
@@ -38,26 +34,12 @@ func (s *Server) lastLines(ctx context.Context, req *apiv1.StatusRequest) (lines
 	switch {
 	case err != nil:
 		return nil
-	case p.other != nil:
-		theirs, err := p.other.Status(ctx, req)
+	case p.Other != nil:
+		theirs, err := p.Other.Status(ctx, req)
 		if err != nil {
 			return nil
 		}
 		return theirs.GetLastLines()
 	}
-	for _, name := range containers {
-		shown := ""
-		if len(containers) > 1 {
-			shown = name + ": "
-		}
-		o := oci.LogOptions{Tail: int(min(req.GetLines(), maxLines))}
-		err := s.cfg.Runtime.Logs(ctx, p.id, name, o, func(l oci.LogLine) error {
-			lines = append(lines, shown+l.Text)
-			return nil
-		})
-		if err != nil {
-			continue // it hasn't written anything yet
-		}
-	}
-	return lines
+	return s.singleLog.LastLines(ctx, p.PodID, containers, int(req.GetLines()))
 }

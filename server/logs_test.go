@@ -13,6 +13,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/logs/clusterlogs"
 	"starling.dev/starling/internal/logs/podlogs/logtest"
 )
 
@@ -38,7 +39,7 @@ func TestAFollowedLogDoesNotEndSilentlyWithItsPeer(t *testing.T) {
 	go func() { served <- Serve(ctx, l, handler) }()
 
 	other := apiv1connect.NewStarlingClient(http.DefaultClient, "http://"+l.Addr().String())
-	err = passLogs(t.Context(), other, &apiv1.LogsRequest{All: true, Follow: true}, nil)
+	err = clusterlogs.Pass(t.Context(), other, &apiv1.LogsRequest{All: true, Follow: true}, nil)
 	if connect.CodeOf(err) != connect.CodeUnavailable {
 		t.Errorf("got %v", err)
 	}
@@ -61,7 +62,7 @@ func TestOnlyLongLinesAreCompressedForAnotherMachine(t *testing.T) {
 		req.Header.Set("Content-Type", "application/connect+json")
 		req.Header.Set("Connect-Accept-Encoding", "gzip")
 		answer := httptest.NewRecorder()
-		(&Server{member: true, cfg: Config{Logs: machine.Store}}).Handler().ServeHTTP(answer, req)
+		(&Server{cfg: Config{Logs: machine.Store}}).ForMembers().Handler().ServeHTTP(answer, req)
 
 		count := answer.Body.Next(5) // the number of lines comes first
 		answer.Body.Next(int(count[4]))

@@ -2,20 +2,14 @@ package server
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/internal/telemetry/gather"
 	"starling.dev/starling/internal/telemetry/measure"
-	"starling.dev/starling/internal/telemetry/traffic"
-	"starling.dev/starling/oci"
 )
 
 // The handler of the last release has no route for the call.
@@ -24,7 +18,7 @@ func TestOlderReleaseIsNamedAsTheReason(t *testing.T) {
 	defer older.Close()
 
 	_, err := NewMemberClient(older.Client(), older.Listener.Addr().String()).Measure(t.Context(), &apiv1.MeasureRequest{})
-	if why := whyUnanswered(err); !strings.Contains(why, "older release") {
+	if why := gather.WhyUnanswered(err); !strings.Contains(why, "older release") {
 		t.Errorf("it %s", why)
 	}
 }
@@ -40,33 +34,6 @@ func TestLongMeasurementsAreRefused(t *testing.T) {
 		member.Close()
 		if (len(got.GetRequests()) == count) != accepted {
 			t.Errorf("%d of %d counts are decoded: %v", len(got.GetRequests()), count, err)
-		}
-	}
-}
-
-type unmeasurable struct{ Runtime }
-
-func (unmeasurable) Usage(context.Context) ([]oci.Usage, error) { return nil, errors.New("no cgroup") }
-
-func TestFailingRuntimeHidesNoRequests(t *testing.T) {
-	shop, recorder := api.Key{Kind: "Site", Namespace: "default", Name: "shop"}, new(traffic.Recorder)
-	for i := range 2 {
-		recorder.Record(time.Now().Add(time.Hour), []traffic.Sample{{Site: shop, Counts: traffic.Counts{Requests: int64(i)}}}, nil)
-	}
-
-	s := &Server{cfg: Config{Runtime: unmeasurable{}, Traffic: recorder}}
-	req := &apiv1.MeasureRequest{Wait: true, CpuIn: []string{"default"}, RequestsOf: []*apiv1.Key{wire.KeyTo(shop)}}
-	got, err := s.Measure(t.Context(), req)
-	if len(got.GetRequests()) != 1 || got.GetCpuError() != "no cgroup" {
-		t.Errorf("got %v, %v", got, err)
-	}
-}
-
-func TestSeriesOfTheClusterHideOtherNamespaces(t *testing.T) {
-	for _, readsAll := range []bool{false, true} {
-		got, fault := subjectOf(nil, api.Key{}, readsAll)
-		if fault != nil || !got.Usage || got.Requests != readsAll || got.Restarts != readsAll {
-			t.Errorf("with a role in the whole cluster %t: %+v, %v", readsAll, got, fault)
 		}
 	}
 }

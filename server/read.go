@@ -135,7 +135,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 		out.LastLines = s.lastLines(ctx, req)
 	}
 	if req.GetTraffic() && key.Name != "" {
-		if out.Traffic, err = s.trafficOf(ctx, key); err != nil {
+		if out.Traffic, err = s.measurements.Traffic(ctx, key); err != nil {
 			return nil, err
 		}
 	}

@@ -123,6 +123,7 @@ type Config struct {
 // Server implements the service. Its only state is a cache of answers, and the machines' findings.
 type Server struct {
 	apiv1connect.UnimplementedStarlingHandler
+	parts
 	cfg        Config
 	answers    *cache.Objects
 	board      *observe.Board
@@ -146,14 +147,14 @@ func New(cfg Config) (*Server, error) {
 	s.authors, s.privileges = access.Authors{Trust: cfg.Trust, Self: s.self}, &access.Privileges{}
 	s.trail = trail.New(s.authors, cfg.Driver.Write, cfg.Logger)
 	s.board = s.newBoard()
-	return s, nil
+	return s.assemble(), nil
 }
 
 // ForMembers returns the server for other members.
 func (s *Server) ForMembers() *Server {
 	members := *s
 	members.member = true
-	return &members
+	return members.assemble()
 }
 
 // Keys of a call's context, for its *http.Request and its net.Conn.

@@ -23,16 +23,9 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// place is where a pod's container runs.
-type place struct {
-	id, container string
-	machine       string
-	other         apiv1connect.StarlingClient // nil if this machine runs it
-}
-
 // locate finds a pod's machine, and checks or chooses the container.
-func (s *Server) locate(ctx context.Context, key api.Key, container string) (place, error) {
-	var p place
+func (s *Server) locate(ctx context.Context, key api.Key, container string) (sources.Place, error) {
+	var p sources.Place
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		seen, ok := c.See(key)
 		if !ok {
@@ -43,25 +36,25 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (pla
 		} else if !seen.Kind.Table.HasContainers {
 			return api.Errorf(api.Invalid, "%s is not a pod, and only pods have containers; list them with `peer get pods -o wide`", key)
 		}
-		p.id = seen.Object.ID
-		if p.machine = seen.Kind.MachineOf(seen.Object); p.machine == "" {
+		p.PodID = seen.Object.ID
+		if p.Machine = seen.Kind.MachineOf(seen.Object); p.Machine == "" {
 			return api.Errorf(api.NotFound, "%s has no machine yet; see `peer why %s`", key, key)
 		}
 		var fault *api.Error
-		p.container, fault = chooseContainer(key, container, seen.Object.Fields, seen.Object.Status())
+		p.Container, fault = chooseContainer(key, container, seen.Object.Fields, seen.Object.Status())
 		return fault
 	})
 	if err != nil {
-		return place{}, err
+		return sources.Place{}, err
 	}
-	p.other, err = s.elsewhere(ctx, p.machine)
+	p.Other, err = s.elsewhere(ctx, p.Machine)
 	return p, err
 }
 
 // enter is like locate, for a caller who gets access to the pod's processes, files or ports.
-func (s *Server) enter(ctx context.Context, key api.Key, container string) (place, error) {
+func (s *Server) enter(ctx context.Context, key api.Key, container string) (sources.Place, error) {
 	if err := s.checkReach(ctx, wire.KeyTo(key)); err != nil {
-		return place{}, err
+		return sources.Place{}, err
 	}
 	return s.locate(ctx, key, container)
 }
@@ -134,18 +127,20 @@ func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.Exec
 	if err != nil {
 		return err
 	}
-	detail := trail.ProgramOf(start.GetArgs()) + " in container " + p.container
+	detail := trail.ProgramOf(start.GetArgs()) + " in container " + p.Container
 	if err := s.trail.Before(ctx, audit.Of("exec", wire.KeyOf(start.GetKey()), detail)); err != nil {
 		return wire.Error(err)
 	}
-	if p.other != nil {
-		other, err := p.other.Exec(ctx)
+	if p.Other != nil {
+		other, err := p.Other.Exec(ctx)
 		return relay(stream, other, err, first)
 	}
 	return s.execHere(ctx, p, start, stream)
 }
 
-func (s *Server) execHere(ctx context.Context, p place, start *apiv1.ExecStart, stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error {
+func (s *Server) execHere(
+	ctx context.Context, p sources.Place, start *apiv1.ExecStart, stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput],
+) error {
 	stdin, feed := io.Pipe()
 	resize := make(chan oci.TerminalSize, 1) // the latest size; an older one is dropped
 	if size := start.GetSize(); size != nil {
@@ -153,7 +148,7 @@ func (s *Server) execHere(ctx context.Context, p place, start *apiv1.ExecStart, 
 	}
 	go receiveInput(stream, feed, resize)
 	out := &execWriter{stream: stream}
-	code, err := s.cfg.Runtime.Exec(ctx, p.id, p.container, oci.ExecSpec{
+	code, err := s.cfg.Runtime.Exec(ctx, p.PodID, p.Container, oci.ExecSpec{
 		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize,
 		User: start.GetUser(), WorkDir: start.GetWorkdir(), Env: start.GetEnv(),
 		Stdout: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stdout: b}) }),

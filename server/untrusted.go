@@ -13,7 +13,7 @@ import (
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/internal/telemetry/gather"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/volumes/record"
 )
@@ -61,7 +61,7 @@ func patienceFor(request any) time.Duration {
 	case *apiv1.ImagesRequest, *apiv1.VolumesRequest:
 		return listWithin
 	case *apiv1.TopRequest:
-		return listWithin + min(time.Duration(max(r.GetWindowMs(), 0))*time.Millisecond, maxWindow)
+		return listWithin + min(time.Duration(max(r.GetWindowMs(), 0))*time.Millisecond, gather.MaxWindow)
 	}
 	return 0
 }
@@ -100,11 +100,9 @@ func machineOf(c *peer.Core) func(api.Key) string {
 		if !ok {
 			return ""
 		}
-		return placedOn(o)
+		return sources.PlacedOn(o)
 	}
 }
-
-func placedOn(o *lifecycle.Object) string { return o.Status().String("status.machine") }
 
 // claim is a machine's statement about an object.
 type claim interface {
@@ -127,7 +125,7 @@ func withoutFalseClaims[T claim](
 	placed := map[api.Key]string{}
 	err := read(ctx, func(c *peer.Core) *api.Error {
 		for _, o := range slices.Concat(c.Cluster(nil).Objects("Pod"), c.Cluster(nil).Objects("Volume")) {
-			placed[o.Key] = placedOn(o)
+			placed[o.Key] = sources.PlacedOn(o)
 		}
 		return nil
 	})

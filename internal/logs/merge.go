@@ -23,9 +23,6 @@ const (
 // ErrNoLog means that all machines have answered, and none has a selected log.
 var ErrNoLog = errors.New("no machine has a log")
 
-// ErrOldRelease means that a machine has ignored the fields all and grep.
-var ErrOldRelease = api.Errorf(api.Invalid, "its release can't merge or search logs; run `peer upgrade`, or read one pod without --grep")
-
 // Machine is a machine that may have selected logs.
 type Machine struct {
 	// Read calls each for the lines of the machine's stream.

@@ -34,10 +34,6 @@ const Shipping = "log-shipping"
 // MaxLine is the length beyond which a line of a merged stream comes in parts.
 const MaxLine = 1 << 20
 
-// OlderHeader is set in the answer for a merged stream if a selected pod is on a machine whose release can't take part in one.
-// It has a value such as machine/m2 for each.
-const OlderHeader = "Starling-Logs-Older"
-
 const (
 	// maxPattern limits the bytes of a regular expression, which every machine compiles.
 	maxPattern = 1000

@@ -29,6 +29,10 @@ func telemetryRules() []Rule {
 			"api", "api/v1", "internal/diagnose/finding", "internal/spec/wire", "internal/telemetry/measure",
 			"internal/telemetry/traffic", "kinds/deployment", "kinds/site", "lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
+		{Of: "internal/telemetry/gather", Libraries: wire, Own: []string{
+			"api", "api/v1/...", "crdt", "internal/machine/sources", "internal/spec/wire", "internal/telemetry/history",
+			"internal/telemetry/measure", "internal/telemetry/traffic", "internal/telemetry/usage", "lifecycle", "oci", "peer",
+		}},
 		{Of: "internal/telemetry/history", Own: []string{"api", "internal/telemetry/traffic"}},
 		{Of: "internal/telemetry/measure", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
 			"api", "api/v1", "internal/logs", "internal/spec/wire", "internal/telemetry/history", "internal/telemetry/traffic",
@@ -49,6 +53,10 @@ func telemetryRules() []Rule {
 func logRules() []Rule {
 	return []Rule{
 		{Of: "internal/logs", Own: []string{"api", "api/v1", "internal/spec/wire", "kinds"}},
+		{Of: "internal/logs/clusterlogs", Libraries: wire, Own: []string{
+			"api", "api/v1/...", "crdt", "internal/logs", "internal/logs/podlogs", "internal/machine/sources", "internal/spec/wire",
+			"kinds/features", "kinds/selector", "lifecycle", "oci", "peer",
+		}},
 		{Of: "internal/logs/podlogs", Libraries: system, Own: []string{"api/v1", "host", "internal/logs", "oci"}},
 		{Of: "internal/logs/podlogs/logtest", Own: []string{"host", "internal/logs", "internal/logs/podlogs"}},
 		{
@@ -107,7 +115,7 @@ func helperRules() []Rule {
 		{Of: "internal/spec/textfile"},
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},
 		{Of: "internal/machine/apparmor", Libraries: runtimes},
-		{Of: "internal/machine/sources", Own: []string{"api", "api/v1/...", "peer"}},
+		{Of: "internal/machine/sources", Own: []string{"api", "api/v1/...", "lifecycle", "peer"}},
 		{Of: "internal/machine/standby", Libraries: system, Own: []string{"host", "netstack/dns", "netstack/linux", "netstack/service"}},
 		{Of: "internal/base/..."},
 		{Of: "internal/base/printable", Libraries: wire},

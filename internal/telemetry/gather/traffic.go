@@ -1,4 +1,4 @@
-package server
+package gather
 
 import (
 	"context"
@@ -19,30 +19,30 @@ import (
 // followEvery is the time between two requests for the new lines of an access log. Machines learn of them as often.
 const followEvery = time.Second
 
-// isSite reports whether a key is that of an existing site.
-func (s *Server) isSite(ctx context.Context, key api.Key) (is bool) {
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
+// IsSite reports whether a key is that of an existing site.
+func (g Cluster) IsSite(ctx context.Context, key api.Key) (is bool) {
+	err := g.Read(ctx, func(c *peer.Core) *api.Error {
 		is = slices.ContainsFunc(c.Objects("Site"), func(o *lifecycle.Object) bool { return o.Key == key })
 		return nil
 	})
 	return err == nil && is
 }
 
-// trafficOf returns the figures of a site or a deployment. It asks no machine, and returns nil, if no site can lead to the object.
-func (s *Server) trafficOf(ctx context.Context, key api.Key) (*apiv1.Traffic, error) {
+// Traffic returns the figures of a site or a deployment. It asks no machine, and returns nil, if no site can lead to the object.
+func (g Cluster) Traffic(ctx context.Context, key api.Key) (*apiv1.Traffic, error) {
 	var byRevision bool
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
+	err := g.Read(ctx, func(c *peer.Core) *api.Error {
 		if slices.ContainsFunc(c.Objects("Site"), func(o *lifecycle.Object) bool { return o.Key.Namespace == key.Namespace }) {
 			seen, ok := c.See(key)
 			byRevision = ok && seen.Kind.Rollout != nil
 		}
 		return nil
 	})
-	if err != nil || (!byRevision && !s.isSite(ctx, key)) {
+	if err != nil || (!byRevision && !g.IsSite(ctx, key)) {
 		return nil, err
 	}
 
-	result, err := Gather(ctx, s, &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds(), RequestsOf: []*apiv1.Key{wire.KeyTo(key)}})
+	result, err := g.Gather(ctx, &apiv1.MeasureRequest{WindowMs: traffic.Memory.Milliseconds(), RequestsOf: []*apiv1.Key{wire.KeyTo(key)}})
 	if err != nil {
 		return nil, err
 	}
@@ -52,8 +52,8 @@ func (s *Server) trafficOf(ctx context.Context, key api.Key) (*apiv1.Traffic, er
 	return result.Routes(key), nil
 }
 
-// sendAccessLog sends the requests of a site on all machines, in the order of their times.
-func (s *Server) sendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep *regexp.Regexp, send sendLine) error {
+// SendAccessLog sends the requests of a site on all machines, in the order of their times.
+func (g Cluster) SendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep *regexp.Regexp, send func(*apiv1.LogLine) error) error {
 	key := wire.KeyOf(req.GetKey())
 	if req.GetPrevious() || req.GetContainer() != "" {
 		return wire.Error(api.Errorf(api.Invalid, "%s has no containers; leave out --previous and --container to see its requests", key))
@@ -61,7 +61,7 @@ func (s *Server) sendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep
 
 	reader := measure.AccessReader{Since: time.UnixMilli(req.GetSinceMs()), Tail: int(req.GetTail()), Grep: grep}
 	for {
-		result, err := Gather(ctx, s, &apiv1.MeasureRequest{AccessLogOf: req.GetKey(), Cursors: reader.Cursors()})
+		result, err := g.Gather(ctx, &apiv1.MeasureRequest{AccessLogOf: req.GetKey(), Cursors: reader.Cursors()})
 		if ctx.Err() != nil && req.GetFollow() {
 			return nil
 		}
@@ -74,7 +74,7 @@ func (s *Server) sendAccessLog(ctx context.Context, req *apiv1.LogsRequest, grep
 				return err
 			}
 		}
-		if !req.GetFollow() || !wake.After(ctx, followEvery) || !s.isSite(ctx, key) {
+		if !req.GetFollow() || !wake.After(ctx, followEvery) || !g.IsSite(ctx, key) {
 			return nil
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package gather
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/auth/access"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/internal/telemetry/measure"
@@ -15,8 +15,8 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Series returns the history of an object, summed over the machines that answer.
-func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.SeriesResponse, error) {
+// Series returns the history of an object, summed over the machines that answer. readsAll says that the caller may read all namespaces.
+func (g Cluster) Series(ctx context.Context, req *apiv1.SeriesRequest, readsAll bool) (*apiv1.SeriesResponse, error) {
 	key, now := wire.KeyOf(req.GetKey()), time.Now()
 	since := now.Add(-time.Hour)
 	if req.GetSinceMs() != 0 {
@@ -25,8 +25,8 @@ func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.S
 
 	var subject measure.Subject
 	var only string
-	err := s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		subject, fault = subjectOf(c, key, access.CallerOf(ctx).Has(access.Need{Right: access.Read}))
+	err := g.Read(ctx, func(c *peer.Core) (fault *api.Error) {
+		subject, fault = g.subjectOf(c, key, readsAll)
 		if c.Catalog().Table(key.Kind).IsMachine {
 			key, only = api.Key{}, key.Name
 		}
@@ -38,7 +38,7 @@ func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.S
 
 	window := history.WindowSince(since, now)
 	out := &apiv1.SeriesResponse{StartMs: window.Start.UnixMilli(), StepMs: window.Step.Milliseconds()}
-	result, err := s.gather(ctx, &apiv1.MeasureRequest{History: measure.Query(key, window)}, only, &out.View)
+	result, err := g.gather(ctx, &apiv1.MeasureRequest{History: measure.Query(key, window)}, only, &out.View)
 	if err != nil {
 		return nil, err
 	}
@@ -48,17 +48,17 @@ func (s *Server) Series(ctx context.Context, req *apiv1.SeriesRequest) (*apiv1.S
 
 // subjectOf returns which series fit an object, and which machines have it. Every user sees the load of the machines, but their
 // restarts and requests are those of all namespaces, and need readsAll.
-func subjectOf(c *peer.Core, key api.Key, readsAll bool) (measure.Subject, *api.Error) {
+func (g Cluster) subjectOf(c *peer.Core, key api.Key, readsAll bool) (measure.Subject, *api.Error) {
 	machines := measure.Subject{Usage: true, Disk: true, Restarts: readsAll, Requests: readsAll}
 	if key == (api.Key{}) {
 		return machines, nil
 	}
 	seen, exists := c.See(key)
 	if !exists {
-		return measure.Subject{}, noSuch(c, key)
+		return measure.Subject{}, g.NoSuch(c, key)
 	}
 
-	table, home := seen.Kind.Table, map[string]bool{placedOn(seen.Object): true}
+	table, home := seen.Kind.Table, map[string]bool{sources.PlacedOn(seen.Object): true}
 	is := func(o *lifecycle.Object) bool { return o.Key == key }
 	switch {
 	case table.IsMachine:
@@ -81,20 +81,7 @@ func hostsOf(c *peer.Core, workload api.Key) map[string]bool {
 	hosts, name := map[string]bool{}, workload.String()
 	isChild := func(o lifecycle.Outline) bool { return o.Key.Namespace == workload.Namespace && o.Parent == name }
 	for o := range lifecycle.Find(c.Cluster(nil), "Pod", isChild) {
-		hosts[placedOn(o)] = true
+		hosts[sources.PlacedOn(o)] = true
 	}
 	return hosts
-}
-
-// ownHistory answers a question about this machine's history, which then includes the present.
-func (s *Server) ownHistory(ctx context.Context, q *apiv1.HistoryQuery) (*apiv1.Measurements, error) {
-	if s.cfg.Meter == nil {
-		return &apiv1.Measurements{HasHistory: true}, nil
-	}
-	if _, err := s.cfg.Meter.Current(ctx); err != nil {
-		return nil, wire.Error(err)
-	}
-
-	share, err := measure.Share(ctx, s.cfg.Meter.History(), q)
-	return &apiv1.Measurements{History: share, HasHistory: true}, wire.Error(err)
 }

@@ -1,4 +1,4 @@
-package server
+package clusterlogs
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
 	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/machine/sources"
 )
 
 func TestAMemberSpeaksOnlyForItsOwnPods(t *testing.T) {
@@ -60,7 +61,7 @@ func TestASingleLogOfAMemberIsConfined(t *testing.T) {
 	_, handler := apiv1connect.NewStarlingHandler(forger{})
 	s := httptest.NewTLSServer(handler)
 	defer s.Close()
-	p := place{machine: "m3", other: clientWith(s.Client(), s.Listener.Addr().String())}
+	p := sources.Place{Machine: "m3", Other: apiv1connect.NewStarlingClient(s.Client(), s.URL)}
 
 	for container, want := range map[string]string{"notice": "machine m3: it has sent", "error": "x the lines"} {
 		for _, follow := range []bool{false, true} {

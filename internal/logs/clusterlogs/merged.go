@@ -1,49 +1,57 @@
-package server
+package clusterlogs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/logs"
-	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/internal/logs/podlogs"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/oci"
 	"starling.dev/starling/peer"
 )
 
-// sendOwnLogs sends this machine's part of a merged stream.
-func (s *Server) sendOwnLogs(ctx context.Context, q logs.Query, send sendLine) error {
-	if s.cfg.Logs == nil {
-		return errors.New("it keeps no logs")
-	}
-	return s.cfg.Logs.Stream(ctx, q, send)
+// Merged reads the output of several pods from all machines.
+type Merged struct {
+	Read sources.Read
+	// Own has the output of this machine's pods. It may be nil.
+	Own *podlogs.Store
+	// Client returns a client for another machine.
+	Client func(id crdt.MachineID, machine string) apiv1connect.StarlingClient
+	// OnMember reports whether this machine has the rank member.
+	OnMember func() bool
+	// NoSuch returns the error for an object that doesn't exist.
+	NoSuch func(*peer.Core, api.Key) *api.Error
 }
 
-// sendMergedLogs sends the selected lines of all machines in the order of time.
-func (s *Server) sendMergedLogs(ctx context.Context, q logs.Query, header http.Header, send sendLine) error {
+// SendOwn sends this machine's part of a merged stream.
+func (s Merged) SendOwn(ctx context.Context, q logs.Query, send sendLine) error {
+	if s.Own == nil {
+		return errors.New("it keeps no logs")
+	}
+	return s.Own.Stream(ctx, q, send)
+}
+
+// Send sends the selected lines of all machines in the order of time.
+func (s Merged) Send(ctx context.Context, q logs.Query, header http.Header, send sendLine) error {
 	var noLog *api.Error
 	var expected bool
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
+	err := s.Read(ctx, func(c *peer.Core) *api.Error {
 		if table := c.Catalog().Table(q.Key.Kind); q.Key.Kind != "" && !table.HasContainers && table.Children == "" {
 			return api.Errorf(api.Invalid, "%s has no pods; name a pod, a deployment, a job or a namespace", q.Key)
 		}
-		noLog, expected = whyNoLog(c, q)
-		for machine := range podsByMachine(c, q) {
-			if hasOldLogs(c, machine) {
-				header.Add(logs.OlderHeader, "machine/"+machine)
-			}
-		}
+		noLog, expected = s.whyNoLog(c, q)
+		nameOlder(c, q, header)
 		return nil
 	})
 	if err != nil {
@@ -58,14 +66,8 @@ func (s *Server) sendMergedLogs(ctx context.Context, q logs.Query, header http.H
 	return noLog
 }
 
-// hasOldLogs reports whether a machine's release reads only the logs of single pods. It keeps none of ended pods either.
-func hasOldLogs(c *peer.Core, machine string) bool {
-	o, exists := c.Cluster(nil).Object(api.Key{Kind: "Machine", Name: machine})
-	return exists && machine != c.Self().Name && features.Lacks(o.Select("status.version", features.Field), features.Operations)
-}
-
 // whyNoLog returns the error for a query that finds no log, and whether one can be expected.
-func whyNoLog(c *peer.Core, q logs.Query) (_ *api.Error, expected bool) {
+func (s Merged) whyNoLog(c *peer.Core, q logs.Query) (_ *api.Error, expected bool) {
 	var containers []string
 	pods := selectedPods(c, q)
 	for _, o := range pods {
@@ -79,7 +81,7 @@ func whyNoLog(c *peer.Core, q logs.Query) (_ *api.Error, expected bool) {
 		return api.Errorf(api.NotFound, "the pods have no container %q; they have %s", q.Container,
 			strings.Join(slices.Compact(containers), ", ")), false
 	case q.Key.Kind != "" && !exists:
-		return noSuch(c, q.Key), false
+		return s.NoSuch(c, q.Key), false
 	case len(q.Labels) > 0 && len(pods) == 0:
 		return api.Errorf(api.NotFound, "no pod of the namespace %s has these labels; list the pods with `peer get pods -n %[1]s`",
 			q.Key.Namespace), true
@@ -115,11 +117,11 @@ func podsByMachine(c *peer.Core, q logs.Query) map[string][]string {
 
 // machinesWithLogs returns the machines that may have selected logs. Any may have those of a pod that has ended, except for a
 // member that the namespace rules out, and an older release.
-func (s *Server) machinesWithLogs(ctx context.Context, q logs.Query) (map[string]logs.Machine, error) {
+func (s Merged) machinesWithLogs(ctx context.Context, q logs.Query) (map[string]logs.Machine, error) {
 	var members []peer.MemberInfo
 	var placed map[string][]string
 	var self, manager string
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
+	err := s.Read(ctx, func(c *peer.Core) *api.Error {
 		self, placed = c.Self().Name, podsByMachine(c, q)
 		manager, _ = peer.AnyManager(c)
 		cluster := c.Cluster(nil)
@@ -135,10 +137,10 @@ func (s *Server) machinesWithLogs(ctx context.Context, q logs.Query) (map[string
 		machine := logs.Machine{HasPods: len(placed[m.Name]) > 0}
 		switch {
 		case m.Name == self:
-			machine.Read = func(ctx context.Context, q logs.Query, each sendLine) error { return s.sendOwnLogs(ctx, q, each) }
-		case s.callers.onMember() && !machine.HasPods:
+			machine.Read = func(ctx context.Context, q logs.Query, each sendLine) error { return s.SendOwn(ctx, q, each) }
+		case s.OnMember() && !machine.HasPods:
 			continue
-		case s.callers.onMember():
+		case s.OnMember():
 			machine.Absent = fmt.Errorf("it answers only managers, such as %s", manager)
 		case !m.Connected && !m.Reached:
 			machine.Absent = errors.New("it can't be reached")
@@ -150,58 +152,19 @@ func (s *Server) machinesWithLogs(ctx context.Context, q logs.Query) (map[string
 	return machines, err
 }
 
-func (s *Server) readLogsOf(ctx context.Context, m peer.MemberInfo, q logs.Query, each sendLine) error {
+func (s Merged) readLogsOf(ctx context.Context, m peer.MemberInfo, q logs.Query, each sendLine) error {
 	if m.Member {
 		own := &memberLines{machine: m.Name, pods: map[string]bool{}, next: each}
 		own.placed = func() (names []string) {
-			_ = s.read(ctx, func(c *peer.Core) *api.Error { names = podsByMachine(c, q)[m.Name]; return nil }) // the stream ends too
+			_ = s.Read(ctx, func(c *peer.Core) *api.Error { names = podsByMachine(c, q)[m.Name]; return nil }) // the stream ends too
 			return names
 		}
 		each = own.take
 	}
 
-	err := passLogs(ctx, s.memberClient(m.ID, m.Name), requestOf(q), each)
+	err := Pass(ctx, s.Client(m.ID, m.Name), requestOf(q), each)
 	if err == nil || errors.Is(err, logs.ErrOldRelease) {
 		return err
 	}
 	return fmt.Errorf("%.500s", printable.Line(rpc.Message(err)))
-}
-
-// memberLines confines the stream of a machine with the rank member, which may be stolen.
-type memberLines struct {
-	machine string
-	placed  func() []string // the selected pods that are placed on it now
-	next    sendLine
-
-	pods  map[string]bool // those that were placed on it since the stream began
-	asked time.Time       // the last call of placed
-}
-
-// take passes a line on. Nothing proves that a pod which is elsewhere, or gone, ever ran on the member, so its name becomes POD@MACHINE.
-func (m *memberLines) take(l *apiv1.LogLine) error {
-	out := firstLine(l)
-	out.Line = slices.Clone(out.GetLine()[:min(len(out.GetLine()), logs.MaxLine)])
-
-	switch l.GetStream() {
-	case logs.StreamBusy, logs.StreamCount, logs.StreamLive:
-		return m.next(out)
-	case oci.Stdout, oci.Stderr:
-	default:
-		return errNoOutput
-	}
-	if err := cmp.Or(api.CheckName(l.GetPod()), api.CheckName(l.GetContainer())); err != nil {
-		return errors.New("it has sent a line without the name of a pod and a container")
-	}
-
-	if !m.pods[l.GetPod()] && time.Since(m.asked) >= time.Second/4 {
-		m.asked = time.Now()
-		for _, name := range m.placed() {
-			m.pods[name] = true
-		}
-	}
-	out.Pod, out.Container = l.GetPod(), l.GetContainer()
-	if !m.pods[l.GetPod()] {
-		out.Pod += "@" + m.machine
-	}
-	return m.next(out)
 }

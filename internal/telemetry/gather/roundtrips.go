@@ -1,4 +1,4 @@
-package server
+package gather
 
 import (
 	"context"
@@ -15,23 +15,25 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Latencies is a [Network] that knows the round trips between machines. Those from this machine are measured.
+// roundTripsTimeout limits the wait for other machines' measurements.
+const roundTripsTimeout = rpc.ConnectTime + time.Second
+
+// Latencies knows the round trips between machines. Those from this machine are measured.
 type Latencies interface {
 	RoundTrip(from, to crdt.MachineID) (rtt time.Duration, estimated, known bool)
 }
 
-// roundTripsTimeout limits the wait for other machines' measurements.
-const roundTripsTimeout = rpc.ConnectTime + time.Second
-
-// RoundTrips returns the round trips between machines. The reachable machines report their measurements, and this one
-// estimates the rest. A member gets only this machine's measurements.
-func (s *Server) RoundTrips(ctx context.Context, req *apiv1.RoundTripsRequest) (*apiv1.RoundTripsResponse, error) {
+// RoundTrips returns the round trips between machines, or with ownOnly those from this one. The reachable machines report their
+// measurements. The rest comes from latencies, which may be nil.
+func (g Cluster) RoundTrips(
+	ctx context.Context, req *apiv1.RoundTripsRequest, latencies Latencies, ownOnly bool,
+) (*apiv1.RoundTripsResponse, error) {
 	out := &apiv1.RoundTripsResponse{}
-	self, others, err := s.around(ctx, &out.View)
+	self, others, err := g.Around(ctx, &out.View)
 	if err != nil {
 		return nil, err
 	}
-	ids, err := s.machineIDs(ctx, req.GetMachines())
+	ids, err := g.machineIDs(ctx, req.GetMachines())
 	if err != nil {
 		return nil, err
 	}
@@ -41,13 +43,13 @@ func (s *Server) RoundTrips(ctx context.Context, req *apiv1.RoundTripsRequest) (
 	reported := roundTrips(ctx, others, &out.View.Unreachable)
 
 	for _, from := range out.Machines {
-		if s.member && from != self {
+		if ownOnly && from != self {
 			continue
 		}
 		for _, to := range out.Machines {
 			if trip := reported[[2]string{from, to}]; trip != nil {
 				out.Trips = append(out.Trips, trip)
-			} else if trip := s.roundTrip(ids, from, to); trip != nil {
+			} else if trip := roundTrip(latencies, ids, from, to); trip != nil {
 				out.Trips = append(out.Trips, trip)
 			}
 		}
@@ -56,9 +58,9 @@ func (s *Server) RoundTrips(ctx context.Context, req *apiv1.RoundTripsRequest) (
 }
 
 // machineIDs returns the IDs of the named members, or of all if there are no names.
-func (s *Server) machineIDs(ctx context.Context, names []string) (map[string]crdt.MachineID, error) {
+func (g Cluster) machineIDs(ctx context.Context, names []string) (map[string]crdt.MachineID, error) {
 	ids := map[string]crdt.MachineID{}
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
+	err := g.Read(ctx, func(c *peer.Core) *api.Error {
 		for _, m := range c.Members() {
 			if len(names) == 0 || slices.Contains(names, m.Name) {
 				ids[m.Name] = m.ID
@@ -75,9 +77,8 @@ func (s *Server) machineIDs(ctx context.Context, names []string) (map[string]crd
 }
 
 // roundTrip returns this machine's figure for a pair of machines, or nil.
-func (s *Server) roundTrip(ids map[string]crdt.MachineID, from, to string) *apiv1.RoundTrip {
-	latencies, ok := s.cfg.Network.(Latencies)
-	if !ok {
+func roundTrip(latencies Latencies, ids map[string]crdt.MachineID, from, to string) *apiv1.RoundTrip {
+	if latencies == nil {
 		return nil
 	}
 	rtt, estimated, known := latencies.RoundTrip(ids[from], ids[to])

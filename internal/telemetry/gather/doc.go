@@ -1,0 +1,3 @@
+// Package gather takes measurements on request. [Local] answers for this machine, and [Cluster] asks all machines. Package measure
+// combines their answers.
+package gather
