@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/telemetry/metrics"
 	"starling.dev/starling/volumes"
 )
@@ -18,7 +17,7 @@ const MetricsPath = metrics.Path
 func MetricsSource(s *Server) metrics.Source {
 	return metrics.Source{
 		Core: s.cfg.Driver, Meter: s.cfg.Meter, Sites: s.cfg.Sites, Observed: s.board.All,
-		Problems: func(ctx context.Context) ([]explain.Problem, error) { return Problems(ctx, s) },
+		Problems: s.inspector.Problems,
 		Copies:   func(ctx context.Context) map[api.Key]time.Time { return volumes.CopyTimes(ctx, s.cfg.Volumes) },
 	}
 }

@@ -7,8 +7,6 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
@@ -75,42 +73,9 @@ func (s *Server) Observe(ctx context.Context, req *apiv1.ObserveRequest) (*apiv1
 func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{}
 	self, _, err := s.allAround(ctx, &out.View)
-	if err == nil {
-		err = s.board.Refresh(ctx, observe.Scope{Machines: []string{self}})
-	}
-	if err == nil && !s.member {
-		err = s.board.Synchronize(ctx)
-	}
 	if err != nil {
 		return nil, err
 	}
-
-	zones, err := s.zoneFindings(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	own := s.board.Own(self)
-	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.Findings = slices.DeleteFunc(own, func(f *apiv1.Finding) bool { return !concernsDoctor(c.Catalog(), f) })
-		out.Findings = append(out.Findings, zones...)
-		if members, ok := s.cfg.Members.(interface{ Present() bool }); ok && !members.Present() {
-			return nil // this machine has cut itself off, so it can't judge the quorum
-		}
-		for _, f := range explain.New(c, explain.Input{Now: time.Now()}).NoQuorum() {
-			lost := observe.ForDoctor(f)
-			lost.What = "quorum"
-			out.Findings = append(out.Findings, lost)
-		}
-		return nil
-	})
-}
-
-// concernsDoctor leaves out evidence, and the troubles of programs, which are not the machine's.
-func concernsDoctor(catalog *api.Catalog, f *apiv1.Finding) bool {
-	table := catalog.Table(f.GetObject().GetKind())
-	if table.HasContainers || f.GetFigures()[finding.FigureEvidence] != "" {
-		return false
-	}
-	return table.IsMachine || f.GetSeverity() != finding.Notice.String()
+	out.Findings, err = s.inspector.Doctor(ctx, self, s.member)
+	return out, err
 }

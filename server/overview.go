@@ -59,7 +59,7 @@ func (s *Server) sendOverview(ctx context.Context, out *connect.ServerStream[api
 		}
 	}
 
-	return s.examine(ctx, s.callersInput(ctx), prepare, func() (err error) {
+	return s.inspector.Examine(ctx, prepare, func() (err error) {
 		if answer != nil {
 			err, answer = out.Send(answer), nil
 		}

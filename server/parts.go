@@ -1,6 +1,13 @@
 package server
 
 import (
+	"context"
+	"net"
+
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/diagnose/inspect"
+	"starling.dev/starling/internal/diagnose/tunnels"
+	"starling.dev/starling/internal/diagnose/zones"
 	"starling.dev/starling/internal/logs/clusterlogs"
 	"starling.dev/starling/internal/telemetry/gather"
 )
@@ -10,6 +17,7 @@ type parts struct {
 	singleLog    clusterlogs.Single
 	mergedLogs   clusterlogs.Merged
 	measurements gather.Cluster
+	inspector    inspect.Inspector
 }
 
 // assemble gives each part the things that it needs, and returns the server. The server for machines has its own parts, because it
@@ -18,11 +26,45 @@ func (s *Server) assemble() *Server {
 	cfg := s.cfg
 
 	s.singleLog = clusterlogs.Single{Runtime: cfg.Runtime, Locate: s.locate, Untrusted: s.callers.isUntrusted}
-	s.mergedLogs = clusterlogs.Merged{Read: s.read, Own: cfg.Logs, Client: s.memberClient, OnMember: s.callers.onMember, NoSuch: noSuch}
+	s.mergedLogs = clusterlogs.Merged{
+		Read: s.read, Own: cfg.Logs, Client: s.memberClient, OnMember: s.callers.onMember, NoSuch: inspect.NoSuch,
+	}
 
 	s.measurements = gather.Cluster{
-		Read: s.read, Around: s.around, Untrusted: s.callers.isUntrusted, NoSuch: noSuch,
+		Read: s.read, Around: s.around, Untrusted: s.callers.isUntrusted, NoSuch: inspect.NoSuch,
 		Local: gather.Local{Read: s.read, Runtime: cfg.Runtime, Meter: cfg.Meter, Traffic: cfg.Traffic, Accesses: cfg.Accesses},
 	}
+	s.inspector = s.newInspector()
+
 	return s
+}
+
+// distances is a [Network] that knows which machines are in other places than this one.
+type distances interface {
+	IsFar(crdt.MachineID) bool
+}
+
+// dialer is a [Members] that can open a bare connection to a peer.
+type dialer interface {
+	DialAPI(context.Context, crdt.MachineID) (net.Conn, error)
+}
+
+func (s *Server) newInspector() inspect.Inspector {
+	n := inspect.Inspector{
+		Read: s.read, Board: s.board, Unsaved: s.cfg.Driver.Unsaved, Untrusted: s.callers.isUntrusted,
+		Knocker: inspect.Knocker{Ping: s.cfg.Ping, Elsewhere: s.cfg.Elsewhere},
+		Tunnels: tunnels.Checker{Read: s.read, Ask: s.tunnelsOf},
+		Zones:   zones.Advisor{Read: s.read, RoundTrips: s.RoundTrips},
+	}
+
+	if members, ok := s.cfg.Members.(dialer); ok {
+		n.Knocker.Dial = members.DialAPI
+	}
+	if members, ok := s.cfg.Members.(interface{ Present() bool }); ok {
+		n.Present = members.Present
+	}
+	if network, ok := s.cfg.Network.(distances); ok && !s.member {
+		n.Zones.IsFar = network.IsFar
+	}
+	return n
 }

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/internal/auth/trail"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/revisions"
@@ -60,7 +61,7 @@ func get(c *peer.Core, key api.Key, req *apiv1.GetRequest, out *apiv1.GetRespons
 		out.Objects = append(out.Objects, objectTo(seen, paths...))
 	}
 	if key.Name != "" && len(out.Objects) == 0 {
-		return noSuch(c, key)
+		return inspect.NoSuch(c, key)
 	}
 	return nil
 }
@@ -116,7 +117,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 	}
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		out.View = sources.View(c)
-		list, e := selected(c, key.Kind, key.Namespace, key.Name, ""), s.explainer(ctx, c)
+		list, e := selected(c, key.Kind, key.Namespace, key.Name, ""), s.inspector.Explainer(ctx, c)
 		e.Know(list)
 		for _, seen := range list {
 			state, found := stateTo(seen), e.Findings(seen.Object.Key)
@@ -124,7 +125,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 			out.Objects = append(out.Objects, state)
 		}
 		if key.Name != "" && len(out.Objects) == 0 {
-			return noSuch(c, key)
+			return inspect.NoSuch(c, key)
 		}
 		return nil
 	})
@@ -197,7 +198,7 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 			out.Entries = append(out.Entries, trail.Removals(c, req)...)
 		}
 		if key.Name != "" && incarnations == 0 && len(out.Entries) == 0 {
-			return noSuch(c, key)
+			return inspect.NoSuch(c, key)
 		}
 		addSnapshots(ctx, c, out.Entries)
 		slices.SortStableFunc(out.Entries, func(a, b *apiv1.HistoryEntry) int { return int(a.TimeMs - b.TimeMs) })

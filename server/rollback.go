@@ -12,6 +12,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
@@ -128,7 +129,7 @@ func newest(c *peer.Core, key api.Key) (*crdt.Object, *api.Error) {
 	}
 	incarnations := c.Incarnations(key)
 	if len(incarnations) == 0 {
-		return nil, noSuch(c, key)
+		return nil, inspect.NoSuch(c, key)
 	}
 	return incarnations[len(incarnations)-1], nil
 }

@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
@@ -79,7 +80,7 @@ func (s *Server) checkSecret(ctx context.Context, req *apiv1.CheckSecretRequest,
 	var machines, holders []peer.MemberInfo
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		if !admit.Sealed(key) || len(c.Incarnations(key)) == 0 {
-			return noSuch(c, key)
+			return inspect.NoSuch(c, key)
 		}
 		refs := vault.RefsOf(c.Incarnations(key))
 		req.Current, req.Erased = slices.Collect(maps.Values(refs.Current)), refs.Erased

@@ -5,12 +5,10 @@ import (
 	"crypto/ed25519"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -23,7 +21,6 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/auth/trail"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/logs/podlogs"
 	"starling.dev/starling/internal/spec/wire"
@@ -232,25 +229,6 @@ func (s *Server) read(ctx context.Context, do func(*peer.Core) *api.Error) error
 		return wire.Error(fault)
 	}
 	return nil
-}
-
-// noSuch returns the error for an object that doesn't exist.
-func noSuch(c *peer.Core, key api.Key) *api.Error {
-	if name, run, earlier := strings.Cut(key.Name, "@"); earlier {
-		key.Name = name
-		return api.Errorf(api.NotFound, "only `peer analyze %s@%s` accepts an earlier revision of %s; `peer get %s --at %s` shows its spec", key, run, key, key, run)
-	}
-	if past, known := explain.New(c, explain.Input{Now: time.Now()}).Missing(key); known {
-		return api.Errorf(api.NotFound, "%s", strings.TrimSpace(fmt.Sprintf("%s does not exist: %s. %s", key, past.Sentence, past.Remedy.Text)))
-	}
-	return api.Errorf(api.NotFound, "%s does not exist; list the existing objects with `peer get %s`", key, plural(c, key.Kind))
-}
-
-func plural(c *peer.Core, kind string) string {
-	if k, ok := c.Catalog().KindByName(kind); ok {
-		return k.Plural
-	}
-	return kind
 }
 
 // servingKey is the key of the context of [Serve], in the context of a call.

@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/auth/trail"
+	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
@@ -29,7 +30,7 @@ func (s *Server) locate(ctx context.Context, key api.Key, container string) (sou
 	err := s.read(ctx, func(c *peer.Core) *api.Error {
 		seen, ok := c.See(key)
 		if !ok {
-			return noSuch(c, key)
+			return inspect.NoSuch(c, key)
 		}
 		if seen.Kind.Table.Children != "" {
 			return api.Errorf(api.NotFound, "%s has no pod at the moment; see `peer why %[1]s`", key)

@@ -93,17 +93,6 @@ func confineAnswer(machine string, answer proto.Message) {
 	printable.Message(answer.ProtoReflect())
 }
 
-// machineOf returns a function that finds the machine on which an object is placed, or "".
-func machineOf(c *peer.Core) func(api.Key) string {
-	return func(key api.Key) string {
-		o, ok := c.Cluster(nil).Object(key)
-		if !ok {
-			return ""
-		}
-		return sources.PlacedOn(o)
-	}
-}
-
 // claim is a machine's statement about an object.
 type claim interface {
 	GetKey() *apiv1.Key

@@ -16,9 +16,17 @@ func diagnoseRules() []Rule {
 			"api", "crdt", "internal/diagnose/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine",
 		}},
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy"}},
+		{Of: "internal/diagnose/inspect", Own: []string{
+			"api", "api/v1", "crdt", "identity", "internal/auth/access", "internal/diagnose/explain", "internal/diagnose/finding",
+			"internal/diagnose/observe", "internal/diagnose/tunnels", "internal/diagnose/zones", "internal/machine/sources", "peer",
+		}},
 		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
 		{Of: "internal/diagnose/observe", Libraries: wire, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/spec/wire", "kinds",
+		}},
+		{Of: "internal/diagnose/tunnels", Own: []string{"api", "api/v1", "internal/diagnose/finding", "internal/machine/sources", "peer"}},
+		{Of: "internal/diagnose/zones", Own: []string{
+			"api", "api/v1", "crdt", "internal/diagnose/finding", "internal/machine/sources", "kinds/selector", "peer",
 		}},
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package inspect
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/peer"
 )
 
@@ -15,13 +16,13 @@ const examineSlice = 30 * time.Millisecond
 
 // examine evaluates all objects that an input does not hide. After each slice of the work, it calls after on the core, and then
 // between, which may be nil. At the last calls, the examination is done.
-func (s *Server) examine(
+func (n Inspector) examine(
 	ctx context.Context, input func(*peer.Core) explain.Input, after func(*peer.Core, *explain.Examination), between func() error,
 ) error {
 	var x *explain.Examination
 	var of *peer.Core
 	for x == nil || !x.Done() {
-		err := s.read(ctx, func(c *peer.Core) *api.Error {
+		err := n.Read(ctx, func(c *peer.Core) *api.Error {
 			if c != of { // a core is replaced when its disk has failed
 				x, of = explain.NewExamination(explain.New(c, input(c))), c
 			}
@@ -41,7 +42,22 @@ func (s *Server) examine(
 	return nil
 }
 
-// callersInput returns the input with which [examine] has the caller's rights.
-func (s *Server) callersInput(ctx context.Context) func(*peer.Core) explain.Input {
-	return func(c *peer.Core) explain.Input { return s.inputFor(access.CallerOf(ctx), c) }
+// Examine is like examine, with the caller's rights.
+func (n Inspector) Examine(ctx context.Context, after func(*peer.Core, *explain.Examination), between func() error) error {
+	input := func(c *peer.Core) explain.Input { return n.inputFor(access.CallerOf(ctx), c) }
+	return n.examine(ctx, input, after, between)
+}
+
+// Problems returns the problems of the cluster that the caller may see, the worst first. It evaluates every object, so call it rarely.
+func (n Inspector) Problems(ctx context.Context) (list []explain.Problem, err error) {
+	if err := n.Board.Refresh(ctx, observe.Scope{}); err != nil {
+		return nil, err
+	}
+
+	err = n.Examine(ctx, func(_ *peer.Core, x *explain.Examination) {
+		if x.Done() {
+			list = explain.Problems(x.Explainer, x.Seen)
+		}
+	}, nil)
+	return list, err
 }

@@ -1,4 +1,4 @@
-package server
+package inspect
 
 import (
 	"context"
@@ -14,22 +14,22 @@ import (
 	"starling.dev/starling/peer"
 )
 
-// Survey is like [Problems], for an alert. It has the rights of a viewer of a namespace, or with "" of the whole cluster.
+// Survey is like [Inspector.Problems], for an alert. It has the rights of a viewer of a namespace, or with "" of the whole cluster.
 // A problem gets a separate ID if only members report it, and its object is not placed on them.
-func Survey(ctx context.Context, s *Server, namespace string) (survey explain.Survey, err error) {
-	if err := s.board.Refresh(ctx, observe.Scope{}); err != nil {
+func (n Inspector) Survey(ctx context.Context, namespace string) (survey explain.Survey, err error) {
+	if err := n.Board.Refresh(ctx, observe.Scope{}); err != nil {
 		return survey, err
 	}
 
 	viewer := access.Caller{Kind: access.User, User: identity.User{Roles: []identity.Role{{Name: "viewer", Namespace: namespace}}}}
 	var began time.Time
 	input := func(c *peer.Core) explain.Input {
-		in := s.inputFor(viewer, c)
-		in.Observed, began = markHearsay(in, c.Catalog(), s.callers.isUntrusted), in.Now
+		in := n.inputFor(viewer, c)
+		in.Observed, began = markHearsay(in, c.Catalog(), n.Untrusted), in.Now
 		return in
 	}
 
-	err = s.examine(ctx, input, func(_ *peer.Core, x *explain.Examination) {
+	err = n.examine(ctx, input, func(_ *peer.Core, x *explain.Examination) {
 		if x.Done() {
 			survey = explain.NewSurvey(x.Explainer, x.Seen)
 			survey.Took = time.Since(began)

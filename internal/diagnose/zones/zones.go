@@ -1,4 +1,4 @@
-package server
+package zones
 
 import (
 	"cmp"
@@ -11,13 +11,17 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/kinds/selector"
 	"starling.dev/starling/peer"
 )
 
-// distances is a [Network] that knows which machines are in other places than this one.
-type distances interface {
-	IsFar(crdt.MachineID) bool
+// Advisor suggests zone labels.
+type Advisor struct {
+	Read sources.Read
+	// IsFar reports whether a machine is in another place than this one. Without it, there are no suggestions.
+	IsFar      func(crdt.MachineID) bool
+	RoundTrips func(context.Context, *apiv1.RoundTripsRequest) (*apiv1.RoundTripsResponse, error)
 }
 
 // placesApart is the shortest round trip between two places, in milliseconds.
@@ -29,21 +33,20 @@ type located struct {
 	manager    bool
 }
 
-// zoneFindings suggests zone labels if some machines are far from this one, and some lack the label. Only then does it ask
+// Findings suggests zone labels if some machines are far from this one, and some lack the label. Only then does it ask
 // the others for their round trips.
-func (s *Server) zoneFindings(ctx context.Context) ([]*apiv1.Finding, error) {
-	network, ok := s.cfg.Network.(distances)
-	if !ok || s.member {
+func (a Advisor) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
+	if a.IsFar == nil {
 		return nil, nil
 	}
 
 	var machines []located
 	someFar := false
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
+	err := a.Read(ctx, func(c *peer.Core) *api.Error {
 		for _, m := range c.Members() {
 			if o, exists := c.Cluster(nil).Object(api.Key{Kind: "Machine", Name: m.Name}); exists {
 				machines = append(machines, located{name: m.Name, zone: selector.ZoneOf(o), manager: c.Trust().IsManager(m.ID)})
-				someFar = someFar || network.IsFar(m.ID)
+				someFar = someFar || a.IsFar(m.ID)
 			}
 		}
 		return nil
@@ -52,7 +55,7 @@ func (s *Server) zoneFindings(ctx context.Context) ([]*apiv1.Finding, error) {
 		return nil, err
 	}
 
-	trips, err := s.RoundTrips(ctx, &apiv1.RoundTripsRequest{})
+	trips, err := a.RoundTrips(ctx, &apiv1.RoundTripsRequest{})
 	if err != nil {
 		return nil, err
 	}

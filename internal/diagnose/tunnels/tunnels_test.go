@@ -1,4 +1,4 @@
-package server
+package tunnels
 
 import (
 	"slices"

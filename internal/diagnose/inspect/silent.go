@@ -1,4 +1,4 @@
-package server
+package inspect
 
 import (
 	"context"
@@ -22,26 +22,33 @@ const (
 	maxKnocks = 16
 )
 
+// Knocker looks for signs of life of silent machines. Each field may be nil.
+type Knocker struct {
+	// Dial connects to a machine's peer.
+	Dial func(context.Context, crdt.MachineID) (net.Conn, error)
+	// Ping reports whether a machine's kernel answers before the context ends.
+	Ping func(context.Context, crdt.MachineID) bool
+	// Elsewhere reports whether a machine is behind the NAT of another place, so that its address may be any host's here.
+	Elsewhere func(crdt.MachineID) bool
+}
+
 // knock dials and pings silent machines, and returns a finding for each that shows a sign of life. A machine that is off stays quiet.
-func knock(ctx context.Context, cfg Config, silent []peer.MemberInfo) []finding.Finding {
-	dialer, ok := cfg.Members.(interface {
-		DialAPI(context.Context, crdt.MachineID) (net.Conn, error)
-	})
-	if !ok {
+func (k Knocker) knock(ctx context.Context, silent []peer.MemberInfo) []finding.Finding {
+	if k.Dial == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, knockPatience)
 	defer cancel()
 
 	found := fanout.Map(silent[:min(len(silent), maxKnocks)], fanout.All, func(m peer.MemberInfo) finding.Finding {
-		if cfg.Elsewhere != nil && cfg.Elsewhere(m.ID) {
+		if k.Elsewhere != nil && k.Elsewhere(m.ID) {
 			return finding.Finding{}
 		}
 
 		isUp := make(chan bool, 1)
-		go func() { isUp <- cfg.Ping != nil && cfg.Ping(ctx, m.ID) }()
+		go func() { isUp <- k.Ping != nil && k.Ping(ctx, m.ID) }()
 
-		switch conn, err := dialer.DialAPI(ctx, m.ID); {
+		switch conn, err := k.Dial(ctx, m.ID); {
 		case err == nil:
 			conn.Close() // it has just returned
 		case allRefused(err):

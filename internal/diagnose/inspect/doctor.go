@@ -1,0 +1,55 @@
+package inspect
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/peer"
+)
+
+// Doctor returns the problems of this machine, self, that keep the cluster from working. With alone, it does not synchronize the board.
+func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found []*apiv1.Finding, err error) {
+	err = n.Board.Refresh(ctx, observe.Scope{Machines: []string{self}})
+	if err == nil && !alone {
+		err = n.Board.Synchronize(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	zones, err := n.Zones.Findings(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	own := n.Board.Own(self)
+	err = n.Read(ctx, func(c *peer.Core) *api.Error {
+		found = slices.DeleteFunc(own, func(f *apiv1.Finding) bool { return !concernsDoctor(c.Catalog(), f) })
+		found = append(found, zones...)
+		if n.Present != nil && !n.Present() {
+			return nil // this machine has cut itself off, so it can't judge the quorum
+		}
+		for _, f := range explain.New(c, explain.Input{Now: time.Now()}).NoQuorum() {
+			lost := observe.ForDoctor(f)
+			lost.What = "quorum"
+			found = append(found, lost)
+		}
+		return nil
+	})
+	return found, err
+}
+
+// concernsDoctor leaves out evidence, and the troubles of programs, which are not the machine's.
+func concernsDoctor(catalog *api.Catalog, f *apiv1.Finding) bool {
+	table := catalog.Table(f.GetObject().GetKind())
+	if table.HasContainers || f.GetFigures()[finding.FigureEvidence] != "" {
+		return false
+	}
+	return table.IsMachine || f.GetSeverity() != finding.Notice.String()
+}

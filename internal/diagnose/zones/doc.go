@@ -1,0 +1,2 @@
+// Package zones groups machines into places by their round trips, and suggests a zone label for each place.
+package zones
