@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/secrets"
 )
 
 // EnableUsers adds the first user. A log keeps only one Lock, and two would split the cluster permanently. So the oldest manager
@@ -71,7 +72,7 @@ func (s *Server) recordFirstUser(ctx context.Context, req *apiv1.EnableUsersRequ
 
 // awaitUsers waits a moment for the Lock to reach this machine, so that the caller's next command finds it here.
 func (s *Server) awaitUsers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+	ctx, cancel := context.WithTimeout(ctx, secrets.ConfirmTime)
 	defer cancel()
 	for {
 		turned := s.cfg.Driver.Turned()

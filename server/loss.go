@@ -124,7 +124,7 @@ func (s *Server) confirmHolders(ctx context.Context, secrets map[api.Key][]strin
 	confirmed := map[api.Key][]string{}
 	var mu sync.Mutex
 	fanout.Each(slices.Collect(maps.Keys(secrets)), secretsAtOnce, func(key api.Key) {
-		got, _ := s.checkSecret(ctx, &apiv1.CheckSecretRequest{Key: wire.KeyTo(key)}, false) // a secret that is gone is no machine's fault
+		got, _ := s.secrets.Check(ctx, &apiv1.CheckSecretRequest{Key: wire.KeyTo(key)}, false) // a secret that is gone is no machine's fault
 		mu.Lock()
 		defer mu.Unlock()
 		confirmed[key] = slices.DeleteFunc(secrets[key], func(m string) bool { return slices.Contains(got.GetBehind(), m) })

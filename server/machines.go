@@ -16,12 +16,11 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/server/internal/present"
 )
 
 // Machines lists the machines as this peer sees them.
@@ -31,42 +30,10 @@ func (s *Server) Machines(ctx context.Context, _ *apiv1.MachinesRequest) (*apiv1
 		out.View = sources.View(c)
 		out.Cluster = c.Trust().Cluster().String()
 		for _, m := range c.Members() {
-			out.Machines = append(out.Machines, machineTo(c, m))
+			out.Machines = append(out.Machines, present.Machine(c, m))
 		}
 		return nil
 	})
-}
-
-func machineTo(c *peer.Core, m peer.MemberInfo) *apiv1.MachineInfo {
-	out := &apiv1.MachineInfo{
-		Name: m.Name, Id: m.ID.String(), Alive: m.Alive, Voter: m.Voter, Self: m.ID == c.Self().ID,
-		SinceMs: m.Since.UnixMilli(), Connected: m.Connected, Phase: "not ready", Labels: map[string]string{},
-		UsedCpuMilli: m.Reserved.CPU, UsedMemory: m.Reserved.Memory, Pods: uint32(m.Pods), Rank: apiv1.RankManager,
-	}
-	if !c.Trust().IsManager(m.ID) {
-		out.Rank = apiv1.RankMember
-	}
-	seen, ok := c.See(api.Key{Kind: "Machine", Name: m.Name})
-	if ok {
-		describe(out, seen)
-	}
-	if !m.Alive {
-		out.Phase = "silent"
-	}
-	return out
-}
-
-func describe(out *apiv1.MachineInfo, s engine.Seen) {
-	status := s.Object.Status()
-	out.Address = status.String("status.address")
-	out.CpuMilli, out.Memory = status.CPU("status.capacity.cpu"), status.Bytes("status.capacity.memory")
-	out.Version, out.Prefix = status.String("status.version"), status.String("status.prefix")
-	if status.Bool("status.ready") {
-		if out.Phase = s.Eval.Goal; out.Phase == api.TargetDrained {
-			out.Phase = explain.Phase(s)
-		}
-	}
-	out.Labels = s.Object.Fields.Map("spec.labels")
 }
 
 // Invite creates a token that admits one machine, and the command to run there.

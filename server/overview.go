@@ -9,11 +9,9 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
-	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/server/internal/present"
 )
 
 const (
@@ -22,7 +20,6 @@ const (
 	overviewAge   = 3 * time.Second
 	// overviewRest is how many times longer the core is left alone than an overview has taken.
 	overviewRest = 10
-	maxProblems  = 200
 )
 
 // Overview sends a summary of the cluster now, after changes, and every few seconds.
@@ -55,7 +52,7 @@ func (s *Server) sendOverview(ctx context.Context, out *connect.ServerStream[api
 	due := time.Now().Add(overviewPause)
 	prepare := func(c *peer.Core, x *explain.Examination) {
 		if x.Done() || (early && time.Now().After(due)) {
-			answer, early = overviewOf(c, x), false
+			answer, early = present.Overview(c, x), false
 		}
 	}
 
@@ -65,25 +62,4 @@ func (s *Server) sendOverview(ctx context.Context, out *connect.ServerStream[api
 		}
 		return err
 	})
-}
-
-func overviewOf(c *peer.Core, x *explain.Examination) *apiv1.OverviewResponse {
-	problems := explain.Problems(x.Explainer, x.Seen)
-	shown := min(len(problems), maxProblems)
-	out := &apiv1.OverviewResponse{
-		View: sources.View(c), Objects: summaries(x.Explainer, x.Seen), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),
-	}
-	for _, p := range problems[:shown] {
-		out.Problems = append(out.Problems, &apiv1.Problem{
-			Id: p.ID(), Finding: observe.Encode(p.Finding), Affected: uint32(len(p.Affected)), Intended: p.Intended,
-		})
-	}
-	for _, m := range c.Members() {
-		out.Machines = append(out.Machines, machineTo(c, m))
-	}
-	return out
-}
-
-func severityOf(e *explain.Explainer, s engine.Seen) string {
-	return finding.Worst(e.Findings(s.Object.Key)).String()
 }

@@ -10,6 +10,8 @@ import (
 	"starling.dev/starling/internal/diagnose/zones"
 	"starling.dev/starling/internal/logs/clusterlogs"
 	"starling.dev/starling/internal/telemetry/gather"
+	"starling.dev/starling/server/internal/changes"
+	"starling.dev/starling/server/internal/secrets"
 )
 
 // parts are the subjects that the handlers call. They keep no state of their own.
@@ -18,6 +20,8 @@ type parts struct {
 	mergedLogs   clusterlogs.Merged
 	measurements gather.Cluster
 	inspector    inspect.Inspector
+	secrets      secrets.Checker
+	changes      changes.Writer
 }
 
 // assemble gives each part the things that it needs, and returns the server. The server for machines has its own parts, because it
@@ -35,6 +39,12 @@ func (s *Server) assemble() *Server {
 		Local: gather.Local{Read: s.read, Runtime: cfg.Runtime, Meter: cfg.Meter, Traffic: cfg.Traffic, Accesses: cfg.Accesses},
 	}
 	s.inspector = s.newInspector()
+
+	s.secrets = secrets.Checker{Read: s.read, Vault: cfg.Vault, Self: s.self, Client: s.memberClient, Alone: s.member}
+	s.changes = changes.Writer{
+		Core: cfg.Driver, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges, Trail: s.trail, Secrets: s.secrets,
+		Volumes: s.Volumes, Warn: cfg.Warn,
+	}
 
 	return s
 }

@@ -9,6 +9,7 @@ import (
 	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/server/internal/present"
 )
 
 // statusAt returns the state of an object's steps at the end of a run.
@@ -32,6 +33,6 @@ func (s *Server) statusAt(ctx context.Context, key api.Key, when string) (*apiv1
 	if seen.Object == nil {
 		return nil, wire.Error(api.Errorf(api.NotFound, "%s: the log on %s has no data for %s", key, out.View.GetMachine(), when))
 	}
-	out.FromMs, out.Objects = r.From, []*apiv1.ObjectState{stateTo(seen)}
+	out.FromMs, out.Objects = r.From, []*apiv1.ObjectState{present.State(seen)}
 	return out, nil
 }

@@ -58,7 +58,7 @@ func get(c *peer.Core, key api.Key, req *apiv1.GetRequest, out *apiv1.GetRespons
 		return api.Errorf(api.Invalid, "the request has %d paths; give at most %d, or none for all fields", len(paths), maxPaths)
 	}
 	for _, seen := range selected(c, key.Kind, key.Namespace, key.Name, req.GetParent()) {
-		out.Objects = append(out.Objects, objectTo(seen, paths...))
+		out.Objects = append(out.Objects, present.Object(seen, paths...))
 	}
 	if key.Name != "" && len(out.Objects) == 0 {
 		return inspect.NoSuch(c, key)
@@ -120,8 +120,8 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 		list, e := selected(c, key.Kind, key.Namespace, key.Name, ""), s.inspector.Explainer(ctx, c)
 		e.Know(list)
 		for _, seen := range list {
-			state, found := stateTo(seen), e.Findings(seen.Object.Key)
-			state.Findings, state.Severity = findingsTo(found), finding.Worst(found).String()
+			state, found := present.State(seen), e.Findings(seen.Object.Key)
+			state.Findings, state.Severity = present.Findings(found), finding.Worst(found).String()
 			out.Objects = append(out.Objects, state)
 		}
 		if key.Name != "" && len(out.Objects) == 0 {

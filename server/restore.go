@@ -49,7 +49,7 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 	}
 	edits, warnings := asUndo(restore.Edits)
 	message := cmp.Or(which.GetMessage(), "roll back change set "+point.Set+" with its data")
-	if out.Applied, err = s.write(ctx, which.GetAuthor(), message, edits, admit.Apply); err != nil {
+	if out.Applied, err = s.changes.Write(ctx, which.GetAuthor(), message, edits, admit.Apply); err != nil {
 		return nil, err
 	}
 	out.Applied.Warnings = append(out.Applied.Warnings, warnings...)

@@ -53,7 +53,7 @@ func (s *Server) Rollback(ctx context.Context, req *apiv1.RollbackRequest) (*api
 	if req.GetChangeSet() != "" {
 		mode = admit.Apply // data may depend on a value that the set added
 	}
-	out, err := s.write(ctx, req.GetAuthor(), message, rest, mode)
+	out, err := s.changes.Write(ctx, req.GetAuthor(), message, rest, mode)
 	if err == nil {
 		out.Warnings = append(out.Warnings, kept...)
 	}

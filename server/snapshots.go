@@ -82,7 +82,7 @@ func (t snapshotter) write(ctx context.Context, req *apiv1.ApplyRequest, edits [
 	for i, e := range edits {
 		edits[i].Base = cmp.Or(e.Base, plan.Heads[e.Key])
 	}
-	out, err := t.s.write(ctx, req.GetAuthor(), req.GetMessage(), edits, admit.Apply)
+	out, err := t.s.changes.Write(ctx, req.GetAuthor(), req.GetMessage(), edits, admit.Apply)
 	if err != nil {
 		if ctx.Err() == nil { // otherwise the change may have been written
 			t.discard(ctx, taken)

@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -16,7 +15,6 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/volumes/record"
 )
 
 // Volumes lists the data on the disks of all reachable machines.
@@ -95,25 +93,4 @@ func (s *Server) discardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1
 		return out, wire.Error(err)
 	}
 	return &apiv1.DiscardDataResponse{}, wire.Error(s.cfg.Volumes.Discard(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
-}
-
-// describeMoves says which volumes an edit moves, and how much data that is.
-func (s *Server) describeMoves(ctx context.Context, moves []peer.Move) (list []string) {
-	if len(moves) == 0 {
-		return nil
-	}
-	got, _ := s.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, the sizes are left out
-	for _, m := range moves {
-		text := fmt.Sprintf("%s moves from %s to %s", m.Volume, m.From, m.To)
-		for _, d := range got.GetData() {
-			if wire.KeyOf(d.GetKey()) == m.Volume && d.GetRole() == string(record.Home) {
-				text += fmt.Sprintf(" with %dMi", (d.GetUsed()+1<<20-1)>>20)
-			}
-		}
-		if text += "; its pods stop only for the last changes"; m.Blocked != "" {
-			text = fmt.Sprintf("%s stays on %s: %s", m.Volume, m.From, m.Blocked)
-		}
-		list = append(list, text)
-	}
-	return list
 }

@@ -17,6 +17,7 @@ import (
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/server/internal/present"
 )
 
 // costly is the time of a read from which on a watch pauses between reads. The core does nothing else during one.
@@ -68,7 +69,7 @@ func (s *Server) Watch(ctx context.Context, req *apiv1.WatchRequest, out *connec
 
 // watch returns an object's current state. It looks up the authors only if something changed.
 func watch(o engine.Seen, catalog *api.Catalog, before watched, authors api.Authors) watched {
-	w := watched{state: stateTo(o), marks: before.marks}
+	w := watched{state: present.State(o), marks: before.marks}
 	if !authors.Any() && !proto.Equal(before.state, w.state) {
 		w.marks = marksOf(o.Folded, catalog, authors)
 	}

@@ -47,7 +47,20 @@ func serverRules() []Rule {
 			"peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes", "volumes/record",
 		}},
 		{Of: "server/internal/cache", Own: []string{"api", "api/v1"}},
-		{Of: "server/internal/present", Own: []string{"api", "api/v1", "crdt", "internal/spec/revisions", "internal/spec/wire", "peer"}},
+		{Of: "server/internal/changes", Own: []string{
+			"api", "api/v1", "internal/auth/access", "internal/auth/trail", "internal/machine/sources", "internal/spec/admit",
+			"internal/spec/wire", "lifecycle", "peer", "server/internal/present", "server/internal/secrets", "vault", "volumes/record",
+		}},
+		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},
+		{Of: "server/internal/present", Own: []string{
+			"api", "api/v1", "crdt", "internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/observe",
+			"internal/machine/sources", "internal/spec/revisions", "internal/spec/wire", "lifecycle", "peer", "peer/engine",
+			"peer/replica",
+		}},
+		{Of: "server/internal/secrets", Own: []string{
+			"api", "api/v1/...", "crdt", "internal/diagnose/inspect", "internal/machine/sources", "internal/spec/admit",
+			"internal/spec/wire", "peer", "vault",
+		}},
 	}
 }
 

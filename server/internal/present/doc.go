@@ -1,2 +1,2 @@
-// Package present turns the core's data into the messages of the wire API. It does no I/O.
+// Package present turns the core's objects, machines, plans and events into the messages of the wire API. It does no I/O.
 package present

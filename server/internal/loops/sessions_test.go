@@ -1,4 +1,4 @@
-package server
+package loops
 
 import (
 	"context"
@@ -13,31 +13,31 @@ import (
 )
 
 func TestProgramsCall(t *testing.T) {
-	p := NewPrograms()
+	p := &Sessions{}
 	in := lifecycle.Inputs{Key: api.Key{Kind: "Pod", Name: "web"}, Machine: "m1", Fields: api.Fields{"spec.a": "1"}, Attempt: 3}
 	_, err := p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: in})
 	if f := (*lifecycle.Error)(nil); !errors.As(err, &f) || f.Code != api.LoopDetached || !f.Wait {
 		t.Fatalf("a loop that is not attached: %v", err)
 	}
-	s, err := p.attach("audit")
+	s, err := p.Attach("audit")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.attach("audit"); api.CodeOf(err) != api.AlreadyExists {
+	if _, err := p.Attach("audit"); api.CodeOf(err) != api.AlreadyExists {
 		t.Errorf("a second program of one loop: %v", err)
 	}
 	go func() {
-		call := <-s.calls
-		s.finish(&apiv1.StepResult{Id: call.GetId() + 1}) // answers no call
-		s.finish(&apiv1.StepResult{Id: call.GetId(), Outputs: call.GetFields()})
+		call := <-s.Calls
+		s.Finish(&apiv1.StepResult{Id: call.GetId() + 1}) // answers no call
+		s.Finish(&apiv1.StepResult{Id: call.GetId(), Outputs: call.GetFields()})
 	}()
 	out, err := p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: in})
 	if err != nil || out["spec.a"] != "1" {
 		t.Errorf("the call ended with %v, %v", out, err)
 	}
 	go func() {
-		call := <-s.calls
-		s.finish(&apiv1.StepResult{Id: call.GetId(), Message: "not that image", Wait: true, Code: "Untrusted"})
+		call := <-s.Calls
+		s.Finish(&apiv1.StepResult{Id: call.GetId(), Message: "not that image", Wait: true, Code: "Untrusted"})
 	}()
 	_, err = p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: in})
 	if f := (*lifecycle.Error)(nil); !errors.As(err, &f) || f.Code != "Untrusted" || !f.Wait || f.Message != "not that image" {
@@ -47,8 +47,8 @@ func TestProgramsCall(t *testing.T) {
 
 // A program learns when its answer is no longer needed, and a call ends when its program disconnects.
 func TestProgramsEndCalls(t *testing.T) {
-	p := NewPrograms()
-	s, err := p.attach("audit")
+	p := &Sessions{}
+	s, err := p.Attach("audit")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,8 +56,8 @@ func TestProgramsEndCalls(t *testing.T) {
 	defer cancel()
 	cancelled := make(chan uint64, 1)
 	go func() {
-		call := <-s.calls
-		if next := <-s.calls; next.GetCancel() && next.GetId() == call.GetId() {
+		call := <-s.Calls
+		if next := <-s.Calls; next.GetCancel() && next.GetId() == call.GetId() {
 			cancelled <- next.GetId()
 		}
 	}()
@@ -66,8 +66,8 @@ func TestProgramsEndCalls(t *testing.T) {
 	}
 	<-cancelled
 	go func() {
-		<-s.calls
-		p.detach(s)
+		<-s.Calls
+		p.Detach(s)
 	}()
 	_, err = p.Call(t.Context(), host.LoopCall{Loop: "audit", Step: "check", Inputs: lifecycle.Inputs{Machine: "m1"}})
 	if f := (*lifecycle.Error)(nil); !errors.As(err, &f) || f.Code != api.LoopDetached {

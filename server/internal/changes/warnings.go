@@ -1,7 +1,8 @@
-package server
+package changes
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"starling.dev/starling/api"
@@ -17,10 +18,10 @@ import (
 // sizesWithin bounds the wait for the sizes of volumes, since a warning must not hold up the write.
 const sizesWithin = rpc.ConnectTime + time.Second
 
-// warnings describes the surprises in edits that have not been written yet. It hands inCore a function to run in the core. The core
+// Warnings describes the surprises in edits that have not been written yet. It hands inCore a function to run in the core. The core
 // can't wait for other machines, so if a kind asks how much data there is, that function returns false, and inCore is called a
 // second time, with the answer.
-func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(look func(*peer.Core) bool) error) ([]string, error) {
+func (w Writer) Warnings(ctx context.Context, edits []peer.Edit, inCore func(look func(*peer.Core) bool) error) ([]string, error) {
 	var (
 		list    []string
 		sizes   map[api.Key]int64 // nil until they are fetched
@@ -32,13 +33,13 @@ func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(lo
 			used, known := sizes[key]
 			lacking = sizes == nil
 			return used, known
-		}, s.cfg.Warn)
+		}, w.Warn)
 		return !lacking
 	}
 
 	err := inCore(look)
 	if err == nil && lacking {
-		sizes = s.volumeSizes(ctx)
+		sizes = w.volumeSizes(ctx)
 		err = inCore(look)
 	}
 	if err != nil {
@@ -48,16 +49,37 @@ func (s *Server) warnings(ctx context.Context, edits []peer.Edit, inCore func(lo
 }
 
 // volumeSizes returns the bytes in each volume whose machine answers in time.
-func (s *Server) volumeSizes(ctx context.Context) map[api.Key]int64 {
+func (w Writer) volumeSizes(ctx context.Context) map[api.Key]int64 {
 	ctx, cancel := context.WithTimeout(ctx, sizesWithin)
 	defer cancel()
 
 	sizes := map[api.Key]int64{}
-	got, _ := s.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, one warning is left out
+	got, _ := w.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, one warning is left out
 	for _, d := range got.GetData() {
 		if d.GetRole() == string(record.Home) {
 			sizes[wire.KeyOf(d.GetKey())] = d.GetUsed()
 		}
 	}
 	return sizes
+}
+
+// DescribeMoves says which volumes an edit moves, and how much data that is.
+func (w Writer) DescribeMoves(ctx context.Context, moves []peer.Move) (list []string) {
+	if len(moves) == 0 {
+		return nil
+	}
+	got, _ := w.Volumes(ctx, &apiv1.VolumesRequest{}) // without it, the sizes are left out
+	for _, m := range moves {
+		text := fmt.Sprintf("%s moves from %s to %s", m.Volume, m.From, m.To)
+		for _, d := range got.GetData() {
+			if wire.KeyOf(d.GetKey()) == m.Volume && d.GetRole() == string(record.Home) {
+				text += fmt.Sprintf(" with %dMi", (d.GetUsed()+1<<20-1)>>20)
+			}
+		}
+		if text += "; its pods stop only for the last changes"; m.Blocked != "" {
+			text = fmt.Sprintf("%s stays on %s: %s", m.Volume, m.From, m.Blocked)
+		}
+		list = append(list, text)
+	}
+	return list
 }

@@ -1,4 +1,4 @@
-package server
+package present
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -61,7 +62,7 @@ func summaries(e *explain.Explainer, all []engine.Seen) (list []*apiv1.Summary) 
 }
 
 func summaryOf(e *explain.Explainer, s engine.Seen) *apiv1.Summary {
-	o, table := objectTo(s), s.Kind.Table
+	o, table := Object(s), s.Kind.Table
 	o.Phase = observedPhase(e, s)
 
 	switch {
@@ -120,4 +121,8 @@ func addPod(e *explain.Explainer, to *apiv1.Summary, s engine.Seen) {
 		pod.Restarts += status.Int(api.Join("status", "containers", name, "restarts"))
 	}
 	group.First = append(group.First, pod)
+}
+
+func severityOf(e *explain.Explainer, s engine.Seen) string {
+	return finding.Worst(e.Findings(s.Object.Key)).String()
 }

@@ -1,4 +1,4 @@
-package server
+package present
 
 import (
 	"slices"
@@ -12,9 +12,9 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// objectTo converts a peer's view of an object to the wire format.
+// Object converts a peer's view of an object to the wire format.
 // If there are paths, it keeps only the fields at or below them.
-func objectTo(s engine.Seen, paths ...string) *apiv1.Object {
+func Object(s engine.Seen, paths ...string) *apiv1.Object {
 	o := &apiv1.Object{
 		Key: wire.KeyTo(s.Object.Key), Id: s.Object.ID, Status: api.Fields{}, Verdict: string(s.Eval.Verdict),
 		Phase: explain.Phase(s), Deleting: s.Object.Deleted,
@@ -48,8 +48,9 @@ func copyFields(to, from api.Fields, paths []string) {
 	}
 }
 
-func stateTo(s engine.Seen) *apiv1.ObjectState {
-	out := &apiv1.ObjectState{Object: objectTo(s), Goal: s.Eval.Goal, Gone: s.Eval.Gone}
+// State returns an object with the state of each of its steps.
+func State(s engine.Seen) *apiv1.ObjectState {
+	out := &apiv1.ObjectState{Object: Object(s), Goal: s.Eval.Goal, Gone: s.Eval.Gone}
 	for _, st := range s.Eval.Steps {
 		if !s.Kind.Graph.Concerns(s.Object, st.Step) {
 			continue

@@ -1,0 +1,144 @@
+// Package secrets finds out which machines have fetched the values of a secret, or have erased them.
+package secrets
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/base/fanout"
+	"starling.dev/starling/internal/base/rpc"
+	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/diagnose/inspect"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/vault"
+)
+
+// Checker asks the machines about secrets.
+type Checker struct {
+	Read  sources.Read
+	Vault *vault.Follower
+	Self  func() crdt.MachineID
+	// Client returns a client for another machine.
+	Client func(id crdt.MachineID, machine string) apiv1connect.StarlingClient
+	// Alone makes a check wait for this machine only, as another machine expects when it asks.
+	Alone bool
+}
+
+// ConfirmTime is how long a machine may take to fetch or erase values. It opens its own connection while it is being called.
+const ConfirmTime = rpc.ConnectTime + 2*time.Second
+
+// Confirm waits until the other machines have followed a change of secrets, and says in the answer which have not.
+func (s Checker) Confirm(ctx context.Context, out *apiv1.ApplyResponse) {
+	deadline := time.Now().Add(ConfirmTime + time.Second)
+	for _, o := range out.GetOutcomes() {
+		key := wire.KeyOf(o.GetKey())
+		if !admit.Sealed(key) || o.GetResult() == "unchanged" {
+			continue
+		}
+
+		limited, cancel := context.WithDeadline(ctx, deadline)
+		got, err := s.Check(limited, &apiv1.CheckSecretRequest{Key: o.GetKey()}, o.GetResult() == "deleted")
+		cancel()
+		if err != nil || slices.Contains(got.GetBehind(), out.GetHeldBy()) && o.GetResult() != "deleted" {
+			out.HeldBy = ""
+		}
+
+		behind := got.GetBehind()
+		if got.GetDeleted() {
+			behind = append(behind, got.GetMayHold()...)
+		}
+		if err != nil || len(behind) > 0 {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s: not yet %s on %s; see `peer secret check %[1]s`",
+				key, o.GetResult(), cmp.Or(strings.Join(behind, ", "), "all machines")))
+		}
+	}
+}
+
+// Check asks the machines that are allowed to have a secret. If everyone is true, it also asks the others.
+func (s Checker) Check(ctx context.Context, req *apiv1.CheckSecretRequest, everyone bool) (*apiv1.CheckSecretResponse, error) {
+	key, out := wire.KeyOf(req.GetKey()), &apiv1.CheckSecretResponse{}
+	ctx, cancel := context.WithTimeout(ctx, ConfirmTime)
+	defer cancel()
+	if s.Alone {
+		return out, wire.Error(s.awaitSecret(ctx, req))
+	}
+	var machines, holders []peer.MemberInfo
+	err := s.Read(ctx, func(c *peer.Core) *api.Error {
+		if !admit.Sealed(key) || len(c.Incarnations(key)) == 0 {
+			return inspect.NoSuch(c, key)
+		}
+		refs := vault.RefsOf(c.Incarnations(key))
+		req.Current, req.Erased = slices.Collect(maps.Values(refs.Current)), refs.Erased
+		machines, holders = c.Members(), vault.Holders(c, key)
+		out.View, out.Deleted = sources.View(c), refs.Current == nil
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	isHolder := func(m peer.MemberInfo) bool {
+		return slices.ContainsFunc(holders, func(h peer.MemberInfo) bool { return h.ID == m.ID })
+	}
+	if !everyone {
+		machines = holders
+	}
+
+	errs := fanout.Map(machines, fanout.All, func(m peer.MemberInfo) (err error) {
+		question := req
+		if !isHolder(m) {
+			question = &apiv1.CheckSecretRequest{Key: req.GetKey(), Withheld: true}
+		}
+
+		if m.ID == s.Self() {
+			err = s.awaitSecret(ctx, question)
+		} else if m.Alive {
+			_, err = s.Client(m.ID, m.Name).CheckSecret(ctx, question)
+		}
+		return err
+	})
+
+	for i, m := range machines {
+		switch {
+		case errs[i] == nil && m.Alive:
+		case isHolder(m):
+			out.Behind = append(out.Behind, m.Name)
+		default:
+			out.MayHold = append(out.MayHold, m.Name)
+		}
+	}
+	return out, nil
+}
+
+// awaitSecret waits until this machine has the current values, and has erased the others. If the secret is withheld from it, it must
+// know that, and have erased all.
+func (s Checker) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest) error {
+	for key := wire.KeyOf(req.GetKey()); ; {
+		refs, err := s.Vault.Refs(ctx, key)
+		held := s.Vault.List()[key]
+		lacks := func(ref string) bool { _, intact := s.Vault.Get(key, ref); return !intact }
+		remains := func(ref string) bool { return slices.Contains(held, ref) || !slices.Contains(refs.Erased, ref) }
+		done := !slices.ContainsFunc(req.GetCurrent(), lacks) && !slices.ContainsFunc(req.GetErased(), remains)
+		if req.GetWithheld() {
+			done = s.Vault.MayHold(key) != nil && len(held) == 0
+		}
+		if err != nil || done {
+			return err
+		}
+		if !wake.After(ctx, 25*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+}
