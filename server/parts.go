@@ -5,7 +5,10 @@ import (
 	"net"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/data/loss/inquiry"
+	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/diagnose/inspect"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/diagnose/tunnels"
 	"starling.dev/starling/internal/diagnose/zones"
 	"starling.dev/starling/internal/logs/clusterlogs"
@@ -22,6 +25,9 @@ type parts struct {
 	inspector    inspect.Inspector
 	secrets      secrets.Checker
 	changes      changes.Writer
+	snapshots    snapshots.Taker
+	restorer     snapshots.Restorer
+	losses       inquiry.Planner
 }
 
 // assemble gives each part the things that it needs, and returns the server. The server for machines has its own parts, because it
@@ -46,6 +52,15 @@ func (s *Server) assemble() *Server {
 		Volumes: s.Volumes, Warn: cfg.Warn,
 	}
 
+	s.snapshots = snapshots.Taker{
+		Read: s.read, Changes: s.changes, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges,
+		TakeOn: s.takeSnapshotOn, Discard: s.discardData,
+	}
+	s.restorer = snapshots.Restorer{Read: s.read, Changes: s.changes, Privileges: s.privileges, Volumes: s.Volumes}
+	s.losses = inquiry.Planner{
+		Read: s.read, Images: s.Images, Volumes: s.Volumes, CheckSecret: s.secrets.Check, Findings: s.board.All,
+		Refresh: func(ctx context.Context) error { return s.board.Refresh(ctx, observe.Scope{}) },
+	}
 	return s
 }
 

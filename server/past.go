@@ -5,6 +5,8 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/revisions"
 	"starling.dev/starling/internal/spec/wire"
@@ -35,4 +37,16 @@ func (s *Server) statusAt(ctx context.Context, key api.Key, when string) (*apiv1
 	}
 	out.FromMs, out.Objects = r.From, []*apiv1.ObjectState{present.State(seen)}
 	return out, nil
+}
+
+// newest returns the latest incarnation of a name, even if it is deleted, because a rollback can restore it.
+func newest(c *peer.Core, key api.Key) (*crdt.Object, *api.Error) {
+	if seen, ok := c.See(key); ok && seen.Folded != nil {
+		return seen.Folded, nil
+	}
+	incarnations := c.Incarnations(key)
+	if len(incarnations) == 0 {
+		return nil, inspect.NoSuch(c, key)
+	}
+	return incarnations[len(incarnations)-1], nil
 }

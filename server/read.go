@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/trail"
+	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/inspect"
@@ -200,7 +201,7 @@ func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1
 		if key.Name != "" && incarnations == 0 && len(out.Entries) == 0 {
 			return inspect.NoSuch(c, key)
 		}
-		addSnapshots(ctx, c, out.Entries)
+		snapshots.AddToHistory(ctx, c, out.Entries)
 		slices.SortStableFunc(out.Entries, func(a, b *apiv1.HistoryEntry) int { return int(a.TimeMs - b.TimeMs) })
 		return nil
 	})

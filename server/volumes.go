@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/internal/auth/audit"
 	"starling.dev/starling/internal/data/backups"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
@@ -32,7 +33,7 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 		out.Data = append(out.Data, &apiv1.VolumeData{
 			Key: wire.KeyTo(i.Key), Machine: self, Name: i.Name, Role: string(i.Role), Generation: i.Claim.Generation,
 			TimeMs: max(i.Time.UnixMilli(), 0), Dir: i.Dir, Used: i.Used, Size: i.Size, SendingTo: i.To, Sent: i.Done, ToSend: i.Total,
-			Before: changeSetAfter(points, self, i),
+			Before: snapshots.ChangeSetAfter(points, self, i),
 		})
 	}
 	others.Ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {

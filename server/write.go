@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
@@ -26,7 +27,7 @@ func (s *Server) Apply(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.App
 	if err != nil {
 		return nil, wire.Error(err)
 	}
-	return snapshotter{s}.write(ctx, req, edits)
+	return s.snapshots.Apply(ctx, req, edits)
 }
 
 func editsOf(req *apiv1.ApplyRequest) ([]peer.Edit, error) {
@@ -89,7 +90,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	}
 	out, edits := &apiv1.PlanResponse{TakesSnapshots: true}, prepared.Edits
 	var plans []peer.ObjectPlan
-	var snapshots rollback.Plan
+	var wanted rollback.Plan
 	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
 		if fault = s.privileges.MayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
 			return fault
@@ -98,9 +99,9 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 		for _, p := range plans {
 			out.Objects = append(out.Objects, present.Plan(c, p))
 		}
-		out.View, snapshots = sources.View(c), planSnapshots(c, req, plans)
-		snapshotter{s}.suggest(access.CallerOf(ctx), c, plans, snapshots, out)
-		return cmp.Or(fault, snapshotter{s}.mayMark(access.CallerOf(ctx), c, who, snapshots, edits))
+		out.View, wanted = sources.View(c), snapshots.Wanted(c, req, plans)
+		s.snapshots.Suggest(access.CallerOf(ctx), c, plans, wanted, out)
+		return cmp.Or(fault, s.snapshots.MayMark(access.CallerOf(ctx), c, who, wanted, edits))
 	})
 	if err != nil {
 		return nil, err
@@ -111,7 +112,7 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	warnings, _ := s.changes.Warnings(ctx, edits, func(look func(*peer.Core) bool) error { // the plan is of use without them
 		return s.cfg.Driver.Query(ctx, func(c *peer.Core) { look(c) })
 	})
-	out.Warnings = slices.Concat(warnings, prepared.Notes, snapshots.Warnings)
-	out.Snapshots = snapshotter{s}.estimate(ctx, snapshots)
+	out.Warnings = slices.Concat(warnings, prepared.Notes, wanted.Warnings)
+	out.Snapshots = s.snapshots.Estimate(ctx, wanted)
 	return out, nil
 }

@@ -38,13 +38,14 @@ func serverRules() []Rule {
 	return []Rule{
 		{Of: "server", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "host", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login",
-			"internal/auth/podsocket", "internal/auth/trail", "internal/auth/users", "internal/data/backups", "internal/data/loss",
-			"internal/data/rollback", "internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/inspect",
-			"internal/diagnose/observe", "internal/diagnose/tunnels", "internal/diagnose/zones", "internal/logs",
-			"internal/logs/clusterlogs", "internal/logs/podlogs", "internal/machine/sources", "internal/spec/admit",
-			"internal/spec/revisions", "internal/spec/wire", "internal/telemetry/gather", "internal/telemetry/measure",
-			"internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage", "lifecycle", "oci", "oci/imagestore",
-			"peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes", "volumes/record",
+			"internal/auth/podsocket", "internal/auth/trail", "internal/auth/users", "internal/data/backups",
+			"internal/data/loss/inquiry", "internal/data/rollback", "internal/data/snapshots", "internal/diagnose/explain",
+			"internal/diagnose/finding", "internal/diagnose/inspect", "internal/diagnose/observe", "internal/diagnose/tunnels",
+			"internal/diagnose/zones", "internal/logs", "internal/logs/clusterlogs", "internal/logs/podlogs", "internal/machine/sources",
+			"internal/spec/admit", "internal/spec/revisions", "internal/spec/wire", "internal/telemetry/gather",
+			"internal/telemetry/measure", "internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage",
+			"lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes",
+			"volumes/record",
 		}},
 		{Of: "server/internal/cache", Own: []string{"api", "api/v1"}},
 		{Of: "server/internal/changes", Own: []string{

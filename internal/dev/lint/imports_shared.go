@@ -106,8 +106,19 @@ func dataRules() []Rule {
 		{Of: "internal/data/loss", Own: []string{
 			"api", "internal/diagnose/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
 		}},
-		{Of: "internal/data/rollback", Own: []string{"api", "crdt", "host", "kinds", "kinds/...", "lifecycle", "peer", "peer/engine"}},
+		{Of: "internal/data/loss/inquiry", Own: []string{
+			"api", "api/v1", "internal/data/loss", "internal/diagnose/finding", "internal/machine/sources", "internal/spec/wire", "peer",
+			"vault", "volumes/record",
+		}},
+		{Of: "internal/data/rollback", Own: []string{
+			"api", "crdt", "host", "internal/spec/admit", "internal/spec/revisions", "kinds", "kinds/...", "lifecycle", "peer",
+			"peer/engine",
+		}},
 		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
+		{Of: "internal/data/snapshots", Own: []string{
+			"api", "api/v1", "internal/auth/access", "internal/data/rollback", "internal/diagnose/finding", "internal/machine/sources",
+			"internal/spec/admit", "internal/spec/wire", "peer", "vault", "volumes",
+		}},
 	}
 }
 

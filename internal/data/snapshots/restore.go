@@ -1,4 +1,4 @@
-package server
+package snapshots
 
 import (
 	"cmp"
@@ -12,19 +12,28 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/volumes"
 )
 
-// RollbackWithData restores the specs and the data from before a change set with snapshots, or only says what that would do.
-func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
+// Restorer rolls back change sets together with their data.
+type Restorer struct {
+	Read       sources.Read
+	Changes    Writer
+	Privileges *access.Privileges
+	// Volumes lists the data of all reachable machines.
+	Volumes func(context.Context, *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error)
+}
+
+// Restore restores the specs and the data from before a change set with snapshots, or only says what that would do.
+func (r Restorer) Restore(ctx context.Context, req *apiv1.RollbackWithDataRequest) (*apiv1.RollbackWithDataResponse, error) {
 	which := req.GetRollback()
 	if len(which.GetOnly()) > 0 {
 		return nil, wire.Error(api.Errorf(api.Invalid, "a rollback with data undoes a whole change set"))
 	}
-	data, err := s.Volumes(ctx, &apiv1.VolumesRequest{}) // first, since it takes long, and the edits must be fresh
+	data, err := r.Volumes(ctx, &apiv1.VolumesRequest{}) // first, since it takes long, and the edits must be fresh
 	if err != nil {
 		return nil, err
 	}
@@ -32,12 +41,12 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 	var point rollback.Point
 	var restore rollback.Restore
 	now := time.Now()
-	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
+	err = r.Read(ctx, func(c *peer.Core) (fault *api.Error) {
 		if point, fault = findPoint(ctx, c, which); fault != nil {
 			return fault
 		}
 		restore, fault = rollback.WithData(c, point, rand.Text(), now)
-		return cmp.Or(fault, s.privileges.MayWrite(access.CallerOf(ctx), c, restore.Edits))
+		return cmp.Or(fault, r.Privileges.MayWrite(access.CallerOf(ctx), c, restore.Edits))
 	})
 	if err != nil {
 		return nil, err
@@ -47,9 +56,9 @@ func (s *Server) RollbackWithData(ctx context.Context, req *apiv1.RollbackWithDa
 	if out.Snapshots, err = locateSnapshots(point, data); err != nil || req.GetPlan() {
 		return out, wire.Error(err)
 	}
-	edits, warnings := asUndo(restore.Edits)
+	edits, warnings := rollback.AsUndo(restore.Edits)
 	message := cmp.Or(which.GetMessage(), "roll back change set "+point.Set+" with its data")
-	if out.Applied, err = s.changes.Write(ctx, which.GetAuthor(), message, edits, admit.Apply); err != nil {
+	if out.Applied, err = r.Changes.Write(ctx, which.GetAuthor(), message, edits, admit.Apply); err != nil {
 		return nil, err
 	}
 	out.Applied.Warnings = append(out.Applied.Warnings, warnings...)
@@ -79,7 +88,7 @@ func findPoint(ctx context.Context, c *peer.Core, req *apiv1.RollbackRequest) (p
 
 func restoreTo(p rollback.Point, r rollback.Restore, now time.Time) *apiv1.RollbackWithDataResponse {
 	out := &apiv1.RollbackWithDataResponse{ChangeSet: p.Set, NowMs: now.UnixMilli(), Warnings: r.Warnings}
-	specs, _ := asUndo(r.Specs)
+	specs, _ := rollback.AsUndo(r.Specs)
 	for _, e := range specs {
 		spec := &apiv1.Outcome{Key: wire.KeyTo(e.Key), Result: "changed", Rev: fmt.Sprint(e.Restores)}
 		if e.Kind == peer.EditDelete {
@@ -112,31 +121,4 @@ func locateSnapshots(p rollback.Point, all *apiv1.VolumesResponse) (list []*apiv
 		}
 	}
 	return list, nil
-}
-
-// changeSetAfter returns the point that data on this machine belongs to, or "".
-func changeSetAfter(points []rollback.Point, machine string, i volumes.Item) string {
-	for _, p := range slices.Backward(points) {
-		for _, s := range p.Snapshots {
-			if s.Volume == i.Key && s.Machine == machine && s.From == i.From() {
-				return p.Set
-			}
-		}
-	}
-	return ""
-}
-
-// addSnapshots names the snapshots of the entries' change sets, as far as the caller may read their volumes.
-func addSnapshots(ctx context.Context, c *peer.Core, entries []*apiv1.HistoryEntry) {
-	bySet := map[string][]*apiv1.Key{}
-	for _, p := range rollback.Points(c) {
-		for _, s := range p.Snapshots {
-			if access.CallerOf(ctx).Has(access.NeedFor(access.Read, s.Volume)) {
-				bySet[p.Set] = append(bySet[p.Set], wire.KeyTo(s.Volume))
-			}
-		}
-	}
-	for _, e := range entries {
-		e.Snapshots = bySet[e.GetChangeSet()]
-	}
 }

@@ -1,0 +1,142 @@
+package rollback
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/admit"
+	"starling.dev/starling/internal/spec/revisions"
+	"starling.dev/starling/peer"
+)
+
+// Change is the change set that carries out a rollback of specs.
+type Change struct {
+	Edits []peer.Edit
+	Mode  admit.Mode
+	// Message describes the change, unless its author does.
+	Message string
+	// Warnings name the objects that stay as they are.
+	Warnings []string
+}
+
+// OfSet returns the change that undoes a change set, or only its edits of some objects.
+func OfSet(c *peer.Core, set string, only []api.Key) (Change, *api.Error) {
+	edits, fault := undoSet(c, set, only)
+	if fault != nil {
+		return Change{}, fault
+	}
+
+	change := Change{Mode: admit.Apply, Message: "roll back change set " + set} // not exact: data may depend on a value that the set added
+	return change.with(edits)
+}
+
+// OfObject returns the change that restores a revision of an object. If to is empty, that is the previous one.
+func OfObject(c *peer.Core, key api.Key, o *crdt.Object, to string) (Change, *api.Error) {
+	edit, name, fault := undoOne(key, o, to)
+	if fault != nil {
+		return Change{}, fault
+	}
+
+	change := Change{Mode: admit.Exact, Message: "roll back to revision " + name}
+	if to == "" {
+		change.Warnings = restOfChangeSet(c, key, o)
+	}
+	return change.with([]peer.Edit{edit})
+}
+
+// with completes a change. It fails if none of the edits may be written.
+func (c Change) with(edits []peer.Edit) (Change, *api.Error) {
+	rest, secrets := AsUndo(edits)
+	c.Edits, c.Warnings = rest, append(c.Warnings, secrets...)
+	if len(rest) == 0 {
+		return Change{}, api.Errorf(api.Invalid, "%s", strings.Join(c.Warnings, "\n"))
+	}
+	return c, nil
+}
+
+// AsUndo marks edits as those of a rollback. It leaves out the deletions of secrets, and warns of them.
+func AsUndo(edits []peer.Edit) (rest []peer.Edit, warnings []string) {
+	for _, e := range edits {
+		if e.Undo = true; e.Kind == peer.EditDelete && admit.Sealed(e.Key) {
+			warnings = append(warnings, e.Key.String()+" was kept, because deleting a secret can't be undone; to erase it, run `peer delete`")
+		} else {
+			rest = append(rest, e)
+		}
+	}
+	return rest, warnings
+}
+
+// undoOne returns the edit that restores an earlier revision of the object, and the revision's name. If to is empty, it
+// restores the previous one.
+func undoOne(key api.Key, o *crdt.Object, to string) (peer.Edit, string, *api.Error) {
+	revs := o.Previous()
+	if to != "" {
+		var err error
+		if revs, err = o.ParseRev(to); err != nil {
+			return peer.Edit{}, "", revisions.NameFault(key, o, to, err)
+		}
+	}
+	if len(revs) == 0 {
+		return peer.Edit{}, "", api.Errorf(api.NotFound, "%s has no revision before %s", key, o.Current())
+	}
+	edit, fault := To(key, o, revs)
+	return edit, o.RevName(revs...), fault
+}
+
+// restOfChangeSet warns of the configs and secrets that changed together with an object's last revision. A rollback of the
+// object alone gives its old spec their new values.
+func restOfChangeSet(c *peer.Core, key api.Key, o *crdt.Object) []string {
+	if o.Deleted() {
+		return nil
+	}
+
+	var set string
+	for _, rev := range o.Revs() {
+		if rev.IsRev && rev.Refused == "" {
+			set = hex.EncodeToString(rev.Set[:6])
+		}
+	}
+
+	var others []string
+	edits, _ := undoSet(c, set, nil) // a set that can't be undone is no remedy
+	for _, e := range edits {
+		if e.Key != key && e.Kind == peer.EditApply && c.Catalog().Table(e.Key.Kind).HoldsValues {
+			others = append(others, e.Key.String())
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the same change set also changed %s; to undo that too, run `peer rollback %s`",
+		strings.Join(others, " and "), set)}
+}
+
+// undoSet returns the edits that undo a change set, or only a part of it: each object gets back its previous spec.
+func undoSet(c *peer.Core, set string, only []api.Key) ([]peer.Edit, *api.Error) {
+	var edits []peer.Edit
+	for _, key := range c.Keys() {
+		for _, o := range c.Incarnations(key) {
+			for _, rev := range o.Revs() {
+				if hex.EncodeToString(rev.Set[:6]) != set || (len(only) > 0 && !slices.Contains(only, key)) {
+					continue
+				}
+				if IsMark(rev) {
+					continue
+				}
+				edit, fault := Undo(key, o, rev)
+				if fault != nil {
+					return nil, fault
+				}
+				edits = append(edits, edit)
+			}
+		}
+	}
+	if len(edits) == 0 {
+		return nil, api.Errorf(api.NotFound, "unknown change set %q; `peer history` lists them", set)
+	}
+	return edits, nil
+}
