@@ -6,13 +6,13 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
-	"sync"
 	"time"
 
 	protocol "github.com/mholt/acmez/v3/acme"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/wake"
 )
 
@@ -39,14 +39,10 @@ func (s httpSolver) present(ctx context.Context, challenges []protocol.Challenge
 
 	ctx, cancel := context.WithTimeout(ctx, spreadTime)
 	defer cancel()
-	var asked sync.WaitGroup
-	for _, server := range s.Servers() {
-		asked.Go(func() {
-			for !answers(ctx, server, c) && wake.After(ctx, 100*time.Millisecond) {
-			}
-		})
-	}
-	asked.Wait()
+	fanout.Each(s.Servers(), fanout.All, func(server netip.AddrPort) {
+		for !answers(ctx, server, c) && wake.After(ctx, 100*time.Millisecond) {
+		}
+	})
 
 	return failed, nil
 }

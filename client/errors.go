@@ -13,6 +13,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/rpc"
 )
 
 // NoPeerError means that no peer can be reached at a socket.
@@ -70,7 +71,7 @@ func AsError(err error) error {
 		return &api.Error{Code: code, Message: message, Problems: problems, Cause: err, Object: objectOf(said)}
 	}
 	switch {
-	case said.Code() == connect.CodeUnimplemented:
+	case rpc.LacksCall(said):
 		return fmt.Errorf("the peer does not know this command; it runs another version of the program: %w", err)
 	case connect.IsWireError(said):
 		return &api.Error{Code: api.Internal, Message: said.Message(), Cause: err}
