@@ -6,7 +6,10 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -43,4 +46,38 @@ func (s *Server) allAround(ctx context.Context, v **apiv1.View) (self string, o 
 // callable returns the other members that can be called, sorted by name. In a large cluster, most have no open connection.
 func callable(c *peer.Core) []peer.MemberInfo {
 	return slices.DeleteFunc(c.Members(), func(m peer.MemberInfo) bool { return m.ID == c.Self().ID || !(m.Connected || m.Reached) })
+}
+
+// elsewhere returns a client for another machine's API, or nil for this machine. On a member, it refuses other machines.
+func (s *Server) elsewhere(ctx context.Context, machine string) (apiv1connect.StarlingClient, error) {
+	other, err := s.clientOf(ctx, machine)
+	if other == nil {
+		return nil, err
+	}
+	if err := s.refuseOnMember(ctx, "reach into "+machine); err != nil {
+		return nil, err
+	}
+	return other, nil
+}
+
+// clientOf is like elsewhere, for the calls that a member may make too.
+func (s *Server) clientOf(ctx context.Context, machine string) (apiv1connect.StarlingClient, error) {
+	var id crdt.MachineID
+	here := false
+	err := s.read(ctx, func(c *peer.Core) *api.Error {
+		var ok bool
+		id, ok = c.IDOf(machine)
+		here = id == c.Self().ID
+		if !ok {
+			return api.Errorf(api.NotFound, "this cluster has no machine %q", machine)
+		}
+		return nil
+	})
+	switch {
+	case err != nil || here:
+		return nil, err
+	case s.member:
+		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the pod has left the machine that received this request; try again"))
+	}
+	return s.memberClient(id, machine), nil
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 
 	"connectrpc.com/connect"
 
@@ -47,18 +46,6 @@ func relay[In, Out any](client *connect.BidiStream[In, Out], other *connect.Bidi
 			return err
 		}
 	}
-}
-
-// execWriter sends a command's output. A stream takes one message at a time.
-type execWriter struct {
-	mu     sync.Mutex // guards sending on stream
-	stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]
-}
-
-func (w *execWriter) send(m *apiv1.ExecOutput) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.stream.Send(m)
 }
 
 // Forward carries one TCP connection to a port of a pod, or of one of the pods behind a service or deployment. If the first

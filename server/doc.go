@@ -3,6 +3,9 @@
 // only that machine can do: logs, exec, forward. It decides nothing itself: the core accepts or refuses each
 // change.
 //
+// The package is transport: a handler checks the caller, converts, and calls its subject. parts.go lists the subjects, with
+// the things that each gets. [Gather], [Survey] and the other functions that take a Server were released in that form.
+//
 // Root uses a Unix socket. Users and other members use the same service over mutual TLS. Package access says who may
 // make which call. Start reading at [Server].
 //

@@ -99,7 +99,7 @@ type claim interface {
 	GetMachine() string
 }
 
-// doubts reports whether the claims of a machine need a check. The answer to another machine has only this one's own.
+// doubts reports whether the claims of a machine need a check. The answer to another machine has only this one's claims.
 func (s *Server) doubts(machine string) bool { return !s.member && s.callers.isUntrusted(machine) }
 
 // withoutFalseClaims drops the statements by which members claim to host an object that is placed elsewhere. hosts selects those.

@@ -1,0 +1,100 @@
+package server
+
+import (
+	"context"
+	"io"
+	"sync"
+
+	"connectrpc.com/connect"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/auth/audit"
+	"starling.dev/starling/internal/auth/trail"
+	"starling.dev/starling/internal/machine/sources"
+	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/oci"
+)
+
+// Exec runs a command in a container.
+func (s *Server) Exec(ctx context.Context, stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error {
+	first, err := stream.Receive()
+	if err != nil {
+		return err
+	}
+	start := first.GetStart()
+	if start == nil || len(start.GetArgs()) == 0 {
+		return wire.Error(api.Errorf(api.SpecInvalid, "name the command to run: peer exec OBJ -- COMMAND"))
+	}
+	p, err := s.enter(ctx, wire.KeyOf(start.GetKey()), start.GetContainer())
+	if err != nil {
+		return err
+	}
+	detail := trail.ProgramOf(start.GetArgs()) + " in container " + p.Container
+	if err := s.trail.Before(ctx, audit.Of("exec", wire.KeyOf(start.GetKey()), detail)); err != nil {
+		return wire.Error(err)
+	}
+	if p.Other != nil {
+		other, err := p.Other.Exec(ctx)
+		return relay(stream, other, err, first)
+	}
+	return s.execHere(ctx, p, start, stream)
+}
+
+func (s *Server) execHere(
+	ctx context.Context, p sources.Place, start *apiv1.ExecStart, stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput],
+) error {
+	stdin, feed := io.Pipe()
+	resize := make(chan oci.TerminalSize, 1) // the latest size; an older one is dropped
+	if size := start.GetSize(); size != nil {
+		resize <- oci.TerminalSize{Width: uint16(size.GetWidth()), Height: uint16(size.GetHeight())}
+	}
+	go receiveInput(stream, feed, resize)
+	out := &execWriter{stream: stream}
+	code, err := s.cfg.Runtime.Exec(ctx, p.PodID, p.Container, oci.ExecSpec{
+		Args: start.GetArgs(), TTY: start.GetTty(), Stdin: stdin, Resize: resize,
+		User: start.GetUser(), WorkDir: start.GetWorkdir(), Env: start.GetEnv(),
+		Stdout: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stdout: b}) }),
+		Stderr: apiv1.ChunkWriter(func(b []byte) error { return out.send(&apiv1.ExecOutput{Stderr: b}) }),
+	})
+	stdin.Close()
+	if err != nil {
+		return wire.Error(api.Errorf(api.Invalid, "%w", err))
+	}
+	return out.send(&apiv1.ExecOutput{Exited: true, ExitCode: code})
+}
+
+// receiveInput feeds a command until the client closes its input or disconnects.
+func receiveInput(stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput], feed *io.PipeWriter, resize chan oci.TerminalSize) {
+	defer feed.Close()
+	for {
+		in, err := stream.Receive()
+		if err != nil || in.GetCloseStdin() {
+			return
+		}
+		if size := in.GetResize(); size != nil {
+			select {
+			case <-resize:
+			default:
+			}
+			resize <- oci.TerminalSize{Width: uint16(size.GetWidth()), Height: uint16(size.GetHeight())}
+		}
+		if len(in.GetStdin()) > 0 {
+			if _, err := feed.Write(in.GetStdin()); err != nil {
+				return
+			}
+		}
+	}
+}
+
+// execWriter sends a command's output. A stream takes one message at a time.
+type execWriter struct {
+	mu     sync.Mutex // guards sending on stream
+	stream *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]
+}
+
+func (w *execWriter) send(m *apiv1.ExecOutput) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.stream.Send(m)
+}
