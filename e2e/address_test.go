@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -15,9 +17,6 @@ import (
 // silent, and its pod stays reachable where it is.
 func TestChangedAddressIsFollowed(t *testing.T) {
 	c := need(t)
-	t.Cleanup(func() { // later tests expect the guest at its usual addresses, which the next guest gets back
-		c.shell(t, guestNumber, "ip address flush dev eth0 scope global")
-	})
 	g := c.newcomer(t, 1, "moves=yes")
 	c.remove(t, "nomad", "caller")
 	c.apply(t, 1, "alice", set(

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -102,7 +104,6 @@ func TestAnAlertFiresOnceAndEndsAlthoughItsSenderDies(t *testing.T) {
 	c := need(t)
 	c.remove(t, "alert/ops", "secret/hook", "deployment/alarming")
 	c.whole(t)
-	c.awaitVoters(t)
 	r := c.receiver(t)
 	c.setSecret(t, "hook", "url", r.url)
 	c.apply(t, 1, "alice", alertSpec("default", "ops", `only: [deployment/alarming, MachineSilent], heartbeat: "${secret/hook:url}"`))

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -218,31 +220,43 @@ func until(t testing.TB, what string, met func() bool) {
 	}
 }
 
-// remove deletes objects when the test has ended, and waits until they are gone. The next test then finds the
-// machines empty, even if this one failed.
+// remove deletes objects when the test has ended, and checks that they go. Neighbours of one kind go together.
 func (c *cluster) remove(t testing.TB, keys ...string) {
 	t.Helper()
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
-		for _, key := range keys {
-			if err := c.delete(ctx, keyOf(t, key)); err != nil {
+		var batch []api.Key
+		for i, key := range keys {
+			batch = append(batch, keyOf(t, key))
+			if i+1 < len(keys) && keyOf(t, keys[i+1]).Kind == batch[0].Kind {
+				continue
+			}
+			if err := c.delete(ctx, batch...); err != nil {
 				t.Errorf("tidy up: %v", err)
 			}
+			batch = nil
 		}
 	})
 }
 
-func (c *cluster) delete(ctx context.Context, k api.Key) error {
-	key := client.KeyTo(k)
-	_, err := c.lab.Client(1).Apply(ctx, &apiv1.ApplyRequest{
-		Edits: []*apiv1.Edit{{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: key}}, Author: "tidy",
-	})
-	if client.Is(err, api.NotFound) {
+// delete deletes those of the objects that exist, and waits until they are gone.
+func (c *cluster) delete(ctx context.Context, keys ...api.Key) error {
+	var going []string
+	for _, k := range keys {
+		_, err := c.lab.Client(1).Apply(ctx, &apiv1.ApplyRequest{
+			Edits: []*apiv1.Edit{{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: client.KeyTo(k)}}, Author: "tidy",
+		})
+		if client.Is(err, api.NotFound) {
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("delete %s: %w", k, err)
+		}
+		going = append(going, k.String())
+	}
+	if len(going) == 0 {
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("delete %s: %w", k, err)
-	}
-	return c.command(ctx, "--socket", c.lab.Socket(1), "wait", "--for", "deleted", k.String())
+	return c.command(ctx, append([]string{"--socket", c.lab.Socket(1), "wait", "--for", "deleted"}, going...)...)
 }

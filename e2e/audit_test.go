@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -81,7 +83,7 @@ func TestRestoreKeepsUsersAndTheirTrail(t *testing.T) {
 	refuses(t, bob.run(t, "", "backup "+file+" --to "+alice.publicKey()), "bob may not")
 	alice.works(t, "", "backup "+file+" --to "+alice.publicKey())
 
-	c, dir := shared.another(t, shared.peer, 1) // removes the old lab
+	c, dir := newLab(t, built.peer, 1) // removes the old lab
 	says(t, c.program(t, "", "restore", file, "--data", filepath.Join(dir, "1/data"), "--name=m1",
 		"--machine-id=lab-"+filepath.Base(dir)+"-1", "--identity", strings.TrimSuffix(alice.publicKey(), ".pub")).String(), "exit code 0")
 	c.boot(t)

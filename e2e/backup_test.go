@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -27,7 +29,7 @@ func (c *cluster) identity(t *testing.T, n int) (string, *apiv1.HistoryResponse)
 func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	t.Setenv("STARLING_PASSPHRASE", "right")
 	file := filepath.Join(t.TempDir(), "backup")
-	old, _ := need(t).another(t, shared.peer, 3)
+	old, _ := newLab(t, built.peer, 3)
 	old.boot(t)
 	old.apply(t, 3, "alice", join(shop, keeper("db", "backup: {secret: b, to: "+t.TempDir()+"}"),
 		podSpec{name: "leased", args: serve, more: "  onLoss: failover\n"}.String()))
@@ -42,7 +44,7 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 	says(t, old.must(t, 2, "backup", file), id)
 	old.hides(t, allSecrets()...)
 
-	c, dir := shared.another(t, shared.peer, 3) // removes the old lab
+	c, dir := newLab(t, built.peer, 3) // removes the old lab
 	data := filepath.Join(dir, "1/data")
 	restore := func(file string) answer {
 		return c.program(t, "", "restore", file, "--data", data, "--name=m1", "--machine-id=lab-"+filepath.Base(dir)+"-1")

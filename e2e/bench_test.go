@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -53,7 +55,7 @@ func (c *cluster) patiently(b *testing.B, args ...string) {
 
 // BenchmarkLargeImage compares the time until three more machines run an image of 1 GB with that of loading it.
 func BenchmarkLargeImage(b *testing.B) {
-	c := need(b)
+	c := built
 	image, err := testimage.Image(testimage.Options{Binary: filepath.Join(c.dir, "hello")})
 	for i := 0; i < 8 && err == nil; i++ {
 		layer, _ := random.Layer(125e6, types.DockerLayer)
@@ -86,7 +88,7 @@ func (c *cluster) separate(b *testing.B, nodes int, limited bool) *cluster {
 	dir, ctx, log := b.TempDir(), context.Background(), slog.New(slog.DiscardHandler)
 	script := fmt.Sprintf("#!/bin/sh\nfor a; do case $a in --name=*) m=${a#*=}; esac; done\nexec %s \"$@\" --containerd=%s/$m/containerd.sock\n", c.peer, dir)
 	check(os.WriteFile(dir+"/peer", []byte(script), 0o755))
-	c, _ = c.another(b, dir+"/peer", nodes)
+	c, _ = newLab(b, dir+"/peer", nodes)
 	for n := 1; n <= nodes; n++ {
 		s, err := oci.NewSupervisor(oci.SupervisorConfig{Logger: log, Dir: filepath.Join(dir, lab.Name(n))})
 		check(err)
@@ -120,7 +122,7 @@ func (c *cluster) separate(b *testing.B, nodes int, limited bool) *cluster {
 // BenchmarkManyPods compares the time until 300 pods are ready with that of `ctr run` for one after the other.
 func BenchmarkManyPods(b *testing.B) {
 	const pods = 300
-	c, _ := need(b).another(b, shared.peer, 3)
+	c, _ := newLab(b, built.peer, 3)
 	c.boot(b)
 	ctr := func(args ...string) {
 		if a := finish(b, exec.Command("ctr", append([]string{"-a", c.lab.Containerd(), "-n", c.lab.Namespace(1)}, args...)...)); a.code != 0 {

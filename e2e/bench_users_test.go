@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -21,7 +23,7 @@ import (
 // the socket. Both write through the same machine of three, in turns, over open connections. The second round has
 // workloads in the namespace, since the check of an operator's rights depends on them.
 func BenchmarkUserWrites(b *testing.B) {
-	c, _ := need(b).another(b, shared.peer, 3)
+	c, _ := newLab(b, built.peer, 3)
 	c.boot(b)
 	key := filepath.Join(b.TempDir(), "id")
 	if a := finish(b, exec.CommandContext(b.Context(), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)); a.code != 0 {

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -86,7 +88,7 @@ func (c *cluster) visit(t *testing.T) {
 }
 
 func TestDashboard(t *testing.T) {
-	needCores(t)
+	takeCores(t)
 	installBrowserTools(t)
 	c := withUsers(t, 3)
 	alice := c.laptop(t, "ed25519")
@@ -125,7 +127,7 @@ func TestDashboard(t *testing.T) {
 // BenchmarkDashboard measures the time until the first page shows the cluster, without pods and with 10,000. They fit no machine, so
 // each is a problem, which is the costliest case for the page.
 func BenchmarkDashboard(b *testing.B) {
-	c, _ := need(b).another(b, shared.peer, 1)
+	c, _ := newLab(b, built.peer, 1)
 	c.boot(b)
 	installBrowserTools(b)
 	link, err := serveDashboard(b, exec.CommandContext(b.Context(), c.peer, "--socket", c.lab.Socket(1), "dashboard"))

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -15,11 +17,11 @@ import (
 	"starling.dev/starling/lab"
 )
 
-// withDisks starts a further lab of three machines that have disks of their own, and returns it with its directory.
+// withDisks starts a lab of three machines that have disks of their own, and returns it with its directory.
 func withDisks(t *testing.T, size int64) (c *cluster, dir string) {
 	t.Helper()
-	c, dir = need(t).another(t, shared.peer, 3)
-	l, err := lab.Open(lab.Config{Name: otherName, Nodes: 3, Program: shared.peer, Disk: size})
+	c, dir = newLab(t, built.peer, 3)
+	l, err := lab.Open(lab.Config{Name: labName, Nodes: 3, Program: built.peer, Disk: size})
 	check(t, err)
 	*c.lab = *l
 	c.boot(t)
@@ -101,7 +103,7 @@ func TestDatabaseKeepsItsRowsOnAHarshDisk(t *testing.T) {
 func (c *cluster) slowDown(t *testing.T, n int) {
 	t.Helper()
 	const script = `tc qdisc add dev "$(ip -o -4 address show to "$0" | cut -d" " -f2)" root tbf rate 8mbit burst 256k latency 20ms`
-	check(t, c.command(t.Context(), "lab", "exec", "--name", otherName, fmt.Sprint(n), "--", "sh", "-c", script, c.lab.Address(n).String()))
+	check(t, c.command(t.Context(), "lab", "exec", "--name", labName, fmt.Sprint(n), "--", "sh", "-c", script, c.lab.Address(n).String()))
 }
 
 // awaitCopy waits for a copy that has all rows up to now.
@@ -153,12 +155,12 @@ func TestFailoverFromADiskThatTakesNoWrites(t *testing.T) {
 	check(t, os.Remove(ballast))
 	c.awaitReady(t, 1, "machine/m2")
 
-	failOver("disk has failed", func() { check(t, c.command(t.Context(), "lab", "break", "--name", otherName, "2", "disk")) })
+	failOver("disk has failed", func() { check(t, c.command(t.Context(), "lab", "break", "--name", labName, "2", "disk")) })
 	refuses(t, c.ask(t, 2, "", "volume", "ls"), "disk has failed")
 	if doctor := c.ask(t, 2, "", "doctor").String(); strings.Contains(doctor, "reset-quorum") {
 		t.Errorf("the others have their quorum:\n%s", doctor)
 	}
-	says(t, c.program(t, "", "lab", "status", "--name", otherName).String(), "disk has failed")
+	says(t, c.program(t, "", "lab", "status", "--name", labName).String(), "disk has failed")
 }
 
 // useUpTheLog makes ever smaller writes on a machine with a full disk, until its write-ahead log has no room for any.

@@ -1,13 +1,13 @@
-// Package e2e tests on real machines what the guides promise. Its tests share one lab of three peers, each in
-// its own network namespace, which run real containers. They use the program as people do, and check the kernel
+// Package e2e tests on real machines what the guides promise. Each test starts a new lab: peers in network
+// namespaces of their own, which run real containers. The tests use the program as people do, and check the kernel
 // where a promise is about processes, addresses or namespaces.
 //
 // Start reading at main_test.go, which sets up the lab, and ask_test.go, which runs commands. The tests follow
 // what a user does: pods, edits, history, streams, why. Others cover failures: trouble at the start, joining,
 // lost machines, partitions.
 //
-// The tests of `peer why` are one suite (go test ./e2e -run TestWhy). The files why_* contain its tables of
+// The tests of `peer why` are one suite (go test -tags system ./e2e -run TestWhy). The files why_* contain its tables of
 // causes, grouped by what they need of the lab. A new kind of fault or object is one more entry.
 //
-// The tests need root. They remove what they created, and at their start also what a killed run left behind.
+// The tests need root. They remove their lab, and at their start also what a killed run left behind.
 package e2e

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -32,7 +34,7 @@ func (c *cluster) phaseOf(t testing.TB, n int, machine string) string {
 }
 
 // awaitVoters waits until exactly the lab's machines are voters.
-func (c *cluster) awaitVoters(t *testing.T) {
+func (c *cluster) awaitVoters(t testing.TB) {
 	t.Helper()
 	for n := 1; n <= machines; n++ {
 		until(t, fmt.Sprintf("m%d knows of %d voters", n, machines), func() bool {
@@ -178,7 +180,6 @@ func TestPodsOfADeadMachineRunElsewhere(t *testing.T) {
 		t.Fatalf("it moved to %s without need", before.status("machine"))
 	}
 
-	c.awaitVoters(t)
 	c.whole(t)
 	c.laboratory(t, "kill", "3")
 	c.awaitPhase(t, 1, "m3", "silent")

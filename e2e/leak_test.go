@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -21,7 +23,7 @@ import (
 	"starling.dev/starling/internal/base/wake"
 )
 
-// secrets has a key for each value that a test has set or was shown. The labs are searched for them at their end.
+// secrets has a key for each value that the running test has set or was shown. Its lab is searched for them at its end.
 var secrets sync.Map
 
 var backupPassword = regexp.MustCompile(`got the password (\w+)`)
@@ -128,7 +130,7 @@ func TestSearchFindsClearText(t *testing.T) {
 }
 
 func TestBackupHidesItsCredentials(t *testing.T) {
-	c, target, known := need(t), t.TempDir(), len(allSecrets())
+	c, target := need(t), t.TempDir()
 	c.ask(t, 1, rand.Text(), "secret", "set", "discreet", "AWS_SECRET_ACCESS_KEY")
 	c.apply(t, 1, "alice", keeper("discreet", "snapshot: false, backup: {secret: discreet, to: "+target+"}"))
 	defer c.must(t, 1, "delete", "pod/discreet", "volume/discreet-data", "secret/discreet")
@@ -144,7 +146,7 @@ func TestBackupHidesItsCredentials(t *testing.T) {
 	c.awaitReady(t, 1, "pod/discreet")
 	c.must(t, 1, "volume", "backup", "discreet-data")
 	stop()
-	if watching.Wait(); watched == nil || len(allSecrets()) != known+2 {
+	if watching.Wait(); watched == nil || len(allSecrets()) != 2 {
 		t.Error("the search has missed restic or its credentials")
 	}
 	if err := errors.Join(leaked, findInFiles(target, allSecrets()), c.find(allSecrets()...)); err != nil {

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -20,7 +22,7 @@ spec:
 
 // Package oci tests the death of the keeper of the logs.
 func TestOutputIsCompleteThroughAKillAndAnUpgrade(t *testing.T) {
-	c, dir := need(t).another(t, shared.peer, 1)
+	c, dir := newLab(t, built.peer, 1)
 	next := filepath.Join(t.TempDir(), "peer")
 	public, key := releasetest.Keys(t)
 	check(t, compile(t.Context(), next, "next"))

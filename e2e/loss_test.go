@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -18,14 +20,13 @@ func TestLossPlanComesTrue(t *testing.T) {
 	c.remove(t, "rare", "front", "secret/word")
 	c.must(t, 1, "machine", "label", "m3", "here=yes")
 	t.Cleanup(func() { c.must(t, 1, "machine", "label", "m3", "here-") })
-	c.setSecret(t, "word", "key", "for all machines")
+	c.setSecret(t, "word", "key", "word-of-the-loss-5183")
 
 	specs := func(require string) string {
 		front := `{kind: Pod, name: front, spec: {grace: 2s, require: {` + require + `}, containers: {app: {image: "` + helloImage + `",
   args: ` + serve + `, env: {WORD: "${secret/word:key}"}, ports: {http: 8080}, hostPorts: {http: 18080}}}}}` + "\n"
 		return join(front, podSpec{name: "rare", image: rareImage, args: serve, require: require}.String())
 	}
-	c.awaitVoters(t)
 	c.whole(t)
 	check(t, c.lab.Stop(3)) // a minute after its start, a peer copies the images that only it has
 	c.laboratory(t, "start", "3")

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -10,8 +12,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/lab"
@@ -21,21 +25,20 @@ import (
 // labName is the name of the lab. For two runs at once, set STARLING_E2E to another name.
 var labName = cmp.Or(os.Getenv("STARLING_E2E"), "e2e")
 
-// otherName is the name of the lab that a single test may have for itself.
-var otherName = "x" + labName
-
 const (
 	machines = 3
 	// helloImage and helloAgain are two names for the same program. Tests change a pod's image from the first
 	// to the second.
 	helloImage = "localhost/hello:1"
 	helloAgain = "localhost/hello:2"
+	// bothImages names the archive that has the two.
+	bothImages = "both"
 )
 
 // labMemory is the memory that the machines offer. Only m3 has room for a pod of 700Mi.
 const labMemory = "512Mi,512Mi,1Gi"
 
-// cluster is the lab that all tests share.
+// cluster is the lab of one test.
 type cluster struct {
 	dir  string // directory of the built files
 	peer string // path of the program
@@ -43,14 +46,14 @@ type cluster struct {
 	lab  *lab.Lab
 }
 
-// shared is set by TestMain. It is nil without root.
-var shared *cluster
+// built has the program and the images, and no lab. TestMain sets it. Tests share nothing else.
+var built *cluster
 
 func TestMain(m *testing.M) { os.Exit(runAll(m)) }
 
-func runAll(m *testing.M) (code int) {
+func runAll(m *testing.M) int {
 	if os.Geteuid() != 0 {
-		return m.Run() // each test skips and says why
+		return failed(errors.New("a lab makes network namespaces and runs containers: run this as root"))
 	}
 	dir, err := os.MkdirTemp("", "starling-e2e-")
 	if err != nil {
@@ -65,28 +68,11 @@ func runAll(m *testing.M) (code int) {
 		return failed(err)
 	}
 	defer unlock()
-	c := &cluster{dir: dir, peer: filepath.Join(dir, "peer"), name: labName}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
-	defer cancel()
-	if err := c.build(ctx); err != nil {
+	built = &cluster{dir: dir, peer: filepath.Join(dir, "peer")}
+	if err := built.build(context.Background()); err != nil {
 		return failed(err)
 	}
-	defer func() {
-		if err := c.down(); err != nil {
-			code = failed(err)
-		}
-	}()
-	if err := errors.Join(c.down(), c.up(ctx)); err != nil {
-		return failed(err)
-	}
-	shared = c
-	if code = m.Run(); code != 0 {
-		c.printLogs()
-	}
-	if err := c.find(allSecrets()...); err != nil {
-		return failed(err)
-	}
-	return code
+	return m.Run()
 }
 
 // printLogs prints the end of the peers' logs after a failure.
@@ -127,17 +113,16 @@ func (c *cluster) build(ctx context.Context) error {
 	if err := testimage.Compile(ctx, "..", "./examples/hello", hello); err != nil {
 		return err
 	}
-	for _, ref := range []string{helloImage, helloAgain} {
-		f, err := os.Create(c.archive(ref))
-		if err != nil {
-			return err
-		}
-		err = testimage.Build(ctx, f, testimage.Options{Ref: ref, Binary: hello})
-		if err := errors.Join(err, f.Close()); err != nil {
-			return fmt.Errorf("build image %s: %w", ref, err)
-		}
+	image, err := testimage.Image(testimage.Options{Binary: hello})
+	if err != nil {
+		return err
 	}
-	return nil
+	first, second := name.MustParseReference(helloImage), name.MustParseReference(helloAgain)
+	return errors.Join(
+		tarball.WriteToFile(c.archive(helloImage), first, image),
+		tarball.WriteToFile(c.archive(helloAgain), second, image),
+		tarball.MultiRefWriteToFile(c.archive(bothImages), map[name.Reference]v1.Image{first: image, second: image}),
+	)
 }
 
 // compile builds the program with a version.
@@ -150,41 +135,39 @@ func compile(ctx context.Context, file, version string) error {
 	return nil
 }
 
-// another returns a further lab for one test, and its directory. Its machines run the given program once it is up.
-func (c *cluster) another(t testing.TB, program string, nodes int) (other *cluster, dir string) {
+// newLab returns an empty lab, and its directory. Its machines run the given program once it is up. When the test ends, the lab is
+// searched for the test's secrets, and removed.
+func newLab(t testing.TB, program string, nodes int) (c *cluster, dir string) {
 	t.Helper()
-	if err := c.command(t.Context(), "lab", "down", "--name", otherName); err != nil {
-		t.Fatal(err)
-	}
-	l, err := lab.Open(lab.Config{Name: otherName, Nodes: nodes, Program: program})
-	if err != nil {
-		t.Fatal(err)
-	}
-	other = &cluster{dir: c.dir, peer: c.peer, name: otherName, lab: l}
-	t.Cleanup(func() {
-		if vaults, _ := filepath.Glob(filepath.Join(dir, "*/data/secrets")); len(vaults) > 0 {
-			other.hides(t, allSecrets()...)
-		}
-		if t.Failed() {
-			other.printLogs()
-		}
-		if err := l.Down(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	return other, filepath.Join(lab.DataDir, otherName)
+	check(t, built.command(t.Context(), "lab", "down", "--name", labName))
+	l, err := lab.Open(lab.Config{Name: labName, Nodes: nodes, Program: program})
+	check(t, err)
+
+	c = &cluster{dir: built.dir, peer: built.peer, name: labName, lab: l}
+	t.Cleanup(func() { c.end(t) })
+	return c, filepath.Join(lab.DataDir, labName)
 }
 
-// reopen reads the file of a lab that another has returned, after something else has written it.
+// end searches the lab for the test's secrets, and removes it.
+func (c *cluster) end(t testing.TB) {
+	c.hides(t, allSecrets()...)
+	secrets.Clear()
+	if t.Failed() {
+		c.printLogs()
+	}
+	check(t, c.lab.Down(context.Background()))
+}
+
+// reopen reads the file of a lab that newLab has returned, after something else has written it.
 func (c *cluster) reopen(t testing.TB) {
-	l, err := lab.Open(lab.Config{Name: otherName, Program: c.peer})
+	l, err := lab.Open(lab.Config{Name: labName, Program: c.peer})
 	if err != nil {
 		t.Fatal(err)
 	}
 	*c.lab = *l
 }
 
-// boot starts a lab that another has returned, and loads the tests' image.
+// boot starts a lab that newLab has returned, and loads the tests' image.
 func (c *cluster) boot(t testing.TB) {
 	t.Helper()
 	if err := c.lab.Up(t.Context()); err != nil {
@@ -197,29 +180,6 @@ func (c *cluster) archive(ref string) string {
 	return filepath.Join(c.dir, filepath.Base(ref)+".tar")
 }
 
-func (c *cluster) up(ctx context.Context) (err error) {
-	if err := c.command(ctx, "lab", "up", "--name", labName, "--nodes", fmt.Sprint(machines), "--cpu", "2", "--memory", labMemory); err != nil {
-		return err
-	}
-	if c.lab, err = lab.Open(lab.Config{Name: labName, Program: c.peer}); err != nil {
-		return err
-	}
-	for n := 1; n <= machines; n++ {
-		for _, ref := range []string{helloImage, helloAgain} {
-			if err := c.command(ctx, "--socket", c.lab.Socket(n), "image", "load", "-f", c.archive(ref)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (c *cluster) down() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	return c.command(ctx, "lab", "down", "--name", labName)
-}
-
 // command runs a command of the program. The error includes its output.
 func (c *cluster) command(ctx context.Context, args ...string) error {
 	printed, err := exec.CommandContext(ctx, c.peer, args...).CombinedOutput()
@@ -229,21 +189,23 @@ func (c *cluster) command(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// need returns the lab, or skips the test.
+// need starts the usual lab for a test: three voters that have the tests' images.
 func need(t testing.TB) *cluster {
 	t.Helper()
-	if shared == nil {
-		t.Skip("a lab makes network namespaces and runs containers: run this as root")
+	c, _ := newLab(t, built.peer, machines)
+	c.laboratory(t, "up", "--nodes", fmt.Sprint(machines), "--cpu", "2", "--memory", labMemory)
+	c.reopen(t)
+	for n := 1; n <= machines; n++ {
+		c.must(t, n, "image", "load", "-f", c.archive(bothImages))
 	}
-	return shared
+	c.awaitVoters(t)
+	return c
 }
 
-// needCores is like need, for a test whose load fills the cores. Such tests take turns, even in different labs.
-func needCores(t *testing.T) *cluster {
+// takeCores begins a test whose load fills the cores. Such tests take turns, even in different lanes.
+func takeCores(t *testing.T) {
 	t.Helper()
-	c := need(t)
 	unlock, err := lock("cores")
 	check(t, err)
 	t.Cleanup(func() { check(t, unlock()) })
-	return c
 }

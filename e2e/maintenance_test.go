@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -8,11 +10,11 @@ import (
 
 // A shop with PostgreSQL goes through planned events. Their targets are counts of failed requests and lost rows.
 func TestMaintenanceFailsNoRequestAndLosesNoRow(t *testing.T) {
-	c := needCores(t)
-	if err := c.command(t.Context(), "lab", "down", "--name", otherName); err != nil {
+	takeCores(t)
+	if err := built.command(t.Context(), "lab", "down", "--name", labName); err != nil {
 		t.Fatal(err)
 	}
-	shop, err := outages.Open(t.Context(), outages.Config{Program: c.peer, Lab: otherName, Layout: outages.Three})
+	shop, err := outages.Open(t.Context(), outages.Config{Program: built.peer, Lab: labName, Layout: outages.Three})
 	if err != nil {
 		t.Fatal(err)
 	}

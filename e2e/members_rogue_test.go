@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -137,7 +139,7 @@ func compileRogue(t *testing.T) string {
 
 	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
 	check(t, err)
-	program := filepath.Join(shared.dir, "rogue")
+	program := filepath.Join(built.dir, "rogue")
 	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", program,
 		"-overlay", writeFile(t, filepath.Join(dir, "overlay.json"), overlay), "../cmd/peer")
 	build.Env = append(build.Environ(), "CGO_ENABLED=0")
@@ -158,7 +160,7 @@ func restartRogue(t *testing.T, c *cluster, program, address, key string) {
 	t.Helper()
 	t.Setenv("ROGUE_ADDRESS", address)
 	t.Setenv("ROGUE_KEY", key)
-	rogue, err := lab.Open(lab.Config{Name: otherName, Program: program})
+	rogue, err := lab.Open(lab.Config{Name: labName, Program: program})
 	check(t, err)
 	check(t, rogue.Stop(4))
 

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -53,10 +55,10 @@ name: robot
 spec: {access: operator, require: {place: office}, containers: {app: {image: "localhost/hello:1"}}}
 `
 
-// m1, m2 and m3 begin as managers, and m4 as a member. A cluster with members can't go back, so the test has its own lab.
+// m1, m2 and m3 begin as managers, and m4 as a member.
 func TestMembers(t *testing.T) {
-	c, dir := need(t).another(t, shared.peer, 4)
-	check(t, c.command(t.Context(), "lab", "up", "--name", otherName, "--nodes", "4", "--members", "1", "--wireguard"))
+	c, dir := newLab(t, built.peer, 4)
+	check(t, c.command(t.Context(), "lab", "up", "--name", labName, "--nodes", "4", "--members", "1", "--wireguard"))
 	c.reopen(t)
 	c.boot(t)
 	c.must(t, 1, "machine", "label", "m3", "place=office")
@@ -307,7 +309,7 @@ func podLeavesMember(t *testing.T, c *cluster, _ string) {
 // leaveLab runs `peer leave` for a machine of the test's lab.
 func (c *cluster) leaveLab(t *testing.T, n int) answer {
 	t.Helper()
-	data := filepath.Join(lab.DataDir, otherName, fmt.Sprint(n), "data")
+	data := filepath.Join(lab.DataDir, labName, fmt.Sprint(n), "data")
 	return c.program(t, "", "leave", "--data="+data, "--listen-socket="+c.lab.Socket(n))
 }
 

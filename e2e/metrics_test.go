@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -195,12 +197,10 @@ func TestPodReadsMetricsOnlyIfItsNamespaceMay(t *testing.T) {
 func TestTakenPortOfMetricsIsAFinding(t *testing.T) {
 	c := need(t)
 	var other net.Listener
-	until(t, "the port is free", func() bool { // an earlier test may have closed it only just
-		return c.lab.Within(2, func() (err error) {
-			other, err = net.Listen("tcp", ":7948")
-			return err
-		}) == nil
-	})
+	check(t, c.lab.Within(2, func() (err error) {
+		other, err = net.Listen("tcp", ":7948")
+		return err
+	}))
 	defer other.Close()
 
 	for n := 2; n <= 3; n++ {

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -53,8 +55,8 @@ func bankOn(machines string) string {
 
 // m3 is a member. The namespace moves onto it, and off it again.
 func TestNamespaceKeepsToItsMachines(t *testing.T) {
-	c, dir := need(t).another(t, shared.peer, 3)
-	check(t, c.command(t.Context(), "lab", "up", "--name", otherName, "--nodes", "3", "--members", "1"))
+	c, dir := newLab(t, built.peer, 3)
+	check(t, c.command(t.Context(), "lab", "up", "--name", labName, "--nodes", "3", "--members", "1"))
 	c.reopen(t)
 	c.boot(t)
 	values := func(n int) int {

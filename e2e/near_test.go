@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -11,7 +13,7 @@ import (
 
 // With pods in two places, the requests to a site and to a service stay in their place. When its pod stops, none fails.
 func TestRequestsStayInTheirPlace(t *testing.T) {
-	c := need(t).inPlaces(t, "rented,home:2", 80*time.Millisecond)
+	c := inPlaces(t, "rented,home:2", 80*time.Millisecond)
 	on := func(name, machine string) string { return web(name) + "  require: {node.hostname: " + machine + "}\n" }
 	site := "kind: Site\nname: shop\nspec:\n  hosts: [shop.example.com]\n  to: web:http\n"
 	c.apply(t, 1, "alice", join(on("rented", "m1"), on("home", "m3"), service("web", "  address: true\n"), site))

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -158,7 +160,6 @@ func TestConnectionsEndWithTheirMachine(t *testing.T) {
 		by, err := conn.ask()
 		return err == nil && by == "web2"
 	})
-	c.awaitVoters(t)
 	c.whole(t)
 	c.laboratory(t, "kill", "3")
 	until(t, "the connection is reset", func() bool {

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -47,7 +49,8 @@ func hostPort4(name string, port int, ipv4 string) string {
 // machine that holds the address, and on the others, which must not take the address over because they haven't
 // heard of its holder yet.
 func TestLoadBalancedConnectionsOutliveThePeer(t *testing.T) {
-	c, l := need(t), need(t).lan(t)
+	c := need(t)
+	l := c.lan(t)
 	if err := l.Up(t.Context()); err != nil {
 		t.Fatal(err)
 	}

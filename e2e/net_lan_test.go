@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -13,11 +15,11 @@ import (
 	"starling.dev/starling/netstack/linux/lan"
 )
 
-// inMode starts a second lab, with two machines in a network mode.
+// inMode starts a lab of two machines in a network mode.
 func inMode(t *testing.T, mode string) *cluster {
 	t.Helper()
-	c, _ := need(t).another(t, shared.peer, 2)
-	check(t, c.command(t.Context(), "lab", "up", "--name", otherName, "--nodes", "2", "--cpu", "2", "--memory", "1Gi", "--network", mode))
+	c, _ := newLab(t, built.peer, 2)
+	check(t, c.command(t.Context(), "lab", "up", "--name", labName, "--nodes", "2", "--cpu", "2", "--memory", "1Gi", "--network", mode))
 	c.reopen(t)
 	for n := 1; n <= 2; n++ {
 		c.must(t, n, "image", "load", "-f", c.archive(helloImage))
@@ -34,10 +36,10 @@ func answering(name, at string) string {
 const strangerNumber = 3
 
 // In network mode lan, every computer on the LAN reaches the pods directly and at once. Pods keep their addresses
-// when they move. Machines that join learn the mode from the cluster. The other lab on this computer isn't affected.
+// when they move. Machines that join learn the mode from the cluster.
 func TestLan(t *testing.T) {
 	c := inMode(t, "lan")
-	stranger, err := lan.New(lan.Config{Name: otherName, Nodes: strangerNumber})
+	stranger, err := lan.New(lan.Config{Name: labName, Nodes: strangerNumber})
 	check(t, err)
 	check(t, stranger.Up(t.Context()))
 	node := stranger.Node(1)

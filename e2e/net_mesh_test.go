@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -58,7 +60,8 @@ func TestInternalSite(t *testing.T) {
 
 // A site has addresses from a pool, at which it knows each visitor's own address, and which lead to no other port of the machine.
 func TestSiteWithAPool(t *testing.T) {
-	c, l := need(t), need(t).lan(t)
+	c := need(t)
+	l := c.lan(t)
 	ofService := c.serveFromPool(t)
 	guest := l.Node(guestNumber)
 	c.remove(t, "site/shop")

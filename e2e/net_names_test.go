@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -74,7 +76,6 @@ func TestACutTakesNoNamesAway(t *testing.T) {
 	own := c.nameserver(t, client)
 	const q = "heads.default.svc.cluster. AAAA"
 	until(t, "the service has its pod", func() bool { return client.resolve(t, own, q) == far.status("address") })
-	c.awaitVoters(t)
 	c.whole(t)
 	c.laboratory(t, "partition", "1/2,3")
 	for _, m := range []string{"m2", "m3"} {

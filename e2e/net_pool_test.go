@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -41,7 +43,8 @@ func (c *cluster) serveFromPool(t testing.TB) (external []string) {
 // A service has an IPv6 and an IPv4 address of the LAN. A client outside of the cluster reaches its pods there.
 // One machine answers for each address. If it is lost, another one does. BenchmarkLoadBalancer measures how soon.
 func TestLoadBalancer(t *testing.T) {
-	c, l := need(t), need(t).lan(t)
+	c := need(t)
+	l := c.lan(t)
 	external := c.serveFromPool(t)
 	stranger := clientWithin(func(f func() error) error { return l.Within(guestNumber, f) }, time.Second)
 	holders := map[string]int{}

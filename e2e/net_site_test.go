@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -20,7 +22,8 @@ import (
 // Every machine serves a site over IPv6 and IPv4 to clients outside of the cluster, even while the pods are
 // restarted one by one. Pods can't get the site's port.
 func TestSite(t *testing.T) {
-	c, l := need(t), need(t).lan(t)
+	c := need(t)
+	l := c.lan(t)
 	if err := l.Up(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -43,7 +45,7 @@ spec: {to: "greeter:http"}
 `
 
 func TestTwoHomesAndRentedMachines(t *testing.T) {
-	c := need(t).inPlaces(t, "rented,cloud,home,home", 40*time.Millisecond)
+	c := inPlaces(t, "rented,cloud,home,home", 40*time.Millisecond)
 	for _, n := range []int{oneHome, another} {
 		c.must(t, n, "machine", "label", lab.Name(n), "home=yes")
 	}

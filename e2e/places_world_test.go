@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -6,22 +8,22 @@ import (
 	"time"
 )
 
-// inPlaces starts a further lab for one test, with a layout such as lab.DefaultPlaces or "rented:2,home:2,cloud", and the
+// inPlaces starts a lab for one test, with a layout such as lab.DefaultPlaces or "rented:2,home:2,cloud", and the
 // round trip between its places. Machines are numbered in the order of the layout. Only m1 has helloImage. The flags go
 // to `peer lab up`.
 //
 // Cause faults by the methods of its lab: Kill, Start, Partition, Heal, Forget, Renumber.
-func (c *cluster) inPlaces(t testing.TB, layout string, delay time.Duration, flags ...string) *cluster {
+func inPlaces(t testing.TB, layout string, delay time.Duration, flags ...string) *cluster {
 	t.Helper()
-	places, _ := c.another(t, c.peer, 0)
-	up := append([]string{"lab", "up", "--name", otherName, "--places", layout, "--delay", delay.String()}, flags...)
-	err := c.command(t.Context(), up...)
+	places, _ := newLab(t, built.peer, 0)
+	up := append([]string{"lab", "up", "--name", labName, "--places", layout, "--delay", delay.String()}, flags...)
+	err := places.command(t.Context(), up...)
 	places.reopen(t) // also after a failure, so that the cleanup finds all of the lab
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	places.must(t, 1, "image", "load", "-f", c.archive(helloImage))
+	places.must(t, 1, "image", "load", "-f", places.archive(helloImage))
 	return places
 }
 

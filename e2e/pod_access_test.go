@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -101,7 +103,7 @@ func TestPodsCallTheClusterWithTheirRole(t *testing.T) {
 
 	c.must(t, 1, "delete", "pod/shop/reader", "pod/shop/writer")
 	until(t, "the sockets are gone with their pods", func() bool {
-		left, err := os.ReadDir(filepath.Join(lab.DataDir, otherName, "1/data/sockets"))
+		left, err := os.ReadDir(filepath.Join(lab.DataDir, labName, "1/data/sockets"))
 		return err == nil && len(left) == 0
 	})
 }

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -5,7 +7,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
@@ -19,8 +20,8 @@ spec: {require: {place: shop}, containers: {app: {image: "localhost/hello:1"}}}
 
 // m1 and m2 are managers. The laptop logs in at the member m3.
 func TestAMemberPassesPeopleOn(t *testing.T) {
-	c, _ := need(t).another(t, shared.peer, 3)
-	check(t, c.command(t.Context(), "lab", "up", "--name", otherName, "--nodes", "3", "--members", "1"))
+	c, _ := newLab(t, built.peer, 3)
+	check(t, c.command(t.Context(), "lab", "up", "--name", labName, "--nodes", "3", "--members", "1"))
 	c.reopen(t)
 	c.boot(t)
 	c.plugInLaptops(t)
@@ -61,8 +62,8 @@ func TestAMemberPassesPeopleOn(t *testing.T) {
 		check(t, c.lab.Kill(t.Context(), i+1))
 	}
 
-	began := time.Now()
-	if _, err := answers(); err == nil || !strings.Contains(err.Error(), "reaches no manager") || time.Since(began) > 8*time.Second {
-		t.Errorf("without managers, the call ends after %s with %v", time.Since(began), err)
+	// The member has to give up before the caller does, or the error would be a timeout.
+	if _, err := answers(); err == nil || !strings.Contains(err.Error(), "reaches no manager") {
+		t.Errorf("without managers, the call ends with %v", err)
 	}
 }

@@ -1,7 +1,8 @@
+//go:build system
+
 package e2e
 
 import (
-	"context"
 	"encoding/json"
 	"maps"
 	"net"
@@ -63,7 +64,6 @@ func (c *cluster) awaitSample(t *testing.T) {
 // Today's program boots the machine that a release left behind, with all its objects, history and data. It prints all
 // JSON keys and metrics that the release printed.
 func TestReleasedMachineBoots(t *testing.T) {
-	need(t)
 	machines, err := filepath.Glob(frozen + "/*/data.tar.gz")
 	if err != nil || len(machines) == 0 {
 		t.Fatalf("no release has a frozen machine (%v)", err)
@@ -90,19 +90,14 @@ func bootReleased(t *testing.T, release string) *cluster {
 	unlock, err := lock(name)
 	check(t, err)
 	t.Cleanup(func() { check(t, unlock()) })
-	check(t, shared.command(t.Context(), "lab", "down", "--name", name))
+	check(t, built.command(t.Context(), "lab", "down", "--name", name))
 
 	archives, err := filepath.Glob(release + "/*.tar.gz") // the manager's comes first
 	check(t, err)
-	l, err := lab.Open(lab.Config{Name: name, Nodes: len(archives), Program: shared.peer})
+	l, err := lab.Open(lab.Config{Name: name, Nodes: len(archives), Program: built.peer})
 	check(t, err)
-	c := &cluster{dir: shared.dir, peer: shared.peer, name: name, lab: l}
-	t.Cleanup(func() {
-		if t.Failed() {
-			c.printLogs()
-		}
-		check(t, l.Down(context.Background()))
-	})
+	c := &cluster{dir: built.dir, peer: built.peer, name: name, lab: l}
+	t.Cleanup(func() { c.end(t) })
 
 	for i, archive := range archives {
 		machine := filepath.Join(lab.DataDir, name, strconv.Itoa(i+1))

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -58,7 +60,7 @@ func TestOnePurgeEndsAPeerInTheForeground(t *testing.T) {
 
 // The lab can be removed even if containerd has died, because containers outlive it.
 func TestLabDownAfterContainerdDied(t *testing.T) {
-	c := need(t)
+	c := built
 	name := labName + "x"
 	down := func() {
 		if a := c.program(t, "", "lab", "down", "--name", name); a.code != 0 {

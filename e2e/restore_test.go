@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -18,7 +20,8 @@ func migrator(sql, then string) string {
 // A new version drops a column of a real database, and fails. One command brings back the old version with the old rows, although
 // the power is cut meanwhile. Another brings back the newer data.
 func TestRollbackWithData(t *testing.T) {
-	c, _ := needCores(t).another(t, shared.peer, 3)
+	takeCores(t)
+	c, _ := newLab(t, built.peer, 3)
 	c.boot(t)
 	database := postgres.spec("size: 200Mi")
 	c.apply(t, 1, "alice", join(database, migrator("create table if not exists people (id int, name text)", "touch /dev/shm/ready; sleep 1d")))

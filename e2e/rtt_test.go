@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -19,7 +21,6 @@ func TestRoundTripsBetweenAllMachines(t *testing.T) {
 	says(t, c.must(t, 2, "machine", "rtt", "m1", "m3", "-o", "json"), `"from": "m1"`, `"to": "m3"`, `"ms"`, `"from": "m3"`)
 	refuses(t, c.ask(t, 1, "", "machine", "rtt", "m1", "m9"), `no machine "m9"`)
 
-	// The tests before this one have kept the processors busy.
 	for n := 1; n <= machines; n++ {
 		if state := c.must(t, n, "status", fmt.Sprint("machine/m", n), "--net"); strings.Contains(state, " is far") {
 			t.Errorf("m%d finds a machine of its LAN far:\n%s", n, state)

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -127,7 +129,8 @@ func TestSecretReachesItsContainerOnly(t *testing.T) {
 
 // A changed variable restarts a deployment's pods without a failed request. A changed file reaches them with a signal.
 func TestChangedConfigRollsOut(t *testing.T) {
-	c := needCores(t)
+	takeCores(t)
+	c := need(t)
 	c.remove(t, "site/shop", "deployment/web", "config/web", "config/pages")
 	config := func(greeting, page string) string {
 		return join("kind: Config\nname: web\nspec: {values: {greeting: "+greeting+"}}\n", "kind: Config\nname: pages\nspec: {files: {index.html: "+page+"}}\n")

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -53,7 +55,7 @@ func TestShopExample(t *testing.T) {
 	if sched.Executor("site/shop", []string{"m1", "m2", "m3"}) != "m3" {
 		t.Fatal("the test expects that m3 orders the certificates while it is there")
 	}
-	c, dir := need(t).another(t, shared.peer, 2)
+	c, dir := newLab(t, built.peer, 2)
 	s := &shopLab{cluster: c, s3: s3mem.New(), spec: strings.Replace(string(readFile(t, "../examples/shop.yaml")), "20Gi", "200Mi", 1)}
 	if s.asked = 1; sched.Executor("site/shop", []string{"m1", "m2"}) == "m1" {
 		s.asked = 2
@@ -102,7 +104,7 @@ func (c *cluster) grow(t *testing.T, dir string) {
 	check(t, c.lab.Start(t.Context(), 3))
 }
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -205,7 +207,7 @@ func (s *shopLab) start(t *testing.T, images string) {
 	t.Setenv("SSL_CERT_FILE", roots)
 	t.Setenv("HTTPS_PROXY", proxyAt)
 	check(t, s.lab.Up(t.Context()))
-	all, err := lan.New(lan.Config{Name: otherName, Nodes: machines})
+	all, err := lan.New(lan.Config{Name: labName, Nodes: machines})
 	check(t, err)
 	check(t, all.Up(t.Context()))
 	for n := 1; n <= machines; n++ {

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -52,7 +54,6 @@ func TestASleepingPodOutlastsItsPeerAndItsMachine(t *testing.T) {
 }
 
 func TestEditsOfASleepingPod(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "edited")
 	c.apply(t, 1, "alice", sleeper("edited", "", ""))
@@ -90,7 +91,6 @@ func TestEditsOfASleepingPod(t *testing.T) {
 }
 
 func TestASidecarWakesFirst(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "pair")
 	sidecar := fmt.Sprintf(`}, proxy: {image: %[1]q, role: sidecar, args: [--listen, "[::1]:9090"], probes: {readiness: {tcp: 9090}}},
@@ -119,7 +119,6 @@ func TestASidecarWakesFirst(t *testing.T) {
 }
 
 func TestNoContainerWakesWhileTheProbeOfASidecarFails(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "tunnelled", "exit")
 	c.apply(t, 1, "alice", podSpec{name: "exit"}.String())
@@ -145,7 +144,6 @@ func TestNoContainerWakesWhileTheProbeOfASidecarFails(t *testing.T) {
 }
 
 func TestWhyOfAPodThatCannotWake(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "broken")
 	dir := filepath.Join(t.TempDir(), "files")
@@ -165,7 +163,6 @@ func TestWhyOfAPodThatCannotWake(t *testing.T) {
 }
 
 func TestAConnectionWaitsForAPodThatIsFallingAsleep(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "stubborn")
 	c.apply(t, 1, "alice", sleeper("stubborn", "", "stop: {signal: SIGHUP, grace: 3s},"))
@@ -179,7 +176,6 @@ func TestAConnectionWaitsForAPodThatIsFallingAsleep(t *testing.T) {
 }
 
 func TestAConnectionWaitsForTheProbeOfAWakingPod(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "slow", "needed")
 	c.apply(t, 1, "alice", podSpec{name: "needed"}.String())
@@ -205,7 +201,6 @@ func TestAConnectionWaitsForTheProbeOfAWakingPod(t *testing.T) {
 }
 
 func TestARolloutProbesThePodsThatItWakes(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "deployment/rolled")
 	spec := func(more string) string {

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -16,8 +18,6 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/oci/testimage"
 )
-
-// Most of these tests wait for pods to fall asleep, so they run in parallel unless they change or judge the whole cluster.
 
 // sleeper returns a pod on m2 that sleeps after a second. container and spec are further fields.
 func sleeper(name, container, spec string) string {
@@ -128,7 +128,6 @@ func TestAHundredRequestsWakeAPodOnceAndWriteNothing(t *testing.T) {
 }
 
 func TestAnAppWakesItsDatabase(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	counter := filepath.Join(t.TempDir(), "counter")
 	check(t, testimage.Compile(t.Context(), "..", "./e2e/testdata/counter", counter))
@@ -152,7 +151,6 @@ func TestAnAppWakesItsDatabase(t *testing.T) {
 }
 
 func TestAnOpenConnectionKeepsAPodAwake(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "busy")
 	c.apply(t, 1, "alice", sleeper("busy", `args: [--listen, "0.0.0.0:8080"]`, ""))
@@ -176,7 +174,6 @@ func TestAnOpenConnectionKeepsAPodAwake(t *testing.T) {
 }
 
 func TestEveryWayToAPodWakesIt(t *testing.T) {
-	t.Parallel()
 	c := need(t)
 	c.remove(t, "caller", "four", "clat", "aliased", "service/aliased")
 	only4 := `args: [--listen, "0.0.0.0:8080"], `

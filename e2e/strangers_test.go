@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -15,7 +17,8 @@ import (
 // A peer under attack by a host on its LAN needs at most half more memory than at rest. Meanwhile it admits a
 // machine, and serves.
 func TestStrangersCostLittle(t *testing.T) {
-	c := needCores(t)
+	takeCores(t)
+	c := need(t)
 	_, targets := c.serveWeb(t)
 	g := c.guest(t)
 	token := c.invite(t, 1)

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -169,6 +171,7 @@ func TestWaitTellsWhyWhenItsTimeIsOver(t *testing.T) {
 	c := need(t)
 	c.remove(t, "awaited")
 	c.apply(t, 1, "alice", podSpec{name: "awaited", image: "localhost/nosuch:1"}.String())
+	c.awaitWhy(t, 2, "awaited", "image on m")
 	a := c.ask(t, 2, "", "wait", "awaited", "--timeout", "500ms")
 	if a.code != 124 {
 		t.Errorf("wait: %v", a)

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -6,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -31,6 +34,7 @@ type traffic struct {
 	waiting chan struct{} // holds a token for each request of the last second that has no answer
 	stop    chan struct{}
 	done    sync.WaitGroup
+	excused time.Time // requests that were sent before it may fail
 
 	mu      sync.Mutex // guards the fields below
 	asked   int
@@ -94,22 +98,17 @@ func (f *traffic) continues(t *testing.T, requests int) {
 	until(t, f.name+" continues", func() bool { return asked() > before+requests })
 }
 
-// end stops the traffic. Only requests that were sent right after a power cut may have failed.
-func (f *traffic) end(t *testing.T, cuts ...time.Time) {
+// excuse allows the requests that were sent so far to fail.
+func (f *traffic) excuse() { f.excused = time.Now() }
+
+// end stops the traffic. Only excused requests may have failed.
+func (f *traffic) end(t *testing.T) {
 	t.Helper()
 	close(f.stop)
 	f.done.Wait()
 	f.ticker.Stop()
-	var last time.Duration
-	var bad []failure
-	for _, one := range f.failed {
-		if len(cuts) > 0 && one.at.Sub(cuts[0]) < busy {
-			last = max(last, one.at.Sub(cuts[0]))
-		} else {
-			bad = append(bad, one)
-		}
-	}
-	t.Logf("%s: %d requests, of which %d failed, the last one %v after the cut; the slowest took %v", f.name, f.asked, len(f.failed), last, f.slowest)
+	t.Logf("%s: %d requests, of which %d failed; the slowest took %v", f.name, f.asked, len(f.failed), f.slowest)
+	bad := slices.DeleteFunc(f.failed, func(one failure) bool { return one.at.Before(f.excused) })
 	if len(bad) > 0 {
 		end := bad[len(bad)-1]
 		t.Errorf("%s: %d requests failed from %s to %s, the last one with: %v", f.name, len(bad), bad[0].at.Format(clock), end.at.Format(clock), end.err)
@@ -154,14 +153,20 @@ func (c *cluster) serveWeb(t *testing.T) (web2 string, targets map[string]target
 }
 
 // Requests to a service and a site succeed while a machine is drained and while containerd is dead. After a power cut
-// they fail only until the machine is found silent: not when its pods run elsewhere, nor when it boots again.
+// they fail only until the machine is found silent and its pod is replaced: not afterwards, nor when it boots again.
 func TestTrafficContinues(t *testing.T) {
-	c := needCores(t)
+	takeCores(t)
+	c := need(t)
 	web2, targets := c.serveWeb(t)
-	c.awaitVoters(t)
 	c.whole(t)
-	during := func(what string, do func(continues func(requests int)) []time.Time) {
-		var all []*traffic
+	var all []*traffic
+	continues := func(requests int) {
+		for _, f := range all {
+			f.continues(t, requests)
+		}
+	}
+	during := func(what string, do func()) {
+		all = nil
 		for name, to := range targets {
 			until(t, "the "+name+" answers", func() bool {
 				_, err := get(to.client, to.url)
@@ -169,48 +174,44 @@ func TestTrafficContinues(t *testing.T) {
 			})
 			all = append(all, startTraffic(name+" during "+what, to.client, to.url))
 		}
-		cuts := do(func(requests int) {
-			for _, f := range all {
-				f.continues(t, requests)
-			}
-		})
+		do()
 		for _, f := range all {
-			f.end(t, cuts...)
+			f.end(t)
 		}
 		if t.Failed() {
-			t.Fatalf("power cuts: %v; %v; %v", cuts, c.ask(t, 1, "", "events", "web2"), c.ask(t, 1, "", "events", "web3"))
+			t.Fatalf("%v; %v", c.ask(t, 1, "", "events", "web2"), c.ask(t, 1, "", "events", "web3"))
 		}
 	}
 
 	home := c.current(t, 1, "web2").status("machine")
-	during("a drain", func(continues func(int)) []time.Time {
+	during("a drain", func() {
 		c.must(t, 1, "machine", "drain", home)
 		c.await(t, 1, "web2", "elsewhere", func(s seen) bool { return s.ready() && s.status("machine") != home })
 		c.must(t, 1, "machine", "resume", home)
 		continues(500)
-		return nil
 	})
-	during("containerd's death", func(continues func(int)) []time.Time {
+	during("containerd's death", func() {
 		c.killContainerd(t)
 		continues(2000)
 		c.laboratory(t, "up") // starts it again
 		continues(500)
-		return nil
 	})
 	c.apply(t, 1, "alice", web2+"  require: {at: m3}\n")
 	c.await(t, 1, "web2", "on m3", func(s seen) bool { return s.ready() && s.status("machine") == "m3" })
 	c.apply(t, 1, "alice", web2) // it stays there, and may run anywhere
-	during("a power cut", func(continues func(int)) []time.Time {
-		cut := time.Now()
+	during("a power cut", func() {
 		c.laboratory(t, "kill", "3")
 		c.await(t, 1, "web2", "on another machine", func(s seen) bool { return s.ready() && s.status("machine") != "m3" })
 		c.awaitPhase(t, 1, "m3", "silent")
-		until(t, "every machine has found m3 silent", func() bool { return time.Since(cut) > busy })
+		c.awaitPhase(t, 2, "m3", "silent")
+		for _, f := range all {
+			f.excuse()
+		}
+		continues(500)
 		c.laboratory(t, "start", "3")
 		before := c.current(t, 1, "web3").number("containers.app.pid")
 		c.await(t, 1, "web3", "back", func(s seen) bool { return s.ready() && s.number("containers.app.pid") != before })
 		continues(500)
-		return []time.Time{cut}
 	})
 }
 

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -45,7 +47,7 @@ func TestDataDirectoryThatCantBeUsed(t *testing.T) {
 }
 
 func TestPeerNeedsRoot(t *testing.T) {
-	c := need(t)
+	c := built
 	dir := filepath.Join(t.TempDir(), "data")
 	cmd := exec.CommandContext(t.Context(), c.peer, "up", "--data="+dir, "--listen-socket="+dir+".sock")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}

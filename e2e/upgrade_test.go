@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -94,9 +96,9 @@ func previousProgram(t *testing.T) string {
 // no container restarts, also when a version is broken. The release's program gives all commands, until the cluster gets
 // its first user, who begins another upgrade.
 func TestUpgradeUnderLoad(t *testing.T) {
-	needCores(t)
+	takeCores(t)
 	previous := previousProgram(t)
-	c, dir := shared.another(t, previous, 5)
+	c, dir := newLab(t, previous, 5)
 	c.peer = previous
 	next := filepath.Join(t.TempDir(), "peer")
 	if err := compile(t.Context(), next, "next"); err != nil {
@@ -146,7 +148,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		t.Error("m1 runs another program after a restart")
 	}
 	c.awaitSample(t)
-	c.addFirstUser(t).upgrades(t, releaseOf(t, key, "dev", readFile(t, shared.peer)))
+	c.addFirstUser(t).upgrades(t, releaseOf(t, key, "dev", readFile(t, built.peer)))
 	if after := c.processes(t); len(before) != 10 || !maps.Equal(before, after) {
 		t.Errorf("the containers were %v, and are %v", before, after)
 	}
@@ -154,17 +156,16 @@ func TestUpgradeUnderLoad(t *testing.T) {
 
 // While one machine runs a release that would ignore a field or a rank, the upgraded machine refuses them.
 func TestAnOlderMachineHoldsBackNewFeatures(t *testing.T) {
-	need(t)
 	older := filepath.Join(t.TempDir(), "peer")
 	check(t, compat.Build(t.Context(), "..", withoutLevels, older))
-	c, dir := shared.another(t, older, 2)
+	c, dir := newLab(t, older, 2)
 	c.peer = older
 	c.boot(t)
 	public, key := releasetest.Keys(t)
 	writeFile(t, filepath.Join(dir, "2/data/release.pub"), []byte(public.String()))
-	c.must(t, 2, "upgrade", releaseOf(t, key, "dev", readFile(t, shared.peer)), "--only=m2", "--check=1s")
+	c.must(t, 2, "upgrade", releaseOf(t, key, "dev", readFile(t, built.peer)), "--only=m2", "--check=1s")
 
-	c.peer = shared.peer
+	c.peer = built.peer
 	until(t, "m2 reaches m1", func() bool { return !strings.Contains(c.must(t, 2, "machine", "ls"), "silent") })
 	aliased := podSpec{name: "aliased", more: "  network: {alias: true}\n"}.String()
 	refuses(t, c.ask(t, 2, aliased, "apply", "-f", "-"), "is too old for spec.network.alias")
@@ -176,7 +177,7 @@ func TestAnOlderMachineHoldsBackNewFeatures(t *testing.T) {
 // addFirstUser turns users on, and waits until all machines have that. It returns the user's laptop.
 func (c *cluster) addFirstUser(t *testing.T) *laptop {
 	t.Helper()
-	c.peer = shared.peer
+	c.peer = built.peer
 	alice := c.laptop(t, "ed25519")
 	key := alice.publicKey()
 	until(t, "all machines are up, and accept users", func() bool { return c.ask(t, 3, "", "user", "add", "alice", "--key", key).code == 0 })
@@ -213,7 +214,7 @@ func TestNamesOutliveThePeer(t *testing.T) {
 
 // A machine is upgraded although all others are silent, also at the second try.
 func TestUpgradeOfTheLastMachine(t *testing.T) {
-	c, dir := need(t).another(t, shared.peer, 2)
+	c, dir := newLab(t, built.peer, 2)
 	next := filepath.Join(t.TempDir(), "peer")
 	public, key := releasetest.Keys(t)
 	c.boot(t)

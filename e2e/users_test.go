@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -24,19 +26,19 @@ type laptop struct {
 	env  []string
 }
 
-// withUsers returns a lab of its own for a test that turns users on, since that can't be undone.
+// withUsers returns a lab with laptops, for a test that turns users on.
 func withUsers(t *testing.T, nodes int) *cluster {
 	t.Helper()
-	c, _ := need(t).another(t, need(t).peer, nodes)
+	c, _ := newLab(t, built.peer, nodes)
 	c.boot(t)
 	c.plugInLaptops(t)
 	return c
 }
 
-// plugInLaptops adds the network namespace of the laptops to a lab that another has returned.
+// plugInLaptops adds the network namespace of the laptops to a lab that newLab has returned.
 func (c *cluster) plugInLaptops(t *testing.T) {
 	t.Helper()
-	wires, err := lan.New(lan.Config{Name: otherName, Nodes: c.lab.Nodes() + 1})
+	wires, err := lan.New(lan.Config{Name: labName, Nodes: c.lab.Nodes() + 1})
 	check(t, err)
 	check(t, wires.Up(t.Context()))
 }
@@ -113,7 +115,7 @@ func shopPod(name, container string) string {
 // The first user can only be added at a machine that knows all others.
 func TestMachinesKnowEachOtherAfterLabUp(t *testing.T) {
 	const nodes = 4
-	c, _ := need(t).another(t, need(t).peer, nodes)
+	c, _ := newLab(t, built.peer, nodes)
 	check(t, c.lab.Up(t.Context()))
 
 	for n := 1; n <= nodes; n++ {
@@ -140,7 +142,7 @@ func TestUsers(t *testing.T) {
 	added := c.ask(t, 2, "", "user", "add", "alice", "--key", alice.publicKey())
 	says(t, added.String(), "exit code 0", "stu1-", "user/alice added", "recovery key")
 	until(t, "the root key is gone", func() bool {
-		_, err := os.Stat(filepath.Join(lab.DataDir, otherName, "1/data/root.key"))
+		_, err := os.Stat(filepath.Join(lab.DataDir, labName, "1/data/root.key"))
 		return os.IsNotExist(err)
 	})
 

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -9,7 +11,7 @@ import (
 
 // The commands notice the mistakes that would cost data, or leave a volume stuck.
 func TestMistakesWithVolumes(t *testing.T) {
-	c, dir := need(t).another(t, shared.peer, 2)
+	c, dir := newLab(t, built.peer, 2)
 	c.boot(t)
 	backup := ", backup: {secret: backup, to: " + t.TempDir() + "}"
 	plan := func(spec string) string { return c.ask(t, 1, spec, "plan", "-f", "-").String() }

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -64,7 +66,8 @@ func (c *cluster) fill(t *testing.T, size int) {
 
 // Real databases under constant writes lose no acknowledged row.
 func TestDatabasesKeepTheirRows(t *testing.T) {
-	c, dir := needCores(t).another(t, shared.peer, 3)
+	takeCores(t)
+	c, dir := newLab(t, built.peer, 3)
 	c.boot(t)
 	c.apply(t, 1, "alice", join(postgres.spec(fmt.Sprintf("size: %dMi", 2*bulk()+200)), redis.spec("type: directory")))
 	pg, r := c.writer(t, postgres, 1), c.writer(t, redis, 1)

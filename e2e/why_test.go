@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -54,7 +56,7 @@ type group struct {
 // leastCauses is the minimum number of causes that the suite must have.
 const leastCauses = 60
 
-// groups returns the groups in the order in which they run. Those that break the lab come last.
+// groups returns the groups. Each gets a lab of its own.
 func groups() []group {
 	return []group{
 		{name: "pods", prepare: labelled, causes: append(podCauses(), probeCauses()...)},
@@ -70,11 +72,11 @@ func groups() []group {
 }
 
 func TestWhy(t *testing.T) {
-	c := need(t)
 	count := 0
 	for _, g := range groups() {
 		count += len(g.causes)
 		t.Run(g.name, func(t *testing.T) {
+			c := need(t)
 			if g.prepare != nil {
 				g.prepare(t, c)
 			}
@@ -215,7 +217,6 @@ func TestWhyOfWhatIsWell(t *testing.T) {
 	c.apply(t, 1, "alice", podSpec{name: "well", args: serve}.String())
 	s := c.awaitReady(t, 2, "well")
 	says(t, c.must(t, 2, "why", "well"), "converged: pod/well is ready on "+s.status("machine"), "as seen from m2")
-	// The lab reaches no resolver, which is a finding if a pod of an earlier test has asked for one.
 	says(t, c.must(t, 1, "why", "machine/m3", "-o", "json"), "converged", "machine/m3 is ready")
 	refuses(t, c.ask(t, 1, "", "why", "nobody"), "pod/nobody does not exist")
 	refuses(t, c.ask(t, 1, "", "status", "well@1"), "`peer analyze pod/well@1`", "`peer get pod/well --at 1`")
