@@ -16,10 +16,10 @@ TAGS    := grpcnotrace
 PROGRAM := bin/peer
 PREFIX  := /usr/local
 
-.PHONY: help build install release demo test apps vm-test lint portable bench sim lives fuzz soak generate clean
+.PHONY: help build install release demo test test-system apps vm-test lint portable bench sim lives fuzz soak generate clean
 
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile
 
 build: ## Build bin/peer
 	go build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/peer
@@ -37,9 +37,13 @@ release: ## Build Debian packages, and archives for Linux, macOS and Windows, in
 demo: ## Bring up three machines on this one and run the examples (calls sudo)
 	@examples/demo/run
 
-test: ## Run all tests (as root, or what needs it is skipped)
-	@scripts/packages test || [[ $$EUID -ne 0 ]]
+test: ## Run the tests that need only Go, and a sample of each simulation (SHUFFLE=on for a random order)
 	@scripts/test
+
+test-system: ## Run all other tests and seeds (root; installs Debian packages)
+	@[[ $$EUID -eq 0 ]] || { echo 'These tests need root. Run: sudo env "PATH=$$PATH" make test-system' >&2; exit 1; }
+	@scripts/packages test
+	@scripts/test system
 
 APPS := .
 apps: ## Run real software from its Compose files, or the tests that match APPS (root; needs micromamba)
@@ -53,10 +57,10 @@ vm-test: ## Install, reboot, upgrade and restore three virtual machines (root; D
 lint: ## Check format, vet, staticcheck, the project's own rules, and the dashboard's JavaScript
 	@unformatted=$$(gofmt -l . | grep -v node_modules || true); \
 	  if [[ -n $$unformatted ]]; then echo "Not formatted (run gofmt -w):"; echo "$$unformatted"; exit 1; fi
-	go vet -tags apps ./...
+	go vet -tags apps,system ./...
 	go vet -tags planted ./sim
-	go tool staticcheck -tags apps ./...
-	go test -count=1 ./internal/dev/lint
+	go tool staticcheck -tags apps,system ./...
+	go test -count=1 -tags system ./internal/dev/lint
 	scripts/web lint
 
 # Each target compiles all libraries again, so the default has each system and each processor once, without optimisation.
@@ -90,9 +94,9 @@ lives: ## Measure what remains of EDITS=100000, STARTS=10000 of a peer, and MACH
 ROUNDS := 1000
 soak: ## Kill and cut apart peers while people write, and rot a peer's disk, ROUNDS=1000 times each (root)
 	@scripts/packages test
-	ROUNDS=$(ROUNDS) go test -count=1 -timeout 0 -v ./internal/dev/soak
+	ROUNDS=$(ROUNDS) go test -count=1 -timeout 0 -v -tags system ./internal/dev/soak
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
-	  go test -count=1 -timeout 0 -v -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
+	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
 
 generate: ## Generate code from api/v1/starling.proto, and compile the programs in C
 	go run ./internal/dev/gen

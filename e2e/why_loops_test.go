@@ -154,7 +154,8 @@ func detachedCauses() []cause {
 	return []cause{
 		{
 			name: "custom loop slow", verdict: "progressing", stage: slowScans, pod: podSpec{args: serve},
-			says: `: scan:image has been running on m\d for [\d.]+m?s, and may take until [\d:]+; it usually takes [\d.]+s \(the median of \d+ runs\)`,
+			says: `: scan:image has been running on m\d for [\d.]+m?s, and may take until [\d:]+; ` +
+				`it usually takes [\d.]+s \(the median of \d+ runs\)`,
 			todo: "Check the program of loop scan on m", step: "scan:image is running on m",
 		}, {
 			name: "custom loop disconnected", pod: podSpec{args: serve},

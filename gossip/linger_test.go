@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -91,4 +92,33 @@ func TestDoubtsReachNeighboursAndFollowFailedDials(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(keyID(3))
+}
+
+func TestSilentConnectionIsFoundDead(t *testing.T) {
+	var mu sync.Mutex
+	cut := false
+	filter := func(crdt.MachineID) bool { mu.Lock(); defer mu.Unlock(); return !cut }
+	set := func(v bool) { mu.Lock(); defer mu.Unlock(); cut = v }
+	b, trust := &book{}, admit(1, 2, 3, 4)
+
+	// These two tolerate silence, and show that the cut itself ends no connection.
+	tolerant := func(c *TransportConfig) { c.Filter, c.Timing.DeadAfter = filter, time.Hour }
+	s3, s4 := startStream(t, 3, b, trust, tolerant), startStream(t, 4, b, trust, tolerant)
+	s3.SetPeers([]crdt.MachineID{keyID(4)})
+	s3.waitUp(t, keyID(4), true)
+	s4.waitUp(t, keyID(3), true)
+
+	s1 := startStream(t, 1, b, trust, func(c *TransportConfig) { c.Filter = filter })
+	s2 := startStream(t, 2, b, trust, func(c *TransportConfig) { c.Filter = filter })
+	s1.SetPeers([]crdt.MachineID{keyID(2)})
+	s1.waitUp(t, keyID(2), true)
+	s2.waitUp(t, keyID(1), true)
+	set(true)
+	s1.waitUp(t, keyID(2), false)
+	s2.waitUp(t, keyID(1), false)
+	if len(s3.Connected()) == 0 {
+		t.Error("the cut ends a connection, and not by silence")
+	}
+	set(false)
+	s1.waitUp(t, keyID(2), true)
 }

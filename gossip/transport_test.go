@@ -278,28 +278,6 @@ func TestRestartedPeerIsConnectedAgain(t *testing.T) {
 	}
 }
 
-func TestSilentConnectionIsFoundDead(t *testing.T) {
-	var mu sync.Mutex
-	cut := false
-	filter := func(crdt.MachineID) bool { mu.Lock(); defer mu.Unlock(); return !cut }
-	set := func(v bool) { mu.Lock(); defer mu.Unlock(); cut = v }
-	b, trust := &book{}, admit(1, 2)
-	s1 := startStream(t, 1, b, trust, func(c *TransportConfig) { c.Filter = filter })
-	s2 := startStream(t, 2, b, trust, func(c *TransportConfig) { c.Filter = filter })
-	s1.SetPeers([]crdt.MachineID{keyID(2)})
-	s1.waitUp(t, keyID(2), true)
-	s2.waitUp(t, keyID(1), true)
-	start := time.Now()
-	set(true)
-	s1.waitUp(t, keyID(2), false)
-	s2.waitUp(t, keyID(1), false)
-	if d := time.Since(start); d < s1.cfg.Timing.DeadAfter/2 {
-		t.Errorf("found dead after %v already: not by silence", d)
-	}
-	set(false)
-	s1.waitUp(t, keyID(2), true)
-}
-
 func TestBrokenFramesEndTheConnection(t *testing.T) {
 	b, trust := &book{}, admit(1, 2)
 	s1, s2 := startStream(t, 1, b, trust, nil), startStream(t, 2, b, trust, nil)

@@ -1,3 +1,5 @@
+//go:build system
+
 package oci
 
 import (
@@ -17,6 +19,7 @@ func TestTellsAnExitWithItsLastWords(t *testing.T) {
 	f := newFixture(t)
 	exits := f.watch()
 	spec := app("exit", "7", "first words", "last words")
+	began := time.Now()
 	f.ensure(spec)
 	e := f.next(exits)
 	if e.PodID != f.pod.ID || e.Container != "app" || e.Code != 7 || e.OOM {
@@ -26,7 +29,7 @@ func TestTellsAnExitWithItsLastWords(t *testing.T) {
 	if want := []string{"exiting with 7", "first words", "last words"}; !slices.Equal(e.LastLines, want) {
 		t.Errorf("the last lines were %q, want %q", e.LastLines, want)
 	}
-	if since := time.Since(e.At); since < 0 || since > time.Minute {
+	if e.At.Before(began) || e.At.After(time.Now()) {
 		t.Errorf("it ended at %v", e.At)
 	}
 }

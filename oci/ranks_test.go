@@ -1,14 +1,18 @@
+//go:build system
+
 package oci
 
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci/imagestore"
 )
 
@@ -80,14 +84,20 @@ func TestAMemberCannotHoldUpAPull(t *testing.T) {
 	holder := newNode(t, "a")
 	want := holder.push(t, 1)
 	slow := holder.through(t, func(w http.ResponseWriter, r *http.Request, body []byte) {
-		if len(body) > layerSize {
-			<-r.Context().Done()
+		if len(body) <= layerSize {
+			w.Write(body)
+			return
 		}
-		w.Write(body)
+		for piece := range slices.Chunk(body, 16<<10) { // enough not to count as stalled
+			w.Write(piece)
+			if !wake.After(r.Context(), time.Second) {
+				return
+			}
+		}
 	})
 
-	n, began := newNode(t, "b", untrusted(slow)), time.Now()
-	if _, err := n.Images().Ensure(n.ctx, "localhost/app@"+want); err == nil || time.Since(began) > 25*time.Second {
-		t.Errorf("after %s, the pull ends with %v", time.Since(began), err)
+	n := newNode(t, "b", untrusted(slow))
+	if _, err := n.Images().Ensure(n.ctx, "localhost/app@"+want); err == nil || n.ctx.Err() != nil {
+		t.Errorf("the pull does not give up by itself, but ends with %v", err)
 	}
 }

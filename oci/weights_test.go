@@ -1,11 +1,6 @@
 package oci
 
-import (
-	"fmt"
-	"testing"
-
-	"github.com/containerd/cgroups/v3"
-)
+import "testing"
 
 func TestWeightsAreProportionalWithinTheKernelsRange(t *testing.T) {
 	for cpu, want := range map[int64][2]int64{0: {51, 5}, 1: {51, 5}, 300: {307, 30}, 1200: {1228, 120}, 512_000: {262_144, 10_000}} {
@@ -15,29 +10,4 @@ func TestWeightsAreProportionalWithinTheKernelsRange(t *testing.T) {
 			t.Errorf("%dm weigh %d and %d, want %v", cpu, v1, v2, want)
 		}
 	}
-}
-
-// wantWeights checks the weights of cgroups, by their paths below the pod's.
-func (f *fixture) wantWeights(want map[string]int64) {
-	f.t.Helper()
-	unified := cgroups.Mode() == cgroups.Unified
-	for below, cpu := range want {
-		file, weight := weightSetting(cpu, unified)
-		path := controlPath(cgroupRoot, podCgroup(f.cfg.Namespace, f.pod.ID)+below, file, unified)
-		if got, err := readKernelFile(path); got != fmt.Sprintln(weight) {
-			f.t.Errorf("%s is %q, want %d (%v)", path, got, weight, err)
-		}
-	}
-}
-
-func TestPodsAndContainersWeighAsMuchAsTheyReserve(t *testing.T) {
-	f := newFixture(t)
-	large, small, free := app("wait"), app("wait"), app("wait")
-	large.Name, large.CPU = "large", 1200
-	small.Name, small.CPU = "small", 300
-	f.ensure(large, small, free)
-	f.wantWeights(map[string]int64{"/": 1500, "/large": 1200, "/small": 300, "/app": 0})
-
-	f.ensure(free)
-	f.wantWeights(map[string]int64{"/": 0})
 }

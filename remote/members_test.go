@@ -1,9 +1,7 @@
 package remote
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
@@ -15,11 +13,5 @@ func TestAContextLeavesOutMembers(t *testing.T) {
 	}}, []Host{"root@m1"})
 	if !slices.Equal(got.Hosts, []Host{"root@m1", "root@192.0.2.3"}) {
 		t.Errorf("the hosts are %v", got.Hosts)
-	}
-}
-
-func TestAClusterDoesNotBeginWithAMember(t *testing.T) {
-	if _, err := create(t, Installer{Say: t.Logf, Member: true}, "peer", ""); !strings.Contains(fmt.Sprint(err), "needs a manager") {
-		t.Error(err)
 	}
 }

@@ -73,7 +73,7 @@ func stopped(i int, target string) peer.Edit {
 // TestWrongClaims runs storms in which machines often boot with a wrong date, write the largest
 // possible numbers, and write in the name of others.
 func TestWrongClaims(t *testing.T) {
-	each(number(t, "FIRST", 1), number(t, "SEEDS", 10), func(seed uint64) {
+	each(number(t, "FIRST", 1), number(t, "SEEDS", sampled(10)), func(seed uint64) {
 		_, err := run(short(seed), hooks{weather: func(w *weather) { w.misdate, w.overreach, w.impersonate = 4*time.Second, 2*time.Second, time.Second }})
 		report(t, err)
 	})

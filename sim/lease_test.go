@@ -35,7 +35,7 @@ func leaseStorm(t *testing.T, seed uint64, h hooks) (Figures, error) {
 // TestLeasedPodRunsOnce checks invariant 7 at every start of a leased pod.
 func TestLeasedPodRunsOnce(t *testing.T) {
 	all := newFigures()
-	for seed := range uint64(24) {
+	for seed := range sampled(24) {
 		f, err := leaseStorm(t, seed, hooks{})
 		if err != nil {
 			t.Errorf("seed %d: %v", seed, err)
@@ -45,7 +45,7 @@ func TestLeasedPodRunsOnce(t *testing.T) {
 	for _, what := range []string{
 		"the voters change", "a lease is granted", "a guard kills", "a machine without its lease waits", "a leased pod is taken over",
 	} {
-		if all.Sometimes[what] == 0 {
+		if all.Sometimes[what] == 0 && !testing.Short() {
 			t.Errorf("%s: never", what)
 		}
 	}
@@ -110,7 +110,7 @@ func TestUnguardedLeaseIsFound(t *testing.T) {
 // TestOneMemberTakesNoQuorum makes members claim repeatedly to be the only voter, while leases are
 // taken and machines fail.
 func TestOneMemberTakesNoQuorum(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range sampled(12) {
 		_, err := run(short(seed), hooks{weather: func(w *weather) { w.usurp, w.leased = 2*time.Second, 0.8 }})
 		report(t, err)
 	}

@@ -132,7 +132,7 @@ func heap() int {
 // memory. Results of steps are compacted.
 func TestManyEdits(t *testing.T) {
 	l := newLife(t)
-	l.live(int(number(t, "EDITS", 1000)), sizes{disk: 300}, func(i int) {
+	l.live(int(number(t, "EDITS", sampled(1000))), sizes{disk: 300}, func(i int) {
 		e := peer.Edit{Kind: peer.EditApply, Key: api.Key{Kind: "Config", Namespace: "default", Name: fmt.Sprintf("c%d", i%100)}}
 		e.Fields = api.Fields{"spec.values.COUNT": api.Str(fmt.Sprint(i))}
 		if i%10 == 0 {
@@ -167,7 +167,7 @@ func TestManyStarts(t *testing.T) {
 func TestManyMachines(t *testing.T) {
 	l := newLife(t)
 	const place = 3
-	machines := int(number(t, "MACHINES", 20))
+	machines := int(number(t, "MACHINES", sampled(20)))
 	rounds := min(machines, int(number(t, "NEWCOMERS", 10)))
 	group := machines / rounds
 	join := func(number int, install func(records [][]byte) *machine) {

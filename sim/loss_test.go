@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -274,9 +272,8 @@ func topicOf(st loss.Statement) string {
 
 // LOSSES sets the number of clusters.
 func TestEveryStatementOfALossPlanHolds(t *testing.T) {
-	clusters, _ := strconv.Atoi(os.Getenv("LOSSES"))
 	counts := map[string]int{}
-	for seed := range uint64(cmp.Or(clusters, 100)) {
+	for seed := range number(t, "LOSSES", sampled(100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			statements, _ := checkLoss(t, seed)
 			for _, st := range statements {
@@ -295,7 +292,7 @@ func TestEveryStatementOfALossPlanHolds(t *testing.T) {
 		"back", "waits", "nowhere", "stops", "ends",
 		"waits: image", "waits: secret", "waits: share", "waits: link", "only there: image", "only there: address",
 	} {
-		if counts[topic] == 0 {
+		if counts[topic] == 0 && !testing.Short() {
 			t.Errorf("no statement says %q", topic)
 		}
 	}

@@ -218,7 +218,7 @@ func TestRollbackWithDataFetchesAVolumeThatHasMoved(t *testing.T) {
 
 // The power of one machine or of all is cut at a random stage, for less than the pods' grace.
 func TestRollbackWithDataResumesAfterAPowerCut(t *testing.T) {
-	for seed := range uint64(16) {
+	for seed := range sampled(16) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newShop(t, seed)
 			r := s.random.volumes

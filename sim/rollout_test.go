@@ -18,7 +18,7 @@ const rolloutSeeds = 500
 func TestRollouts(t *testing.T) {
 	all := newFigures()
 	var mu sync.Mutex // guards all
-	first, n := number(t, "FIRST", 1), number(t, "SEEDS", rolloutSeeds)
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", sampled(rolloutSeeds))
 	each(first, n, func(seed uint64) {
 		cfg := short(seed)
 		r, err := run(cfg, hooks{weather: func(w *weather) { w.roll = true }})
@@ -39,7 +39,7 @@ func TestRollouts(t *testing.T) {
 // make it count as available.
 func TestAnEditOvertakesTheRestartThatItUndoes(t *testing.T) {
 	image := specs.ImageGood + "@sha256:" + strings.Repeat("0", 64) // so that only the step container has to run
-	each(1, 10, func(seed uint64) {
+	each(1, sampled(10), func(seed uint64) {
 		w, err := quietWorld(seed)
 		if err != nil {
 			t.Error(err)

@@ -9,7 +9,7 @@ import (
 // TestSeeds runs SEEDS seeds from FIRST on, once each. A seed has from PEERS to MOST machines, and a
 // storm of STORM seconds.
 func TestSeeds(t *testing.T) {
-	first, n := number(t, "FIRST", 1), number(t, "SEEDS", 2)
+	first, n := number(t, "FIRST", 1), number(t, "SEEDS", sampled(2))
 	least, most, storm := number(t, "PEERS", 7), number(t, "MOST", 40), number(t, "STORM", 30)
 	for seed := first; seed < first+n; seed++ {
 		began := processorTime(t)
@@ -25,7 +25,7 @@ func withVolumes(seed uint64) Config {
 
 // TestVolumeSeeds moves and copies volumes under all faults. FIRST and SEEDS select the seeds.
 func TestVolumeSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", 200)
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(200))
 	var mu sync.Mutex // guards total
 	try := func(seed uint64) {
 		r, err := Run(withVolumes(seed))

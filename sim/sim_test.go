@@ -31,11 +31,19 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
+// sampled returns how many of n seeds or events a test runs: all, or with -short one in a hundred.
+func sampled(n uint64) uint64 {
+	if testing.Short() {
+		return max(n/100, 1)
+	}
+	return n
+}
+
 // TestShortSeeds runs many short seeds, each twice to compare the traces, and checks that they
 // reached every fault and every recovery path. The environment variables FIRST and SEEDS select the
 // seeds.
 func TestShortSeeds(t *testing.T) {
-	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", 500)
+	total, first, n := newFigures(), number(t, "FIRST", 1), number(t, "SEEDS", sampled(500))
 	begin := time.Now()
 	var mu sync.Mutex // guards total
 	each(first, n, func(seed uint64) {
@@ -215,7 +223,7 @@ var regressions = []struct {
 
 // TestRegressions repeats the seeds that once found a bug.
 func TestRegressions(t *testing.T) {
-	each(1, uint64(len(regressions)), func(i uint64) {
+	each(1, sampled(uint64(len(regressions))), func(i uint64) {
 		r := regressions[i-1]
 		if _, err := runRecorded(r.cfg); err != nil {
 			t.Errorf("once: %s", r.bug)
@@ -227,7 +235,7 @@ func TestRegressions(t *testing.T) {
 // TestSameSeedSameTrace checks invariant 13.
 func TestSameSeedSameTrace(t *testing.T) {
 	hashes := map[string]uint64{}
-	for seed := uint64(1); seed <= 8; seed++ {
+	for seed := uint64(1); seed <= sampled(8); seed++ {
 		r, err := RunTwice(short(seed))
 		report(t, err)
 		if other, twice := hashes[r.TraceHash]; twice {

@@ -119,11 +119,14 @@ func printContents(dir string) error {
 	return s.Close()
 }
 
-// rounds returns how often to run a random test: normal, unless the environment variable
-// env is set.
+// rounds returns how often to run a random test: normal, or a tenth of it with -short, unless the
+// environment variable env is set.
 func rounds(t *testing.T, env string, normal int) int {
 	t.Helper()
 	text := os.Getenv(env)
+	if text == "" && testing.Short() {
+		return max(normal/10, 1)
+	}
 	if text == "" {
 		return normal
 	}

@@ -88,7 +88,7 @@ func TestBitFlips(t *testing.T) {
 		}
 	}
 	t.Logf("%d flips: %d detected, %d harmless", n, detected, n-detected)
-	if detected == 0 {
+	if detected == 0 && !testing.Short() { // a few flips may all be harmless
 		t.Error("no flip was detected, so the test harms nothing")
 	}
 }

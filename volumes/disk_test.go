@@ -1,3 +1,5 @@
+//go:build system
+
 package volumes
 
 import (
@@ -26,13 +28,6 @@ type home struct {
 	volume host.Volume
 	data   *record.Data
 	disk   disk
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func sizedHome(t *testing.T, size int64) *home {

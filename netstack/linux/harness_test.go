@@ -1,3 +1,5 @@
+//go:build system
+
 package linux_test
 
 import (
@@ -186,13 +188,6 @@ func reaches(t testing.TB, path string, to netip.AddrPort, want netip.Addr) {
 	seen, err := ask(t, path, to)
 	if err != nil || seen != want {
 		t.Fatalf("from %s to %s: seen as %v, %v; want %v", filepath.Base(path), to, seen, err, want)
-	}
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build system
+
 package linux_test
 
 import (

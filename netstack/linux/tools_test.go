@@ -1,9 +1,10 @@
+//go:build system
+
 package linux_test
 
 import (
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/netip"
 	"os"
@@ -97,8 +98,6 @@ func ping(t testing.TB, path string, to netip.Addr, size int) error {
 		}
 	}
 }
-
-func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // repeatedSYNs returns how often TCP in a namespace has repeated the first packet of a connection.
 func repeatedSYNs(t testing.TB, path string) string {

@@ -1,3 +1,5 @@
+//go:build system
+
 package wireguard
 
 import (
@@ -8,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,27 +22,6 @@ const patience = 15 * time.Second
 
 // handshakePatience outlasts two handshakes that cross, after which WireGuard may wait 15 seconds before it tries again.
 const handshakePatience = 40 * time.Second
-
-// machine is a machine with a device, in its own network namespace.
-type machine struct {
-	t       testing.TB
-	name    string
-	path    string
-	address netip.Addr // on the LAN
-	inside  netip.Addr // the address behind the tunnel
-	private Key
-	paths   Paths // for the next start; may be nil
-	device  *Device
-	current atomic.Pointer[Device] // device, for other goroutines
-	stop    func()
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func space(t testing.TB, name string) string {
 	t.Helper()

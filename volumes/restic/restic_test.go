@@ -1,3 +1,5 @@
+//go:build system
+
 package restic
 
 import (
@@ -21,13 +23,6 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 )
-
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := cmp.Or(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
 
 func s3(t *testing.T, secret map[string]string) string {
 	backend := s3mem.New()

@@ -1,5 +1,5 @@
-// Package soak puts real peers under stress for many rounds, and fails if they lose anything. Most tests share
-// one lab of three machines, whose peers keep their logs in a real store and communicate over real sockets.
+// Package soak puts real peers under stress for many rounds, and fails if they lose anything. Two tests each start
+// a lab of three machines, whose peers keep their logs in a real store and communicate over real sockets.
 //
 //   - TestKilledWriters kills a peer with SIGKILL while people write to it. After the restart, all acknowledged
 //     writes are there.

@@ -1,3 +1,5 @@
+//go:build system
+
 package soak
 
 import (
@@ -5,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"starling.dev/starling/lab"
+	"starling.dev/starling/oci/testimage"
 )
 
 // labName is the name of the lab. For two runs at once, set STARLING_SOAK to another name.
@@ -21,47 +23,10 @@ var labName = cmp.Or(os.Getenv("STARLING_SOAK"), "soak")
 
 const machines = 3
 
-// field is the lab that all tests share.
+// field is the lab of one test.
 type field struct {
 	program string
 	lab     *lab.Lab
-}
-
-// shared is set by TestMain. It is nil without root.
-var shared *field
-
-func TestMain(m *testing.M) { os.Exit(runAll(m)) }
-
-func runAll(m *testing.M) (code int) {
-	if os.Geteuid() != 0 {
-		return m.Run() // the tests that need root skip
-	}
-	dir, err := os.MkdirTemp("", "starling-soak-")
-	if err != nil {
-		return failed(err)
-	}
-	defer os.RemoveAll(dir)
-	f := &field{program: filepath.Join(dir, "peer")}
-	build := exec.Command("go", "build", "-o", f.program, "../../../cmd/peer")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if printed, err := build.CombinedOutput(); err != nil {
-		return failed(fmt.Errorf("build the program: %w\n%s", err, printed))
-	}
-	defer func() {
-		if err := f.run("lab", "down", "--name", labName); err != nil {
-			code = failed(err)
-		}
-	}()
-	if err := f.up(); err != nil {
-		return failed(err)
-	}
-	shared = f
-	return m.Run()
-}
-
-func failed(err error) int {
-	fmt.Fprintln(os.Stderr, "soak:", err)
-	return 1
 }
 
 func (f *field) up() (err error) {
@@ -86,66 +51,25 @@ func (f *field) run(args ...string) error {
 	return nil
 }
 
-// need returns the lab, or skips the test.
+// need builds the program, and starts a lab until the test ends.
 func need(t *testing.T) *field {
 	t.Helper()
-	if shared == nil {
+	if os.Geteuid() != 0 {
 		t.Skip("a lab makes network namespaces: run this as root")
 	}
-	return shared
-}
-
-// rounds returns the number of rounds for a test: ROUNDS, or else few.
-func rounds(t *testing.T, few int) int {
-	t.Helper()
-	text := os.Getenv("ROUNDS")
-	if text == "" {
-		return few
+	f := &field{program: filepath.Join(t.TempDir(), "peer")}
+	if err := testimage.Compile(t.Context(), "../../..", "./cmd/peer", f.program); err != nil {
+		t.Fatal(err)
 	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 {
-		t.Fatalf("ROUNDS=%q is no number of rounds", text)
-	}
-	return n
-}
-
-// draws returns the random source of a test. It logs the seed if the test fails.
-func draws(t *testing.T) *rand.Rand {
-	t.Helper()
-	seed := uint64(time.Now().UnixNano())
 	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the seed of the draws was %d", seed)
+		if err := f.run("lab", "down", "--name", labName); err != nil {
+			t.Error(err)
 		}
 	})
-	return rand.New(rand.NewPCG(seed, 0))
-}
-
-// until waits until holds returns nil. It fails the test after a minute.
-func until(t *testing.T, what string, holds func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for {
-		err := holds()
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: not within a minute: %v", what, err)
-		case <-time.After(20 * time.Millisecond):
-		}
+	if err := f.up(); err != nil {
+		t.Fatal(err)
 	}
-}
-
-// pause waits, so that the writers can write for a while.
-func pause(t *testing.T, d time.Duration) {
-	t.Helper()
-	select {
-	case <-t.Context().Done():
-	case <-time.After(d):
-	}
+	return f
 }
 
 // whole waits until all machines have the same state, and returns its hash.

@@ -1,3 +1,5 @@
+//go:build system
+
 package soak
 
 import (
@@ -89,14 +91,6 @@ func TestCutAndHealed(t *testing.T) {
 		progress(t, round+1, n)
 	}
 	report(t, n, writers)
-}
-
-// progress logs how far a long run is.
-func progress(t *testing.T, round, of int) {
-	t.Helper()
-	if round%25 == 0 && round < of {
-		t.Logf("%d rounds of %d", round, of)
-	}
 }
 
 // report logs a summary of a test. It fails the test if there were too few writes.

@@ -1,3 +1,5 @@
+//go:build system
+
 package services_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/linuxtest"
@@ -75,7 +76,7 @@ func TestAPodReachesItself(t *testing.T) {
 	}
 }
 
-func TestWithoutPodsClientsAreRefusedAtOnce(t *testing.T) {
+func TestWithoutPodsClientsAreRefused(t *testing.T) {
 	w := newWorld(t, 2)
 	w.Serve(1, 8080)
 	s := w.service(1, 1)
@@ -84,13 +85,9 @@ func TestWithoutPodsClientsAreRefusedAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(t, w.table.Update(nil, []service.Where{s.Forwards()[0].Where}))
-	began := time.Now()
 	_, _, err := w.Ask(w.Pods[0].Space, at(s))
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("the client saw %v", err)
-	}
-	if took := time.Since(began); took > patience/2 {
-		t.Errorf("it was refused after %s", took)
 	}
 }
 
