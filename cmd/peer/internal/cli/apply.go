@@ -23,7 +23,7 @@ func applyCommand(c *cli) *cobra.Command {
 			if err := knownOutput(output); err != nil {
 				return err
 			}
-			specs, edits, err := c.readEdits(cmd.Context(), from)
+			specs, edits, err := readEdits(cmd.Context(), c, from)
 			if err != nil {
 				return err
 			}

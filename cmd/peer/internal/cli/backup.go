@@ -3,20 +3,15 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/backup"
 	"starling.dev/starling/internal/base/progress"
 	"starling.dev/starling/remote"
 )
-
-const passphraseEnv = "STARLING_PASSPHRASE"
 
 func backupCommand(c *cli) *cobra.Command {
 	var keys []string
@@ -116,43 +111,4 @@ func fileArg(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("name the file: %s", cmd.UseLine())
 	}
 	return nil
-}
-
-// passphrase reads a passphrase from the environment or the terminal.
-func (c *cli) passphrase(prompt string) (string, error) {
-	if given := c.env(passphraseEnv); given != "" {
-		return given, nil
-	}
-	return c.term.askHidden(prompt)
-}
-
-// askHidden reads a line from the terminal without showing it.
-func (t *terminal) askHidden(prompt string) (string, error) {
-	defer t.meter.Hold()()
-
-	tty, err := os.OpenFile(keyboardFile, os.O_RDWR, 0)
-	if err != nil {
-		return "", errors.New("there is no terminal to ask for a passphrase; set $" + passphraseEnv)
-	}
-	defer tty.Close()
-	screen, err := os.OpenFile(screenFile, os.O_WRONLY, 0)
-	if err != nil {
-		return "", err
-	}
-	defer screen.Close()
-
-	before, err := term.MakeRaw(int(tty.Fd())) // so that Ctrl-C ends the input
-	if err != nil {
-		return "", err
-	}
-	defer term.Restore(int(tty.Fd()), before)
-	both := struct {
-		io.Reader
-		io.Writer
-	}{tty, screen}
-	typed, err := term.NewTerminal(both, "").ReadPassword(prompt + ": ")
-	if err != nil {
-		return "", &exitStatus{code: exitInterrupted}
-	}
-	return typed, nil
 }

@@ -120,3 +120,23 @@ func (c *completer) names(cmd *cobra.Command, kind, begun string) ([]string, cob
 func startingWith(begun string, words []string) []string {
 	return slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.HasPrefix(w, begun) })
 }
+
+// targetField is the target that an object should reach.
+const targetField = "lifecycle.target"
+
+// targetDeleted is a target of every kind.
+const targetDeleted = "deleted"
+
+// targetsOf returns the targets of a kind that people can switch to.
+func (c *completer) targetsOf(ctx context.Context, kind string) []string {
+	f, _ := c.keys.known(ctx).FieldOf(kind, targetField)
+	return append(f.Enum[:len(f.Enum):len(f.Enum)], targetDeleted)
+}
+
+// rollArgs completes a deployment, then a percentage or action.
+func (c *completer) rollArgs(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+	if len(args) != 1 {
+		return c.names(cmd, "Deployment", begun)
+	}
+	return startingWith(begun, []string{"0%", "10%", "50%", "100%", "abort", "pause"}), cobra.ShellCompDirectiveNoFileComp
+}

@@ -18,9 +18,9 @@ func onWorkstation(t *testing.T, line string) outcome {
 	t.Helper()
 	var out, errs buffer
 	env := map[string]string{"HOME": t.TempDir(), "PEER_SOCKET": filepath.Join(t.TempDir(), "none.sock")}
-	c := newCLI(Build{}, &terminal{in: strings.NewReader(""), out: &out, errs: &errs}, func(name string) string { return env[name] })
-	c.computer = workstation{}
-	code := c.execute(t.Context(), strings.Fields(line))
+	term := &terminal{in: strings.NewReader(""), out: &out, errs: &errs}
+	c := newCLI(Build{}, term, func(name string) string { return env[name] }, workstation{})
+	code := runLine(t.Context(), c, strings.Fields(line))
 	return outcome{code, out.String(), errs.String()}
 }
 
@@ -30,8 +30,10 @@ func TestAWorkstationNamesTheCommandsThatNeedLinux(t *testing.T) {
 	for _, cmd := range root.Commands() {
 		onWorkstation(t, cmd.Name()+" up --data /x").wantErr(t, exitError, "`peer "+cmd.Name()+"` runs on Linux machines only")
 	}
-	if len(root.Commands()) != len(linuxOnly) {
-		t.Errorf("Linux has %d commands of its own, but a workstation knows %v", len(root.Commands()), linuxOnly)
+	standIns := &cobra.Command{}
+	workstation{}.addCommands(nil, standIns)
+	if len(root.Commands()) != len(standIns.Commands()) {
+		t.Errorf("Linux has %d commands of its own, but a workstation knows %d", len(root.Commands()), len(standIns.Commands()))
 	}
 
 	onWorkstation(t, "restore shop.backup").wantErr(t, exitError, "Linux machines only; name them")
@@ -72,14 +74,6 @@ func TestOnlySignedReleasesAreInstalled(t *testing.T) {
 	amd, arm := archive("amd64", "amd", "amd"), archive("arm64", "arm", "arm")
 	text, _ := public.MarshalText()
 	keyFile := write(t, "minisign.pub", string(text))
-
-	for given, build := range map[string]Build{"": {ReleaseKey: public.String()}, keyFile: {}} {
-		f := releaseFlags{files: []string{amd, arm}, keyFile: given}
-		got, err := f.programs(build)
-		if err != nil || string(got["amd64"]) != "amd" || string(got["arm64"]) != "arm" {
-			t.Errorf("--release-key %q: got %q, %v", given, got, err)
-		}
-	}
 
 	// Each of these fails before a host is contacted.
 	for flags, want := range map[string]string{

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/remote"
@@ -151,4 +152,21 @@ func (c *connection) author() string {
 		return u.Username
 	}
 	return "root"
+}
+
+// changed writes a change set.
+func (c *connection) changed(ctx context.Context, message string, edits ...*apiv1.Edit) (*apiv1.ApplyResponse, error) {
+	return c.peer().Apply(ctx, &apiv1.ApplyRequest{Edits: edits, Message: message, Author: c.author()})
+}
+
+// getOne returns the current state of one object.
+func (c *connection) getOne(ctx context.Context, key *apiv1.Key) (*apiv1.Object, error) {
+	got, err := c.peer().Get(ctx, &apiv1.GetRequest{Kind: key.GetKind(), Namespace: key.GetNamespace(), Name: key.GetName()})
+	if err != nil {
+		return nil, err
+	}
+	if len(got.GetObjects()) != 1 {
+		return nil, api.Errorf(api.NotFound, "%s does not exist; list the existing objects with `peer get`", client.KeyOf(key))
+	}
+	return got.GetObjects()[0], nil
 }

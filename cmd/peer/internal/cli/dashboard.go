@@ -1,10 +1,8 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -13,14 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/client"
-	"starling.dev/starling/client/text"
-	dashboard "starling.dev/starling/cmd/peer/internal/web"
+	page "starling.dev/starling/cmd/peer/internal/web"
 )
 
-func dashboardCommand(c *cli) *cobra.Command {
+func dashboardCommand(c *cli, run runFunc) *cobra.Command {
 	var port uint16
 	var noBrowser bool
 	cmd := &cobra.Command{
@@ -40,8 +35,8 @@ func dashboardCommand(c *cli) *cobra.Command {
 			}
 
 			name, _, _ := c.conn.context() // the call above has used it
-			server := dashboard.New(dashboard.Config{
-				Peer: c.conn.peer(), Program: dashboardProgram{c}, Author: c.conn.author(), Context: name,
+			server := page.New(page.Config{
+				Peer: c.conn.peer(), Program: dashboardProgram{c, run}, Author: c.conn.author(), Context: name,
 			})
 			c.term.print(server.Link(l) + "\n")
 			c.term.say("The dashboard runs at this link until you press Ctrl-C.")
@@ -86,38 +81,4 @@ func browserCommand(env func(string) string) []string {
 		return []string{"xdg-open"}
 	}
 	return nil
-}
-
-// dashboardProgram implements [dashboard.Program].
-type dashboardProgram struct{ c *cli }
-
-// fork returns a command line with its own terminal and caches, which shares the connection to the peer.
-func (p dashboardProgram) fork(in io.Reader, out io.Writer) *cli {
-	c := newCLI(p.c.build, &terminal{in: in, out: out, errs: out, clock: p.c.clock}, p.c.env)
-	c.conn.client, c.conn.inherited = p.c.conn.peer(), p.c.conn.author()
-	return c
-}
-
-// Run implements [dashboard.Program].
-func (p dashboardProgram) Run(ctx context.Context, args []string, in io.Reader, out io.Writer) int {
-	return p.fork(in, out).execute(ctx, args)
-}
-
-// Spec implements [dashboard.Program].
-func (p dashboardProgram) Spec(ctx context.Context, key api.Key) (spec, base string, err error) {
-	if base, err = p.c.conn.headOf(ctx, key); err != nil {
-		return "", "", err
-	}
-	o, err := p.c.conn.getOne(ctx, client.KeyTo(key))
-	if err != nil {
-		return "", "", err
-	}
-	return text.ObjectYAML(&apiv1.Object{Key: o.GetKey(), Rev: o.GetRev(), Fields: o.GetFields()}), base, nil
-}
-
-// Parse implements [dashboard.Program].
-func (p dashboardProgram) Parse(ctx context.Context, spec string) ([]*apiv1.Edit, func(error) error, error) {
-	files := []rawFile{{"spec", []byte(spec)}}
-	specs, err := parseFiles(p.fork(nil, io.Discard).keys.kindsFor(ctx, files), files)
-	return applyEdits(specs), func(err error) error { return located(err, specs) }, err
 }

@@ -49,7 +49,7 @@ func doomed(ctx context.Context, c *cli, args []string, from sources) ([]api.Key
 	if len(from.files) == 0 {
 		return keys, nil
 	}
-	specs, project, err := c.readSpecs(ctx, from)
+	specs, project, err := readSpecs(ctx, c, from)
 	for _, s := range specs {
 		if secret.Is(s.Key) { // data may depend on its values
 			c.term.say("note: %s was kept, because deleting a secret can't be undone; to erase it, run `peer delete %[1]s`", s.Key)

@@ -35,7 +35,7 @@ func deployCommand(c *cli) *cobra.Command {
 			case len(from.files) > 0 && name != "":
 				return errors.New("--name is for a Dockerfile alone; --project names a Compose project")
 			case len(from.files) > 0:
-				specs, edits, err = c.readEdits(ctx, from)
+				specs, edits, err = readEdits(ctx, c, from)
 			default:
 				if _, err = from.project(ctx); err == nil {
 					edits, err = d.Dockerfile(ctx, dir, name)
@@ -51,7 +51,7 @@ func deployCommand(c *cli) *cobra.Command {
 	snapshotFlag(cmd)
 	cmd.Flags().StringVar(&name, "name", "", "Dockerfile: the deployment, as NAME or NAMESPACE/NAME (default: the directory's name)")
 	cmd.Flags().StringVar(&d.Builder, "builder", "", "docker, podman or buildah (default: the first that works)")
-	cmd.Flags().Var(duration{&d.Timeout}, "timeout",
+	cmd.Flags().Var(duration{to: &d.Timeout}, "timeout",
 		"go back if the rollout makes no progress for this long, or for as long as a probe needs")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	return cmd

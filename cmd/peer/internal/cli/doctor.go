@@ -83,7 +83,7 @@ func runFixes(ctx context.Context, c *cli, got *apiv1.DoctorResponse, agreed boo
 	}
 	c.term.say("\n  %s\n", strings.Join(commands, "\n  "))
 	if !agreed && !c.term.confirm(ctx, "Run these commands?") {
-		return nil, &exitStatus{exitError, errors.New("nothing was changed")}
+		return nil, &exitStatus{code: exitError, err: errors.New("nothing was changed")}
 	}
 
 	for _, line := range commands {

@@ -55,7 +55,7 @@ type editing struct {
 
 // newEditing writes the object to a temporary file.
 func newEditing(ctx context.Context, c *cli, key api.Key) (*editing, error) {
-	base, err := c.conn.headOf(ctx, key)
+	base, err := headOf(ctx, c.conn, key)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func newEditing(ctx context.Context, c *cli, key api.Key) (*editing, error) {
 
 // headOf returns the latest change of the object. It has to be called before the object is read: a change in
 // between then leads to a conflict, and is not overwritten.
-func (c *connection) headOf(ctx context.Context, key api.Key) (string, error) {
+func headOf(ctx context.Context, c *connection, key api.Key) (string, error) {
 	got, err := c.peer().History(ctx, &apiv1.HistoryRequest{Key: client.KeyTo(key)})
 	if err != nil {
 		return "", err
@@ -138,7 +138,7 @@ func (e *editing) open(ctx context.Context) (before, after []byte, err error) {
 }
 
 func (e *editing) apply(ctx context.Context, edited []byte) error {
-	specs, err := e.c.keys.kindsFor(ctx, []rawFile{{e.file, edited}}).ParseYAML(e.file, edited)
+	specs, err := kindsFor(ctx, e.c.keys, []rawFile{{e.file, edited}}).ParseYAML(e.file, edited)
 	if err != nil {
 		return err
 	}

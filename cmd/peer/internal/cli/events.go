@@ -39,7 +39,7 @@ func eventsCommand(c *cli) *cobra.Command {
 			defer events.Close()
 			any := false
 			for ; events.Receive(); any = true {
-				if err := c.term.printEvent(events.Msg(), output); err != nil {
+				if err := printEvent(c.term, events.Msg(), output); err != nil {
 					return err
 				}
 			}
@@ -57,7 +57,7 @@ func eventsCommand(c *cli) *cobra.Command {
 	return cmd
 }
 
-func (t *terminal) printEvent(e *apiv1.Event, output string) error {
+func printEvent(t *terminal, e *apiv1.Event, output string) error {
 	if output == "" {
 		t.print(t.style().Event(e))
 		return nil

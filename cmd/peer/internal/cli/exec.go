@@ -119,7 +119,7 @@ func runExec(ctx context.Context, c *cli, start *apiv1.ExecStart, stdin bool) er
 	}
 	s := &execStream{stream: stream}
 	if start.GetTty() {
-		restore, err := c.term.rawTerminal(ctx, start, s)
+		restore, err := rawTerminal(ctx, c.term, start, s)
 		if err != nil {
 			return err
 		}
@@ -133,7 +133,7 @@ func runExec(ctx context.Context, c *cli, start *apiv1.ExecStart, stdin bool) er
 		s.send(&apiv1.ExecInput{CloseStdin: true})
 	}
 
-	err = c.term.execOutput(s)
+	err = execOutput(c.term, s)
 	if cause := context.Cause(ctx); errors.Is(cause, errInput) {
 		return cause
 	}
@@ -170,7 +170,7 @@ func notStarted(err error) error {
 }
 
 // execOutput copies the command's output until the command exits.
-func (t *terminal) execOutput(s *execStream) error {
+func execOutput(t *terminal, s *execStream) error {
 	defer s.stream.CloseResponse()
 	for {
 		out, err := s.stream.Receive()

@@ -1,18 +1,9 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
-
-	"starling.dev/starling/api"
-	"starling.dev/starling/client"
-	"starling.dev/starling/internal/diagnose/finding"
 )
 
 // Exit codes of all commands. exec ends the exit code of its command.
@@ -67,79 +58,3 @@ func (e *exitStatus) Error() string {
 }
 
 func (e *exitStatus) Unwrap() error { return e.err }
-
-// verdictExits lists the exit codes of verdicts, worst first.
-var verdictExits = []struct {
-	verdict string
-	code    int
-}{{"blocked", exitBlocked}, {"failed", exitFailed}, {"progressing", exitProgressing}}
-
-// byVerdict returns the exit status for the worst of the verdicts, or nil if all objects have converged.
-func byVerdict(verdicts ...string) error {
-	for _, e := range verdictExits {
-		if slices.Contains(verdicts, e.verdict) {
-			return &exitStatus{code: e.code}
-		}
-	}
-	return nil
-}
-
-// strictFlag adds the flag that makes findings count for the exit code.
-func strictFlag(cmd *cobra.Command, strict *bool) {
-	cmd.Flags().BoolVar(strict, "strict", false, "exit with 7 if the steps are done, but a finding is a warning or critical")
-}
-
-// bySeverity returns the exit status of --strict for converged objects whose worst findings have these severities.
-func bySeverity(strict bool, severities ...string) error {
-	if strict && slices.ContainsFunc(severities, func(s string) bool { return s != "" && finding.ParseSeverity(s) > finding.Notice }) {
-		return &exitStatus{code: exitFindings}
-	}
-	return nil
-}
-
-// exit prints the error of a command, if any, and returns the exit code.
-func (t *terminal) exit(ctx context.Context, err error) int {
-	if err == nil {
-		return exitOK
-	}
-	code := exitError
-	if status := (*exitStatus)(nil); errors.As(err, &status) {
-		if status.err == nil {
-			return status.code
-		}
-		code, err = status.code, status.err
-	}
-	err = client.AsError(err)
-	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || isCanceled(err)) {
-		return exitInterrupted
-	}
-	t.say("peer: %s", strings.TrimSuffix(err.Error(), "\n"))
-	if todo := remedy(err); todo != "" {
-		t.say("%s", todo)
-	}
-	return code
-}
-
-// completeCodes lists the codes whose errors say in their own messages what to do, or whose remedy is meant for a step.
-var completeCodes = []string{
-	api.AlreadyExists, api.Conflict, api.DataDirCopied, api.DataDirOlder, api.Forbidden, api.Internal, api.Invalid, api.LoginRefused,
-	api.MachineRemoved,
-	api.NameTaken, api.NoRoot, api.NotFound, api.SpecInvalid, api.TimedOut, api.TokenExpired, api.TokenInvalid, api.TokenUsed,
-	api.VolumeUnplaced, api.WrongOwner,
-}
-
-// remedy returns what to do about an error, according to its code. It returns "" if the message already says it.
-func remedy(err error) string {
-	said := (*api.Error)(nil)
-	if !errors.As(err, &said) || len(said.Problems) > 0 || slices.Contains(completeCodes, said.Code) {
-		return ""
-	}
-	if said.Code == api.Unauthorized && strings.Contains(said.Message, " is a member") {
-		return "" // it names a manager, and no credentials would help
-	}
-	doc, _ := api.CodeByName(said.Code)
-	return doc.Do
-}
-
-// isCanceled reports whether a call ended because this program was interrupted.
-func isCanceled(err error) bool { return connect.CodeOf(err) == connect.CodeCanceled }

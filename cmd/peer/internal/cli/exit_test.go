@@ -33,12 +33,6 @@ func TestErrorsSayWhatAndWhatToDo(t *testing.T) {
 	}
 }
 
-func TestACompleteMessageGetsNoSecondRemedy(t *testing.T) {
-	if got := remedy(api.Errorf(api.AlreadyExists, "the host belongs to site/a; give each site its own")); got != "" {
-		t.Errorf("got %q", got)
-	}
-}
-
 func TestNoPeerIsSaid(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "none.sock")
 	execute(t, socket, typed{args: []string{"get"}}).wantErr(t, exitError, "no peer is running at "+socket+"; start one with `peer up`")
@@ -84,23 +78,6 @@ func TestInterruptionIsQuiet(t *testing.T) {
 	o := execute(t, f.serve(t), typed{args: []string{"wait", "web"}, ctx: ctx})
 	if o.code != exitInterrupted || o.errs != "" {
 		t.Errorf("an interrupted wait ends with %+v, want code %d and silence", o, exitInterrupted)
-	}
-}
-
-func TestAuthor(t *testing.T) {
-	env := map[string]string{}
-	c := &connection{env: func(name string) string { return env[name] }}
-	login := c.author()
-	if login == "" {
-		t.Error("who is logged in has no name")
-	}
-	env["SUDO_USER"] = "bob"
-	if got := c.author(); got != "bob" {
-		t.Errorf("through sudo the author is %q, want bob", got)
-	}
-	c.as = "alice"
-	if got := c.author(); got != "alice" {
-		t.Errorf("with --as the author is %q, want alice", got)
 	}
 }
 

@@ -228,13 +228,13 @@ func (line typed) run(socket string, out, errs io.Writer) int {
 		line.ctx = context.Background()
 	}
 	env := func(name string) string { return line.env[name] }
-	c := newCLI(Build{}, &terminal{in: line.in, out: out, errs: errs, clock: clock{func() time.Time { return at }}}, env)
-	return c.execute(line.ctx, append([]string{"--socket", socket, "--as", "alice"}, line.args...))
+	c := newCLI(Build{}, &terminal{in: line.in, out: out, errs: errs, clock: clock{now: func() time.Time { return at }}}, env, thisComputer())
+	return runLine(line.ctx, c, append([]string{"--socket", socket, "--as", "alice"}, line.args...))
 }
 
 // quiet returns the parts of commands that print nothing.
 func quiet(env func(string) string) *cli {
-	return newCLI(Build{}, &terminal{out: io.Discard, errs: io.Discard}, env)
+	return newCLI(Build{}, &terminal{out: io.Discard, errs: io.Discard}, env, thisComputer())
 }
 
 // run runs a command line against the fake.

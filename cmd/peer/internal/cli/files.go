@@ -19,11 +19,8 @@ import (
 	"starling.dev/starling/kinds"
 )
 
-// stdinName is the file name that means the standard input.
-const stdinName = "-"
-
 // readEdits returns the specs in the files, and the edits that apply them.
-func (c *cli) readEdits(ctx context.Context, s sources) ([]specFile, []*apiv1.Edit, error) {
+func readEdits(ctx context.Context, c *cli, s sources) ([]specFile, []*apiv1.Edit, error) {
 	if c.term.hasTerminal() {
 		s.compose.Ask = func(name string) (string, error) {
 			fmt.Fprintf(c.term.errs, "Value of %s: ", name)
@@ -31,7 +28,7 @@ func (c *cli) readEdits(ctx context.Context, s sources) ([]specFile, []*apiv1.Ed
 			return strings.TrimSpace(line), err
 		}
 	}
-	specs, project, err := c.readSpecs(ctx, s)
+	specs, project, err := readSpecs(ctx, c, s)
 	if err != nil || project == nil {
 		return specs, applyEdits(specs), err
 	}
@@ -46,12 +43,12 @@ func (c *cli) readEdits(ctx context.Context, s sources) ([]specFile, []*apiv1.Ed
 		}
 	}
 	gone = slices.DeleteFunc(gone, func(key api.Key) bool { return written[key] || project.Objects[key] != nil })
-	c.term.remarks(project)
+	remarks(c.term, project)
 	return specs, append(applyEdits(specs), deleteEdits(gone)...), err
 }
 
 // remarks prints the settings of Compose files that have no effect, and the notes about them.
-func (t *terminal) remarks(project *compose.Project) {
+func remarks(t *terminal, project *compose.Project) {
 	for _, text := range project.Omitted {
 		t.say("left out: %s", text)
 	}
@@ -68,7 +65,7 @@ type specFile struct {
 
 // readSpecs reads the documents in files, in directories, and in the standard input for "-". It fails if an
 // object occurs twice, because it would be unclear which one applies.
-func (c *cli) readSpecs(ctx context.Context, from sources) ([]specFile, *compose.Project, error) {
+func readSpecs(ctx context.Context, c *cli, from sources) ([]specFile, *compose.Project, error) {
 	if len(from.files) == 0 {
 		return nil, nil, errors.New("name a file with -f, a directory, or - for the standard input")
 	}
@@ -79,7 +76,7 @@ func (c *cli) readSpecs(ctx context.Context, from sources) ([]specFile, *compose
 			return nil, nil, err
 		}
 		for _, file := range list {
-			f, err := interruptible(ctx, func() (rawFile, error) { return c.term.readFile(file) })
+			f, err := interruptible(ctx, func() (rawFile, error) { return readFile(c.term, file) })
 			if err != nil {
 				return nil, nil, err
 			}
@@ -90,7 +87,7 @@ func (c *cli) readSpecs(ctx context.Context, from sources) ([]specFile, *compose
 			files = append(files, f)
 		}
 	}
-	specs, err := interruptible(ctx, func() ([]specFile, error) { return parseFiles(c.keys.kindsFor(ctx, files), files) })
+	specs, err := interruptible(ctx, func() ([]specFile, error) { return parseFiles(kindsFor(ctx, c.keys, files), files) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -112,7 +109,7 @@ type rawFile struct {
 	data  []byte
 }
 
-func (t *terminal) readFile(file string) (f rawFile, err error) {
+func readFile(t *terminal, file string) (f rawFile, err error) {
 	f.shown = "standard input"
 	from := t.in
 	if file != stdinName {
@@ -136,7 +133,7 @@ func (t *terminal) readFile(file string) (f rawFile, err error) {
 
 // kindsFor returns the kinds that files use. It asks the peer only if the files use a kind that is neither
 // built in nor defined by them.
-func (r *resolver) kindsFor(ctx context.Context, files []rawFile) *api.Catalog {
+func kindsFor(ctx context.Context, r *resolver, files []rawFile) *api.Catalog {
 	defined := func(c *api.Catalog) *api.Catalog {
 		for _, f := range files {
 			c = c.ExtendFrom(f.data)
@@ -243,32 +240,4 @@ func isAbout(said *api.Error, key api.Key) bool {
 		return strings.HasPrefix(said.Message, key.String()+" ")
 	}
 	return said.Object == key
-}
-
-// changed writes a change set.
-func (c *connection) changed(ctx context.Context, message string, edits ...*apiv1.Edit) (*apiv1.ApplyResponse, error) {
-	return c.peer().Apply(ctx, &apiv1.ApplyRequest{Edits: edits, Message: message, Author: c.author()})
-}
-
-// change writes a change set and prints the result.
-func (c *cli) change(ctx context.Context, message string, edits ...*apiv1.Edit) error {
-	done, err := c.conn.changed(ctx, message, edits...)
-	if err != nil {
-		return err
-	}
-	c.term.applied(done)
-	return nil
-}
-
-func (t *terminal) applied(a *apiv1.ApplyResponse) {
-	t.print(t.style().Applied(a))
-	t.note(t.style().Safety(a))
-	t.warn(a.GetWarnings())
-	t.view(a.GetView())
-}
-
-func (t *terminal) warn(warnings []string) {
-	for _, w := range warnings {
-		t.say("warning: %s", w)
-	}
 }

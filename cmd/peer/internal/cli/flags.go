@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -28,15 +27,6 @@ func (d duration) String() string {
 func (d duration) Set(s string) (err error) {
 	*d.to, err = parseDuration(s)
 	return err
-}
-
-// parseDuration reads a duration as in specs, or whole days, as in 90d.
-func parseDuration(s string) (time.Duration, error) {
-	number, inDays := strings.CutSuffix(s, "d")
-	if days, wrong := strconv.ParseUint(number, 10, 32); inDays && wrong == nil {
-		s = fmt.Sprint(24*days, "h")
-	}
-	return api.ParseDuration(s)
 }
 
 // Type returns the name of the value in the help text.
@@ -165,4 +155,36 @@ func subcommands(cmd *cobra.Command) (names []string) {
 		}
 	}
 	return names
+}
+
+// parseLabels parses the values of --label.
+func parseLabels(list []string) (map[string]string, error) {
+	labels := map[string]string{}
+	for _, l := range list {
+		key, value, ok := strings.Cut(l, "=")
+		if !ok || key == "" {
+			return nil, fmt.Errorf("--label %q: write KEY=VALUE", l)
+		}
+		if other, twice := labels[key]; twice && other != value {
+			return nil, fmt.Errorf("--label: nothing has both %s=%s and %s; give one of them", key, other, l)
+		}
+		labels[key] = value
+	}
+	return labels, nil
+}
+
+// addGroup adds commands under a heading of the help. The name is one word: scripts/release finds the headings by that.
+func addGroup(root *cobra.Command, name string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: name, Title: name + " commands:"})
+	for _, cmd := range commands {
+		cmd.GroupID = name
+		root.AddCommand(cmd)
+	}
+}
+
+// subcommandHabits is like otherwise, for subcommands.
+var subcommandHabits = map[string]string{
+	"secret create": "use `peer secret set SECRET NAME`, which creates the secret if necessary",
+	"secret ls":     "use `peer get secrets`",
+	"secret rm":     "use `peer delete secret/SECRET`, or `peer secret unset SECRET NAME` for one value",
 }

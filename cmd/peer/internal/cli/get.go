@@ -28,7 +28,7 @@ func getCommand(c *cli) *cobra.Command {
 		Args:              objectArgs(0, 2),
 		ValidArgsFunction: c.complete.getArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req, err := c.keys.getRequest(cmd.Context(), args, namespace)
+			req, err := getRequest(cmd.Context(), c.keys, args, namespace)
 			if err != nil {
 				return err
 			}
@@ -55,7 +55,7 @@ func getCommand(c *cli) *cobra.Command {
 			p := c.conn.peer()
 			got, err := p.Get(cmd.Context(), req)
 			if client.Is(err, api.NotFound) && len(args) == 1 {
-				got, err = c.keys.getCounterpart(cmd.Context(), p, req, args[0], err)
+				got, err = getCounterpart(cmd.Context(), c.keys, p, req, args[0], err)
 			}
 			if err != nil {
 				key := &apiv1.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}
@@ -68,7 +68,7 @@ func getCommand(c *cli) *cobra.Command {
 			if output == "" || output == "wide" {
 				markAsleep(cmd.Context(), p, req, got.GetObjects())
 			}
-			return c.term.printObjects(got, output, req.GetName() != "")
+			return printObjects(c.term, got, output, req.GetName() != "")
 		},
 	}
 	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "only this namespace")
@@ -115,24 +115,8 @@ func labelled(list []*apiv1.Object, labels []string) ([]*apiv1.Object, error) {
 	return list, nil
 }
 
-// parseLabels parses the values of --label.
-func parseLabels(list []string) (map[string]string, error) {
-	labels := map[string]string{}
-	for _, l := range list {
-		key, value, ok := strings.Cut(l, "=")
-		if !ok || key == "" {
-			return nil, fmt.Errorf("--label %q: write KEY=VALUE", l)
-		}
-		if other, twice := labels[key]; twice && other != value {
-			return nil, fmt.Errorf("--label: nothing has both %s=%s and %s; give one of them", key, other, l)
-		}
-		labels[key] = value
-	}
-	return labels, nil
-}
-
 // getRequest parses the arguments: nothing, KIND, OBJ, or KIND NAME.
-func (r *resolver) getRequest(ctx context.Context, args []string, namespace string) (*apiv1.GetRequest, error) {
+func getRequest(ctx context.Context, r *resolver, args []string, namespace string) (*apiv1.GetRequest, error) {
 	req := &apiv1.GetRequest{Namespace: namespace}
 	if len(args) == 0 || len(args) == 1 && args[0] == "all" { // "all" is a habit from other tools
 		return req, nil
@@ -152,8 +136,8 @@ func (r *resolver) getRequest(ctx context.Context, args []string, namespace stri
 }
 
 // getCounterpart lists the objects of the kind that another system's word means. It is called when no pod has that name.
-func (r *resolver) getCounterpart(
-	ctx context.Context, p *client.Client, req *apiv1.GetRequest, word string, none error,
+func getCounterpart(
+	ctx context.Context, r *resolver, p *client.Client, req *apiv1.GetRequest, word string, none error,
 ) (*apiv1.GetResponse, error) {
 	all := r.known(ctx)
 	k, ok, instead := all.Counterpart(word)
@@ -182,7 +166,7 @@ func nearestKind(all *api.Catalog, word string) string {
 	return api.Nearest(word, words)
 }
 
-func (t *terminal) printObjects(got *apiv1.GetResponse, output string, one bool) error {
+func printObjects(t *terminal, got *apiv1.GetResponse, output string, one bool) error {
 	if err := oneOf("-o", output, "", "wide", "name", "yaml", "json"); err != nil {
 		return err
 	}
@@ -215,16 +199,4 @@ func (t *terminal) printObjects(got *apiv1.GetResponse, output string, one bool)
 	t.print(shown)
 	t.view(got.GetView())
 	return err
-}
-
-// getOne returns the current state of one object.
-func (c *connection) getOne(ctx context.Context, key *apiv1.Key) (*apiv1.Object, error) {
-	got, err := c.peer().Get(ctx, &apiv1.GetRequest{Kind: key.GetKind(), Namespace: key.GetNamespace(), Name: key.GetName()})
-	if err != nil {
-		return nil, err
-	}
-	if len(got.GetObjects()) != 1 {
-		return nil, api.Errorf(api.NotFound, "%s does not exist; list the existing objects with `peer get`", client.KeyOf(key))
-	}
-	return got.GetObjects()[0], nil
 }

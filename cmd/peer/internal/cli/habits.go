@@ -103,13 +103,6 @@ var otherwise = map[string]string{
 	"ls":            "use `peer get` to list objects, `peer machine ls` for machines, and `peer image ls` for images",
 }
 
-// subcommandHabits is like otherwise, for subcommands.
-var subcommandHabits = map[string]string{
-	"secret create": "use `peer secret set SECRET NAME`, which creates the secret if necessary",
-	"secret ls":     "use `peer get secrets`",
-	"secret rm":     "use `peer delete secret/SECRET`, or `peer secret unset SECRET NAME` for one value",
-}
-
 func otherwiseCommand(word, instead string) *cobra.Command {
 	return &cobra.Command{
 		Use: word, Hidden: true, DisableFlagParsing: true, Args: cobra.ArbitraryArgs,

@@ -148,16 +148,6 @@ func TestFlagsAreCompleted(t *testing.T) {
 	}
 }
 
-// The error for a missing token says where to get one.
-func TestJoinWithoutAToken(t *testing.T) {
-	c := joinCommand(Build{})
-	c.SetArgs([]string{"10.0.0.1"})
-	c.SilenceUsage, c.SilenceErrors = true, true
-	if err := c.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), "`peer invite`") {
-		t.Errorf("got %v, want where a token comes from", err)
-	}
-}
-
 func TestAWorkloadNeedsNoKind(t *testing.T) {
 	for name, want := range map[string]*apiv1.Key{
 		"shop/web": {Kind: "Deployment", Namespace: "shop", Name: "web"},

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -35,14 +34,14 @@ func imageListCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.term.printImages(got, output)
+			return printImages(c.term, got, output)
 		},
 	}
 	outputFlag(cmd, &output)
 	return cmd
 }
 
-func (t *terminal) printImages(got *apiv1.ImagesResponse, output string) error {
+func printImages(t *terminal, got *apiv1.ImagesResponse, output string) error {
 	return t.show(got, output, t.style().Images(got.GetImages()))
 }
 
@@ -72,7 +71,7 @@ func removeImages(ctx context.Context, c *cli, refs []string) error {
 	if err != nil {
 		return err
 	}
-	return c.term.printImages(got, "")
+	return printImages(c.term, got, "")
 }
 
 func imageLoadCommand(c *cli) *cobra.Command {
@@ -105,7 +104,7 @@ func imageLoadCommand(c *cli) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.term.printImages(got, "")
+			return printImages(c.term, got, "")
 		},
 	}
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "the archive, or - for the standard input")
@@ -124,18 +123,4 @@ func decompress(r io.Reader) (io.Reader, error) {
 		return nil, err
 	}
 	return buffered, nil
-}
-
-func (t *terminal) open(ctx context.Context, file string) (io.ReadCloser, error) {
-	switch file {
-	case "":
-		return nil, errors.New("name the archive with -f, or - for the standard input")
-	case stdinName:
-		return io.NopCloser(t.input(ctx)), nil
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, fmt.Errorf("read the file: %w", err)
-	}
-	return f, nil
 }

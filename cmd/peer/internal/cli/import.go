@@ -32,7 +32,7 @@ func importCommand(c *cli) *cobra.Command {
 				documents = append(documents, string(kinds.Catalog().Render(key, project.Objects[key])))
 			}
 			c.term.print(strings.Join(documents, "---\n"))
-			c.term.remarks(project)
+			remarks(c.term, project)
 			return nil
 		},
 	}

@@ -20,7 +20,7 @@ func inviteCommand(c *cli) *cobra.Command {
 		Example: "  peer invite --ttl 30m\n  peer invite --member\n  peer invite --call 203.0.113.5",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := (duration{&ttl}).atMost("--ttl", 0); err != nil {
+			if err := (duration{to: &ttl}).atMost("--ttl", 0); err != nil {
 				return err
 			}
 			req := &apiv1.InviteRequest{TtlMs: ttl.Milliseconds(), Note: note, Member: member, Call: call}
@@ -29,11 +29,11 @@ func inviteCommand(c *cli) *cobra.Command {
 				return err
 			}
 			c.term.print(got.GetJoinLine() + "\n")
-			c.term.say("Run it as root on the new machine. It works once, within %s.", duration{&ttl})
+			c.term.say("Run it as root on the new machine. It works once, within %s.", duration{to: &ttl})
 			return nil
 		},
 	}
-	cmd.Flags().Var(duration{&ttl}, "ttl", "how long the command is valid")
+	cmd.Flags().Var(duration{to: &ttl}, "ttl", "how long the command is valid")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
 	cmd.Flags().BoolVar(&member, "member", false, "invite a member, which runs pods but can't change the cluster")
 	cmd.Flags().StringVar(&call, "call", "", "address at which this machine calls the new one, for a cluster behind a NAT")

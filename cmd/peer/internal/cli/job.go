@@ -10,10 +10,6 @@ import (
 	"starling.dev/starling/client/workloads"
 )
 
-func (c *cli) workloads() workloads.Session {
-	return workloads.Session{Peer: c.conn.peer(), Author: c.conn.author(), Out: c.term.out, Say: c.term.say}
-}
-
 func jobCommand(c *cli) *cobra.Command {
 	jobs := group(&cobra.Command{Use: "job", Short: "Run jobs", Long: "Jobs are declared in specs; see `peer explain job`. `peer get jobs` lists them."})
 	add := func(name, short, flags string, do func(workloads.Session, context.Context, *apiv1.Key) error) *cobra.Command {
@@ -30,9 +26,9 @@ func jobCommand(c *cli) *cobra.Command {
 	}
 	var follow bool
 	add("run", "Run a job now", " -f", func(s workloads.Session, ctx context.Context, key *apiv1.Key) error {
-		exit, err := s.Run(ctx, key, follow)
-		if exit > 0 {
-			return &exitStatus{code: exit, err: err}
+		code, err := s.Run(ctx, key, follow)
+		if code > 0 {
+			return &exitStatus{code: code, err: err}
 		}
 		return err
 	}).Flags().BoolVarP(&follow, "follow", "f", false, "print its output, and end with its exit code")

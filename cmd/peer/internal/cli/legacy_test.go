@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"fmt"
-	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -54,41 +52,6 @@ func TestRegistryAuthIsAFlagOfPeers(t *testing.T) {
 		cmd, _, _ := root.Find([]string{name})
 		if f := cmd.Flag("registry-auth"); f == nil || !f.Hidden {
 			t.Errorf("peer %s --registry-auth is %+v", name, f)
-		}
-	}
-}
-
-func TestLoginsOfRegistryAuthReachTheSecret(t *testing.T) {
-	var edits []*apiv1.Edit
-	peer := client.New(applying(&edits).serve(t))
-	defer peer.Close()
-	f := &authFile{path: t.TempDir() + "/auth.json", peer: peer, log: slog.New(slog.DiscardHandler), copied: map[string]string{}}
-
-	const first = `{"auths": {
-		"https://hub.example/v1/": {"auth": "YTpi"}, "http://r.example:5000": {"username": "c", "password": "d:e"},
-		"helper.example": {}, "q.example/one": {"auth": "YTpi"}}}`
-	for _, step := range []struct{ content, want string }{
-		{"", "<nil>"}, // the file does not exist yet
-		{first, `secret/registries map[spec.values."hub.example":"a:b"] secret/registries map[spec.values."r.example:5000":"c:d:e"] <nil>`},
-		{first, "<nil>"},
-		{strings.Replace(first, "d:e", "new", 1), `secret/registries map[spec.values."r.example:5000":"c:new"] <nil>`},
-		{`{"auths": {"x": {"auth": "YQ=="}}}`, `auths["x"].auth must be the base64 of USER:PASSWORD`},
-		{"{", "the file is not valid; write it with `podman login --authfile " + f.path + " REGISTRY`"},
-	} {
-		if step.content != "" {
-			if err := os.WriteFile(f.path, []byte(step.content), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-
-		edits = nil
-		err := f.copy(t.Context())
-		got := ""
-		for _, e := range edits {
-			got += fmt.Sprintf("%s %v ", client.KeyOf(e.GetKey()), e.GetFields())
-		}
-		if got += fmt.Sprint(err); got != step.want {
-			t.Errorf("%s:\n got %s\nwant %s", step.content, got, step.want)
 		}
 	}
 }

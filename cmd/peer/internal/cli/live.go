@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/term"
-	"google.golang.org/protobuf/proto"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
 )
 
@@ -104,22 +102,6 @@ func render(t terminal, answer frame, output string) rendered {
 	t.out, t.errs = &text, &notes
 	_ = answer(&t, output) // only the formats of -o can fail, and they do so again when they are printed
 	return rendered{text.String(), notes.String()}
-}
-
-// withoutTimes returns a copy of an answer without the times that advance although nothing changes.
-func withoutTimes(got answer) answer {
-	got = proto.CloneOf(got)
-	if view := got.GetView(); view != nil {
-		view.TimeMs = 0
-	}
-	if status, ok := got.(*apiv1.StatusResponse); ok {
-		for _, o := range status.GetObjects() {
-			for _, f := range o.GetFindings() {
-				f.ObservedMs = 0
-			}
-		}
-	}
-	return got
 }
 
 // fit returns at most some lines of an answer. Its notes keep up to half of them, since they name the gaps in it.

@@ -27,7 +27,7 @@ func loginCommand(c *cli) *cobra.Command {
 		Example: "  peer login m1.example.com\n  peer login",
 		Args:    cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := (duration{&ttl}).atMost("--ttl", login.MaxLife); err != nil {
+			if err := (duration{to: &ttl}).atMost("--ttl", login.MaxLife); err != nil {
 				return err
 			}
 			all, err := remote.Load(c.env)
@@ -61,7 +61,7 @@ func loginCommand(c *cli) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&key, "key", "", "the `FILE` of your SSH key (default: those of the agent and in ~/.ssh)")
 	cmd.Flags().StringVar(&name, "name", "", "the context's name (default: the cluster's name)")
-	cmd.Flags().Var(duration{&ttl}, "ttl", "how long the login is valid")
+	cmd.Flags().Var(duration{to: &ttl}, "ttl", "how long the login is valid")
 	return cmd
 }
 

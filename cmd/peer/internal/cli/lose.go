@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"time"
 
 	"connectrpc.com/connect"
 
@@ -30,15 +29,4 @@ func planLoss(ctx context.Context, c *cli, lose []string, output string) error {
 		return &exitStatus{code: exitDifference}
 	}
 	return nil
-}
-
-// weakPoints returns a line about the single points of failure, or "" if there are none or the peer can't tell soon.
-func weakPoints(ctx context.Context, c *cli) string {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	got, _ := c.conn.peer().PlanLoss(ctx, &apiv1.PlanLossRequest{Brief: true}) // an older peer, or a user who may not read everything
-	if len(got.GetLosses()) < 2 || got.GetWeakPoints() == "" {                 // a single machine needs no reminder
-		return ""
-	}
-	return "single points of failure: " + got.GetWeakPoints() + "; see `peer plan --lose any`"
 }

@@ -28,7 +28,7 @@ func machineDemoteCommand(c *cli) *cobra.Command {
 			if !agreed && c.term.hasTerminal() && !involvesMember(cmd.Context(), c, name) {
 				c.term.note(warning + "Its pods and volumes move if their namespace or their access needs a manager.\n")
 				if !c.term.confirm(cmd.Context(), "Make "+name+" a member permanently?") {
-					return &exitStatus{exitError, errors.New("nothing was changed")}
+					return &exitStatus{code: exitError, err: errors.New("nothing was changed")}
 				}
 				warning = ""
 			}

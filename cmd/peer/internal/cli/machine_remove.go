@@ -127,7 +127,7 @@ func askToRemove(ctx context.Context, c *cli, machine string, homes []api.Key, s
 	}
 	c.term.note(secrets)
 	if !c.term.confirm(ctx, "Remove "+machine+" permanently?") {
-		return &exitStatus{exitError, errors.New("nothing was changed")}
+		return &exitStatus{code: exitError, err: errors.New("nothing was changed")}
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 )
 
@@ -41,11 +40,5 @@ func TestMachinesShowTheirRankOnceThereIsAMember(t *testing.T) {
 		if out := f.run(t, "machine", "ls").out; strings.Contains(out, "RANK\n") != shown || strings.HasSuffix(out, rank+"\n") != shown {
 			t.Errorf("with a %s:\n%s", rank, out)
 		}
-	}
-}
-
-func TestAMembersRefusalGetsNoAdviceAboutCredentials(t *testing.T) {
-	if advice := remedy(api.Errorf(api.Unauthorized, "m4 is a member, and only managers can vote; run the command on m1")); advice != "" {
-		t.Error(advice)
 	}
 }

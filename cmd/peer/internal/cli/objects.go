@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -123,19 +122,6 @@ func objectArgs(least, most int) cobra.PositionalArgs {
 		}
 		return nil
 	}
-}
-
-// oneOf fails unless word is one of words. An empty string in words allows the flag to be left out.
-func oneOf(flag, word string, words ...string) error {
-	if slices.Contains(words, word) {
-		return nil
-	}
-	words = slices.DeleteFunc(slices.Clone(words), func(w string) bool { return w == "" })
-	last := len(words) - 1
-	if last == 0 {
-		return fmt.Errorf("%s %q: the only value is %s", flag, word, words[0])
-	}
-	return fmt.Errorf("%s %q: the values are %s and %s", flag, word, strings.Join(words[:last], ", "), words[last])
 }
 
 // exactArgs accepts n arguments, and otherwise says what to name.

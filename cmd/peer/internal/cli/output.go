@@ -1,6 +1,10 @@
 package cli
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
@@ -47,4 +51,46 @@ func (t *terminal) printMessage(m proto.Message, output string) error {
 	shown, err := encode(m)
 	t.print(shown)
 	return err
+}
+
+func (t *terminal) applied(a *apiv1.ApplyResponse) {
+	t.print(t.style().Applied(a))
+	t.note(t.style().Safety(a))
+	t.warn(a.GetWarnings())
+	t.view(a.GetView())
+}
+
+func (t *terminal) warn(warnings []string) {
+	for _, w := range warnings {
+		t.say("warning: %s", w)
+	}
+}
+
+// withoutTimes returns a copy of an answer without the times that advance although nothing changes.
+func withoutTimes(got answer) answer {
+	got = proto.CloneOf(got)
+	if view := got.GetView(); view != nil {
+		view.TimeMs = 0
+	}
+	if status, ok := got.(*apiv1.StatusResponse); ok {
+		for _, o := range status.GetObjects() {
+			for _, f := range o.GetFindings() {
+				f.ObservedMs = 0
+			}
+		}
+	}
+	return got
+}
+
+// oneOf fails unless word is one of words. An empty string in words allows the flag to be left out.
+func oneOf(flag, word string, words ...string) error {
+	if slices.Contains(words, word) {
+		return nil
+	}
+	words = slices.DeleteFunc(slices.Clone(words), func(w string) bool { return w == "" })
+	last := len(words) - 1
+	if last == 0 {
+		return fmt.Errorf("%s %q: the only value is %s", flag, word, words[0])
+	}
+	return fmt.Errorf("%s %q: the values are %s and %s", flag, word, strings.Join(words[:last], ", "), words[last])
 }

@@ -34,7 +34,7 @@ func planCommand(c *cli) *cobra.Command {
 			if cmd.Flags().Changed("lose") {
 				return planLoss(cmd.Context(), c, lose, output)
 			}
-			specs, edits, err := c.readEdits(cmd.Context(), from)
+			specs, edits, err := readEdits(cmd.Context(), c, from)
 			if err != nil {
 				return err
 			}

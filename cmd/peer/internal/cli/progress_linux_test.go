@@ -37,8 +37,8 @@ func TestASlowCommandSaysWhatItWaitsFor(t *testing.T) {
 }
 
 func TestNoProgressOnARawTerminal(t *testing.T) {
-	_, terminal := openTerminal(t)
-	fd := int(terminal.Fd())
+	_, screen := openTerminal(t)
+	fd := int(screen.Fd())
 	before := isOurs(fd)
 	if _, err := term.MakeRaw(fd); err != nil || !before || isOurs(fd) {
 		t.Errorf("it may draw before: %v, and afterwards: %v; %v", before, isOurs(fd), err)

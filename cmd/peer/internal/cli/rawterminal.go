@@ -13,7 +13,7 @@ import (
 
 // rawTerminal connects the terminal to a command. The command gets each key as it is typed, and the terminal's
 // size now and whenever it changes. The caller must call restore when the command has ended.
-func (t *terminal) rawTerminal(ctx context.Context, start *apiv1.ExecStart, s *execStream) (restore func(), err error) {
+func rawTerminal(ctx context.Context, t *terminal, start *apiv1.ExecStart, s *execStream) (restore func(), err error) {
 	in, ok := t.in.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
 		return nil, errors.New("-t needs a terminal, but the standard input is not one; leave -t out")
@@ -30,12 +30,4 @@ func (t *terminal) rawTerminal(ctx context.Context, start *apiv1.ExecStart, s *e
 		cancel()
 		_ = term.Restore(fd, before) // if this fails, the terminal is gone
 	}, nil
-}
-
-func terminalSize(fd int) *apiv1.TerminalSize {
-	width, height, err := term.GetSize(fd)
-	if err != nil {
-		return nil // the command gets its system's default size
-	}
-	return &apiv1.TerminalSize{Width: uint32(width), Height: uint32(height)}
 }

@@ -27,7 +27,7 @@ func rollCommand(c *cli) *cobra.Command {
 		Args:              exactArgs(2, "a deployment and a percentage"),
 		ValidArgsFunction: c.complete.rollArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := c.keys.rollKey(cmd.Context(), args[0])
+			key, err := rollKey(cmd.Context(), c.keys, args[0])
 			if err != nil {
 				return err
 			}
@@ -94,7 +94,7 @@ func sayNone(t *terminal, key *apiv1.Key, o *apiv1.Object) {
 }
 
 // rollKey parses the name of a deployment. Unlike elsewhere, a bare name is a deployment and not a pod.
-func (r *resolver) rollKey(ctx context.Context, s string) (*apiv1.Key, error) {
+func rollKey(ctx context.Context, r *resolver, s string) (*apiv1.Key, error) {
 	if !strings.Contains(s, "/") {
 		s = "deployment/" + s
 	}
@@ -133,12 +133,4 @@ func canAbort(c *cli, cmd *cobra.Command, key *apiv1.Key) error {
 		return err
 	}
 	return api.Errorf(api.Invalid, "%s has no previous revision; see `peer history %s`", client.KeyOf(key), client.KeyOf(key))
-}
-
-// rollArgs completes a deployment, then a percentage or action.
-func (c *completer) rollArgs(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
-	if len(args) != 1 {
-		return c.names(cmd, "Deployment", begun)
-	}
-	return startingWith(begun, []string{"0%", "10%", "50%", "100%", "abort", "pause"}), cobra.ShellCompDirectiveNoFileComp
 }

@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"fmt"
-	"os"
-
 	"github.com/spf13/cobra"
 )
 
@@ -42,7 +39,7 @@ func rootCommand(c *cli) *cobra.Command {
 func addCommands(c *cli, root *cobra.Command) {
 	addGroup(root, "Everyday",
 		deployCommand(c), applyCommand(c), planCommand(c), getCommand(c), statusCommand(c), whyCommand(c), logsCommand(c), rollbackCommand(c),
-		dashboardCommand(c))
+		dashboardCommand(c, runLine))
 	addGroup(root, "Workload",
 		runCommand(c), editCommand(c), deleteCommand(c), restartCommand(c), switchCommand(c), rollCommand(c), waitCommand(c), jobCommand(c))
 	addGroup(root, "Container", execCommand(c), copyCommand(c), forwardCommand(c), topCommand(c))
@@ -60,38 +57,6 @@ func addCommands(c *cli, root *cobra.Command) {
 	root.SetHelpCommandGroupID(other)
 	root.SetCompletionCommandGroupID(other)
 	root.AddCommand(relayCommand(c), importCommand(c), exitCodesTopic())
-}
-
-// addGroup adds commands under a heading of the help. The name is one word: scripts/release finds the headings by that.
-func addGroup(root *cobra.Command, name string, commands ...*cobra.Command) {
-	root.AddGroup(&cobra.Group{ID: name, Title: name + " commands:"})
-	for _, cmd := range commands {
-		cmd.GroupID = name
-		root.AddCommand(cmd)
-	}
-}
-
-// labEnv is the environment variable that names a lab's machine, as NAME/N, for commands under `peer lab exec`.
-const labEnv = "PEER_LAB"
-
-// here protects commands that act on the machine that they run on. They fail if the flags select another
-// machine, or if they run on a lab's machine. Such a machine is only a network namespace: its disk, containers
-// and services belong to this computer.
-func here(cmd *cobra.Command) *cobra.Command {
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, flag := range []string{"lab", "socket", "on"} {
-			if cmd.Flags().Changed(flag) {
-				return fmt.Errorf("--%s: peer %s acts on the machine that it runs on; run it there. In a lab, "+
-					"remove a machine with `peer lab kill N` and `peer machine remove NAME`", flag, cmd.Name())
-			}
-		}
-		if at := os.Getenv(labEnv); at != "" && !cmd.Flags().Changed("data") {
-			return fmt.Errorf("peer %s acts on this whole computer, but machine %s is only a network namespace on it; "+
-				"remove it with `peer lab kill N` and `peer machine remove NAME`", cmd.Name(), at)
-		}
-		return nil
-	}
-	return cmd
 }
 
 // alias hides a command under a word that people know from other tools.

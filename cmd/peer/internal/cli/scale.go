@@ -38,7 +38,7 @@ func scaleCommand(c *cli) *cobra.Command {
 			if err != nil || count < 0 {
 				return fmt.Errorf("%q is not a number of pods; write a whole number, as in peer scale web 3", replicas)
 			}
-			key, err := c.keys.rollKey(cmd.Context(), name)
+			key, err := rollKey(cmd.Context(), c.keys, name)
 			if err != nil {
 				return err
 			}

@@ -44,7 +44,7 @@ func simCommand(c *cli) *cobra.Command {
 	flags.Uint64Var(&seeds, "seeds", 1, "the number of seeds to run, beginning with --seed")
 	flags.IntVar(&cfg.Peers, "peers", 5, "the initial number of machines")
 	cfg.Duration = time.Minute
-	flags.Var(duration{&cfg.Duration}, "for", "how long faults last, in virtual time")
+	flags.Var(duration{to: &cfg.Duration}, "for", "how long faults last, in virtual time")
 	flags.BoolVar(&cfg.Calm, "calm", false, "run without faults")
 	flags.BoolVar(&cfg.Volumes, "volumes", false, "run only pods with volumes")
 	flags.BoolVar(&cfg.Members, "members", false, "give some machines the rank member, and let thieves use their keys")

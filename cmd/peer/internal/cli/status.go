@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -66,7 +67,7 @@ func statusCommand(c *cli) *cobra.Command {
 // statusFrame shows a status. weak is a line about single points of failure, or empty.
 func statusFrame(got *apiv1.StatusResponse, arriving []*apiv1.Image, one bool, weak string) frame {
 	return func(t *terminal, output string) error {
-		if err := t.printStatus(got, output, one); err != nil {
+		if err := printStatus(t, got, output, one); err != nil {
 			return err
 		}
 		for _, i := range arriving {
@@ -79,7 +80,7 @@ func statusFrame(got *apiv1.StatusResponse, arriving []*apiv1.Image, one bool, w
 	}
 }
 
-func (t *terminal) printStatus(got *apiv1.StatusResponse, output string, one bool) error {
+func printStatus(t *terminal, got *apiv1.StatusResponse, output string, one bool) error {
 	style := t.style()
 	if !one || output != "" {
 		return t.show(got, output, style.Overview(got.GetObjects()))
@@ -102,4 +103,15 @@ func (t *terminal) printStatus(got *apiv1.StatusResponse, output string, one boo
 		t.print(style.AnyView(got.GetView()))
 	}
 	return nil
+}
+
+// weakPoints returns a line about the single points of failure, or "" if there are none or the peer can't tell soon.
+func weakPoints(ctx context.Context, c *cli) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	got, _ := c.conn.peer().PlanLoss(ctx, &apiv1.PlanLossRequest{Brief: true}) // an older peer, or a user who may not read everything
+	if len(got.GetLosses()) < 2 || got.GetWeakPoints() == "" {                 // a single machine needs no reminder
+		return ""
+	}
+	return "single points of failure: " + got.GetWeakPoints() + "; see `peer plan --lose any`"
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,12 +12,6 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/kinds/job"
 )
-
-// targetField is the target that an object should reach.
-const targetField = "lifecycle.target"
-
-// targetDeleted is a target of every kind.
-const targetDeleted = "deleted"
 
 func switchCommand(c *cli) *cobra.Command {
 	to := &apiv1.SwitchTo{}
@@ -83,10 +76,4 @@ func switchArgs(cmd *cobra.Command, args []string, cancel bool) error {
 		return errors.New("--cancel takes no target: the object returns to its last one")
 	}
 	return fmt.Errorf("name an object and a target: %s", cmd.UseLine())
-}
-
-// targetsOf returns the targets of a kind that people can switch to.
-func (c *completer) targetsOf(ctx context.Context, kind string) []string {
-	f, _ := c.keys.known(ctx).FieldOf(kind, targetField)
-	return append(f.Enum[:len(f.Enum):len(f.Enum)], targetDeleted)
 }

@@ -49,7 +49,7 @@ func (t *terminal) style() text.Style {
 	return text.Style{Now: t.clock.now(), Color: t.color, Width: t.width, Kinds: t.kinds}
 }
 
-func (t *terminal) print(s string) { _, _ = io.WriteString(t.out, text.Visible(s)) } // execute reports an error
+func (t *terminal) print(s string) { _, _ = io.WriteString(t.out, text.Visible(s)) } // the output keeps its first error
 
 func (t *terminal) say(format string, args ...any) { t.note(fmt.Sprintf(format+"\n", args...)) }
 
@@ -58,3 +58,11 @@ func (t *terminal) note(s string) { _, _ = io.WriteString(t.errs, text.Visible(s
 
 // view prints, beside the answer, which machines were unreachable.
 func (t *terminal) view(v *apiv1.View) { t.note(t.style().View(v)) }
+
+func terminalSize(fd int) *apiv1.TerminalSize {
+	width, height, err := term.GetSize(fd)
+	if err != nil {
+		return nil // the command gets its system's default size
+	}
+	return &apiv1.TerminalSize{Width: uint32(width), Height: uint32(height)}
+}

@@ -3,8 +3,11 @@ package cli
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
+
+	"starling.dev/starling/api"
 )
 
 // clock tells the time, and parses the times that a person types.
@@ -67,4 +70,13 @@ func (c clock) since(text string) (int64, error) {
 		return 0, fmt.Errorf("--since: %w; or write a time as in 2006-01-02 or 2006-01-02T15:04:05Z", err)
 	}
 	return c.now().Add(-d).UnixMilli(), nil
+}
+
+// parseDuration reads a duration as in specs, or whole days, as in 90d.
+func parseDuration(s string) (time.Duration, error) {
+	number, inDays := strings.CutSuffix(s, "d")
+	if days, wrong := strconv.ParseUint(number, 10, 32); inDays && wrong == nil {
+		s = fmt.Sprint(24*days, "h")
+	}
+	return api.ParseDuration(s)
 }

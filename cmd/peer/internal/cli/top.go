@@ -28,7 +28,7 @@ func topCommand(c *cli) *cobra.Command {
 			if err := oneOf("--sort", order, "cpu", "memory"); err != nil {
 				return err
 			}
-			if err := (duration{&window}).atMost("--for", time.Minute); err != nil {
+			if err := (duration{to: &window}).atMost("--for", time.Minute); err != nil {
 				return err
 			}
 
@@ -47,7 +47,7 @@ func topCommand(c *cli) *cobra.Command {
 	}
 	outputFlag(cmd, &output)
 	cmd.Flags().StringVar(&order, "sort", "cpu", "sort by cpu or memory")
-	cmd.Flags().Var(duration{&window}, "for", "how long to measure, at most a minute")
+	cmd.Flags().Var(duration{to: &window}, "for", "how long to measure, at most a minute")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep measuring, until interrupted")
 	return cmd
 }

@@ -53,7 +53,7 @@ func runPeer(ctx context.Context, cfg daemon.Config, registryAuth string) error 
 		return d.Run(ctx)
 	})
 	if client.Is(err, api.MachineRemoved) || errors.Is(err, daemon.ErrCloned) || errors.Is(err, linux.ErrNoIPv6) {
-		return &exitStatus{exitUnable, err}
+		return &exitStatus{code: exitUnable, err: err}
 	}
 	return err
 }
@@ -88,7 +88,7 @@ func joinCommand(build Build) *cobra.Command {
 				return runPeer(c.Context(), cfg, f.authFile)
 			}
 			if req.Token == stdinName {
-				_, _ = fmt.Fscan(input{c.Context(), c.InOrStdin()}, &req.Token) // a missing token is reported as invalid
+				_, _ = fmt.Fscan(interruptibleReader(c.Context(), c.InOrStdin()), &req.Token) // a missing token is reported as invalid
 				if err := c.Context().Err(); err != nil {
 					return err
 				}
@@ -102,7 +102,7 @@ func joinCommand(build Build) *cobra.Command {
 	f.add(c)
 	c.Flags().StringVar(&req.Token, "token", "", "the token that peer invite printed, or - for the standard input")
 	c.Flags().StringVar(&replace, "replace", "", "name of a failed machine that this one replaces")
-	c.Flags().Var(duration{&req.Wait}, "wait", "how long to wait for the cluster's call if it can't be reached; see peer invite --call")
+	c.Flags().Var(duration{to: &req.Wait}, "wait", "how long to wait for the cluster's call if it can't be reached; see peer invite --call")
 	c.Flags().BoolVar(&stay, "no-run", false, "only join, without running the peer")
 	return c
 }

@@ -16,7 +16,7 @@ func upgradeCommand(c *cli) *cobra.Command {
 	run := func(do func(context.Context, []string) error) func(*cobra.Command, []string) error {
 		return func(cmd *cobra.Command, args []string) error {
 			u.Peer, u.Author = c.conn.peer(), c.conn.author()
-			if err := errors.Join(duration{&u.Check}.atMost("--check", time.Hour), duration{&u.Timeout}.atMost("--timeout", time.Hour)); err != nil {
+			if err := errors.Join(duration{to: &u.Check}.atMost("--check", time.Hour), duration{to: &u.Timeout}.atMost("--timeout", time.Hour)); err != nil {
 				return err
 			}
 			if err := do(cmd.Context(), args); err != nil {
@@ -37,8 +37,8 @@ func upgradeCommand(c *cli) *cobra.Command {
 	finish := &cobra.Command{Use: "finish", Short: "Continue a paused or failed upgrade, and wait for its end", Args: cobra.NoArgs, RunE: run(u.Start)}
 	for _, cmd := range []*cobra.Command{cmd, finish} {
 		cmd.Flags().StringSliceVar(&u.Only, "only", nil, "upgrade only these `MACHINES`, and pause the others")
-		cmd.Flags().Var(duration{&u.Check}, "check", "how long each machine must be healthy with the new version")
-		cmd.Flags().Var(duration{&u.Timeout}, "timeout", "how long a machine may be unhealthy, including the start of its peer")
+		cmd.Flags().Var(duration{to: &u.Check}, "check", "how long each machine must be healthy with the new version")
+		cmd.Flags().Var(duration{to: &u.Timeout}, "timeout", "how long a machine may be unhealthy, including the start of its peer")
 	}
 	cmd.AddCommand(finish,
 		&cobra.Command{Use: "status", Short: "Show the version and the upgrade of each machine", Args: cobra.NoArgs,

@@ -260,7 +260,7 @@ func userTokenCommand(c *cli) *cobra.Command {
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().Var(duration{&ttl}, "ttl", "how long the token is valid")
+	cmd.Flags().Var(duration{to: &ttl}, "ttl", "how long the token is valid")
 	cmd.Flags().StringSliceVar(&addresses, "address", nil, "a `HOST` at which the program reaches the cluster, if not the machines' own")
 	return cmd
 }

@@ -42,7 +42,7 @@ func waitCommand(c *cli) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&condition, "for", "ready", "converged, completed, deleted, a target, or a step")
-	cmd.Flags().Var(duration{&timeout}, "timeout", "how long to wait at most")
+	cmd.Flags().Var(duration{to: &timeout}, "timeout", "how long to wait at most")
 	return cmd
 }
 

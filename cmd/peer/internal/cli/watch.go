@@ -31,7 +31,7 @@ func followObjects(ctx context.Context, c *cli, req *apiv1.GetRequest, authors a
 	}
 	defer states.Close()
 	for states.Receive() {
-		if err := c.term.printWatched(states.Msg(), output); err != nil {
+		if err := printWatched(c.term, states.Msg(), output); err != nil {
 			return err
 		}
 	}
@@ -41,7 +41,7 @@ func followObjects(ctx context.Context, c *cli, req *apiv1.GetRequest, authors a
 	return errors.New("the peer stopped")
 }
 
-func (t *terminal) printWatched(o *apiv1.ObjectState, output string) error {
+func printWatched(t *terminal, o *apiv1.ObjectState, output string) error {
 	switch {
 	case output == "name":
 		t.print(client.KeyOf(o.GetObject().GetKey()).String() + "\n")

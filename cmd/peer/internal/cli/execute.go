@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// Run runs a command line with the terminal and the environment of this process, and returns its exit code.
+func Run(ctx context.Context, build Build, args []string) int {
+	term := &terminal{in: os.Stdin, out: os.Stdout, errs: os.Stderr, color: colored(), width: columns(), clock: clock{now: time.Now}}
+	return runLine(ctx, newCLI(build, term, os.Getenv, thisComputer()), args)
+}
+
+// runLine runs a command line and returns its exit code. A command ends and fails once its output can't be written.
+func runLine(ctx context.Context, c *cli, args []string) int {
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+
+	c.term.rawOut, c.term.rawErrs = c.term.out, c.term.errs
+	running, stopProgress := c.term.startProgress(running, c.env)
+	out := &output{ctx: ctx, to: c.term.out, stop: stop}
+	c.term.out = out
+
+	root := rootCommand(c)
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
+		c.complete.register(root) // it visits every command, which would slow down all other starts
+	}
+	root.SetArgs(args)
+	err := root.ExecuteContext(running)
+	stopProgress()
+
+	if failed := out.failure(); failed != nil {
+		err = fmt.Errorf("the output is incomplete: %w", failed)
+	}
+	return c.term.exit(ctx, err)
+}
+
+// output is the standard output. It remembers the first error, so that commands need not check each write.
+type output struct {
+	ctx  context.Context // ends a write that is blocked
+	to   io.Writer
+	stop func() // ends the command
+
+	mu  sync.Mutex // guards err, and orders the writes
+	err error
+}
+
+func (o *output) Write(data []byte) (n int, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	if o.err != nil || len(data) == 0 {
+		return 0, o.err
+	}
+
+	write := func() (int, error) { return o.to.Write(data) }
+	if o.ctx.Err() != nil { // the last words of an interrupted command
+		n, o.err = write()
+	} else {
+		n, o.err = interruptible(o.ctx, write)
+	}
+
+	if o.err != nil {
+		o.stop()
+	}
+	return n, o.err
+}
+
+func (o *output) failure() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.err
+}
