@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"starling.dev/starling/cmd/peer/internal/cli"
+	"starling.dev/starling/cmd/peer/internal/command"
 	_ "starling.dev/starling/cmd/peer/internal/early"
 )
 
@@ -31,7 +32,7 @@ func run(args []string) int {
 	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
 
 	info, _ := debug.ReadBuildInfo() // nil if there is none
-	return cli.Run(ctx, cli.Build{Version: versionOf(version, info), ReleaseKey: releaseKey}, args)
+	return cli.Run(ctx, command.Build{Version: versionOf(version, info), ReleaseKey: releaseKey}, args)
 }
 
 // versionOf returns the version that the build has set, or else that of the module, which `go install` records. Like

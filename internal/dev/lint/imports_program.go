@@ -67,6 +67,14 @@ func serverRules() []Rule {
 
 func programRules() []Rule {
 	return []Rule{
+		{Of: "cmd/peer/internal/exit", Libraries: []string{"github.com/spf13/cobra"}},
+		{
+			Of: "cmd/peer/internal/terminal", Libraries: slices.Concat(system, wire, []string{"github.com/spf13/cobra", "golang.org/x/term"}),
+			Own: []string{"api", "api/v1", "client", "client/text", "cmd/peer/internal/exit"},
+		},
+		{Of: "cmd/peer/internal/command", Libraries: slices.Concat(wire, []string{"github.com/spf13"}), Own: []string{
+			"api", "api/v1", "client/...", "cmd/peer/internal/terminal", "compose", "internal/auth/login", "kinds/...", "remote",
+		}},
 		{Of: "cmd/...", Libraries: []string{everything}, Own: []string{everything}},
 		{Of: "cmd/peer/internal/web", Libraries: slices.Concat(wire, []string{"github.com/coder/websocket"}), Own: []string{
 			"api", "api/v1", "client",

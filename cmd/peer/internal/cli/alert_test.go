@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 // silencedAlert returns a peer with an alert that has one silence.
@@ -29,8 +30,8 @@ func TestLengthsOfTimeMayBeDays(t *testing.T) {
 	end := at.Add(24 * time.Hour).UTC().Format(time.DateTime)
 	silencedAlert().run(t, "alert", "silence", "ops", "--for", "1d").wantOut(t, "silenced everything until "+end+" UTC")
 
-	c := clock{now: func() time.Time { return at }}
-	if got, err := c.since("1d"); err != nil || got != at.Add(-24*time.Hour).UnixMilli() {
+	c := terminal.Clock{Now: func() time.Time { return at }}
+	if got, err := c.Since("1d"); err != nil || got != at.Add(-24*time.Hour).UnixMilli() {
 		t.Errorf("got %d, %v", got, err)
 	}
 }

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // The exit code for several objects is that of the worst.
 func TestExitCodesTellVerdicts(t *testing.T) {
 	for want, verdicts := range map[int][]string{
-		exitOK: {"converged", "converged"}, exitProgressing: {"converged", "progressing"},
-		exitFailed: {"progressing", "failed"}, exitBlocked: {"failed", "blocked", "progressing"},
+		exit.OK: {"converged", "converged"}, exit.Progressing: {"converged", "progressing"},
+		exit.Failed: {"progressing", "failed"}, exit.Blocked: {"failed", "blocked", "progressing"},
 	} {
 		f := &fake{status: func(*apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
 			out := &apiv1.StatusResponse{}
@@ -28,7 +29,7 @@ func TestExitCodesTellVerdicts(t *testing.T) {
 		f.why = func(*apiv1.WhyRequest) (*apiv1.WhyResponse, error) {
 			return &apiv1.WhyResponse{Verdict: verdicts[len(verdicts)-1]}, nil
 		}
-		if o := f.run(t, "why", "web"); want != exitBlocked && o.code != want {
+		if o := f.run(t, "why", "web"); want != exit.Blocked && o.code != want {
 			t.Errorf("why of %s: %+v, want code %d", verdicts, o, want)
 		}
 	}
@@ -45,10 +46,10 @@ func TestAnalyzeOfTheCluster(t *testing.T) {
 	if want := at.UnixMilli() - 600_000; got.GetSinceMs() != want {
 		t.Errorf("since %d, want %d", got.GetSinceMs(), want)
 	}
-	f.run(t, "analyze", "web", "--churn").wantErr(t, exitError, "leave the object out")
+	f.run(t, "analyze", "web", "--churn").wantErr(t, exit.Error, "leave the object out")
 	f.run(t, "analyze", "--plot").wantOut(t, "<svg ")
 	f.run(t, "analyze", "--dot").wantOut(t, "digraph steps")
-	f.run(t, "analyze", "--dot", "--plot").wantErr(t, exitError, "none of the others can be")
+	f.run(t, "analyze", "--dot", "--plot").wantErr(t, exit.Error, "none of the others can be")
 }
 
 // OBJ@RUN selects an earlier run, by revision or by time.
@@ -76,10 +77,10 @@ func wantStanding(t *testing.T, line string, o outcome) outcome {
 	t.Helper()
 	switch strings.Fields(line)[0] {
 	case "status", "describe", "why":
-		if o.code != exitBlocked {
-			t.Errorf("%s ends with %d, want %d", line, o.code, exitBlocked)
+		if o.code != exit.Blocked {
+			t.Errorf("%s ends with %d, want %d", line, o.code, exit.Blocked)
 		}
-		o.code = exitOK
+		o.code = exit.OK
 	}
 	return o
 }

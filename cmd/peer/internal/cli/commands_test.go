@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 func web() *apiv1.Key { return &apiv1.Key{Kind: "Pod", Namespace: "default", Name: "web"} }
@@ -62,7 +63,7 @@ func TestApplySendsOneChangeSet(t *testing.T) {
 	}
 	o := taker(&got).run(t, "apply", "-f", dir)
 	o.wantOut(t, "pod/web changed (revision 2)\nmachine/m1 changed (revision 2)\n")
-	o.wantErr(t, exitOK, "change set 5f0c9a3be1d2; held by m2 too", "as seen from m1; unreachable: m3")
+	o.wantErr(t, exit.OK, "change set 5f0c9a3be1d2; held by m2 too", "as seen from m1; unreachable: m3")
 	wantEdits(t, got,
 		&apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: web(), Fields: webFields},
 		&apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: &apiv1.Key{Kind: "Machine", Name: "m1"}})
@@ -100,7 +101,7 @@ func TestApplyRefusesBadFiles(t *testing.T) {
 			t.Errorf("%v reached the peer", c.args)
 			return nil, unknown()
 		}}
-		f.run(t, c.args...).wantErr(t, exitError, c.want)
+		f.run(t, c.args...).wantErr(t, exit.Error, c.want)
 	}
 }
 
@@ -113,13 +114,13 @@ func TestProblemsOfThePeerAreFoundInTheFile(t *testing.T) {
 		})
 	}}
 	file := write(t, "web.yaml", webYAML+"---\nkind: Machine\nname: m1\n")
-	f.run(t, "apply", "-f", file).wantErr(t, exitError,
+	f.run(t, "apply", "-f", file).wantErr(t, exit.Error,
 		"pod/web is not valid; nothing was changed\n"+file+":6:18: spec.containers.app.image: it has too many colons: a:b:c\n",
 		"   6 |     app: {image: \"localhost/hello:1\"}\n     |                  ^")
 }
 
 func TestPlanTellsByItsExitCode(t *testing.T) {
-	for result, code := range map[string]int{"unchanged": exitOK, "changed": exitDifference, "created": exitDifference} {
+	for result, code := range map[string]int{"unchanged": exit.OK, "changed": exit.Difference, "created": exit.Difference} {
 		f := &fake{plan: func(*apiv1.ApplyRequest) (*apiv1.PlanResponse, error) {
 			return &apiv1.PlanResponse{Objects: []*apiv1.ObjectPlan{{Key: web(), Result: result}}}, nil
 		}}
@@ -157,7 +158,7 @@ func TestRunRefusesWhatItCannotMean(t *testing.T) {
 		"spec.restart":                         {"web", "--image", "x:1", "--restart", "sometimes"},
 		"has no flag --imgae":                  {"web", "--imgae", "x:1"},
 	} {
-		(&fake{}).run(t, append([]string{"run"}, args...)...).wantErr(t, exitError, want)
+		(&fake{}).run(t, append([]string{"run"}, args...)...).wantErr(t, exit.Error, want)
 	}
 }
 
@@ -168,7 +169,7 @@ func TestDeleteOfObjectsAndFiles(t *testing.T) {
 		return &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: &apiv1.Key{Kind: kind, Namespace: ns, Name: name}}
 	}
 	wantEdits(t, got, doomed("Pod", "default", "old"), doomed("Machine", "", "m9"), doomed("Pod", "default", "web"))
-	(&fake{}).run(t, "delete").wantErr(t, exitError, "name an object, or a file with -f")
+	(&fake{}).run(t, "delete").wantErr(t, exit.Error, "name an object, or a file with -f")
 }
 
 func switching(to *apiv1.SwitchTo) *apiv1.Edit {
@@ -211,8 +212,8 @@ func TestGetAsksForWhatIsMeant(t *testing.T) {
 			t.Errorf("%s asks for %v, want %v", line, got, want)
 		}
 	}
-	(&fake{}).run(t, "get", "frobs", "web").wantErr(t, exitError, `unknown kind "frobs"`)
-	(&fake{}).run(t, "get", "pods", "--at", "3").wantErr(t, exitError, "--at needs one object: peer get OBJ --at REV")
+	(&fake{}).run(t, "get", "frobs", "web").wantErr(t, exit.Error, `unknown kind "frobs"`)
+	(&fake{}).run(t, "get", "pods", "--at", "3").wantErr(t, exit.Error, "--at needs one object: peer get OBJ --at REV")
 }
 
 func TestGetPrintsEachForm(t *testing.T) {
@@ -232,9 +233,9 @@ func TestGetPrintsEachForm(t *testing.T) {
 	} {
 		o := f.run(t, append([]string{"get"}, strings.Fields(args)...)...)
 		o.wantOut(t, want)
-		o.wantErr(t, exitOK, "unreachable: m3")
+		o.wantErr(t, exit.OK, "unreachable: m3")
 	}
-	f.run(t, "get", "-o", "xml").wantErr(t, exitError, `-o "xml": the values are`)
+	f.run(t, "get", "-o", "xml").wantErr(t, exit.Error, `-o "xml": the values are`)
 }
 
 func TestReadingCommands(t *testing.T) {
@@ -302,7 +303,7 @@ func TestHistoryAsksForAuthorsAndTimes(t *testing.T) {
 	if got.GetSinceMs() != at.UnixMilli() {
 		t.Errorf("since %d, want %d", got.GetSinceMs(), at.UnixMilli())
 	}
-	f.run(t, "history", "--since", "yesterday").wantErr(t, exitError, "--since: \"yesterday\"")
+	f.run(t, "history", "--since", "yesterday").wantErr(t, exit.Error, "--since: \"yesterday\"")
 }
 
 func TestInviteAndRemove(t *testing.T) {
@@ -321,13 +322,13 @@ func TestInviteAndRemove(t *testing.T) {
 	if o.out != "peer join --token T\n" {
 		t.Errorf("the output is %q; scripts want the line alone", o.out)
 	}
-	o.wantErr(t, exitOK, "once, within 30m.")
+	o.wantErr(t, exit.OK, "once, within 30m.")
 	f.run(t, "machine", "remove", "m3", "--reason", "dead").wantOut(t, "machine/m3 removed\n")
 
 	f.get = func(r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
 		return &apiv1.GetResponse{Objects: []*apiv1.Object{{Key: &apiv1.Key{Kind: r.GetKind(), Namespace: "shop", Name: "db"}}}}, nil
 	}
-	f.run(t, "machine", "remove", "m3", "--reason", "dead").wantErr(t, exitOK, "change them:\n  secret/shop/db\n")
+	f.run(t, "machine", "remove", "m3", "--reason", "dead").wantErr(t, exit.OK, "change them:\n  secret/shop/db\n")
 }
 
 func TestDoctorFindsByItsExitCode(t *testing.T) {
@@ -338,7 +339,7 @@ func TestDoctorFindsByItsExitCode(t *testing.T) {
 	f.run(t, "doctor").wantOut(t, "nothing on m1")
 	findings = []*apiv1.Finding{{What: "the firewall drops it", Remedy: "open it"}}
 	o := f.run(t, "doctor")
-	o.wantErr(t, exitError)
+	o.wantErr(t, exit.Error)
 	if !strings.Contains(o.out, "to do: open it") || o.errs != "" {
 		t.Errorf("findings are the answer, not a message: %+v", o)
 	}
@@ -368,7 +369,7 @@ func TestCompletion(t *testing.T) {
 			t.Errorf("%s completes to %q, want %q", line, got, want)
 		}
 	}
-	if o := execute(t, socket+".no", typed{args: []string{"__complete", "why", ""}}); o.code != exitOK || !strings.HasPrefix(o.out, ":") {
+	if o := execute(t, socket+".no", typed{args: []string{"__complete", "why", ""}}); o.code != exit.OK || !strings.HasPrefix(o.out, ":") {
 		t.Errorf("without a peer, completion says %+v; it should be silent", o)
 	}
 }

@@ -9,6 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"starling.dev/starling/cmd/peer/internal/cli/local"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/release"
 	"starling.dev/starling/release/releasetest"
 )
@@ -18,35 +22,35 @@ func onWorkstation(t *testing.T, line string) outcome {
 	t.Helper()
 	var out, errs buffer
 	env := map[string]string{"HOME": t.TempDir(), "PEER_SOCKET": filepath.Join(t.TempDir(), "none.sock")}
-	term := &terminal{in: strings.NewReader(""), out: &out, errs: &errs}
-	c := newCLI(Build{}, term, func(name string) string { return env[name] }, workstation{})
+	term := &terminal.Terminal{In: strings.NewReader(""), Out: &out, Errs: &errs}
+	c := command.NewParts(command.Build{}, term, func(name string) string { return env[name] }, local.Workstation{})
 	code := runLine(t.Context(), c, strings.Fields(line))
 	return outcome{code, out.String(), errs.String()}
 }
 
 func TestAWorkstationNamesTheCommandsThatNeedLinux(t *testing.T) {
 	root := &cobra.Command{}
-	thisComputer().addCommands(quiet(os.Getenv), root)
+	local.ThisComputer().AddCommands(quiet(os.Getenv), root)
 	for _, cmd := range root.Commands() {
-		onWorkstation(t, cmd.Name()+" up --data /x").wantErr(t, exitError, "`peer "+cmd.Name()+"` runs on Linux machines only")
+		onWorkstation(t, cmd.Name()+" up --data /x").wantErr(t, exit.Error, "`peer "+cmd.Name()+"` runs on Linux machines only")
 	}
 	standIns := &cobra.Command{}
-	workstation{}.addCommands(nil, standIns)
+	local.Workstation{}.AddCommands(nil, standIns)
 	if len(root.Commands()) != len(standIns.Commands()) {
 		t.Errorf("Linux has %d commands of its own, but a workstation knows %d", len(root.Commands()), len(standIns.Commands()))
 	}
 
-	onWorkstation(t, "restore shop.backup").wantErr(t, exitError, "Linux machines only; name them")
-	onWorkstation(t, "doctor").wantErr(t, exitError, "no peer is running at")
+	onWorkstation(t, "restore shop.backup").wantErr(t, exit.Error, "Linux machines only; name them")
+	onWorkstation(t, "doctor").wantErr(t, exit.Error, "no peer is running at")
 	if help := onWorkstation(t, "--help").out; strings.Contains(help, "Local commands") || strings.Contains(help, "  lab ") {
 		t.Errorf("the help offers what needs Linux:\n%s", help)
 	}
 }
 
 func TestHelpShowsEveryCommandInAGroup(t *testing.T) {
-	for _, on := range []computer{thisComputer(), workstation{}} {
+	for _, on := range []command.Computer{local.ThisComputer(), local.Workstation{}} {
 		c := quiet(os.Getenv)
-		c.computer = on
+		c.Computer = on
 		root := rootCommand(c)
 		root.InitDefaultHelpCmd()
 		root.InitDefaultCompletionCmd()
@@ -84,6 +88,6 @@ func TestOnlySignedReleasesAreInstalled(t *testing.T) {
 		keyFile:       "not a complete release archive",
 		amd + ".none": "no such file",
 	} {
-		onWorkstation(t, "machine add root@127.0.0.1:1 --release "+flags).wantErr(t, exitError, want)
+		onWorkstation(t, "machine add root@127.0.0.1:1 --release "+flags).wantErr(t, exit.Error, want)
 	}
 }

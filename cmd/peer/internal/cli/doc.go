@@ -1,8 +1,5 @@
-// Package cli holds the commands of the program peer.
+// Package cli assembles the commands of the program peer, and runs a command line. Start reading at root.go, which lists them.
 //
-// A command talks to one peer through its Unix socket (package client), and prints the answer (package
-// client/text). Start reading at root.go, which lists the commands; each has its own file. The commands share
-// the parts in cli.go: a terminal, a connection with the global flags, a resolver of keys, and a completer.
-// Exit codes are in exit.go. The commands that need Linux are in the files named *_linux.go, behind the
-// interface in computer.go.
+// The commands are in the packages below this one, by subject, and each has its own file. A command talks to one peer
+// through package client, and prints the answer with client/text. The tests here run whole command lines against a fake peer.
 package cli

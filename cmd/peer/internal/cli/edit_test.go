@@ -13,6 +13,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // edited runs `peer edit` with a shell script as the editor. $1 is the file.
@@ -59,7 +60,7 @@ func TestEditAppliesWhatWasEdited(t *testing.T) {
 func TestEditWithoutAChangeDoesNothing(t *testing.T) {
 	for _, script := range []string{":", `echo "# only a comment" > "$1"`} {
 		var got *apiv1.ApplyRequest
-		edited(t, taker(&got), script).wantErr(t, exitOK, "nothing was changed")
+		edited(t, taker(&got), script).wantErr(t, exit.OK, "nothing was changed")
 		if got != nil || leftovers(t) != 0 {
 			t.Errorf("%s: asked for %v and left %d files", script, got, leftovers(t))
 		}
@@ -97,7 +98,7 @@ func TestEditKeepsTheText(t *testing.T) {
 	conflict := &fake{apply: func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
 		return nil, refusal(connect.CodeAborted, api.Errorf(api.Conflict, "pod/web was changed in the meantime"))
 	}}
-	edited(t, conflict, `sed -i s/hello:1/hello:2/ "$1"`).wantErr(t, exitError, "was changed in the meantime", "your text is kept in")
+	edited(t, conflict, `sed -i s/hello:1/hello:2/ "$1"`).wantErr(t, exit.Error, "was changed in the meantime", "your text is kept in")
 	if leftovers(t) != 1 {
 		t.Errorf("%d files are kept, want the one", leftovers(t))
 	}
@@ -106,6 +107,6 @@ func TestEditKeepsTheText(t *testing.T) {
 		`grep -q '^#!' "$1" || sed -i 's/name: web/name: x/' "$1"`: "the text must describe pod/web and nothing else",
 		`exit 3`: "run the editor",
 	} {
-		edited(t, &fake{}, script).wantErr(t, exitError, want, "your text is kept in")
+		edited(t, &fake{}, script).wantErr(t, exit.Error, want, "your text is kept in")
 	}
 }

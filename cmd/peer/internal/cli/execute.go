@@ -10,27 +10,34 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"starling.dev/starling/cmd/peer/internal/cli/local"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 // Run runs a command line with the terminal and the environment of this process, and returns its exit code.
-func Run(ctx context.Context, build Build, args []string) int {
-	term := &terminal{in: os.Stdin, out: os.Stdout, errs: os.Stderr, color: colored(), width: columns(), clock: clock{now: time.Now}}
-	return runLine(ctx, newCLI(build, term, os.Getenv, thisComputer()), args)
+func Run(ctx context.Context, build command.Build, args []string) int {
+	term := &terminal.Terminal{
+		In: os.Stdin, Out: os.Stdout, Errs: os.Stderr,
+		Color: terminal.Colored(), Width: terminal.Columns(), Clock: terminal.Clock{Now: time.Now},
+	}
+	return runLine(ctx, command.NewParts(build, term, os.Getenv, local.ThisComputer()), args)
 }
 
 // runLine runs a command line and returns its exit code. A command ends and fails once its output can't be written.
-func runLine(ctx context.Context, c *cli, args []string) int {
+func runLine(ctx context.Context, c *command.Parts, args []string) int {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 
-	c.term.rawOut, c.term.rawErrs = c.term.out, c.term.errs
-	running, stopProgress := c.term.startProgress(running, c.env)
-	out := &output{ctx: ctx, to: c.term.out, stop: stop}
-	c.term.out = out
+	c.Term.RawOut, c.Term.RawErrs = c.Term.Out, c.Term.Errs
+	running, stopProgress := c.Term.StartProgress(running, c.Env)
+	out := &output{ctx: ctx, to: c.Term.Out, stop: stop}
+	c.Term.Out = out
 
 	root := rootCommand(c)
 	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
-		c.complete.register(root) // it visits every command, which would slow down all other starts
+		c.Complete.Register(root) // it visits every command, which would slow down all other starts
 	}
 	root.SetArgs(args)
 	err := root.ExecuteContext(running)
@@ -39,7 +46,7 @@ func runLine(ctx context.Context, c *cli, args []string) int {
 	if failed := out.failure(); failed != nil {
 		err = fmt.Errorf("the output is incomplete: %w", failed)
 	}
-	return c.term.exit(ctx, err)
+	return c.Term.Exit(ctx, err)
 }
 
 // output is the standard output. It remembers the first error, so that commands need not check each write.
@@ -64,7 +71,7 @@ func (o *output) Write(data []byte) (n int, err error) {
 	if o.ctx.Err() != nil { // the last words of an interrupted command
 		n, o.err = write()
 	} else {
-		n, o.err = interruptible(o.ctx, write)
+		n, o.err = terminal.Interruptible(o.ctx, write)
 	}
 
 	if o.err != nil {

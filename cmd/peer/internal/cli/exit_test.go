@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // Each error is one clear message, followed by the remedy of its code if the message has none.
@@ -27,7 +28,7 @@ func TestErrorsSayWhatAndWhatToDo(t *testing.T) {
 	} {
 		f := &fake{why: func(*apiv1.WhyRequest) (*apiv1.WhyResponse, error) { return nil, c.err }}
 		o := f.run(t, "why", "web")
-		if o.code != exitError || o.out != "" || !strings.HasPrefix(o.errs, c.want) {
+		if o.code != exit.Error || o.out != "" || !strings.HasPrefix(o.errs, c.want) {
 			t.Errorf("%v: got %+v, want code 1 and %q", c.err, o, c.want)
 		}
 	}
@@ -35,8 +36,8 @@ func TestErrorsSayWhatAndWhatToDo(t *testing.T) {
 
 func TestNoPeerIsSaid(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "none.sock")
-	execute(t, socket, typed{args: []string{"get"}}).wantErr(t, exitError, "no peer is running at "+socket+"; start one with `peer up`")
-	execute(t, socket, typed{args: []string{"get", "--lab", "2"}}).wantErr(t, exitError, "give one of them")
+	execute(t, socket, typed{args: []string{"get"}}).wantErr(t, exit.Error, "no peer is running at "+socket+"; start one with `peer up`")
+	execute(t, socket, typed{args: []string{"get", "--lab", "2"}}).wantErr(t, exit.Error, "give one of them")
 }
 
 func TestWrongWordsAreSaid(t *testing.T) {
@@ -62,7 +63,7 @@ func TestWrongWordsAreSaid(t *testing.T) {
 		"run z hello a":   "peer run z --image hello -- a",
 		"apply -f":        "flag needs an argument",
 	} {
-		(&fake{}).run(t, strings.Fields(line)...).wantErr(t, exitError, want)
+		(&fake{}).run(t, strings.Fields(line)...).wantErr(t, exit.Error, want)
 	}
 }
 
@@ -76,8 +77,8 @@ func TestInterruptionIsQuiet(t *testing.T) {
 		return ctx.Err()
 	}}
 	o := execute(t, f.serve(t), typed{args: []string{"wait", "web"}, ctx: ctx})
-	if o.code != exitInterrupted || o.errs != "" {
-		t.Errorf("an interrupted wait ends with %+v, want code %d and silence", o, exitInterrupted)
+	if o.code != exit.Interrupted || o.errs != "" {
+		t.Errorf("an interrupted wait ends with %+v, want code %d and silence", o, exit.Interrupted)
 	}
 }
 
@@ -92,6 +93,6 @@ func TestAPeersProblemsAreShownInTheirDocument(t *testing.T) {
 			return nil, err
 		}}
 		line := typed{args: []string{"apply", "-f", "-"}, in: strings.NewReader(file)}
-		execute(t, f.serve(t), line).wantErr(t, exitError, "standard input:5:")
+		execute(t, f.serve(t), line).wantErr(t, exit.Error, "standard input:5:")
 	}
 }

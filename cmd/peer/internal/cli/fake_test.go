@@ -17,6 +17,10 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/cmd/peer/internal/cli/local"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 // fake is a peer whose answers a test defines. A unary method whose function is nil is unknown to the peer.
@@ -228,13 +232,14 @@ func (line typed) run(socket string, out, errs io.Writer) int {
 		line.ctx = context.Background()
 	}
 	env := func(name string) string { return line.env[name] }
-	c := newCLI(Build{}, &terminal{in: line.in, out: out, errs: errs, clock: clock{now: func() time.Time { return at }}}, env, thisComputer())
+	term := &terminal.Terminal{In: line.in, Out: out, Errs: errs, Clock: terminal.Clock{Now: func() time.Time { return at }}}
+	c := command.NewParts(command.Build{}, term, env, local.ThisComputer())
 	return runLine(line.ctx, c, append([]string{"--socket", socket, "--as", "alice"}, line.args...))
 }
 
 // quiet returns the parts of commands that print nothing.
-func quiet(env func(string) string) *cli {
-	return newCLI(Build{}, &terminal{out: io.Discard, errs: io.Discard}, env, thisComputer())
+func quiet(env func(string) string) *command.Parts {
+	return command.NewParts(command.Build{}, &terminal.Terminal{Out: io.Discard, Errs: io.Discard}, env, local.ThisComputer())
 }
 
 // run runs a command line against the fake.
@@ -246,7 +251,7 @@ func (f *fake) run(t *testing.T, args ...string) outcome {
 // wantOut checks that a command succeeded and that its output contains all parts.
 func (o outcome) wantOut(t *testing.T, parts ...string) {
 	t.Helper()
-	if o.code != exitOK {
+	if o.code != exit.OK {
 		t.Errorf("exit code %d, want 0; it said %q", o.code, o.errs)
 	}
 	for _, p := range parts {

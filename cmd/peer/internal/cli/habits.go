@@ -5,30 +5,38 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"starling.dev/starling/cmd/peer/internal/cli/cluster"
+	"starling.dev/starling/cmd/peer/internal/cli/containers"
+	"starling.dev/starling/cmd/peer/internal/cli/data"
+	"starling.dev/starling/cmd/peer/internal/cli/inspect"
+	"starling.dev/starling/cmd/peer/internal/cli/specs"
+	"starling.dev/starling/cmd/peer/internal/cli/workloads"
+	"starling.dev/starling/cmd/peer/internal/command"
 )
 
 // habitCommands returns commands for words that people know from other tools. A word with the same meaning as one of our
 // commands runs that command. Any other word returns an error that says what to use instead. All of them are hidden.
-func habitCommands(c *cli) []*cobra.Command {
-	inspect := alias(getCommand(c), "inspect OBJ")
-	inspect.Flags().Lookup("output").DefValue = "yaml"
-	_ = inspect.Flags().Set("output", "yaml") // can't fail, because the flag exists
+func habitCommands(c *command.Parts) []*cobra.Command {
+	asYAML := alias(inspect.GetCommand(c), "inspect OBJ")
+	asYAML.Flags().Lookup("output").DefValue = "yaml"
+	_ = asYAML.Flags().Set("output", "yaml") // can't fail, because the flag exists
 	list := []*cobra.Command{
-		alias(statusCommand(c), "describe [KIND|OBJ]"),
-		alias(planCommand(c), "diff"),
-		before(getCommand(c), "ps", "pods"),
-		inspect,
-		alias(deleteCommand(c), "rm OBJ... | -f FILE"),
-		alias(rollbackCommand(c), "undelete OBJ"),
-		behind(switchCommand(c), "stop OBJ", "stopped"),
-		behind(switchCommand(c), "start OBJ", "ready"),
-		scaleCommand(c),
-		alias(forwardCommand(c), "port-forward OBJ LOCAL:REMOTE"),
-		alias(topCommand(c), "stats"),
-		alias(imageListCommand(c), "images"),
-		alias(machineCommand(c), "node"), alias(machineCommand(c), "machines"), alias(machineListCommand(c), "nodes"),
-		alias(machineDrainCommand(c), "drain NAME"), alias(machineResumeCommand(c), "uncordon NAME"),
-		versionCommand(c.build.Version),
+		alias(inspect.StatusCommand(c), "describe [KIND|OBJ]"),
+		alias(specs.PlanCommand(c), "diff"),
+		before(inspect.GetCommand(c), "ps", "pods"),
+		asYAML,
+		alias(specs.DeleteCommand(c), "rm OBJ... | -f FILE"),
+		alias(specs.RollbackCommand(c), "undelete OBJ"),
+		behind(workloads.SwitchCommand(c), "stop OBJ", "stopped"),
+		behind(workloads.SwitchCommand(c), "start OBJ", "ready"),
+		workloads.ScaleCommand(c),
+		alias(containers.ForwardCommand(c), "port-forward OBJ LOCAL:REMOTE"),
+		alias(inspect.TopCommand(c), "stats"),
+		alias(data.ImageListCommand(c), "images"),
+		alias(cluster.MachineCommand(c), "node"), alias(cluster.MachineCommand(c), "machines"), alias(cluster.MachineListCommand(c), "nodes"),
+		alias(cluster.MachineDrainCommand(c), "drain NAME"), alias(cluster.MachineResumeCommand(c), "uncordon NAME"),
+		versionCommand(c.Build.Version),
 	}
 	for word, instead := range otherwise {
 		list = append(list, otherwiseCommand(word, instead))
@@ -47,7 +55,7 @@ func before(cmd *cobra.Command, use string, first ...string) *cobra.Command {
 // behind returns a command that runs cmd with one object, followed by fixed arguments.
 func behind(cmd *cobra.Command, use string, last ...string) *cobra.Command {
 	run := cmd.RunE
-	cmd.Args = exactArgs(1, "one object")
+	cmd.Args = command.ExactArgs(1, "one object")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, append(args[:1:1], last...)) }
 	return alias(cmd, use)
 }

@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // Commands of other tools that have a counterpart run it.
@@ -34,7 +35,7 @@ func TestHabitsAreCommands(t *testing.T) {
 			wantEdits(t, got, want)
 		}
 	}
-	(&fake{}).run(t, "scale", "web", "few").wantErr(t, exitError, `"few" is not a number of pods`)
+	(&fake{}).run(t, "scale", "web", "few").wantErr(t, exit.Error, `"few" is not a number of pods`)
 	(&fake{}).run(t, "version").wantOut(t, "peer version ")
 }
 
@@ -57,7 +58,7 @@ func TestAnObjectMayBeTwoWords(t *testing.T) {
 		"analyze pods web --o": nil,
 	} {
 		if got = nil; want == nil {
-			f.run(t, strings.Fields(line)...).wantErr(t, exitError, "has no flag --o")
+			f.run(t, strings.Fields(line)...).wantErr(t, exit.Error, "has no flag --o")
 			continue
 		}
 		f.run(t, strings.Fields(line)...).wantOut(t)
@@ -79,13 +80,14 @@ func TestGetOfKindsOfOtherSystems(t *testing.T) {
 	f.run(t, "get", "nodes", "-o", "name").wantOut(t, "machine/x")
 	f.run(t, "get", "deploy", "-o", "name").wantOut(t, "pod/x")
 	f.run(t, "get", "svc", "-o", "name").wantOut(t, "service/x")
-	f.run(t, "get", "ns").wantErr(t, exitError, "It need not be created")
-	f.run(t, "get", "gone").wantErr(t, exitError, "pod/gone does not exist")
+	f.run(t, "get", "ns").wantErr(t, exit.Error, "It need not be created")
+	f.run(t, "get", "gone").wantErr(t, exit.Error, "pod/gone does not exist")
 }
 
 // A word without a counterpart returns an error that says what to use instead.
 func TestHabitsTellOurWay(t *testing.T) {
-	(&fake{}).run(t, "rollout", "status", "web", "--watch").wantErr(t, exitError, "unknown command `peer rollout`", "`peer roll OBJ 10%|pause|abort`")
+	(&fake{}).run(t, "rollout", "status", "web", "--watch").
+		wantErr(t, exit.Error, "unknown command `peer rollout`", "`peer roll OBJ 10%|pause|abort`")
 }
 
 // Errors about flags and subcommands are in Starling's words.
@@ -110,7 +112,7 @@ func TestWrongFlagsAreSaid(t *testing.T) {
 		"get -o frob":                `-o "frob": the values are wide, name, yaml and json`,
 	} {
 		f := &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) { return &apiv1.GetResponse{}, nil }}
-		f.run(t, strings.Fields(line)...).wantErr(t, exitError, want)
+		f.run(t, strings.Fields(line)...).wantErr(t, exit.Error, want)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"starling.dev/starling/cmd/peer/internal/command"
 )
 
 // A command that was meant for a machine of a lab must not remove this machine from its cluster.
@@ -18,7 +20,7 @@ func TestLocalCommandsRefuseOtherMachines(t *testing.T) {
 // A machine of a lab shares the disk and the containers of the computer. Commands that run on it must not
 // remove or purge the computer's own peer.
 func TestLocalCommandsSpareTheComputerOfALab(t *testing.T) {
-	t.Setenv(labEnv, "mine/2")
+	t.Setenv(command.LabEnv, "mine/2")
 	root := rootCommand(quiet(os.Getenv))
 	for _, name := range []string{"up", "join", "install", "leave"} {
 		cmd, _, err := root.Find([]string{name})

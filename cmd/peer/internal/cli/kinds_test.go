@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // knowsWebsites returns a peer with a custom kind and one object of it.
@@ -36,7 +37,7 @@ func knowsWebsites() *fake {
 func TestOwnKinds(t *testing.T) {
 	knowsWebsites().run(t, "get", "websites").wantOut(t, "OBJECT", "PODS", "READY", "website/front", "ready", "1", "1")
 	knowsWebsites().run(t, "get", "WEBSITE/front", "-o", "name").wantOut(t, "website/front")
-	knowsWebsites().run(t, "get", "websits", "front").wantErr(t, exitError, `unknown kind "websits"`, "did you mean Website?")
+	knowsWebsites().run(t, "get", "websits", "front").wantErr(t, exit.Error, `unknown kind "websits"`, "did you mean Website?")
 	knowsWebsites().run(t, "explain", "website.spec.pods").wantOut(t, "How many pods serve it.", "default:", "1", "owner:", "people")
 	f := knowsWebsites()
 	var got []*apiv1.Edit
@@ -52,7 +53,7 @@ func TestOwnKinds(t *testing.T) {
 	if len(got) != 1 || got[0].GetKey().GetKind() != "Website" || got[0].GetFields()["spec.pods"] != "3" {
 		t.Errorf("applied %v", got)
 	}
-	apply(strings.Replace(site, "pods:", "pod:", 1)).wantErr(t, exitError, "spec.pod: unknown field; did you mean pods?", "^")
+	apply(strings.Replace(site, "pods:", "pod:", 1)).wantErr(t, exit.Error, "spec.pod: unknown field; did you mean pods?", "^")
 }
 
 // The meaning of a field is known without a peer. The peer adds which steps read and write the field, even if
@@ -69,7 +70,7 @@ func TestExplainTellsWhoUsesAField(t *testing.T) {
 	o.wantOut(t, "written by step schedule of loop scheduler, which may write 60 log entries for one object in a burst\nread by admit, audit:check\n")
 	f.run(t, "explain", "pod.status.loops.audit").wantOut(t, "pod.status.loops.audit\n\nwritten by step schedule")
 	(&fake{}).run(t, "explain", "pod.status.machine").wantOut(t, "owner:  loop scheduler")
-	(&fake{}).run(t, "explain", "pod.status.nothing").wantErr(t, exitError, "unknown field")
+	(&fake{}).run(t, "explain", "pod.status.nothing").wantErr(t, exit.Error, "unknown field")
 }
 
 // People write deployments more often than pods, so `peer why web` works for both.
@@ -116,8 +117,8 @@ func TestMisspeltNameInANamespace(t *testing.T) {
 		return out, nil
 	}}
 	for _, command := range []string{"logs", "why", "restart"} {
-		f.run(t, command, "shop/wbe").wantErr(t, exitError, `the namespace shop has no pod, deployment or job "wbe"; did you mean web?`)
-		f.run(t, command, "shop/other").wantErr(t, exitError, "`peer get -n shop`")
-		f.run(t, command, "deplyoment/web").wantErr(t, exitError, `unknown kind "deplyoment"`, "did you mean Deployment?")
+		f.run(t, command, "shop/wbe").wantErr(t, exit.Error, `the namespace shop has no pod, deployment or job "wbe"; did you mean web?`)
+		f.run(t, command, "shop/other").wantErr(t, exit.Error, "`peer get -n shop`")
+		f.run(t, command, "deplyoment/web").wantErr(t, exit.Error, `unknown kind "deplyoment"`, "did you mean Deployment?")
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // applying returns a peer without objects that accepts all edits.
@@ -33,7 +34,7 @@ func TestImportPrintsSpecsThatCanBeApplied(t *testing.T) {
 	} {
 		o := execute(t, "", typed{args: append([]string{"import", file, override}, strings.Fields(flags)...)})
 		o.wantOut(t, "localhost/hello:2", "open-sesame")
-		o.wantErr(t, exitOK, "left out: services.web.platform: ")
+		o.wantErr(t, exit.OK, "left out: services.web.platform: ")
 
 		var edits []*apiv1.Edit
 		execute(t, applying(&edits).serve(t), typed{args: []string{"apply", "-f", "-"}, in: strings.NewReader(o.out)}).wantOut(t)
@@ -43,7 +44,7 @@ func TestImportPrintsSpecsThatCanBeApplied(t *testing.T) {
 			}
 		}
 	}
-	execute(t, "", typed{args: []string{"import", file + ".none"}}).wantErr(t, exitError, "no such file")
+	execute(t, "", typed{args: []string{"import", file + ".none"}}).wantErr(t, exit.Error, "no such file")
 }
 
 func TestRegistryAuthIsAFlagOfPeers(t *testing.T) {

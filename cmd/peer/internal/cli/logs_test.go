@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/internal/logs"
 )
 
@@ -54,16 +55,16 @@ func TestIncompleteLogsFail(t *testing.T) {
 			errors.New("the output is incomplete"))
 	}}
 	o := f.run(t, "logs", "deployment/web", "--all")
-	if o.code != exitError || o.out != "web-1 | hello\n" || o.errs != "the lines of m2 are missing\npeer: the output is incomplete\n" {
+	if o.code != exit.Error || o.out != "web-1 | hello\n" || o.errs != "the lines of m2 are missing\npeer: the output is incomplete\n" {
 		t.Errorf("got %+v", o)
 	}
 }
 
 func TestAnOlderPeerDoesNotSeemToMergeOrSearch(t *testing.T) {
 	f := &fake{oldLogs: true, logs: func(_ *apiv1.LogsRequest, s *lineStream) error { return s.Send(&apiv1.LogLine{Line: []byte("hello")}) }}
-	having(f, "deployment/web", "").run(t, "logs", "namespace/shop").wantErr(t, exitError, "older release")
-	f.run(t, "logs", "pod/web", "--all", "--grep", "x").wantErr(t, exitError, "older release")
-	f.run(t, "logs", "pod/web", "--grep", "x").wantErr(t, exitError, "older release")
+	having(f, "deployment/web", "").run(t, "logs", "namespace/shop").wantErr(t, exit.Error, "older release")
+	f.run(t, "logs", "pod/web", "--all", "--grep", "x").wantErr(t, exit.Error, "older release")
+	f.run(t, "logs", "pod/web", "--grep", "x").wantErr(t, exit.Error, "older release")
 	f.run(t, "logs", "pod/web").wantOut(t, "hello\n")
 }
 
@@ -75,7 +76,7 @@ func TestLogsOfAPodThatHasEnded(t *testing.T) {
 		return s.Send(&apiv1.LogLine{Pod: "web", Container: "app", Line: []byte("last words")})
 	}}
 	o := f.run(t, "logs", "pod/web")
-	if o.code != exitOK || o.out != "last words\n" || o.errs != "pod/web is not running; this is its output from before\n" {
+	if o.code != exit.OK || o.out != "last words\n" || o.errs != "pod/web is not running; this is its output from before\n" {
 		t.Errorf("got %+v", o)
 	}
 }
@@ -92,7 +93,7 @@ func TestARunningPodWithSeveralContainersHasNotEnded(t *testing.T) {
 		}
 		return s.Send(&apiv1.LogLine{Pod: "web", Container: "a", Line: []byte("hello")})
 	}
-	f.run(t, "logs", "pod/web").wantErr(t, exitError, "name one with -c")
+	f.run(t, "logs", "pod/web").wantErr(t, exit.Error, "name one with -c")
 }
 
 func TestAStoppedPodWithASidecarHasOutputFromBefore(t *testing.T) {
@@ -107,7 +108,7 @@ func TestAStoppedPodWithASidecarHasOutputFromBefore(t *testing.T) {
 			}
 			return s.Send(&apiv1.LogLine{Pod: "web", Container: "app", Line: []byte("last words")})
 		}
-		if o := f.run(t, "logs", "pod/web"); o.code != exitOK || o.out != "last words\n" {
+		if o := f.run(t, "logs", "pod/web"); o.code != exit.OK || o.out != "last words\n" {
 			t.Errorf("with the status %v: got %+v", status, o)
 		}
 	}
@@ -144,7 +145,7 @@ func TestAllPodsAreReadDuringAnUpgrade(t *testing.T) {
 		o := f.run(t, "logs", "deployment/web", "--all", "--tail", "2")
 		got := slices.Sorted(strings.Lines(o.out))
 		said := strings.HasPrefix(o.errs, blamed+" reports an older release") && strings.Count(o.errs, "\n") == 1
-		if o.code != exitOK || !said || !slices.Equal(got, []string{"web-0 | last 2\n", "web-1 | last 2\n"}) {
+		if o.code != exit.OK || !said || !slices.Equal(got, []string{"web-0 | last 2\n", "web-1 | last 2\n"}) {
 			t.Errorf("with an older peer %v: got %+v", oldPeer, o)
 		}
 	}
@@ -159,6 +160,6 @@ func TestALabelFindsItsNamespace(t *testing.T) {
 		return s.Send(&apiv1.LogLine{Pod: "cart", Container: "app", Line: []byte("hello")})
 	}
 	f.run(t, "logs", "-l", "is=cart").wantOut(t, "cart | hello\n")
-	f.run(t, "logs", "-l", "is=db").wantErr(t, exitError, "the namespaces bank, shop have pods")
-	f.run(t, "logs", "-l", "is=other").wantErr(t, exitError, "no pod has these labels")
+	f.run(t, "logs", "-l", "is=db").wantErr(t, exit.Error, "the namespaces bank, shop have pods")
+	f.run(t, "logs", "-l", "is=other").wantErr(t, exit.Error, "no pod has these labels")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 func (*fake) DemoteMachine(context.Context, *apiv1.DemoteMachineRequest) (*apiv1.DemoteMachineResponse, error) {
@@ -18,7 +19,7 @@ func TestAManagersTokenIsNotPrintedForAMember(t *testing.T) {
 		return &apiv1.InviteResponse{JoinLine: "peer join --token T", Member: knowsRanks && r.GetMember()}, nil
 	}}
 	o := f.run(t, "invite", "--member")
-	if o.wantErr(t, exitError, "too old"); o.out != "" {
+	if o.wantErr(t, exit.Error, "too old"); o.out != "" {
 		t.Errorf("the output is %q", o.out)
 	}
 
@@ -29,7 +30,7 @@ func TestAManagersTokenIsNotPrintedForAMember(t *testing.T) {
 func TestDemoteWarnsAboutSecrets(t *testing.T) {
 	o := new(fake).run(t, "machine", "demote", "machine/m3")
 	o.wantOut(t, "machine/m3 demoted\n")
-	o.wantErr(t, exitOK, "m3 has had the values of all secrets")
+	o.wantErr(t, exit.OK, "m3 has had the values of all secrets")
 }
 
 func TestMachinesShowTheirRankOnceThereIsAMember(t *testing.T) {

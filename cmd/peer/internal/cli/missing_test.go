@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/kinds"
 )
 
@@ -59,25 +60,25 @@ func TestADeletedWorkloadNeedsNoKind(t *testing.T) {
 			t.Errorf("%+v: undelete restores %s", c, got)
 		}
 	}
-	having(&fake{}, "deployment/shop/web", "").run(t, "history", "shop/wbe").wantErr(t, exitError, "did you mean web?")
+	having(&fake{}, "deployment/shop/web", "").run(t, "history", "shop/wbe").wantErr(t, exit.Error, "did you mean web?")
 }
 
 func TestMisspeltNamespace(t *testing.T) {
 	f := having(&fake{}, "deployment/shop/web deployment/jobx/cron deployment/web machine/m1", "")
 	for _, command := range []string{"why", "logs", "history"} {
-		f.run(t, command, "shpo/web").wantErr(t, exitError, `the namespace "shpo" has no objects; did you mean shop/web?`)
+		f.run(t, command, "shpo/web").wantErr(t, exit.Error, `the namespace "shpo" has no objects; did you mean shop/web?`)
 	}
-	f.run(t, "why", "shpo/other").wantErr(t, exitError, `the namespace "shpo"`)
-	f.run(t, "why", "jobb/cron").wantErr(t, exitError, "did you mean jobx/cron?")
-	f.run(t, "why", "jobb/web").wantErr(t, exitError, `unknown kind "jobb"`, "did you mean Job?")
-	f.run(t, "why", "deplyoment/web").wantErr(t, exitError, "did you mean Deployment?")
+	f.run(t, "why", "shpo/other").wantErr(t, exit.Error, `the namespace "shpo"`)
+	f.run(t, "why", "jobb/cron").wantErr(t, exit.Error, "did you mean jobx/cron?")
+	f.run(t, "why", "jobb/web").wantErr(t, exit.Error, `unknown kind "jobb"`, "did you mean Job?")
+	f.run(t, "why", "deplyoment/web").wantErr(t, exit.Error, "did you mean Deployment?")
 }
 
 func TestMisspeltErrorCode(t *testing.T) {
 	for _, word := range []string{"NoMachineFit", "nomachinefits"} {
-		(&fake{}).run(t, "explain", word).wantErr(t, exitError, `unknown error code "`+word+`"; did you mean NoMachineFits?`)
+		(&fake{}).run(t, "explain", word).wantErr(t, exit.Error, `unknown error code "`+word+`"; did you mean NoMachineFits?`)
 	}
-	(&fake{}).run(t, "explain", "Deplyoment").wantErr(t, exitError, "did you mean Deployment?")
+	(&fake{}).run(t, "explain", "Deplyoment").wantErr(t, exit.Error, "did you mean Deployment?")
 }
 
 func TestWaitNamesAMissingObjectAtOnce(t *testing.T) {
@@ -88,12 +89,12 @@ func TestWaitNamesAMissingObjectAtOnce(t *testing.T) {
 		"deployment/shpo/db": "did you mean deployment/shop/db?",
 		"other":              "pod/other does not exist; waiting for it to be created",
 	} {
-		having(watching(gone()), existing, "").run(t, "wait", line, "--timeout", "500ms").wantErr(t, exitTimedOut, want)
+		having(watching(gone()), existing, "").run(t, "wait", line, "--timeout", "500ms").wantErr(t, exit.TimedOut, want)
 	}
 
 	f := having(watching(gone()), existing, "deployment/webs")
 	mistyped := f.run(t, "wait", "wbe", "--for", "deleted")
-	mistyped.wantErr(t, exitOK, "note: pod/wbe does not exist and has no history; did you mean deployment/web?")
+	mistyped.wantErr(t, exit.OK, "note: pod/wbe does not exist and has no history; did you mean deployment/web?")
 	for _, name := range []string{"webs", "deployment/webs"} {
 		if o := f.run(t, "wait", name, "--for", "deleted"); o != (outcome{}) {
 			t.Errorf("waiting for %s, which was deleted: %+v", name, o)
@@ -124,10 +125,10 @@ func TestAMistypedNameGetsTheSimilarOne(t *testing.T) {
 			"greeted":  "the peer's own words", // which say who deleted it
 			"other":    "the peer's own words",
 		} {
-			f.run(t, command, name).wantErr(t, exitError, want)
+			f.run(t, command, name).wantErr(t, exit.Error, want)
 		}
 	}
-	f.run(t, "logs", "greter", "--all").wantErr(t, exitError, "did you mean deployment/greeter?")
+	f.run(t, "logs", "greter", "--all").wantErr(t, exit.Error, "did you mean deployment/greeter?")
 }
 
 func TestABareNameOfSeveralWorkloadsGetsANote(t *testing.T) {
@@ -148,9 +149,9 @@ func TestRollbackSuggestsAName(t *testing.T) {
 	f.rollback = func(*apiv1.RollbackRequest) (*apiv1.ApplyResponse, error) {
 		return nil, refusal(connect.CodeNotFound, api.Errorf(api.NotFound, "no revision"))
 	}
-	f.run(t, "rollback", "deployment/wbe").wantErr(t, exitError, "did you mean deployment/web?")
-	f.run(t, "rollback", "deployment/web").wantErr(t, exitError, "no revision")
-	f.run(t, "rollback", "5f0c9a3be1d2").wantErr(t, exitError, "no revision")
+	f.run(t, "rollback", "deployment/wbe").wantErr(t, exit.Error, "did you mean deployment/web?")
+	f.run(t, "rollback", "deployment/web").wantErr(t, exit.Error, "no revision")
+	f.run(t, "rollback", "5f0c9a3be1d2").wantErr(t, exit.Error, "no revision")
 }
 
 func TestGetSuggestsAKindForAWordThatNamesNothing(t *testing.T) {
@@ -164,9 +165,9 @@ func TestGetSuggestsAKindForAWordThatNamesNothing(t *testing.T) {
 		return got, err
 	}
 
-	f.run(t, "get", "pds").wantErr(t, exitError, "nor a kind; did you mean `peer get pods`?")
-	f.run(t, "get", "deploymnet").wantErr(t, exitError, "did you mean `peer get deployment`?")
-	f.run(t, "get", "sitz").wantErr(t, exitError, "did you mean pod/sits?")
+	f.run(t, "get", "pds").wantErr(t, exit.Error, "nor a kind; did you mean `peer get pods`?")
+	f.run(t, "get", "deploymnet").wantErr(t, exit.Error, "did you mean `peer get deployment`?")
+	f.run(t, "get", "sitz").wantErr(t, exit.Error, "did you mean pod/sits?")
 }
 
 func TestStopOfAJobSaysWhatToDoInstead(t *testing.T) {
@@ -174,9 +175,9 @@ func TestStopOfAJobSaysWhatToDoInstead(t *testing.T) {
 	f.apply = func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) {
 		return nil, refusal(connect.CodeInvalidArgument, api.Errorf(api.SpecInvalid, "no such target"))
 	}
-	f.run(t, "stop", "job/nightly").wantErr(t, exitError, "no such target", "peer job cancel", "manual: true")
+	f.run(t, "stop", "job/nightly").wantErr(t, exit.Error, "no such target", "peer job cancel", "manual: true")
 }
 
 func TestImageLoadNamesItsFlag(t *testing.T) {
-	(&fake{}).run(t, "image", "load", "hello.tar").wantErr(t, exitError, "peer image load -f hello.tar")
+	(&fake{}).run(t, "image", "load", "hello.tar").wantErr(t, exit.Error, "peer image load -f hello.tar")
 }

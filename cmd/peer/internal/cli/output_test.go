@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // For programs, a command prints its whole answer as one value, and keeps its exit code.
@@ -30,10 +31,10 @@ func TestAnswersForPrograms(t *testing.T) {
 		code  int
 		lines []string // a part of each value
 	}{
-		"apply -o json -f " + file: {exitOK, []string{`"5f0c9a3be1d2"`}},
-		"plan -o json -f " + file:  {exitDifference, []string{`"changed"`}},
-		"doctor -o json":           {exitError, []string{`"firewall"`}},
-		"events -o json":           {exitOK, []string{`"image"`, `"network"`}},
+		"apply -o json -f " + file: {exit.OK, []string{`"5f0c9a3be1d2"`}},
+		"plan -o json -f " + file:  {exit.Difference, []string{`"changed"`}},
+		"doctor -o json":           {exit.Error, []string{`"firewall"`}},
+		"events -o json":           {exit.OK, []string{`"image"`, `"network"`}},
 	} {
 		o := f.run(t, strings.Fields(line)...)
 		if o.code != want.code || o.errs != "" {
@@ -51,21 +52,21 @@ func TestAnswersForPrograms(t *testing.T) {
 		}
 	}
 	got = nil
-	f.run(t, "apply", "-o", "frob", "-f", file).wantErr(t, exitError, `-o "frob": the values are json and yaml`)
+	f.run(t, "apply", "-o", "frob", "-f", file).wantErr(t, exit.Error, `-o "frob": the values are json and yaml`)
 	if got != nil {
 		t.Error("apply with a wrong -o changed something")
 	}
-	f.run(t, "machine", "ls", "-o", "name").wantErr(t, exitError, `-o "name": the values are wide, json and yaml`)
-	f.run(t, "events", "-o", "yaml").wantErr(t, exitError, `-o "yaml": the only value is json`)
+	f.run(t, "machine", "ls", "-o", "name").wantErr(t, exit.Error, `-o "name": the values are wide, json and yaml`)
+	f.run(t, "events", "-o", "yaml").wantErr(t, exit.Error, `-o "yaml": the only value is json`)
 }
 
 // exec of a command that can't be started returns the exit code of a shell.
 func TestExecOfNoCommand(t *testing.T) {
 	for said, code := range map[string]int{
-		`exec: "ls": executable file not found in $PATH`:                   exitNoCommand,
-		`exec: "/x": stat /x: no such file or directory`:                   exitNoCommand,
-		`exec /etc/passwd: permission denied`:                              exitNotRunnable,
-		`the machine is silent, and nobody knows whether that will change`: exitError,
+		`exec: "ls": executable file not found in $PATH`:                   exit.NoCommand,
+		`exec: "/x": stat /x: no such file or directory`:                   exit.NoCommand,
+		`exec /etc/passwd: permission denied`:                              exit.NotRunnable,
+		`the machine is silent, and nobody knows whether that will change`: exit.Error,
 	} {
 		f := &fake{exec: func(s *connect.BidiStream[apiv1.ExecInput, apiv1.ExecOutput]) error {
 			return refusal(connect.CodeInvalidArgument, api.Errorf(api.Invalid, "run ls in container app: %s", said))

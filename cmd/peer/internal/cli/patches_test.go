@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 // Each of these commands changes one field and keeps the others.
@@ -31,5 +32,5 @@ func TestPatches(t *testing.T) {
 		f.run(t, strings.Fields(line)...).wantOut(t, "changed")
 		wantEdits(t, got, want)
 	}
-	(&fake{}).run(t, "machine", "label", "m2", "ssd").wantErr(t, exitError, `label "ssd": write KEY=VALUE`)
+	(&fake{}).run(t, "machine", "label", "m2", "ssd").wantErr(t, exit.Error, `label "ssd": write KEY=VALUE`)
 }

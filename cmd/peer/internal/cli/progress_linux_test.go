@@ -13,6 +13,8 @@ import (
 	"golang.org/x/term"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 func TestASlowCommandSaysWhatItWaitsFor(t *testing.T) {
@@ -27,7 +29,7 @@ func TestASlowCommandSaysWhatItWaitsFor(t *testing.T) {
 
 	var out buffer
 	wait := typed{args: []string{"wait", "pod/web", "--for=converged"}}
-	if code := wait.run(f.serve(t), &out, terminal); code != exitOK || out.String() != "" {
+	if code := wait.run(f.serve(t), &out, terminal); code != exit.OK || out.String() != "" {
 		t.Errorf("it exits with %d, and prints %q", code, out.String())
 	}
 	_, _ = io.WriteString(terminal, "$")
@@ -39,9 +41,9 @@ func TestASlowCommandSaysWhatItWaitsFor(t *testing.T) {
 func TestNoProgressOnARawTerminal(t *testing.T) {
 	_, screen := openTerminal(t)
 	fd := int(screen.Fd())
-	before := isOurs(fd)
-	if _, err := term.MakeRaw(fd); err != nil || !before || isOurs(fd) {
-		t.Errorf("it may draw before: %v, and afterwards: %v; %v", before, isOurs(fd), err)
+	before := terminal.IsOurs(fd)
+	if _, err := term.MakeRaw(fd); err != nil || !before || terminal.IsOurs(fd) {
+		t.Errorf("it may draw before: %v, and afterwards: %v; %v", before, terminal.IsOurs(fd), err)
 	}
 }
 

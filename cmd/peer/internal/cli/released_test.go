@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"starling.dev/starling/cmd/peer/internal/exit"
 	"starling.dev/starling/internal/compat"
 )
 
@@ -14,9 +15,9 @@ func TestReleasedCommandsStay(t *testing.T) {
 	facts := commandFacts(rootCommand(quiet(func(string) string { return "" })))
 
 	exitCodes := map[string]int{
-		"ok": exitOK, "error": exitError, "difference": exitDifference, "progressing": exitProgressing, "blocked": exitBlocked,
-		"failed": exitFailed, "unable": exitUnable, "timed out": exitTimedOut, "not runnable": exitNotRunnable,
-		"no command": exitNoCommand, "interrupted": exitInterrupted,
+		"ok": exit.OK, "error": exit.Error, "difference": exit.Difference, "progressing": exit.Progressing, "blocked": exit.Blocked,
+		"failed": exit.Failed, "unable": exit.Unable, "timed out": exit.TimedOut, "not runnable": exit.NotRunnable,
+		"no command": exit.NoCommand, "interrupted": exit.Interrupted,
 	}
 	for meaning, code := range exitCodes {
 		facts = append(facts, fmt.Sprintf("exit code %d: %s", code, meaning))

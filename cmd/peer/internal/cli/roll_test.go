@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 func TestRollIsOneWrite(t *testing.T) {
@@ -35,11 +36,11 @@ func TestRollRefuses(t *testing.T) {
 	f := &fake{get: func(*apiv1.GetRequest) (*apiv1.GetResponse, error) {
 		return &apiv1.GetResponse{Objects: []*apiv1.Object{{}}}, nil
 	}}
-	f.run(t, "roll", "web", "101%").wantErr(t, exitError, "write 0% to 100%, pause or abort")
-	f.run(t, "roll", "web", "half").wantErr(t, exitError, `"half" is not a percentage`)
-	f.run(t, "roll", "pod/web", "10%").wantErr(t, exitError, "pod/web is not a Deployment")
-	f.run(t, "roll", "web", "abort").wantErr(t, exitError, "deployment/web has no previous revision")
-	f.run(t, "roll", "web").wantErr(t, exitError, "name a deployment and a percentage")
+	f.run(t, "roll", "web", "101%").wantErr(t, exit.Error, "write 0% to 100%, pause or abort")
+	f.run(t, "roll", "web", "half").wantErr(t, exit.Error, `"half" is not a percentage`)
+	f.run(t, "roll", "pod/web", "10%").wantErr(t, exit.Error, "pod/web is not a Deployment")
+	f.run(t, "roll", "web", "abort").wantErr(t, exit.Error, "deployment/web has no previous revision")
+	f.run(t, "roll", "web").wantErr(t, exit.Error, "name a deployment and a percentage")
 }
 
 func TestRollSaysThatThePercentageIsBelowOnePod(t *testing.T) {
@@ -59,6 +60,6 @@ func TestPauseAndStopSayHowToUndoThem(t *testing.T) {
 	f := having(&fake{}, "deployment/web", "")
 	f.apply = func(*apiv1.ApplyRequest) (*apiv1.ApplyResponse, error) { return &apiv1.ApplyResponse{}, nil }
 
-	f.run(t, "roll", "web", "pause").wantErr(t, exitOK, "each pod keeps the revision", "`peer roll deployment/web 100%`")
-	f.run(t, "stop", "web").wantErr(t, exitOK, "keeps its spec", "`peer switch deployment/web ready`")
+	f.run(t, "roll", "web", "pause").wantErr(t, exit.OK, "each pod keeps the revision", "`peer roll deployment/web 100%`")
+	f.run(t, "stop", "web").wantErr(t, exit.OK, "keeps its spec", "`peer switch deployment/web ready`")
 }

@@ -16,6 +16,8 @@ import (
 	"connectrpc.com/connect"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/terminal"
 )
 
 // talkative returns a peer with a pod that has output, and whose commands run until their input ends.
@@ -68,7 +70,7 @@ func TestCommandsFailOnAFullDisk(t *testing.T) {
 	} {
 		var errs bytes.Buffer
 		code := typed{args: strings.Fields(line)}.run(socket, full, &errs)
-		if code != exitError || !strings.Contains(errs.String(), "no space left") {
+		if code != exit.Error || !strings.Contains(errs.String(), "no space left") {
 			t.Errorf("%s: exit code %d, and it said %q", line, code, &errs)
 		}
 	}
@@ -76,7 +78,7 @@ func TestCommandsFailOnAFullDisk(t *testing.T) {
 
 func TestExecFailsIfItsInputDoes(t *testing.T) {
 	line := typed{args: strings.Fields("exec -i pod/web -- restore"), in: iotest.ErrReader(syscall.EIO)}
-	execute(t, talkative().serve(t), line).wantErr(t, exitError, "the input is incomplete")
+	execute(t, talkative().serve(t), line).wantErr(t, exit.Error, "the input is incomplete")
 }
 
 // blocked is a terminal or pipe that never answers. The user presses Ctrl-C once a command waits for it.
@@ -100,7 +102,7 @@ func TestCtrlCEndsBlockedCommands(t *testing.T) {
 		stuck := blocked{interrupt, t.Context().Done()}
 
 		var errs bytes.Buffer
-		if code := (typed{args: strings.Fields(line), in: stuck, ctx: ctx}).run(socket, stuck, &errs); code != exitInterrupted {
+		if code := (typed{args: strings.Fields(line), in: stuck, ctx: ctx}).run(socket, stuck, &errs); code != exit.Interrupted {
 			t.Errorf("%s: exit code %d, and it said %q", line, code, &errs)
 		}
 		interrupt()
@@ -126,7 +128,7 @@ func TestCtrlCEndsTheReadingOfAComposeProject(t *testing.T) {
 
 	var errs bytes.Buffer
 	command := typed{args: []string{"plan", "-f", dir + "/compose.yaml", "--env-file", variables}, ctx: ctx}
-	if code := command.run(talkative().serve(t), &errs, &errs); code != exitInterrupted {
+	if code := command.run(talkative().serve(t), &errs, &errs); code != exit.Interrupted {
 		t.Errorf("exit code %d, and it said %q", code, &errs)
 	}
 }
@@ -136,7 +138,7 @@ type endless struct{}
 func (endless) Read(to []byte) (int, error) { return len(to), nil }
 
 func TestEndlessInputIsRefused(t *testing.T) {
-	execute(t, talkative().serve(t), typed{args: []string{"plan", "-f", "-"}, in: endless{}}).wantErr(t, exitError, "limit of 16 MiB")
+	execute(t, talkative().serve(t), typed{args: []string{"plan", "-f", "-"}, in: endless{}}).wantErr(t, exit.Error, "limit of 16 MiB")
 }
 
 func TestTailZeroPrintsOnlyNewLines(t *testing.T) {
@@ -150,7 +152,7 @@ func TestTailZeroPrintsOnlyNewLines(t *testing.T) {
 	}
 
 	for flags, want := range map[string]string{"--tail 0": "", "--tail 0 -f": "new\n", "--tail -1": "old\n", "-f": "old\nnew\n"} {
-		if o := f.run(t, strings.Fields("logs pod/web "+flags)...); o.code != exitOK || o.out != want {
+		if o := f.run(t, strings.Fields("logs pod/web "+flags)...); o.code != exit.OK || o.out != want {
 			t.Errorf("%s: %+v", flags, o)
 		}
 	}
@@ -158,11 +160,11 @@ func TestTailZeroPrintsOnlyNewLines(t *testing.T) {
 
 func TestWaitSaysThatAnObjectDoesNotExist(t *testing.T) {
 	o := watching(gone(), podAt("converged", "ready")).run(t, "wait", "pod/web", "--for", "converged")
-	o.wantErr(t, exitOK, "pod/web does not exist")
+	o.wantErr(t, exit.OK, "pod/web does not exist")
 }
 
 func TestTimesAsPeopleWriteThem(t *testing.T) {
-	c := clock{now: func() time.Time { return at.In(time.FixedZone("", 3600)) }}
+	c := terminal.Clock{Now: func() time.Time { return at.In(time.FixedZone("", 3600)) }}
 	for text, want := range map[string]string{
 		"3":                    "3",
 		"2026-12-26":           "2026-12-26T23:59:59.999+01:00",
@@ -171,12 +173,12 @@ func TestTimesAsPeopleWriteThem(t *testing.T) {
 		"26.12.2026":           "",
 		"2026-13-01":           "",
 	} {
-		if got, err := c.revisionOrTime(text); got != want || (err != nil) != (want == "") {
+		if got, err := c.RevisionOrTime(text); got != want || (err != nil) != (want == "") {
 			t.Errorf("%s: got %q, %v", text, got, err)
 		}
 	}
 
-	if ms, _ := c.since("1970-01-02"); ms != 23*3600*1000 {
+	if ms, _ := c.Since("1970-01-02"); ms != 23*3600*1000 {
 		t.Errorf("--since begins at %d ms", ms)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 func TestLogsPrintLines(t *testing.T) {
@@ -27,7 +28,7 @@ func TestLogsPrintLines(t *testing.T) {
 			s.Send(&apiv1.LogLine{TimeNs: at.UnixNano(), Line: []byte("two\n"), Stream: "stderr"}))
 	}}
 	o := f.run(t, "logs", "web", "-c", "app", "-f", "--previous", "--tail", "5", "--since", "10s")
-	if o.out != "one\ntwo\n" || o.code != exitOK {
+	if o.out != "one\ntwo\n" || o.code != exit.OK {
 		t.Errorf("got %+v, want two lines", o)
 	}
 	want := &apiv1.LogsRequest{Key: web(), Container: "app", Follow: true, Previous: true, Tail: 5, SinceMs: at.UnixMilli() - 10_000}
@@ -90,8 +91,8 @@ func TestExecFailsClearly(t *testing.T) {
 		_, err := s.Receive()
 		return err
 	}}
-	f.run(t, "exec", "web", "--", "sh").wantErr(t, exitError, "lost the connection to the command's machine")
-	f.run(t, "exec", "-t", "web", "--", "sh").wantErr(t, exitError, "-t needs a terminal")
+	f.run(t, "exec", "web", "--", "sh").wantErr(t, exit.Error, "lost the connection to the command's machine")
+	f.run(t, "exec", "-t", "web", "--", "sh").wantErr(t, exit.Error, "-t needs a terminal")
 }
 
 func TestImageLoadSendsTheArchive(t *testing.T) {
@@ -120,13 +121,13 @@ func TestImageLoadSendsTheArchive(t *testing.T) {
 		t.Errorf("%d bytes of a gzipped archive arrived, want the %d that it holds", got.Len(), len(archive))
 	}
 	o = execute(t, f.serve(t), typed{args: []string{"image", "load", "-f", "-"}, in: bytes.NewReader(packed.Bytes()[:packed.Len()/2])})
-	o.wantErr(t, exitError, "the archive is incomplete")
+	o.wantErr(t, exit.Error, "the archive is incomplete")
 
 	f.load = func(*connect.ClientStream[apiv1.Chunk]) (*apiv1.ImagesResponse, error) {
 		return nil, connect.NewError(connect.CodeInvalidArgument, errors.New("this is no archive"))
 	}
 	o = execute(t, f.serve(t), typed{args: []string{"image", "load", "-f", "-"}, in: bytes.NewReader(archive)})
-	o.wantErr(t, exitError, "this is no archive")
+	o.wantErr(t, exit.Error, "this is no archive")
 }
 
 // A connection is forwarded both ways, and so is its half-close: a client that closes its side after the
@@ -176,7 +177,7 @@ func TestForwardCarriesAConnection(t *testing.T) {
 		t.Errorf("the answer is %q, want HELLO", got)
 	}
 	cancel()
-	if code := <-done; code != exitOK {
+	if code := <-done; code != exit.OK {
 		t.Errorf("an interrupted forward ends with %d, want 0", code)
 	}
 }
@@ -190,7 +191,7 @@ func TestForwardToNothing(t *testing.T) {
 		return connect.NewError(connect.CodeNotFound, errors.New("service/web has no TCP port 81"))
 	}}
 	o := execute(t, f.serve(t), typed{args: []string{"forward", "service/web", "0:81"}})
-	o.wantErr(t, exitError, "service/web has no TCP port 81")
+	o.wantErr(t, exit.Error, "service/web has no TCP port 81")
 	if strings.Contains(o.errs, "leads to") {
 		t.Errorf("it claims to forward: %s", o.errs)
 	}
@@ -236,7 +237,7 @@ func TestLogsOfADeployment(t *testing.T) {
 		},
 	}
 	o := f.run(t, "logs", "deployment/web")
-	if want := "deployment/web has 2 pods; this is pod/web-1\n"; o.code != exitOK || o.errs != want || got.GetKey().GetName() != "web-1" {
+	if want := "deployment/web has 2 pods; this is pod/web-1\n"; o.code != exit.OK || o.errs != want || got.GetKey().GetName() != "web-1" {
 		t.Errorf("got %+v, and the logs of %v; want %q", o, got.GetKey(), want)
 	}
 	if o := f.run(t, "cp", "deployment/web:/data", "-"); !strings.Contains(o.errs, "this is pod/web-1") {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 func TestVerifyPrintsTheProof(t *testing.T) {
@@ -27,5 +28,5 @@ func TestVerifyNamesMisfits(t *testing.T) {
 		return &apiv1.VerifyResponse{Proof: "Pod: no cycle.\n", Misfits: []string{"step/b: both write status.loops.audit"}}, nil
 	}}
 	o := f.run(t, "verify")
-	o.wantErr(t, exitError, "1 custom steps have problems")
+	o.wantErr(t, exit.Error, "1 custom steps have problems")
 }

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/exit"
 )
 
 func podAt(verdict, goal string, steps ...*apiv1.StepStatus) *apiv1.ObjectState {
@@ -73,7 +74,7 @@ func TestWaitFailsWithThePod(t *testing.T) {
 	ended := podAt("blocked", "ready", stepIs("container", "done"),
 		&apiv1.StepStatus{Step: "ready", State: "blocked", Code: api.ContainerExited, Message: "container app exited with code 2, and won't be restarted"})
 	for _, word := range []string{"ready", "converged", "completed"} {
-		watching(ended).run(t, "wait", "web", "--for", word).wantErr(t, exitError, "pod/web: container app exited with code 2")
+		watching(ended).run(t, "wait", "web", "--for", word).wantErr(t, exit.Error, "pod/web: container app exited with code 2")
 	}
 	running := podAt("converged", "ready", stepIs("ready", "done"))
 	completed := podAt("converged", "ready", stepIs("ready", "done"))
@@ -87,9 +88,10 @@ func TestWaitFailsWithThePod(t *testing.T) {
 func TestWaitGivesUp(t *testing.T) {
 	waiting := podAt("blocked", "ready", stepIs("ready", "waiting"))
 	o := watching(waiting).run(t, "wait", "web", "--timeout", "50ms")
-	o.wantErr(t, exitTimedOut, "blocked: pod/web: schedule: no room", "pod/web is not ready after 50ms")
-	watching(waiting).run(t, "wait", "web", "--for", "reddy").wantErr(t, exitError, "pod/web has no such target or step; use converged, completed, deleted, ready")
-	watching(waiting, gone()).run(t, "wait", "web").wantErr(t, exitError, "pod/web was deleted in the meantime")
+	o.wantErr(t, exit.TimedOut, "blocked: pod/web: schedule: no room", "pod/web is not ready after 50ms")
+	watching(waiting).run(t, "wait", "web", "--for", "reddy").
+		wantErr(t, exit.Error, "pod/web has no such target or step; use converged, completed, deleted, ready")
+	watching(waiting, gone()).run(t, "wait", "web").wantErr(t, exit.Error, "pod/web was deleted in the meantime")
 }
 
 // `get -w` prints the current objects, then each change, until the peer ends. It passes the selected authors to
@@ -101,14 +103,14 @@ func TestGetWatches(t *testing.T) {
 		return errors.Join(s.Send(ready), s.Send(gone()))
 	}}
 	o := f.run(t, "get", "pods", "-w", "--by", "user:*", "--not-by", "user:bob")
-	o.wantErr(t, exitError, "the peer stopped")
+	o.wantErr(t, exit.Error, "the peer stopped")
 	if want := "15:09:26.000 pod/web revision 3: converged, ready\n15:09:26.000 pod/web gone\n"; o.out != want {
 		t.Errorf("got %q, want %q", o.out, want)
 	}
 	if r := f.watched; r.GetKind() != "Pod" || !slices.Equal(r.GetBy(), []string{"user:*"}) || !slices.Equal(r.GetNotBy(), []string{"user:bob"}) {
 		t.Errorf("the peer was asked for %v", r)
 	}
-	f.run(t, "get", "pods", "--by", "user:*").wantErr(t, exitError, "-w")
+	f.run(t, "get", "pods", "--by", "user:*").wantErr(t, exit.Error, "-w")
 	if o := f.run(t, "get", "pods", "-w", "-o", "name"); o.out != "pod/web\npod/web\n" {
 		t.Errorf("by name: %q", o.out)
 	}

@@ -1,0 +1,192 @@
+package containers
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"connectrpc.com/connect"
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/internal/telemetry/measure"
+)
+
+const logsHelp = `Print the output of a container, on any machine of the cluster; for a deployment or job, of one of its pods.
+
+With --all, for namespace/NAME (a Compose project) and with --label, print the output of all pods as one stream, in the order
+of time. That includes pods which moved, were stopped or were deleted within a day, and with -f, pods that start later.
+A stream covers one namespace. With --all, --tail counts the lines of each pod; for a namespace or a label, of the whole stream.
+
+For a site, print the last requests of all machines.`
+
+// LogsCommand returns `peer logs`.
+func LogsCommand(c *command.Parts) *cobra.Command {
+	r := &logReader{c: c, req: &apiv1.LogsRequest{}}
+	var since string
+	var labels []string
+	cmd := &cobra.Command{
+		Use: "logs OBJ", Short: "Print the output of containers, or the requests of a site", Long: logsHelp,
+		Example: "  peer logs web -f --tail 20\n  peer logs web --previous\n  peer logs web --all --since 1h --grep 'error|panic'\n" +
+			"  peer logs namespace/shop -f\n  peer logs -l tier=backend\n  peer logs site/shop -f",
+		Args: func(cmd *cobra.Command, args []string) error {
+			return command.ObjectArgs(1-min(len(labels), 1), 1)(cmd, args)
+		},
+		ValidArgsFunction: c.Complete.Object,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if r.req.SinceMs, err = c.Clock.Since(since); err != nil {
+				return err
+			}
+			if r.req.Labels, err = command.ParseLabels(labels); err != nil {
+				return err
+			}
+			if !cmd.Flags().Changed("tail") {
+				r.req.Tail = allLines
+			}
+			return r.run(cmd.Context(), args)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVarP(&r.req.Container, "container", "c", "", "the container, if the pod has several; with --all, '*' selects all")
+	f.BoolVarP(&r.req.Follow, "follow", "f", false, "keep printing new output, also after restarts")
+	f.BoolVar(&r.req.Previous, "previous", false, "print the output from before the last restart")
+	f.Int32Var(&r.req.Tail, "tail", 0, "only the last `N` lines (default: all); with 0 and -f, only new lines")
+	f.StringVar(&since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
+	f.StringVar(&r.req.Grep, "grep", "", "only the lines that match this regular expression; a `PATTERN` that begins with (?i) ignores case")
+	f.BoolVarP(&r.stamps, "timestamps", "t", false, "print the time before each line")
+	f.BoolVar(&r.req.All, "all", false, "print the output of all pods, also of ended ones, each line after its pod's name")
+	f.StringSliceVarP(&labels, "label", "l", nil, "print the output of a namespace's pods with this label, `KEY=VALUE`; may be repeated")
+	return cmd
+}
+
+// allLines is the value of --tail that selects all lines. To the API, so does 0.
+const allLines = -1
+
+// logReader runs `peer logs`.
+type logReader struct {
+	c      *command.Parts
+	req    *apiv1.LogsRequest // its tail is that of the flag
+	stamps bool
+	// podByPod says that the request has nothing that older releases lack, so that their pods can be read one by one.
+	podByPod bool
+	older    []string // the values of [logs.OlderHeader], if it made the reader go pod by pod
+}
+
+// printOne prints the output of one container, or the requests of a site.
+func (r *logReader) printOne(ctx context.Context) error {
+	printed := false
+	err := r.readOne(ctx, r.req.GetKey(), func(l *apiv1.LogLine) {
+		printed = true
+		r.print("", l)
+	})
+	if err == nil && !printed && r.req.GetPrevious() && r.c.Term.HasTerminal() {
+		r.c.Term.Say("No output from before a restart. If the pod has moved or was replaced, `peer logs %s --all` has its earlier output.",
+			client.KeyOf(r.req.GetKey()))
+	}
+	return err
+}
+
+// readOne calls each for the lines of one container. A tail of 0 selects none of the existing lines.
+func (r *logReader) readOne(ctx context.Context, key *apiv1.Key, each func(*apiv1.LogLine)) error {
+	req := proto.CloneOf(r.req)
+	req.Key, req.All = key, false
+	if req.GetTail() != 0 {
+		req.Tail = max(req.GetTail(), 0)
+		return r.receive(ctx, req, r.withNotices(each))
+	}
+
+	// The last line says where the new ones begin, by the clock of the pod's machine.
+	follow, last := req.GetFollow() && !req.GetPrevious(), int64(0)
+	req.Tail, req.Follow = 1, false
+	if err := r.receive(ctx, req, r.withNotices(func(l *apiv1.LogLine) { last = l.GetTimeNs() })); err != nil || !follow {
+		return err
+	}
+
+	req.Tail, req.Follow, req.SinceMs = 0, true, max(req.GetSinceMs(), last/int64(time.Millisecond))
+	return r.receive(ctx, req, r.withNotices(func(l *apiv1.LogLine) {
+		if l.GetTimeNs() > last {
+			each(l)
+		}
+	}))
+}
+
+// printMerged prints the output of all selected pods. With named, each line follows its pod's name.
+func (r *logReader) printMerged(ctx context.Context, named bool) error {
+	req := proto.CloneOf(r.req)
+	req.All, req.Tail = true, max(req.GetTail(), 0)
+	req.TailEach = r.req.GetAll() && req.GetTail() > 0 && req.GetKey().GetKind() != "" && len(req.GetLabels()) == 0
+	if r.req.GetTail() == 0 {
+		req.Tail = -1
+	}
+
+	return r.receive(ctx, req, r.withNotices(func(l *apiv1.LogLine) {
+		switch {
+		case req.GetContainer() == "" && l.GetContainer() != usualContainer:
+			r.print(l.GetPod()+"/"+l.GetContainer()+" | ", l)
+		case named || l.GetPod() != req.GetKey().GetName():
+			r.print(l.GetPod()+" | ", l)
+		default:
+			r.print("", l)
+		}
+	}))
+}
+
+// usualContainer is the name that Compose files and `peer run` give to a pod's container. Lines don't repeat it.
+const usualContainer = "app"
+
+// withNotices prints the notices about missing lines, and passes the other lines on.
+func (r *logReader) withNotices(each func(*apiv1.LogLine)) func(*apiv1.LogLine) {
+	return func(l *apiv1.LogLine) {
+		if l.GetStream() == logs.StreamNotice {
+			r.c.Term.Say("%s", l.GetLine())
+		} else {
+			each(l)
+		}
+	}
+}
+
+// errOldLogs means that a merged stream or a search was refused before its first line.
+var errOldLogs = errors.New("the peer runs an older release, which can't merge or search logs; run `peer upgrade`, " +
+	"or name a pod, a deployment or a job, without --label and --grep")
+
+func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	lines, err := r.c.Conn.Peer().Logs(ctx, req)
+	if err != nil {
+		return err
+	}
+	defer lines.Close()
+
+	more := lines.Receive()
+	answered := lines.Err() == nil || (connect.IsWireError(lines.Err()) && connect.CodeOf(lines.Err()) != connect.CodePermissionDenied)
+	if answered && (req.GetAll() || req.GetGrep() != "") && lines.ResponseHeader().Get(apiv1.LogsHeader) == "" {
+		return errOldLogs
+	}
+	if older := lines.ResponseHeader().Values(logs.OlderHeader); r.podByPod && len(older) > 0 {
+		r.older = older
+		return errOldLogs
+	}
+
+	for ; more; more = lines.Receive() {
+		each(lines.Msg())
+	}
+	return lines.Err()
+}
+
+// print prints a line as the container wrote it, with its colors.
+func (r *logReader) print(prefix string, l *apiv1.LogLine) {
+	if r.stamps {
+		prefix += time.Unix(0, l.GetTimeNs()).UTC().Format("2006-01-02T15:04:05.000Z") + " "
+	}
+	if l.GetStream() == measure.StreamAccess {
+		prefix += l.GetMachine() + " | "
+	}
+	_, _ = io.WriteString(r.c.Term.Out, prefix+string(bytes.TrimSuffix(l.GetLine(), []byte("\n")))+"\n") // execute reports an error
+}

@@ -1,0 +1,2 @@
+// Package data has the commands image, secret and volume.
+package data

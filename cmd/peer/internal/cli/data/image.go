@@ -1,0 +1,130 @@
+package data
+
+import (
+	"bufio"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"connectrpc.com/connect"
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/internal/base/progress"
+)
+
+// ImageCommand returns `peer image`.
+func ImageCommand(c *command.Parts) *cobra.Command {
+	cmd := command.Group(&cobra.Command{Use: "image", Short: "Manage the machines' images"})
+	cmd.AddCommand(ImageListCommand(c), imageLoadCommand(c), imageRemoveCommand(c), imagePruneCommand(c))
+	return cmd
+}
+
+// ImageListCommand returns `peer image ls`.
+func ImageListCommand(c *command.Parts) *cobra.Command {
+	var output string
+	cmd := &cobra.Command{
+		Use: "ls", Short: "List the images of all reachable machines",
+		Aliases: []string{"list"},
+		Example: "  peer image ls",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			got, err := c.Conn.Peer().Images(cmd.Context(), &apiv1.ImagesRequest{})
+			if err != nil {
+				return err
+			}
+			return printImages(c.Term, got, output)
+		},
+	}
+	terminal.OutputFlag(cmd, &output)
+	return cmd
+}
+
+func printImages(t *terminal.Terminal, got *apiv1.ImagesResponse, output string) error {
+	return t.Show(got, output, t.Style().Images(got.GetImages()))
+}
+
+func imageRemoveCommand(c *command.Parts) *cobra.Command {
+	return &cobra.Command{
+		Use: "rm IMAGE…", Short: "Remove images from this machine", Aliases: []string{"remove"},
+		Long:    "Remove images from this machine, including loaded ones. Images that a pod needs for its current or previous revision\ncan't be removed.",
+		Example: "  peer image rm localhost/hello:1",
+		Args:    cobra.MinimumNArgs(1),
+		RunE:    func(cmd *cobra.Command, args []string) error { return removeImages(cmd.Context(), c, args) },
+	}
+}
+
+func imagePruneCommand(c *command.Parts) *cobra.Command {
+	return &cobra.Command{
+		Use: "prune", Short: "Remove unused images from this machine",
+		Long: "Remove images from this machine that none of its pods needs for its current or previous revision.\n" +
+			"Loaded images stay, since they may be the only copy. Machines also do this automatically, after an image was unused\nfor a day, or at once if the disk is nearly full.",
+		Example: "  peer image prune",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return removeImages(cmd.Context(), c, nil) },
+	}
+}
+
+func removeImages(ctx context.Context, c *command.Parts, refs []string) error {
+	got, err := c.Conn.Peer().RemoveImages(ctx, &apiv1.RemoveImagesRequest{Refs: refs})
+	if err != nil {
+		return err
+	}
+	return printImages(c.Term, got, "")
+}
+
+func imageLoadCommand(c *command.Parts) *cobra.Command {
+	var file string
+	cmd := &cobra.Command{
+		Use: "load -f FILE", Short: "Load images from an archive, without a registry",
+		Long: "Load the images of an archive to this machine. The archive comes from `docker save`, or is an OCI layout in a tar file.\n" +
+			"It may be compressed with gzip.",
+		Example: "  peer image load -f hello.tar\n  docker save hello:1 | peer image load -f -",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return fmt.Errorf("name the archive with -f: peer image load -f %s", args[0])
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			archive, err := c.Term.Open(cmd.Context(), file)
+			if err != nil {
+				return err
+			}
+			defer archive.Close()
+			plain, err := decompress(progress.Reader(cmd.Context(), "sending the archive", archive))
+			if err != nil {
+				return fmt.Errorf("read the archive: %w", err)
+			}
+			got, err := client.Upload(cmd.Context(), c.Conn.Peer().LoadImage, plain)
+			if errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, new(*connect.Error)) { // not a lost connection
+				return fmt.Errorf("the archive is incomplete; save or copy it again: %w", err)
+			}
+			if err != nil {
+				return err
+			}
+			return printImages(c.Term, got, "")
+		},
+	}
+	cmd.Flags().StringVarP(&file, "filename", "f", "", "the archive, or - for the standard input")
+	return cmd
+}
+
+// decompress unpacks a stream that gzip has compressed, and passes any other through.
+func decompress(r io.Reader) (io.Reader, error) {
+	const magic = "\x1f\x8b"
+	buffered := bufio.NewReader(r)
+	start, err := buffered.Peek(len(magic))
+	switch {
+	case string(start) == magic:
+		return gzip.NewReader(buffered)
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	}
+	return buffered, nil
+}

@@ -1,0 +1,77 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/volumes"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+)
+
+// VolumeCommand returns `peer volume`.
+func VolumeCommand(c *command.Parts) *cobra.Command {
+	cmd := command.Group(&cobra.Command{
+		Use: "volume", Short: "Move, back up and restore the data of pods",
+		Long: "Volumes are declared in specs; see `peer explain volume`. `peer get volumes` lists them, and\n`peer delete volume/NAME` deletes one. Write a volume of another namespace as NAMESPACE/VOLUME.",
+	})
+	var output, at, as string
+	var plan, deleted bool
+	list := &cobra.Command{
+		Use: "ls", Short: "List the data on all machines: homes, copies, snapshots, and data that was set aside",
+		Example: "  peer volume ls", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			got, err := c.Conn.Peer().Volumes(cmd.Context(), &apiv1.VolumesRequest{})
+			if err != nil {
+				return err
+			}
+			got.Data = slices.DeleteFunc(got.Data, func(d *apiv1.VolumeData) bool { return deleted && d.GetRole() != "deleted" })
+			if len(got.GetView().GetUnreachable()) > 0 {
+				defer c.Term.Say("The data on unreachable machines is not listed; `peer get volumes` shows every home.")
+			}
+			return c.Term.Show(got, output, cmp.Or(c.Term.Style().Volumes(got.GetData()), "No reachable machine has such data.\n"))
+		},
+	}
+	list.Flags().BoolVar(&deleted, "deleted", false, "only the data of deleted volumes, which a rollback brings back")
+	terminal.OutputFlag(list, &output)
+	cmd.AddCommand(list)
+	type action = func(volumes.Volume, context.Context, string) error
+	add := func(use, short, example string, do action) *cobra.Command {
+		sub := &cobra.Command{Use: use, Short: short, Example: "  peer volume " + example, RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != strings.Count(use, " ") {
+				return fmt.Errorf("write %s, as in `peer volume %s`", cmd.UseLine(), example)
+			}
+			key, err := c.Keys.OneObject(cmd.Context(), []string{"volume/" + strings.TrimPrefix(args[0], "volume/")})
+			if err != nil {
+				return err
+			}
+			volume := volumes.Volume{Peer: c.Conn.Peer(), Key: key, Author: c.Conn.Author(), Print: c.Term.Print, Say: c.Term.Say}
+			return do(volume, cmd.Context(), args[len(args)-1])
+		}}
+		cmd.AddCommand(sub)
+		return sub
+	}
+	only := func(do func(volumes.Volume, context.Context) error) action {
+		return func(v volumes.Volume, ctx context.Context, _ string) error { return do(v, ctx) }
+	}
+	add("move VOLUME MACHINE", "Move a volume with its pods, which stop only for the last changes", "move db-0-data m2",
+		func(v volumes.Volume, ctx context.Context, machine string) error { return v.Move(ctx, machine, plan) },
+	).Flags().BoolVar(&plan, "plan", false, "only show what would move")
+	add("cancel VOLUME", "Cancel a move, or a rollback with data", "cancel db-0-data", only(volumes.Volume.Cancel))
+	add("backup VOLUME", "Make a backup now", "backup db-0-data", only(volumes.Volume.Backup))
+	add("backups VOLUME", "List the backups", "backups db-0-data", only(volumes.Volume.ListBackups))
+	add("verify VOLUME", "Read and check all backups", "verify db-0-data", only(volumes.Volume.Verify))
+	restore := add("restore VOLUME", "Continue from a backup, and set the current data aside", "restore db-0-data --at 2026-03-01 --as old-db",
+		func(v volumes.Volume, ctx context.Context, _ string) error { return v.Restore(ctx, at, as) })
+	restore.Flags().StringVar(&at, "at", "", "the last backup up to this `TIME`, or the one with this ID (default: the last one)")
+	restore.Flags().StringVar(&as, "as", "", "restore into a new volume of this `NAME` instead")
+	add("recover VOLUME DATA", `Continue from data that ls shows, or from "empty", and set the current data aside`, "recover db-0-data m2/1", volumes.Volume.Recover)
+	add("discard VOLUME DATA", "Delete a snapshot, or data that was set aside", "discard db-0-data m1/1", volumes.Volume.Discard)
+	return cmd
+}

@@ -1,0 +1,71 @@
+package inspect
+
+import (
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+)
+
+// EventsCommand returns `peer events`.
+func EventsCommand(c *command.Parts) *cobra.Command {
+	var follow bool
+	var loop, since, output string
+	var authors api.Authors
+	cmd := &cobra.Command{
+		Use: "events [OBJ]", Short: "List the results of steps",
+		Long:              "List the results of steps on all machines, oldest first, and when this machine found others silent or back.",
+		Example:           "  peer events web -f",
+		Args:              command.ObjectArgs(0, 1),
+		ValidArgsFunction: c.Complete.Object,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key, err := c.Keys.AnyObject(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
+			if err := terminal.OneOf("-o", output, "", "json"); err != nil {
+				return err
+			}
+			from, err := c.Clock.Since(since)
+			if err != nil {
+				return err
+			}
+			events, err := c.Conn.Peer().Events(cmd.Context(), &apiv1.EventsRequest{
+				Key: key, Follow: follow, Loop: loop, SinceMs: from, By: authors.By, NotBy: authors.NotBy,
+			})
+			if err != nil {
+				return err
+			}
+			defer events.Close()
+			any := false
+			for ; events.Receive(); any = true {
+				if err := printEvent(c.Term, events.Msg(), output); err != nil {
+					return err
+				}
+			}
+			if !any && events.Err() == nil {
+				c.Term.Say("no matching events")
+			}
+			return events.Err()
+		},
+	}
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events")
+	cmd.Flags().StringVar(&loop, "loop", "", "only of this loop")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "json: one object per line")
+	byAuthors(cmd, &authors)
+	cmd.Flags().StringVar(&since, "since", "", "only the last `TIME`, as in 10m, or since a time as in 2006-01-02T15:04:05Z")
+	return cmd
+}
+
+func printEvent(t *terminal.Terminal, e *apiv1.Event, output string) error {
+	if output == "" {
+		t.Print(t.Style().Event(e))
+		return nil
+	}
+	line, err := text.MessageLine(e)
+	t.Print(line)
+	return err
+}

@@ -1,0 +1,120 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+)
+
+// statusLines is how many of a pod's last log lines `peer status` shows.
+const statusLines = 5
+
+// StatusCommand returns `peer status`.
+func StatusCommand(c *command.Parts) *cobra.Command {
+	var net, strict, watch bool
+	var output string
+	cmd := &cobra.Command{
+		Use: "status [KIND|OBJ]", Short: "Show the state of objects",
+		Long: "Show the state of each step of an object: what it waits for, since when, and how long it worked, as well as\n" +
+			"its findings, the last output of a pod's containers, and the recent requests of a site or deployment. Without an\n" +
+			"object, or with a kind, show one line per object.\n" +
+			"The exit code reflects the state of the object, or of the worst one (see peer help exit-codes).",
+		Example:           "  peer status\n  peer status -w\n  peer status pods\n  peer status web\n  peer status machine/m1 --net",
+		Args:              command.ObjectArgs(0, 1),
+		ValidArgsFunction: c.Complete.GetArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key, err := c.Keys.SomeObjects(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
+
+			var got *apiv1.StatusResponse
+			ask := func(ctx context.Context) (_ frame, err error) {
+				got, err = c.Conn.Peer().Status(ctx, &apiv1.StatusRequest{Key: key, Net: net, Lines: statusLines, Traffic: true})
+				if err != nil {
+					return nil, c.Keys.WithSuggestion(ctx, key, err)
+				}
+				var weak string
+				if len(args) == 0 && output == "" {
+					weak = weakPoints(ctx, c)
+				}
+				return statusFrame(got, c.Conn.Peer().Arriving(ctx, got.GetObjects()), key.GetName() != "", weak), nil
+			}
+			if err := (liveView{ask: ask, output: output}).show(cmd.Context(), c.Term, watch); err != nil {
+				return err
+			}
+
+			var verdicts, severities []string
+			for _, o := range got.GetObjects() {
+				verdicts = append(verdicts, o.GetObject().GetVerdict())
+				severities = append(severities, o.GetSeverity())
+			}
+			return cmp.Or(byVerdict(verdicts...), bySeverity(strict, severities...))
+		},
+	}
+	cmd.Flags().BoolVar(&net, "net", false, "for a machine: show everything that the cluster configured in its network")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep the view up to date, until interrupted")
+	strictFlag(cmd, &strict)
+	terminal.OutputFlag(cmd, &output)
+	return cmd
+}
+
+// statusFrame shows a status. weak is a line about single points of failure, or empty.
+func statusFrame(got *apiv1.StatusResponse, arriving []*apiv1.Image, one bool, weak string) frame {
+	return func(t *terminal.Terminal, output string) error {
+		if err := printStatus(t, got, output, one); err != nil {
+			return err
+		}
+		for _, i := range arriving {
+			t.Say("%s", text.Transfer(i))
+		}
+		if weak != "" {
+			t.Say("%s", weak)
+		}
+		return nil
+	}
+}
+
+func printStatus(t *terminal.Terminal, got *apiv1.StatusResponse, output string, one bool) error {
+	style := t.Style()
+	if !one || output != "" {
+		return t.Show(got, output, style.Overview(got.GetObjects()))
+	}
+	for _, o := range got.GetObjects() {
+		t.Print(style.Status(o))
+	}
+	if figures := text.Traffic(got.GetTraffic()); figures != "" {
+		t.Print("\n" + figures)
+	}
+	if lines := got.GetLastLines(); len(lines) > 0 {
+		t.Print("\nlast lines:\n  " + strings.Join(lines, "\n  ") + "\n")
+	}
+	if got.GetNet() != "" {
+		t.Print("\n" + strings.TrimSuffix(got.GetNet(), "\n") + "\n")
+	}
+	if t.Redrawn {
+		t.Note(style.AnyView(got.GetView()))
+	} else {
+		t.Print(style.AnyView(got.GetView()))
+	}
+	return nil
+}
+
+// weakPoints returns a line about the single points of failure, or "" if there are none or the peer can't tell soon.
+func weakPoints(ctx context.Context, c *command.Parts) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	got, _ := c.Conn.Peer().PlanLoss(ctx, &apiv1.PlanLossRequest{Brief: true}) // an older peer, or a user who may not read everything
+	if len(got.GetLosses()) < 2 || got.GetWeakPoints() == "" {                 // a single machine needs no reminder
+		return ""
+	}
+	return "single points of failure: " + got.GetWeakPoints() + "; see `peer plan --lose any`"
+}

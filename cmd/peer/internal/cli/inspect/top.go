@@ -1,0 +1,97 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/text"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+)
+
+// TopCommand returns `peer top`.
+func TopCommand(c *command.Parts) *cobra.Command {
+	var output, order string
+	var watch bool
+	window := time.Second
+	cmd := &cobra.Command{
+		Use: "top", Short: "Show the current resource use of containers and machines",
+		Long: "Measure what the containers, volumes and machines use, on all reachable machines. CPU is in cores, and network and disk\n" +
+			"are in bytes per second, averaged over --for. Memory excludes cached files that the kernel can free at once. The\n" +
+			"containers of a pod share its network, so each shows the pod's figures.",
+		Example: "  peer top\n  peer top -w\n  peer top --sort memory --for 10s",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := terminal.OneOf("--sort", order, "cpu", "memory"); err != nil {
+				return err
+			}
+			if err := (command.Duration{To: &window}).AtMost("--for", time.Minute); err != nil {
+				return err
+			}
+
+			ask := func(ctx context.Context) (frame, error) {
+				got, err := c.Conn.Peer().Top(ctx, &apiv1.TopRequest{WindowMs: window.Milliseconds()})
+				return func(t *terminal.Terminal, output string) error {
+					err := t.Show(got, output, topTables(t.Style(), got, order == "memory", watch))
+					if output == "" {
+						t.Note(olderNote(got))
+					}
+					return err
+				}, err
+			}
+			return liveView{ask: ask, output: output, measures: window}.show(cmd.Context(), c.Term, watch)
+		},
+	}
+	terminal.OutputFlag(cmd, &output)
+	cmd.Flags().StringVar(&order, "sort", "cpu", "sort by cpu or memory")
+	cmd.Flags().Var(command.Duration{To: &window}, "for", "how long to measure, at most a minute")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "keep measuring, until interrupted")
+	return cmd
+}
+
+// topTables returns the tables of an answer. A live view has the longest one last, since it is cut at the screen's end.
+func topTables(style text.Style, got *apiv1.TopResponse, byMemory, live bool) string {
+	tables := []string{text.ContainerUsage(got.GetContainers(), byMemory, withoutRates(got))}
+	if len(got.GetVolumes()) > 0 {
+		tables = append(tables, style.Volumes(got.GetVolumes()))
+	}
+	if len(got.GetMachines()) > 0 {
+		tables = append(tables, text.MachineUsage(got.GetMachines()))
+	}
+
+	if live {
+		slices.Reverse(tables)
+	}
+	return strings.Join(tables, "\n")
+}
+
+// withoutRates returns the machines whose containers have no figures for network and disk. An older peer lists no machines, and can't
+// tell which of the others measure them.
+func withoutRates(got *apiv1.TopResponse) (machines []string) {
+	if len(got.GetMachines()) > 0 {
+		return got.GetOlder()
+	}
+	for _, u := range got.GetContainers() {
+		machines = append(machines, u.GetMachine())
+	}
+	return machines
+}
+
+// olderNote returns a line about the figures that older releases leave out, or "".
+func olderNote(got *apiv1.TopResponse) string {
+	older := got.GetOlder()
+	if len(got.GetMachines()) == 0 {
+		older = []string{got.GetView().GetMachine()}
+	}
+	if len(older) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the older release on %s measures neither machines nor the network and disk of pods; run `peer upgrade`\n",
+		strings.Join(older, ", "))
+}

@@ -1,0 +1,39 @@
+package inspect
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/internal/diagnose/finding"
+)
+
+// verdictExits lists the exit codes of verdicts, worst first.
+var verdictExits = []struct {
+	verdict string
+	code    int
+}{{"blocked", exit.Blocked}, {"failed", exit.Failed}, {"progressing", exit.Progressing}}
+
+// byVerdict returns the exit status for the worst of the verdicts, or nil if all objects have converged.
+func byVerdict(verdicts ...string) error {
+	for _, e := range verdictExits {
+		if slices.Contains(verdicts, e.verdict) {
+			return &exit.Status{Code: e.code}
+		}
+	}
+	return nil
+}
+
+// strictFlag adds the flag that makes findings count for the exit code.
+func strictFlag(cmd *cobra.Command, strict *bool) {
+	cmd.Flags().BoolVar(strict, "strict", false, "exit with 7 if the steps are done, but a finding is a warning or critical")
+}
+
+// bySeverity returns the exit status of --strict for converged objects whose worst findings have these severities.
+func bySeverity(strict bool, severities ...string) error {
+	if strict && slices.ContainsFunc(severities, func(s string) bool { return s != "" && finding.ParseSeverity(s) > finding.Notice }) {
+		return &exit.Status{Code: exit.Findings}
+	}
+	return nil
+}

@@ -1,0 +1,53 @@
+package local
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/cli/labs"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/daemon"
+	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/reaper"
+)
+
+// ThisComputer returns the computer that runs the program.
+func ThisComputer() command.Computer { return linuxMachine{} }
+
+// linuxMachine is a computer that can run a peer.
+type linuxMachine struct{}
+
+func (linuxMachine) AddCommands(c *command.Parts, root *cobra.Command) {
+	command.AddGroup(root, "Local", command.Here(upCommand(c.Build)), command.Here(joinCommand(c.Build)),
+		command.Here(installCommand()), command.Here(leaveCommand(c.Build)))
+	command.AddGroup(root, "Test", labs.LabCommand(), labs.SimCommand(c))
+	root.AddCommand(
+		helperCommand("logger ARG", oci.RunLogger), helperCommand("guard ARG", oci.RunGuard), serveSitesCommand(), labs.DemoImageCommand(),
+		helperCommand("reaper ARG...", reaper.Run), loadAppArmorCommand(),
+	)
+}
+
+func (linuxMachine) Restorer(c *command.Parts, cmd *cobra.Command) command.RestoreFunc {
+	f := &daemonFlags{build: c.Build}
+	f.add(cmd)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Name != "name" && f.Name != "data" })
+
+	return func(backup io.Reader) (time.Time, error) {
+		cfg, err := f.config(cmd.ErrOrStderr())
+		if err != nil {
+			return time.Time{}, err
+		}
+		return daemon.Restore(cfg, backup)
+	}
+}
+
+func (linuxMachine) Examine(ctx context.Context) (*apiv1.DoctorResponse, error) {
+	return daemon.Examine(ctx)
+}
+
+func (linuxMachine) HasRunPeer() bool { return daemon.HasRun() }

@@ -1,0 +1,95 @@
+package local
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net/netip"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/daemon"
+	"starling.dev/starling/upgrade"
+)
+
+// daemonFlags are the flags that `up`, `join`, `install` and `leave --purge` share.
+type daemonFlags struct {
+	build     command.Build
+	cfg       daemon.Config
+	bind      string
+	advertise string
+	cpu       string
+	memory    string
+	logBudget string
+	level     string
+	authFile  string
+}
+
+func (f *daemonFlags) add(c *cobra.Command) {
+	fl := c.Flags()
+	fl.StringVar(&f.cfg.Data, "data", daemon.DefaultData, "the peer's data directory")
+	fl.StringVar(&f.cfg.Socket, "listen-socket", daemon.DefaultSocket, "Unix socket that commands use")
+	fl.StringVar(&f.cfg.Name, "name", "", "the machine's name (default: the host's name)")
+	fl.StringVar(&f.bind, "bind", "", "address to listen on (default: all)")
+	fl.Uint16Var(&f.cfg.GossipPort, "gossip-port", 0, "UDP port of membership (default 7946)")
+	fl.Uint16Var(&f.cfg.StreamPort, "stream-port", 0, "TCP port of replication and the members' API (default 7947)")
+	fl.StringVar(&f.advertise, "advertise", "", "address that the other machines use (default: the source address of connections to them)")
+	fl.StringVar(&f.cfg.ContainerdSocket, "containerd", "", "containerd's socket (default: the system's, or else that of a containerd that the peer starts)")
+	fl.StringVar(&f.cfg.Namespace, "scope", "", "containerd namespace, and prefix of names on the machine (default starling)")
+	fl.StringSliceVar(&f.cfg.Registries, "plain-registry", nil, "registry hosts that are accessed without TLS")
+	fl.BoolFunc("wireguard", "use WireGuard tunnels to all machines that also use WireGuard (remembered, also --wireguard=false; default: on if the kernel has it)", func(s string) error {
+		on, err := strconv.ParseBool(s)
+		f.cfg.WireGuard = &on
+		return err
+	})
+	fl.BoolVar(&f.cfg.Router, "router", false,
+		"forward traffic between the machine's own networks (default: only if forwarding was on before)")
+	fl.StringVar(&f.cpu, "cpu", "", "cores for pods (default: all)")
+	fl.StringVar(&f.memory, "memory", "", "memory for pods (default: all but a fifth, or all but 1Gi if that is more)")
+	fl.StringVar(&f.logBudget, "log-budget", "", "compact old results of steps when this machine's own log is larger (default 16Mi)")
+	fl.StringVar(&f.cfg.MachineID, "machine-id", "", "identity of the computer (default: /etc/machine-id)")
+	fl.StringVar(&f.level, "log", "info", "minimum level of log messages: debug, info, warn, error")
+	fl.StringVar(&f.authFile, "registry-auth", "", "copy the logins in this `FILE`, as podman login writes it, to secret/registries")
+	fl.Lookup("registry-auth").Hidden = true
+}
+
+// config converts the flags to a configuration. It fails if one of them is invalid.
+func (f *daemonFlags) config(errs io.Writer) (daemon.Config, error) {
+	cfg := f.cfg
+	cfg.Version, cfg.ReleaseKey, cfg.Process = f.build.Version, f.build.ReleaseKey, upgrade.Current()
+	var err error
+	if f.bind != "" {
+		if cfg.Bind, err = netip.ParseAddr(f.bind); err != nil {
+			return cfg, fmt.Errorf("--bind %q is not an IP address", f.bind)
+		}
+	}
+	if f.advertise != "" {
+		if cfg.Advertise, err = netip.ParseAddr(f.advertise); err != nil {
+			return cfg, fmt.Errorf("--advertise %q is not an IP address", f.advertise)
+		}
+	}
+	if f.cpu != "" {
+		if cfg.CPU, err = api.ParseCPU(f.cpu); err != nil {
+			return cfg, fmt.Errorf("--cpu: %w", err)
+		}
+	}
+	if f.memory != "" {
+		if cfg.Memory, err = api.ParseBytes(f.memory); err != nil {
+			return cfg, fmt.Errorf("--memory: %w", err)
+		}
+	}
+	if f.logBudget != "" {
+		if cfg.LogBudget, err = api.ParseBytes(f.logBudget); err != nil {
+			return cfg, fmt.Errorf("--log-budget: %w", err)
+		}
+	}
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(f.level)); err != nil {
+		return cfg, fmt.Errorf("--log %q: use debug, info, warn or error", f.level)
+	}
+	cfg.Logger = slog.New(slog.NewTextHandler(errs, &slog.HandlerOptions{Level: level}))
+	return cfg, nil
+}

@@ -1,0 +1,31 @@
+package local
+
+import (
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/daemon"
+	"starling.dev/starling/internal/machine/apparmor"
+	"starling.dev/starling/systemd"
+)
+
+// installCommand installs the peer as a systemd service.
+func installCommand() *cobra.Command {
+	var data string
+	c := &cobra.Command{
+		Use:   "install [-- FLAGS OF up]",
+		Short: "Install the peer as a systemd service that starts at boot",
+		RunE: func(c *cobra.Command, args []string) error {
+			return systemd.Install(c.Context(), c.OutOrStdout(), data, args)
+		},
+	}
+	c.Flags().StringVar(&data, "data", daemon.DefaultData, "the peer's data directory")
+	return c
+}
+
+// loadAppArmorCommand loads the containers' AppArmor profile. The systemd unit runs it before the peer, outside of the sandbox.
+func loadAppArmorCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "load-apparmor", Hidden: true, Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error { return apparmor.Load() },
+	}
+}

@@ -1,0 +1,146 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/client/volumes"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/daemon"
+	"starling.dev/starling/deploy"
+	"starling.dev/starling/netstack/linux/firewall"
+	"starling.dev/starling/systemd"
+)
+
+// leaveCommand removes this machine from its cluster.
+func leaveCommand(build command.Build) *cobra.Command {
+	f := &daemonFlags{build: build}
+	var purge, now bool
+	c := &cobra.Command{
+		Use:   "leave",
+		Short: "Leave the cluster",
+		Long: `Leave moves this machine's pods, volumes and loaded images to other machines, revokes the machine's key,
+and stops the service if the peer was installed as one. With --now, volumes and images stay behind.
+A member can't move anything, so run "peer machine drain NAME" on a manager first.
+With --purge, leave also stops a peer that runs in the foreground, and removes the peer's data on this machine: keys,
+log, containers, networks and volumes.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			cfg, err := f.config(c.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			if daemon.CheckClone(cfg) != nil {
+				fmt.Fprintln(c.ErrOrStderr(), "This computer is a clone. The original stays in the cluster; don't remove that machine.")
+			} else if err := leave(c, cfg, now, purge); err != nil {
+				return err
+			}
+			if err := systemd.Uninstall(c.Context(), cfg.Data); err != nil {
+				return err
+			}
+			if !purge {
+				return nil
+			}
+			if err := daemon.Stop(c.Context(), cfg); err != nil {
+				return err
+			}
+			if err := daemon.Purge(c.Context(), cfg); err != nil {
+				return err
+			}
+			fmt.Fprintln(c.OutOrStdout(), "The peer's data on this machine is removed.")
+			fmt.Fprintln(c.ErrOrStderr(), "If you opened the firewall for the peer, as `peer doctor --fix` does, those rules remain.")
+			if saved := firewall.Saved("/"); saved != "" {
+				fmt.Fprintf(c.ErrOrStderr(), "warning: %s has the peer's tables, which would block forwarding and ports after the next boot; "+
+					"delete the tables whose names begin with starling from that file\n", saved)
+			}
+			return nil
+		},
+	}
+	f.add(c)
+	c.Flags().BoolVar(&purge, "purge", false, "remove all data of the peer on this machine")
+	c.Flags().BoolVar(&now, "now", false, "don't wait until this machine's pods have moved, and abandon their volumes")
+	return c
+}
+
+// leave asks the running peer to leave the cluster. If no peer runs, it does nothing but print a hint.
+func leave(c *cobra.Command, cfg daemon.Config, now, purge bool) error {
+	peer := client.New(cfg.Socket)
+	defer peer.Close()
+	got, err := peer.Machines(c.Context(), &apiv1.MachinesRequest{})
+	var none *client.NoPeerError
+	isStopped := errors.As(err, &none)
+	if (isStopped && daemon.HasLeft(cfg)) || (err == nil && got.Self() == nil) {
+		fmt.Fprintln(c.OutOrStdout(), "This machine is already out of the cluster.")
+		return nil
+	}
+	if isStopped {
+		fmt.Fprintln(c.ErrOrStderr(), "No peer is running here, so the other machines don't know that this one left. Run `peer machine remove NAME` on one of them.")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if !now && len(got.GetMachines()) > 1 {
+		if err := drainSelf(c, peer, got.Self()); err != nil {
+			return err
+		}
+		if err := deploy.PassImages(c.Context(), peer); err != nil {
+			return fmt.Errorf("this machine is drained but has not left: %w; add --now to abandon its images", err)
+		}
+		left, err := volumes.LeftBehind(c.Context(), peer, got.Self().GetName())
+		if err != nil {
+			return err
+		}
+		if got.Self().IsMember() {
+			left = withoutSpareCopies(c.Context(), peer, got.GetMachines(), left)
+		}
+		for _, d := range left {
+			fmt.Fprintf(c.ErrOrStderr(), "%s/%s of %s (%s) stays behind in %s\n", d.GetMachine(), d.GetName(), client.KeyOf(d.GetKey()), d.GetRole(), d.GetDir())
+		}
+		if purge && len(left) > 0 {
+			return errors.New("this machine is drained but has not left, because --purge would erase that data; save what you need, and add --now")
+		}
+	}
+	if got, err = peer.Machines(c.Context(), &apiv1.MachinesRequest{}); err != nil { // the connections after the drain
+		return err
+	}
+	if _, err := peer.RemoveMachine(c.Context(), &apiv1.RemoveMachineRequest{Self: true, Reason: "it left"}); err != nil {
+		return err
+	}
+
+	said := "This machine has left the cluster."
+	if !purge {
+		said += " If the peer runs in the foreground, you can stop it now."
+	}
+	fmt.Fprintln(c.OutOrStdout(), said)
+	if name := got.Self().GetName(); !reachesManager(got.GetMachines()) {
+		fmt.Fprintf(c.ErrOrStderr(), "No manager was connected. If a manager still lists %s, run `peer machine remove %[1]s` there.\n", name)
+	}
+	return nil
+}
+
+// reachesManager reports whether this machine is connected to another manager, or there is none. Members don't pass a departure on.
+func reachesManager(all []*apiv1.MachineInfo) bool {
+	managers := slices.DeleteFunc(slices.Clone(all), func(m *apiv1.MachineInfo) bool { return m.GetSelf() || m.IsMember() })
+	return len(managers) == 0 || slices.ContainsFunc(managers, (*apiv1.MachineInfo).GetConnected)
+}
+
+// withoutSpareCopies drops the copies of volumes whose home is another machine. A member can't list the data there.
+func withoutSpareCopies(ctx context.Context, peer *client.Client, all []*apiv1.MachineInfo, left []*apiv1.VolumeData) []*apiv1.VolumeData {
+	for _, m := range all {
+		if len(left) == 0 || m.GetSelf() || !m.GetAlive() {
+			continue
+		}
+		homes, _ := volumes.HomesOn(ctx, peer, m.GetName()) // without them, the copies count as the last ones
+		left = slices.DeleteFunc(left, func(d *apiv1.VolumeData) bool {
+			return d.GetRole() == "copy" && slices.Contains(homes, client.KeyOf(d.GetKey()))
+		})
+	}
+	return left
+}

@@ -1,0 +1,2 @@
+// Package people has the commands login, user and can.
+package people

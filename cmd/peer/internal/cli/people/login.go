@@ -1,0 +1,120 @@
+package people
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/remote"
+)
+
+// LoginCommand returns `peer login`.
+func LoginCommand(c *command.Parts) *cobra.Command {
+	ttl := 12 * time.Hour
+	var key, name string
+	cmd := &cobra.Command{
+		Use: "login [INVITATION] [HOST]", Short: "Log in to a cluster with your SSH key",
+		Long: "Log in over port 7947 of any machine, and make the cluster the current context. Your SSH key signs once.\n" +
+			"The invitation from `peer user add` identifies the cluster. With only a HOST, the cluster that answers there is\n" +
+			"remembered. Without arguments, the current login is renewed. `peer context rm` logs out.\n\n" +
+			"For an image registry, pass USER:PASSWORD to `peer secret set registries HOST` instead.",
+		Example: "  peer login m1.example.com\n  peer login",
+		Args:    cobra.MaximumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := (command.Duration{To: &ttl}).AtMost("--ttl", login.MaxLife); err != nil {
+				return err
+			}
+			all, err := remote.Load(c.Env)
+			if err != nil {
+				return err
+			}
+			to, known, err := loginTarget(all, cmp.Or(name, c.Conn.On), args)
+			if err != nil {
+				return err
+			}
+			signers, err := signersOf(cmd.Context(), c, key)
+			if err != nil {
+				return err
+			}
+
+			got, err := login.SignIn(cmd.Context(), to, signers, time.Now(), ttl)
+			if err != nil {
+				return err
+			}
+			kept, err := all.KeepLogin(cmp.Or(name, known), got.Name, remote.Context{Cluster: got.Cluster, Login: got.Credential.String()})
+			if err != nil {
+				return err
+			}
+
+			c.Term.Print(fmt.Sprintf("logged in as %s until %s; the current context is %s\n", got.User, got.Expires.Format(time.DateTime), kept))
+			if to.Cluster == nil {
+				c.Term.Say("The cluster %s is remembered from now on. `peer machine ls -o json` on a machine shows its ID.", got.Cluster)
+			}
+			return all.Save()
+		},
+	}
+	cmd.Flags().StringVar(&key, "key", "", "the `FILE` of your SSH key (default: those of the agent and in ~/.ssh)")
+	cmd.Flags().StringVar(&name, "name", "", "the context's name (default: the cluster's name)")
+	cmd.Flags().Var(command.Duration{To: &ttl}, "ttl", "how long the login is valid")
+	return cmd
+}
+
+// loginTarget returns the cluster that the arguments name. If it is that of an earlier login, it also returns the context's name.
+func loginTarget(all *remote.Contexts, name string, args []string) (to login.Credential, known string, err error) {
+	if len(args) == 0 {
+		name = cmp.Or(name, all.Current)
+		if all.Named[name].Login == "" {
+			return to, "", errors.New("there is no login to renew; write `peer login HOST`, or give the invitation from `peer user add`")
+		}
+		to, err = login.Parse(all.Named[name].Login)
+		return to, name, err
+	}
+
+	if login.IsCredential(args[0]) {
+		if to, err = login.Parse(args[0]); err != nil {
+			return to, "", err
+		}
+		if to.Seed != nil {
+			return to, "", fmt.Errorf("this is a token, which needs no login; put it into $%s", command.TokenEnv)
+		}
+		args = args[1:]
+	}
+	if len(args) > 1 {
+		return to, "", errors.New("name one host; the others are found from there")
+	}
+	if len(args) == 0 {
+		return to, "", nil
+	}
+
+	address, err := login.ParseAddress(args[0])
+	if err == nil && to.Cluster == nil {
+		known, to = loginAt(all, address)
+	}
+	return to.At(address), known, err
+}
+
+// loginAt returns the name and the credential of the context that has logged in at an address before, or zero values.
+func loginAt(all *remote.Contexts, address string) (string, login.Credential) {
+	for _, name := range slices.Sorted(maps.Keys(all.Named)) {
+		if earlier, err := login.Parse(all.Named[name].Login); err == nil && slices.Contains(earlier.Addresses, address) {
+			return name, earlier
+		}
+	}
+	return "", login.Credential{}
+}
+
+func signersOf(ctx context.Context, c *command.Parts, key string) ([]login.Signer, error) {
+	if key == "" {
+		return login.Signers(ctx, cmp.Or(c.Env("HOME"), c.Env("USERPROFILE")))
+	}
+	signer, err := login.FileSigner(key)
+	return []login.Signer{signer}, err
+}

@@ -1,0 +1,61 @@
+package specs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/volumes"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+)
+
+// ApplyCommand returns `peer apply`.
+func ApplyCommand(c *command.Parts) *cobra.Command {
+	var from sources
+	var note, output string
+	cmd := &cobra.Command{
+		Use: "apply -f FILE", Short: "Create or update objects from files",
+		Long:    "Create or update the objects that the files describe: all of them, or none if there is an error. Fields that a file\nno longer contains are removed.",
+		Example: "  peer apply -f web.yaml -m 'greet in French'\n  peer apply -f compose.yaml --prune",
+		Args:    from.noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := terminal.KnownOutput(output); err != nil {
+				return err
+			}
+			specs, edits, err := readEdits(cmd.Context(), c, from)
+			if err != nil {
+				return err
+			}
+			req := &apiv1.ApplyRequest{Edits: edits, Message: noteOf(note, specs), Author: c.Conn.Author()}
+			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
+			done, err := volumes.Apply(cmd.Context(), c.Conn.Peer(), req, c.Term.Say)
+			switch {
+			case err != nil:
+				return located(err, specs)
+			case output != "":
+				return c.Term.PrintMessage(done, output)
+			}
+			c.Term.Applied(done)
+			return nil
+		},
+	}
+	from.flags(cmd)
+	snapshotFlag(cmd)
+	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	terminal.OutputFlag(cmd, &output)
+	return cmd
+}
+
+// noArgs refuses arguments, which are most likely files that lack their -f.
+func (s *sources) noArgs(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+
+	files := strings.Join(slices.Concat(s.files, args), " -f ")
+	return fmt.Errorf("unexpected argument %q; put -f before each file: %s -f %s", args[0], cmd.CommandPath(), files)
+}

@@ -1,0 +1,74 @@
+package specs
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/kinds/secret"
+)
+
+// DeleteCommand returns `peer delete`.
+func DeleteCommand(c *command.Parts) *cobra.Command {
+	var from sources
+	var note string
+	cmd := &cobra.Command{
+		Use: "delete OBJ... | -f FILE", Short: "Delete objects",
+		Long:              "Delete objects: all of them, or none if there is an error. `peer rollback KIND/NAME` restores one.\nSecrets, and the volumes of pods, stay until they are deleted by name. The data of a volume is kept for another 24 hours.",
+		Example:           "  peer delete web\n  peer delete -f web.yaml",
+		ValidArgsFunction: c.Complete.Objects,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			keys, err := doomed(cmd.Context(), c, args, from)
+			if err != nil || len(keys) == 0 {
+				return err
+			}
+			return c.Change(cmd.Context(), note, deleteEdits(keys)...)
+		},
+	}
+	from.flags(cmd)
+	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	return cmd
+}
+
+func doomed(ctx context.Context, c *command.Parts, args []string, from sources) ([]api.Key, error) {
+	if len(args) == 0 && len(from.files) == 0 {
+		return nil, errors.New("name an object, or a file with -f: peer delete OBJ... | -f FILE")
+	}
+	var keys []api.Key
+	for _, a := range c.Keys.WithKind(ctx, args) {
+		key, err := c.Keys.ParseKey(ctx, a)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	if len(from.files) == 0 {
+		return keys, nil
+	}
+	specs, project, err := readSpecs(ctx, c, from)
+	for _, s := range specs {
+		if secret.Is(s.Key) { // data may depend on its values
+			c.Term.Say("note: %s was kept, because deleting a secret can't be undone; to erase it, run `peer delete %[1]s`", s.Key)
+		} else {
+			keys = append(keys, s.Key)
+		}
+	}
+	if project == nil {
+		return keys, err
+	}
+	applied, err := project.Applied(ctx, c.Conn.Peer())
+	return append(keys, slices.DeleteFunc(applied, func(k api.Key) bool { return slices.Contains(keys, k) })...), err
+}
+
+func deleteEdits(keys []api.Key) (edits []*apiv1.Edit) {
+	for _, k := range keys {
+		edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_DELETE, Key: client.KeyTo(k)})
+	}
+	return edits
+}

@@ -1,0 +1,2 @@
+// Package specs has the commands that change whole specs: apply, deploy, plan, edit, delete and rollback.
+package specs

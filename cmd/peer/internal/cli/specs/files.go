@@ -1,0 +1,245 @@
+package specs
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/compose"
+	"starling.dev/starling/internal/spec/textfile"
+	"starling.dev/starling/kinds"
+)
+
+// readEdits returns the specs in the files, and the edits that apply them.
+func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []*apiv1.Edit, error) {
+	if c.Term.HasTerminal() {
+		s.compose.Ask = func(name string) (string, error) {
+			fmt.Fprintf(c.Term.Errs, "Value of %s: ", name)
+			line, err := bufio.NewReader(c.Term.Input(ctx)).ReadString('\n')
+			return strings.TrimSpace(line), err
+		}
+	}
+	specs, project, err := readSpecs(ctx, c, s)
+	if err != nil || project == nil {
+		return specs, applyEdits(specs), err
+	}
+	gone, err := project.Track(ctx, c.Conn.Peer(), s.prune)
+	written := map[api.Key]bool{} // a spec takes precedence
+	for _, s := range specs {
+		written[s.Key] = true
+	}
+	for _, key := range project.Keys() {
+		if !written[key] {
+			specs = append(specs, specFile{Spec: api.Spec{Key: key, Fields: project.Objects[key]}})
+		}
+	}
+	gone = slices.DeleteFunc(gone, func(key api.Key) bool { return written[key] || project.Objects[key] != nil })
+	remarks(c.Term, project)
+	return specs, append(applyEdits(specs), deleteEdits(gone)...), err
+}
+
+// remarks prints the settings of Compose files that have no effect, and the notes about them.
+func remarks(t *terminal.Terminal, project *compose.Project) {
+	for _, text := range project.Omitted {
+		t.Say("left out: %s", text)
+	}
+	for _, text := range project.Notes {
+		t.Say("note: %s", text)
+	}
+}
+
+// specFile is a document with the name of its file.
+type specFile struct {
+	api.Spec
+	file string
+}
+
+// readSpecs reads the documents in files, in directories, and in the standard input for "-". It fails if an
+// object occurs twice, because it would be unclear which one applies.
+func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile, *compose.Project, error) {
+	if len(from.files) == 0 {
+		return nil, nil, errors.New("name a file with -f, a directory, or - for the standard input")
+	}
+	var files []rawFile
+	for _, name := range from.files {
+		list, err := filesOf(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, file := range list {
+			f, err := terminal.Interruptible(ctx, func() (rawFile, error) { return readFile(c.Term, file) })
+			if err != nil {
+				return nil, nil, err
+			}
+			if file == name && file != terminal.StdinName && compose.Is(f.data) {
+				from.compose.Files = append(from.compose.Files, file)
+				continue
+			}
+			files = append(files, f)
+		}
+	}
+	specs, err := terminal.Interruptible(ctx, func() ([]specFile, error) { return parseFiles(kindsFor(ctx, c.Keys, files), files) })
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, s := range specs {
+		for _, note := range s.Translated() {
+			c.Term.Say("note: %s: %s", s.Key, note)
+		}
+	}
+
+	showLoaderWarnings(c.Term.Errs)
+	project, err := from.project(ctx)
+	return specs, project, err
+}
+
+// rawFile is the content of a file, with the name to show for it.
+type rawFile struct {
+	shown string
+	data  []byte
+}
+
+func readFile(t *terminal.Terminal, file string) (f rawFile, err error) {
+	f.shown = "standard input"
+	from := t.In
+	if file != terminal.StdinName {
+		opened, err := os.Open(file)
+		if err != nil {
+			return f, fmt.Errorf("read specs: %w", err)
+		}
+		defer opened.Close()
+		f.shown, from = file, opened
+	}
+	if terminal.IsTerminal(from) {
+		defer t.Meter.Hold()()
+	}
+
+	f.data, err = textfile.Read(f.shown, from, textfile.MaxSpecs)
+	if err != nil {
+		return f, fmt.Errorf("read specs: %w", err)
+	}
+	return f, nil
+}
+
+// kindsFor returns the kinds that files use. It asks the peer only if the files use a kind that is neither
+// built in nor defined by them.
+func kindsFor(ctx context.Context, r *command.Resolver, files []rawFile) *api.Catalog {
+	defined := func(c *api.Catalog) *api.Catalog {
+		for _, f := range files {
+			c = c.ExtendFrom(f.data)
+		}
+		return c
+	}
+	known := defined(kinds.Catalog())
+	for _, f := range files {
+		if known.Lacks(f.data) {
+			if all, err := r.Catalog(ctx); err == nil {
+				return defined(all)
+			}
+		}
+	}
+	return known
+}
+
+func parseFiles(kinds *api.Catalog, files []rawFile) (specs []specFile, err error) {
+	definedIn := map[api.Key]string{}
+	for _, f := range files {
+		parsed, err := kinds.ParseYAML(f.shown, f.data)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, p := range parsed {
+			if other, twice := definedIn[p.Key]; twice {
+				return nil, fmt.Errorf("%s is defined in both %s and %s; remove one of them", p.Key, other, f.shown)
+			}
+			definedIn[p.Key] = f.shown
+			specs = append(specs, specFile{p, f.shown})
+		}
+	}
+	return specs, nil
+}
+
+// filesOf returns the YAML and JSON files of a directory, sorted by name. For any other file, it returns that file.
+func filesOf(name string) ([]string, error) {
+	if name == terminal.StdinName {
+		return []string{name}, nil
+	}
+	info, err := os.Stat(name)
+	if err != nil {
+		return nil, fmt.Errorf("read specs: %w", err)
+	}
+	if !info.IsDir() {
+		return []string{name}, nil
+	}
+	entries, err := os.ReadDir(name)
+	if err != nil {
+		return nil, fmt.Errorf("read specs: %w", err)
+	}
+	var files []string
+	for _, e := range entries {
+		if ext := filepath.Ext(e.Name()); !e.IsDir() && slices.Contains([]string{".yaml", ".yml", ".json"}, ext) {
+			files = append(files, filepath.Join(name, e.Name()))
+		}
+	}
+	if len(files) == 0 {
+		return nil, fmt.Errorf("read specs: there is no .yaml, .yml or .json file in %s", name)
+	}
+	return files, nil
+}
+
+// applyEdits returns an edit per spec, which replaces the object's whole spec.
+func applyEdits(specs []specFile) []*apiv1.Edit {
+	var edits []*apiv1.Edit
+	for _, s := range specs {
+		edits = append(edits, &apiv1.Edit{Kind: apiv1.EditKind_EDIT_KIND_APPLY, Key: client.KeyTo(s.Key), Fields: s.Fields})
+	}
+	return edits
+}
+
+// noteOf returns the author's note: that of the flag, or else those of the documents.
+func noteOf(flag string, specs []specFile) string {
+	var notes []string
+	for _, s := range specs {
+		if s.Note != "" && !slices.Contains(notes, s.Note) {
+			notes = append(notes, s.Note)
+		}
+	}
+	return cmp.Or(flag, strings.Join(notes, "; "))
+}
+
+// located adds the places in the files to the problems that a peer reported.
+func located(err error, specs []specFile) error {
+	said := (*api.Error)(nil)
+	if err = client.AsError(err); !errors.As(err, &said) || len(said.Problems) == 0 {
+		return err
+	}
+	for _, s := range specs {
+		if len(specs) == 1 || isAbout(said, s.Key) {
+			found := *said
+			found.Problems = s.Locate(said.Problems)
+			return &found
+		}
+	}
+	return err
+}
+
+// isAbout reports whether the problems of an error are those of an object.
+func isAbout(said *api.Error, key api.Key) bool {
+	if said.Object.Name == "" { // a peer of release 0.1.0 names the object only in its message
+		return strings.HasPrefix(said.Message, key.String()+" ")
+	}
+	return said.Object == key
+}

@@ -1,0 +1,72 @@
+package specs
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/volumes"
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+)
+
+// PlanCommand returns `peer plan`.
+func PlanCommand(c *command.Parts) *cobra.Command {
+	var from sources
+	var output string
+	var lose []string
+	cmd := &cobra.Command{
+		Use: "plan -f FILE", Short: "Show what applying files, or losing a machine, would change",
+		Long: "Show which fields would change, which steps would run again and where, what would stay, and how this\n" +
+			"affects the service. Nothing is changed. The exit code is 2 if there would be changes.\n\n" +
+			"With --lose, show what would happen if a machine or a zone died now. The exit code is 2 if something would not\n" +
+			"come back, or if no majority would remain.",
+		Example: "  peer plan -f web.yaml\n  peer plan --lose m2\n  peer plan --lose any",
+		Args: func(cmd *cobra.Command, args []string) error {
+			changed := cmd.Flags().Changed
+			if changed("lose") && (len(args) > 0 || changed("filename") || changed("snapshot")) {
+				return errors.New("--lose is about the cluster as it is, and takes no files; name several machines with commas: --lose m2,m3")
+			}
+			return from.noArgs(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := terminal.KnownOutput(output); err != nil {
+				return err
+			}
+			if cmd.Flags().Changed("lose") {
+				return planLoss(cmd.Context(), c, lose, output)
+			}
+			specs, edits, err := readEdits(cmd.Context(), c, from)
+			if err != nil {
+				return err
+			}
+			req := &apiv1.ApplyRequest{Edits: edits, Author: c.Conn.Author()}
+			req.Snapshot, req.NoSnapshot = snapshotChoice(cmd)
+			plan, err := volumes.Plan(cmd.Context(), c.Conn.Peer(), req)
+			if err != nil {
+				return located(err, specs)
+			}
+			c.Term.Warn(plan.GetWarnings())
+			if err := c.Term.Show(plan, output, c.Term.Style().Plan(plan)); err != nil {
+				return err
+			}
+			return differs(plan)
+		},
+	}
+	from.flags(cmd)
+	snapshotFlag(cmd)
+	cmd.Flags().StringSliceVar(&lose, "lose", nil, "instead of files: the `MACHINES` or zones that die together, or any for each in turn")
+	terminal.OutputFlag(cmd, &output)
+	return cmd
+}
+
+func differs(plan *apiv1.PlanResponse) error {
+	for _, o := range plan.GetObjects() {
+		if o.GetResult() != "unchanged" {
+			return &exit.Status{Code: exit.Difference}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,59 @@
+package specs
+
+import (
+	"context"
+	"regexp"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/cmd/peer/internal/command"
+)
+
+// changeSetName matches the name of a change set. To name an object that looks like one, write its kind too.
+var changeSetName = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+// RollbackCommand returns `peer rollback`.
+func RollbackCommand(c *command.Parts) *cobra.Command {
+	var to, note string
+	var withData, agreed bool
+	cmd := &cobra.Command{
+		Use: "rollback OBJ|CHANGESET", Short: "Restore an earlier spec as a new revision",
+		Long: "Restore an earlier spec as a new revision, for one object or for all objects of a change set.\n" +
+			"To restore a deleted object, name it; it gets its last spec. `peer history` lists revisions and change sets.\n\n" +
+			"With --with-data, the last change set that took snapshots is undone as a whole, and its volumes continue from them.\n" +
+			"The newer data is set aside; the same command undoes that. The name of a namespace stands for its last such change set.",
+		Example: "  peer rollback web\n  peer rollback web --to 3\n  peer rollback deployment/web\n  peer rollback 5f0c9a3be1d2\n" +
+			"  peer rollback shop --with-data",
+		Args:              command.ObjectArgs(1, 1),
+		ValidArgsFunction: c.Complete.Object,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req := &apiv1.RollbackRequest{To: to, Message: note, Author: c.Conn.Author()}
+			resolve := c.Keys.PastObject
+			if withData {
+				resolve = func(ctx context.Context, args []string) (*apiv1.Key, error) { return objectOrNamespace(ctx, c, args) }
+			}
+			if changeSetName.MatchString(args[0]) {
+				req.ChangeSet = args[0]
+			} else if key, err := resolve(cmd.Context(), args); err != nil {
+				return err
+			} else {
+				req.Key = key
+			}
+			if withData {
+				return c.Keys.WithSuggestion(cmd.Context(), req.Key, rollBackWithData(cmd.Context(), c, req, agreed))
+			}
+			done, err := c.Conn.Peer().Rollback(cmd.Context(), req)
+			if err != nil {
+				return c.Keys.WithSuggestion(cmd.Context(), req.Key, err)
+			}
+			c.Term.Applied(done)
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&to, "to", "", "the revision to restore (default: the previous one)")
+	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	cmd.Flags().BoolVar(&withData, "with-data", false, "restore the volumes too, from the snapshots of an apply or a deploy with --snapshot")
+	cmd.Flags().BoolVarP(&agreed, "yes", "y", false, "with --with-data: don't ask")
+	return cmd
+}

@@ -1,8 +1,0 @@
-//go:build unix && !linux
-
-package cli
-
-import "golang.org/x/sys/unix"
-
-// getTermios is the request for a terminal's mode.
-const getTermios = unix.TIOCGETA

@@ -1,6 +1,0 @@
-package cli
-
-import "golang.org/x/sys/unix"
-
-// getTermios is the request for a terminal's mode.
-const getTermios = unix.TCGETS

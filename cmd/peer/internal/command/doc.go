@@ -1,0 +1,3 @@
+// Package command holds the [Parts] that all commands share: a connection with the global flags, a resolver of keys, and a
+// completer. It also checks flags and arguments.
+package command

@@ -1,0 +1,150 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+	"starling.dev/starling/kinds"
+)
+
+// Resolver turns the words that a person types into kinds and keys. It asks the peer where the words alone don't tell.
+type Resolver struct {
+	conn *Connection
+	term *terminal.Terminal // gets hints
+
+	kinds *api.Catalog // nil until the peer was asked for it
+}
+
+// Catalog returns all kinds that the peer knows. It is called only when the built-in kinds aren't enough.
+func (r *Resolver) Catalog(ctx context.Context) (*api.Catalog, error) {
+	if r.kinds != nil {
+		return r.kinds, nil
+	}
+	all, err := r.conn.Peer().Catalog(ctx)
+	r.kinds, r.term.Kinds = all, all
+	return all, err
+}
+
+// Known returns all kinds that the peer knows, or the built-in kinds if no peer answers.
+func (r *Resolver) Known(ctx context.Context) *api.Catalog {
+	if all, err := r.Catalog(ctx); err == nil {
+		return all
+	}
+	return kinds.Catalog()
+}
+
+// Kind finds a kind by its name or plural.
+func (r *Resolver) Kind(ctx context.Context, word string) (api.Table, bool) {
+	if k, ok := kinds.Catalog().KindByName(word); ok || api.CustomKind(word) == "" {
+		return k, ok
+	}
+	all, err := r.Catalog(ctx)
+	if err != nil {
+		return api.Table{}, false
+	}
+	return all.KindByName(word)
+}
+
+// ParseKey parses the key of an object of any kind. It also accepts other systems' words for kinds. Without a kind, it is a
+// pod, deployment or job.
+func (r *Resolver) ParseKey(ctx context.Context, s string) (api.Key, error) {
+	key, err := kinds.Catalog().ParseKey(s)
+	if err == nil {
+		if strings.Contains(s, "/") {
+			return key, nil
+		}
+		key, ok := r.workload(ctx, key)
+		if !ok {
+			r.hintAtNamesakes(ctx, key)
+		}
+		return key, nil
+	}
+	all := r.Known(ctx)
+	word, rest, _ := strings.Cut(s, "/")
+	if _, known := all.KindByName(word); known {
+		return all.ParseKey(s)
+	}
+	if k, ok, _ := all.Counterpart(word); ok {
+		return all.ParseKey(k.Name + "/" + rest)
+	}
+	if key, err := all.ParseKey("pod/" + s); err == nil {
+		if key, ok := r.workload(ctx, key); ok {
+			return key, nil
+		}
+		if err := r.missingWorkload(ctx, key); err != nil {
+			return api.Key{}, err
+		}
+	}
+	return all.ParseKey(s)
+}
+
+// WorkloadKinds lists the kinds that a name without a kind may have, in the order in which they are tried.
+var WorkloadKinds = []string{"Pod", "Deployment", "Job"}
+
+// missingWorkload returns the error for a name that its namespace lacks. It returns nil if the first word was
+// probably meant as a kind.
+func (r *Resolver) missingWorkload(ctx context.Context, key api.Key) error {
+	got, _ := r.conn.Peer().Get(ctx, &apiv1.GetRequest{Namespace: key.Namespace}) // without an answer, the caller reports the kind
+	if len(got.GetObjects()) == 0 {
+		return r.misspeltNamespace(ctx, key)
+	}
+
+	var names []string
+	for _, o := range got.GetObjects() {
+		if slices.Contains(WorkloadKinds, o.GetKey().GetKind()) {
+			names = append(names, o.GetKey().GetName())
+		}
+	}
+	advice := cmp.Or(api.DidYouMean(key.Name, names), "; `peer get -n "+key.Namespace+"` lists its objects")
+	return api.Errorf(api.NotFound, "the namespace %s has no pod, deployment or job %q%s", key.Namespace, key.Name, advice)
+}
+
+// workload returns the pod, deployment or job that has the namespace and name of the key, if one exists. Of several, it
+// returns the first, and names the others in a note.
+func (r *Resolver) workload(ctx context.Context, key api.Key) (api.Key, bool) {
+	name, _, _ := strings.Cut(key.Name, "@")
+	var found []api.Key
+	for _, kind := range WorkloadKinds {
+		candidate := api.Key{Kind: kind, Namespace: key.Namespace, Name: name}
+		if _, err := r.conn.GetOne(ctx, client.KeyTo(candidate)); err == nil {
+			found = append(found, candidate)
+		}
+	}
+	if len(found) == 0 {
+		return key, false
+	}
+
+	for _, other := range found[1:] {
+		r.term.Say("note: this is %s; there is also %s", found[0], other)
+	}
+	key.Kind = found[0].Kind
+	return key, true
+}
+
+// hintAtNamesakes names the objects of other namespaces or kinds that have the name of a key.
+func (r *Resolver) hintAtNamesakes(ctx context.Context, key api.Key) {
+	got, _ := r.conn.Peer().Get(ctx, &apiv1.GetRequest{Name: key.Name}) // there may be none
+	for _, o := range got.GetObjects() {
+		if other := client.KeyOf(o.GetKey()); other.Namespace != key.Namespace && other.Namespace != "" {
+			r.term.Say("note: another namespace has %s", other)
+		} else if !slices.Contains(WorkloadKinds, other.Kind) {
+			r.term.Say("note: there is %s; write it with its kind", other)
+		}
+	}
+}
+
+// Knowing loads the catalog if the list contains custom kinds.
+func (r *Resolver) Knowing(ctx context.Context, list []*apiv1.Object) {
+	for _, o := range list {
+		if _, builtin := kinds.Catalog().KindByName(o.GetKey().GetKind()); !builtin {
+			_, _ = r.Catalog(ctx) // without it, the table has only the common columns
+			return
+		}
+	}
+}

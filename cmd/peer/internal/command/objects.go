@@ -1,0 +1,135 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+	"starling.dev/starling/compose"
+	"starling.dev/starling/kinds"
+)
+
+// OneObject parses the arguments of commands that take one object: OBJ, or KIND NAME.
+func (r *Resolver) OneObject(ctx context.Context, args []string) (*apiv1.Key, error) {
+	if len(args) > 1 {
+		named := r.WithKind(ctx, args)
+		if len(named) > 1 {
+			return nil, fmt.Errorf("name one object; %q is read as KIND NAME: %s", strings.Join(args, " "), r.Known(ctx).Unknown(args[0]))
+		}
+		args = named
+	}
+	key, err := r.ParseKey(ctx, args[0])
+	if err != nil {
+		return nil, err
+	}
+	return client.KeyTo(key), nil
+}
+
+// OnePod is like oneObject, but for a deployment it returns one of its pods, if possible a ready one. For a Compose
+// service that shares a pod, it also chooses the container, unless that is set.
+func (r *Resolver) OnePod(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
+	key, err := r.OneWorkload(ctx, args, container)
+	if err != nil || kinds.Catalog().Table(key.GetKind()).HasContainers {
+		return key, err
+	}
+	p := r.conn.Peer()
+	pod, of, err := client.PodOf(ctx, p, key)
+	if err != nil || of == 0 {
+		return key, err // the peer says why this is no pod
+	}
+	if of > 1 {
+		r.term.Say("%s has %d pods; this is %s", client.KeyOf(key), of, client.KeyOf(pod))
+	}
+	return pod, nil
+}
+
+// OneWorkload is like oneObject, but also finds the Compose services that share a deployment, and chooses their container.
+func (r *Resolver) OneWorkload(ctx context.Context, args []string, container *string) (*apiv1.Key, error) {
+	key, err := r.OneObject(ctx, args)
+	named := client.KeyOf(key)
+	if err != nil { // it may be PROJECT/SERVICE
+		named, _ = kinds.Catalog().ParseKey("deployment/" + strings.Join(args, "/"))
+	}
+	if kinds.Catalog().Table(named.Kind).Children == "" {
+		return key, err
+	}
+
+	shared, own := compose.SharedPod(ctx, r.conn.Peer(), named)
+	if own == "" {
+		return key, err
+	}
+	*container = cmp.Or(*container, own)
+	return client.KeyTo(shared), nil
+}
+
+// AnyObject is like oneObject, but without arguments it returns an empty key, which means all objects.
+func (r *Resolver) AnyObject(ctx context.Context, args []string) (*apiv1.Key, error) {
+	if len(args) == 0 {
+		return &apiv1.Key{}, nil
+	}
+	return r.OneObject(ctx, args)
+}
+
+// SomeObjects is like anyObject, but also accepts a kind, which means all objects of that kind.
+func (r *Resolver) SomeObjects(ctx context.Context, args []string) (*apiv1.Key, error) {
+	if len(args) == 1 {
+		if k, ok := r.Kind(ctx, args[0]); ok {
+			return &apiv1.Key{Kind: k.Name}, nil
+		}
+	}
+	return r.AnyObject(ctx, args)
+}
+
+// WithKind converts KIND NAME..., as other tools write it, to KIND/NAME.... It returns any other arguments unchanged.
+func (r *Resolver) WithKind(ctx context.Context, args []string) []string {
+	if len(args) < 2 || strings.Contains(args[0], "/") {
+		return args
+	}
+	k, ok := r.Kind(ctx, args[0])
+	if !ok {
+		if k, ok, _ = r.Known(ctx).Counterpart(args[0]); !ok {
+			return args
+		}
+	}
+	var named []string
+	for _, name := range args[1:] {
+		word, _, full := strings.Cut(name, "/")
+		if _, ok := r.Kind(ctx, word); full && ok {
+			return args
+		}
+		named = append(named, strings.ToLower(k.Name)+"/"+name)
+	}
+	return named
+}
+
+// ObjectArgs checks that a command gets between least and most objects. A most of -1 means no limit. A single
+// object may take two words, KIND NAME.
+func ObjectArgs(least, most int) cobra.PositionalArgs {
+	if most == 1 {
+		most = 2
+	}
+	return func(cmd *cobra.Command, args []string) error {
+		switch {
+		case len(args) < least:
+			return fmt.Errorf("name the object: %s", cmd.UseLine())
+		case most >= 0 && len(args) > most:
+			return fmt.Errorf("unexpected argument %q: %s", args[most], cmd.UseLine())
+		}
+		return nil
+	}
+}
+
+// ExactArgs accepts n arguments, and otherwise says what to name.
+func ExactArgs(n int, what string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) != n {
+			return fmt.Errorf("name %s: %s", what, cmd.UseLine())
+		}
+		return nil
+	}
+}

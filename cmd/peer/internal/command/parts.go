@@ -1,0 +1,69 @@
+package command
+
+import (
+	"context"
+	"io"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client/workloads"
+	"starling.dev/starling/cmd/peer/internal/terminal"
+)
+
+// Build describes the program that runs the commands.
+type Build struct {
+	Version    string
+	ReleaseKey string // the public key that signs releases; may be empty
+}
+
+// Parts holds the parts that all commands share.
+type Parts struct {
+	Build    Build
+	Env      func(string) string
+	Clock    terminal.Clock
+	Computer Computer
+
+	Term     *terminal.Terminal
+	Conn     *Connection
+	Keys     *Resolver
+	Complete *Completer
+}
+
+// NewParts returns the parts for one command line. They connect to a peer only when a command needs it.
+func NewParts(build Build, term *terminal.Terminal, env func(string) string, on Computer) *Parts {
+	conn := &Connection{env: env, term: term}
+	keys := &Resolver{conn: conn, term: term}
+	return &Parts{
+		Build: build, Env: env, Clock: term.Clock, Computer: on,
+		Term: term, Conn: conn, Keys: keys, Complete: &Completer{conn: conn, keys: keys},
+	}
+}
+
+// Passphrase reads a passphrase from the environment or the terminal.
+func (c *Parts) Passphrase(prompt string) (string, error) {
+	if given := c.Env(terminal.PassphraseEnv); given != "" {
+		return given, nil
+	}
+	return c.Term.AskHidden(prompt)
+}
+
+// Change writes a change set and prints the result.
+func (c *Parts) Change(ctx context.Context, message string, edits ...*apiv1.Edit) error {
+	done, err := c.Conn.changed(ctx, message, edits...)
+	if err != nil {
+		return err
+	}
+	c.Term.Applied(done)
+	return nil
+}
+
+// Workloads returns a session that acts and prints for this command line.
+func (c *Parts) Workloads() workloads.Session {
+	return workloads.Session{Peer: c.Conn.Peer(), Author: c.Conn.Author(), Out: c.Term.Out, Say: c.Term.Say}
+}
+
+// Fork returns the parts for another command line, with their own terminal and caches. They share the connection to the peer.
+func (c *Parts) Fork(in io.Reader, out io.Writer) *Parts {
+	forked := NewParts(c.Build, &terminal.Terminal{In: in, Out: out, Errs: out, Clock: c.Clock}, c.Env, c.Computer)
+	forked.Conn.client, forked.Conn.inherited = c.Conn.Peer(), c.Conn.Author()
+	return forked
+}

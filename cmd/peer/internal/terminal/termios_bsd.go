@@ -1,0 +1,8 @@
+//go:build unix && !linux
+
+package terminal
+
+import "golang.org/x/sys/unix"
+
+// getTermios is the request for a terminal's mode.
+const getTermios = unix.TIOCGETA
