@@ -11,6 +11,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 )
 
@@ -23,7 +24,7 @@ const joinTime = 15 * time.Second
 
 // accept accepts connections until ctx ends, which closes the listener.
 func (t *Transport) accept(ctx context.Context, tasks *sync.WaitGroup) error {
-	wait := 5 * time.Millisecond
+	backoff := retry.Backoff{First: 5 * time.Millisecond, Max: time.Second}
 	for {
 		raw, err := t.listener.Accept()
 		switch {
@@ -35,11 +36,10 @@ func (t *Transport) accept(ctx context.Context, tasks *sync.WaitGroup) error {
 			// The process may be out of file descriptors. Open connections still work, so
 			// try again later.
 			t.cfg.Log.Warn("accept a connection", "err", err)
-			wake.After(ctx, wait)
-			wait = min(2*wait, time.Second)
+			wake.After(ctx, backoff.Next())
 			continue
 		}
-		wait = 5 * time.Millisecond
+		backoff.Reset()
 		g := t.newGuest(raw, crdt.MachineID{})
 		tasks.Go(func() { t.greet(ctx, g) })
 	}

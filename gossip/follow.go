@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 )
 
@@ -36,15 +37,14 @@ func (m *Membership) rejoin(ctx context.Context) error {
 	if !wake.After(ctx, rand.N(t.RejoinMin/4+1)) {
 		return nil
 	}
-	wait, wasAlone := t.RejoinMin, true
+	backoff, wasAlone := retry.Backoff{First: t.RejoinMin, Max: t.RejoinMax}, true
 	for ctx.Err() == nil {
 		alone := m.rejoinOnce(ctx)
 		if alone && !wasAlone {
-			wait = t.RejoinMin
+			backoff.Reset()
 		}
 		wasAlone = alone
-		m.awaitNewcomers(ctx, jitter(wait))
-		wait = min(2*wait, t.RejoinMax)
+		m.awaitNewcomers(ctx, jitter(backoff.Next()))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 )
 
@@ -50,10 +51,10 @@ func (t *Transport) addPeerLocked(id crdt.MachineID) *peer {
 // keep dials the peer whenever it needs a connection. It returns when ctx ends or the peer
 // has been unused for a while.
 func (t *Transport) keep(ctx context.Context, p *peer) {
-	wait := t.cfg.Timing.RedialMin
+	backoff := retry.Backoff{First: t.cfg.Timing.RedialMin, Max: t.cfg.Timing.RedialMax}
 	for ctx.Err() == nil {
 		if lacksConn, patience := t.needs(p); !lacksConn {
-			wait = t.cfg.Timing.RedialMin
+			backoff.Reset()
 			if !p.await(ctx, patience) && t.settle(p) {
 				return
 			}
@@ -70,10 +71,8 @@ func (t *Transport) keep(ctx context.Context, p *peer) {
 				t.cfg.OnDoubt(p.id)
 			}
 		}
-		if p.backOff(ctx, jitter(wait)) {
-			wait = t.cfg.Timing.RedialMin
-		} else {
-			wait = min(2*wait, t.cfg.Timing.RedialMax)
+		if p.backOff(ctx, jitter(backoff.Next())) {
+			backoff.Reset()
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 )
 
@@ -33,7 +34,8 @@ func (m *Membership) verify(ctx context.Context) error {
 // settle tries to reach a member until its state is clear. If the member is alive but
 // gossip denies it, settle keeps trying, with a growing backoff.
 func (m *Membership) settle(ctx context.Context, id crdt.MachineID) {
-	wait, failed := m.cfg.Timing.Probe/2, 0
+	backoff := retry.Backoff{First: m.cfg.Timing.Probe / 2, Max: m.cfg.Timing.RejoinMax}
+	failed := 0
 	for ctx.Err() == nil {
 		err := m.reach(ctx, id)
 		switch {
@@ -47,10 +49,9 @@ func (m *Membership) settle(ctx context.Context, id crdt.MachineID) {
 		if failed%patience == doubtsFrom && m.cfg.OnUnreachable != nil {
 			m.cfg.OnUnreachable(id)
 		}
-		if ctx.Err() != nil || m.table.judge(id, failed) || !wake.After(ctx, jitter(wait)) {
+		if ctx.Err() != nil || m.table.judge(id, failed) || !wake.After(ctx, jitter(backoff.Next())) {
 			return
 		}
-		wait = min(2*wait, m.cfg.Timing.RejoinMax)
 	}
 }
 

@@ -3,10 +3,12 @@ package lifecycle
 import (
 	"context"
 	"time"
+
+	"starling.dev/starling/internal/base/retry"
 )
 
 // MaxBackoff is the longest wait between two attempts, whatever a server demands.
-const MaxBackoff = 48 * time.Hour
+const MaxBackoff = retry.MaxDemanded
 
 // clockSlack is how far a clock may be set back without ending the wait of a [Backoff] or of a repeated step.
 const clockSlack = time.Minute

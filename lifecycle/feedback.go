@@ -3,6 +3,8 @@ package lifecycle
 import (
 	"cmp"
 	"time"
+
+	"starling.dev/starling/internal/base/retry"
 )
 
 // DefaultBudget is how often feedback may run a step again in one generation before backoff begins.
@@ -45,12 +47,10 @@ func (s *Step) budget() int {
 
 // Delay returns the wait after the given number of consecutive failures, without jitter.
 func (r Retry) Delay(failures int) time.Duration {
-	base, most := r.Base, r.Max
-	base = cmp.Or(base, time.Second)
-	most = cmp.Or(most, time.Minute)
-	d := base << min(max(failures-1, 0), 20)
-	if d > most || d <= 0 {
+	const maxDoublings = 20
+	most := cmp.Or(r.Max, time.Minute)
+	if r.Base < 0 {
 		return most
 	}
-	return d
+	return retry.Delay(cmp.Or(r.Base, time.Second), most, min(failures, 1+maxDoublings))
 }

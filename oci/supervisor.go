@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci/datadir"
 )
@@ -84,7 +85,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if err := s.prepare(); err != nil {
 		return err
 	}
-	wait := time.Duration(0)
+	var restarts restarts
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := s.watchOne(ctx)
@@ -94,7 +95,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		if errors.Is(err, exec.ErrNotFound) {
 			return fmt.Errorf("start containerd: %w; install the package containerd", err)
 		}
-		wait = nextBackoff(wait, time.Since(began))
+		wait := restarts.next(time.Since(began))
 		s.cfg.Logger.Warn("containerd exited; restarting it", "after", wait, "error", err)
 		wake.After(ctx, wait)
 	}
@@ -116,15 +117,6 @@ func (s *Supervisor) Start(ctx context.Context) error {
 	case err := <-ended:
 		return errors.Join(err, ctx.Err())
 	}
-}
-
-// nextBackoff doubles the pause from 250 ms to 30 s. It starts again at 250 ms after a run
-// of at least a minute.
-func nextBackoff(last, lived time.Duration) time.Duration {
-	if last == 0 || lived >= time.Minute {
-		return 250 * time.Millisecond
-	}
-	return min(2*last, 30*time.Second)
 }
 
 // watchOne adopts or starts a containerd, and returns when it has ended or ctx ends.
@@ -209,4 +201,16 @@ func (s *Supervisor) Stop(ctx context.Context) error {
 		process.Wait(ctx)
 	}
 	return os.Remove(s.pidPath())
+}
+
+// restarts counts the short runs in a row, of containerd or of a subscription to its events.
+type restarts struct{ failures int }
+
+// next returns the pause after a run. It doubles from 250 ms to 30 s, and starts again after a run of at least a minute.
+func (r *restarts) next(lived time.Duration) time.Duration {
+	if lived >= time.Minute {
+		r.failures = 0
+	}
+	r.failures++
+	return retry.Delay(250*time.Millisecond, 30*time.Second, r.failures)
 }

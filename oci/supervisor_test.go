@@ -48,14 +48,15 @@ func TestSupervisorWithoutContainerd(t *testing.T) {
 }
 
 func TestBackoff(t *testing.T) {
+	var r restarts
 	wait := time.Duration(0)
 	for range 20 {
-		wait = nextBackoff(wait, time.Second)
+		wait = r.next(time.Second)
 	}
 	if wait != 30*time.Second {
 		t.Errorf("the longest pause is %v", wait)
 	}
-	if wait = nextBackoff(wait, time.Hour); wait != 250*time.Millisecond {
+	if wait = r.next(time.Hour); wait != 250*time.Millisecond {
 		t.Errorf("after a long life the pause is %v", wait)
 	}
 }

@@ -32,13 +32,14 @@ func (r *Runtime) Watch(ctx context.Context, tell func(host.Exit)) error {
 	var group sync.WaitGroup
 	defer group.Wait()
 	group.Go(func() { r.board.drain(ctx, tell) })
-	for pause := time.Duration(0); ctx.Err() == nil; {
+	var restarts restarts
+	for ctx.Err() == nil {
 		began := time.Now()
 		err := r.watchOnce(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
-		pause = nextBackoff(pause, time.Since(began))
+		pause := restarts.next(time.Since(began))
 		r.cfg.Logger.Warn("lost containerd's events; subscribing again", "after", pause, "error", err)
 		wake.After(ctx, pause)
 	}

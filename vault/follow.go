@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/selector"
@@ -50,16 +51,16 @@ const (
 func (f *Follower) Run(ctx context.Context) error {
 	var version uint64
 	var withheld []string
-	var retry <-chan time.Time
-	due, failed, backoff := map[api.Key]bool{}, map[api.Key]bool{}, pause
+	var again <-chan time.Time
+	due, failed, retries := map[api.Key]bool{}, map[api.Key]bool{}, 0
 	for wake.After(ctx, pause) {
 		turned, all := f.Core.Turned(), false
 		_ = f.Core.Query(ctx, func(c *peer.Core) { // after an error, the next turn repeats it
 			if now := selector.Withheld(c.Cluster(nil), c.Self().Name); !slices.Equal(now, withheld) {
-				withheld, version, backoff = now, 0, pause
+				withheld, version, retries = now, 0, 0
 				f.withheld.Store(&now)
 			}
-			version, all = c.Changes(secret.Key("", "").Kind, version, func(key api.Key, _ *lifecycle.Object) { due[key], backoff = true, pause })
+			version, all = c.Changes(secret.Key("", "").Kind, version, func(key api.Key, _ *lifecycle.Object) { due[key], retries = true, 0 })
 		})
 		if all {
 			for key := range f.List() {
@@ -75,15 +76,15 @@ func (f *Follower) Run(ctx context.Context) error {
 			}
 			if err != nil {
 				f.Log.Debug("a secret is not up to date", "object", key, "error", err)
-				failed[key], retry = true, time.After(backoff)
+				failed[key], again = true, time.After(retry.Delay(pause, maxRetry, retries+1))
 			}
 		}
 		clear(due)
 		select {
 		case <-ctx.Done():
 		case <-turned:
-		case <-retry:
-			due, failed, backoff = failed, due, min(2*backoff, maxRetry)
+		case <-again:
+			due, failed, retries = failed, due, retries+1
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/kinds/schedule"
@@ -217,6 +218,11 @@ func ticket(r *run, index, attempt int64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s-%d-retry%d", r.name, index, attempt), "-retry0")
 }
 
+// pauseAfter returns the wait between a failed attempt and the next.
+func pauseAfter(attempt int64) time.Duration {
+	return retry.Delay(firstPause, retry.NoLimit, int(attempt)+1)
+}
+
 // last returns the number of the last attempt of a completion, and the state of its pod, which may be empty.
 func (d *decision) last(r *run, index int64) (attempt int64, state api.Fields) {
 	for d.state(ticket(r, index, attempt+1)) != "" {
@@ -292,7 +298,7 @@ func (d *decision) startPods(r *run) {
 			continue
 		case len(p) == 0, p.String("state") == podStuck:
 			d.write(r, i, attempt)
-		case p.Has("exit") && (p.Time("time").After(d.now.Add(punctual)) || d.reached(p.Time("time").Add(firstPause<<attempt))):
+		case p.Has("exit") && (p.Time("time").After(d.now.Add(punctual)) || d.reached(p.Time("time").Add(pauseAfter(attempt)))):
 			d.write(r, i, attempt+1)
 		}
 		room--

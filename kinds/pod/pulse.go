@@ -161,7 +161,7 @@ func (c *count) takeBad(now time.Time, bad error) {
 	if c.bad >= c.probe.StartFailures() || (c.known && c.bad >= c.probe.Failures) {
 		c.known, c.passing = true, false
 	}
-	c.delay = min(2*c.delay, c.probe.Period)
+	c.delay = min(2*c.delay, c.probe.Period) // unlike with a retry.Backoff, a success leads to the longest delay
 	c.due = now.Add(c.delay)
 }
 

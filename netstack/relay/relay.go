@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
@@ -82,8 +83,9 @@ type pod struct {
 
 // listen repeats a function until it succeeds, since a process may lose its lock before its sockets.
 func (p pod) listen(ctx context.Context, open func() error) bool {
-	for delay := time.Millisecond; p.within(open) != nil; delay *= 2 {
-		if !wake.After(ctx, delay) {
+	backoff := retry.Backoff{First: time.Millisecond, Max: retry.NoLimit}
+	for p.within(open) != nil {
+		if !wake.After(ctx, backoff.Next()) {
 			return false
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/retry"
 )
 
 const (
@@ -31,7 +32,7 @@ type breaker struct {
 	// The others are zero until the breaker trips.
 	tripped time.Time
 	until   time.Time // the next trial
-	pause   time.Duration
+	backoff retry.Backoff
 }
 
 // breakers decides which pods are skipped because they keep failing. One success ends that. The zero value is ready for use.
@@ -61,7 +62,8 @@ func (bs *breakers) record(route routeKey, pod netip.AddrPort, cause Cause, now 
 	b.failures++
 	b.unreachable = cause == CauseUnreachable
 	if b.failures == tripAfter {
-		b.tripped, b.until, b.pause = now, now.Add(firstPause), firstPause
+		b.backoff = retry.Backoff{First: firstPause, Max: longestPause}
+		b.tripped, b.until = now, now.Add(b.backoff.Next())
 	}
 }
 
@@ -81,8 +83,7 @@ func (bs *breakers) admit(route routeKey, pod netip.AddrPort, now time.Time) (tr
 	if b == nil || b.tripped.IsZero() || now.Before(b.until) {
 		return false
 	}
-	b.pause = min(2*b.pause, longestPause)
-	b.until = now.Add(b.pause)
+	b.until = now.Add(b.backoff.Next())
 	return true
 }
 

@@ -73,7 +73,7 @@ func (w *watch) run() {
 		if pause == recheckForwarded {
 			w.connect() // in a large cluster, nothing else may find out that the machine can be dialled now
 		}
-		pause *= 2
+		pause *= 2 // unlike a retry.Backoff, it continues from a limit that changes with the path
 	}
 }
 

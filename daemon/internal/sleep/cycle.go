@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"starling.dev/starling/daemon/internal/gate"
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/peer/engine"
 )
@@ -19,14 +20,14 @@ const firstRetry, lastRetry = 250 * time.Millisecond, 10 * time.Second
 // runCycles runs one session after the other for a pod, until the context ends.
 func runCycles(ctx context.Context, cfg Config, t *tracker) {
 	defer wake.Signal(t.findings)
-	pause := firstRetry
+	backoff := retry.Backoff{First: firstRetry, Max: lastRetry}
 	for ctx.Err() == nil {
 		current, cancel, setting := t.beginSession()
 		began := time.Now()
 		s := &session{cfg: cfg, tracker: t, id: t.currentPlan().object.ID, after: setting.after}
 		err := s.run(current)
 		if time.Since(began) > lastRetry {
-			pause = firstRetry
+			backoff.Reset()
 		}
 
 		switch {
@@ -36,8 +37,7 @@ func runCycles(ctx context.Context, cfg Config, t *tracker) {
 			<-current.Done()
 		default:
 			s.fail(err)
-			wake.After(current, pause)
-			pause = min(2*pause, lastRetry)
+			wake.After(current, backoff.Next())
 		}
 		cancel()
 	}

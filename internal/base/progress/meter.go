@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/base/wake"
 )
@@ -26,6 +25,7 @@ const (
 type Meter struct {
 	screen io.Writer
 	width  func() int
+	format func(time.Duration) string
 
 	mu       sync.Mutex // guards the fields below, and the screen
 	activity string     // "" while there is nothing to show
@@ -39,9 +39,10 @@ type Meter struct {
 	notBefore time.Time
 }
 
-// New returns a meter for a terminal. width returns its columns, or 0 while another program uses it.
-func New(screen io.Writer, width func() int) *Meter {
-	return &Meter{screen: screen, width: width, began: time.Now(), notBefore: time.Now().Add(after)}
+// New returns a meter for a terminal. width returns its columns, or 0 while another program uses it. format writes the time
+// that has passed.
+func New(screen io.Writer, width func() int, format func(time.Duration) string) *Meter {
+	return &Meter{screen: screen, width: width, format: format, began: time.Now(), notBefore: time.Now().Add(after)}
 }
 
 // Run draws the line until the context ends, and then erases it.
@@ -77,7 +78,7 @@ func (m *Meter) draw() {
 	if m.transfer != nil {
 		text = m.transfer.String()
 	}
-	line := []rune(fmt.Sprintf("%s (%s)", printable.Line(text), api.FormatDuration(time.Since(m.began).Truncate(time.Second))))
+	line := []rune(fmt.Sprintf("%s (%s)", printable.Line(text), m.format(time.Since(m.began).Truncate(time.Second))))
 	line = line[:min(len(line), width-1)] // a line that wraps can't be erased
 
 	m.shown = min(max(m.shown, len(line)), width-1)

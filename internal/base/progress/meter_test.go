@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"starling.dev/starling/api"
 )
 
 // screen is a terminal that knows carriage returns.
@@ -55,7 +57,7 @@ func play(t *testing.T, width int, test func(scene)) {
 		defer stop()
 
 		s := scene{t: t, screen: &screen{}, stop: stop}
-		s.Meter = New(s.screen, func() int { return width })
+		s.Meter = New(s.screen, func() int { return width }, api.FormatDuration)
 		s.ctx = With(ctx, s.Meter)
 		s.Show("waiting for web", false)
 		go s.Run(ctx)

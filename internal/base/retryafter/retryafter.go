@@ -7,17 +7,17 @@ import (
 	"strconv"
 	"time"
 
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/internal/base/retry"
 )
 
-// Of returns the wait that the header Retry-After demands, up to [lifecycle.MaxBackoff]. It is 0 if the header is
+// Of returns the wait that the header Retry-After demands, up to [retry.MaxDemanded]. It is 0 if the header is
 // missing or invalid. A date is compared with the server's clock if the answer has it, and otherwise with now.
 func Of(header http.Header, now time.Time) time.Duration {
 	value := header.Get("Retry-After")
 
 	seconds, err := strconv.ParseUint(value, 10, 32)
 	if err == nil || errors.Is(err, strconv.ErrRange) {
-		return min(time.Duration(seconds)*time.Second, lifecycle.MaxBackoff)
+		return min(time.Duration(seconds)*time.Second, retry.MaxDemanded)
 	}
 
 	until, err := http.ParseTime(value)
@@ -28,5 +28,5 @@ func Of(header http.Header, now time.Time) time.Duration {
 		now = sent
 	}
 
-	return min(max(until.Sub(now), 0), lifecycle.MaxBackoff)
+	return min(max(until.Sub(now), 0), retry.MaxDemanded)
 }

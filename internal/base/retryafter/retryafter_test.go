@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/internal/base/retry"
 )
 
 func TestBothFormsAreRead(t *testing.T) {
@@ -15,7 +15,7 @@ func TestBothFormsAreRead(t *testing.T) {
 		want        time.Duration
 	}{
 		{"3600", "", time.Hour},
-		{"99999999999999999999", "", lifecycle.MaxBackoff},
+		{"99999999999999999999", "", retry.MaxDemanded},
 		{"Thu, 01 Jan 2026 12:30:00 GMT", "", 30 * time.Minute},
 		{"Thu, 01 Jan 2026 12:30:00 GMT", "Thu, 01 Jan 2026 12:29:00 GMT", time.Minute},
 		{"Thu, 01 Jan 2026 11:00:00 GMT", "", 0},

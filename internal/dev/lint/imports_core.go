@@ -38,13 +38,14 @@ func userRules() []Rule {
 func decisionRules() []Rule {
 	return []Rule{
 		{Of: "crdt"},
-		{Of: "lifecycle", Own: []string{"api", "internal/diagnose/finding"}},
+		{Of: "lifecycle", Own: []string{"api", "internal/base/retry", "internal/diagnose/finding"}},
 		{Of: "sched", Own: []string{"api"}},
 		{Of: "identity", Own: []string{"api", "crdt", "internal/base/fsync"}},
 		{Of: "quorum", Own: []string{"crdt"}},
 		{Of: "rules", Libraries: []string{"cel.dev/cel-go"}, Own: []string{"api", "kinds/custom"}},
 		{Of: "kinds/...", Own: []string{
-			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/diagnose/finding", "internal/spec/routing",
+			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/base/retry", "internal/base/secretname",
+			"internal/diagnose/finding", "internal/spec/routing",
 			"kinds/...", "lifecycle", "netstack", "netstack/policy", "netstack/service", "sched",
 		}},
 		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},

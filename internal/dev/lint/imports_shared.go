@@ -6,7 +6,7 @@ func diagnoseRules() []Rule {
 			"api", "internal/diagnose/alerting/...", "internal/diagnose/explain", "internal/diagnose/finding", "kinds/alert",
 			"lifecycle", "peer",
 		}},
-		{Of: "internal/diagnose/alerting/decide", Own: []string{"api", "internal/diagnose/finding"}},
+		{Of: "internal/diagnose/alerting/decide", Own: []string{"api", "internal/base/retry", "internal/diagnose/finding"}},
 		{Of: "internal/diagnose/alerting/notify", Own: []string{"internal/diagnose/finding", "kinds/alert"}},
 		{Of: "internal/diagnose/checks", Libraries: system, Own: []string{
 			"api", "api/v1", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/observe", "internal/spec/routing",
@@ -15,7 +15,7 @@ func diagnoseRules() []Rule {
 		{Of: "internal/diagnose/explain", Own: []string{
 			"api", "crdt", "internal/diagnose/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine",
 		}},
-		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy"}},
+		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy", "internal/base/secretname"}},
 		{Of: "internal/diagnose/inspect", Own: []string{
 			"api", "api/v1", "crdt", "identity", "internal/auth/access", "internal/diagnose/explain", "internal/diagnose/finding",
 			"internal/diagnose/observe", "internal/diagnose/tunnels", "internal/diagnose/zones", "internal/machine/sources", "peer",
@@ -139,7 +139,6 @@ func helperRules() []Rule {
 		{Of: "internal/base/..."},
 		{Of: "internal/base/printable", Libraries: wire},
 		{Of: "internal/base/rpc", Libraries: wire},
-		{Of: "internal/base/progress", Own: []string{"api"}},
-		{Of: "internal/base/retryafter", Own: []string{"lifecycle"}},
+		{Of: "internal/base/secretname", Own: []string{"internal/base/lazy"}},
 	}
 }

@@ -14,7 +14,7 @@ func Pure() []string {
 	return []string{
 		"api", "host", "kinds/...", "crdt/...", "identity/...", "lifecycle/...", "sched/...", "quorum/...", "rules/...", "peer/...",
 		"internal/spec/admit", "internal/auth/audit", "internal/diagnose/explain", "internal/diagnose/finding", "internal/base/queue",
-		"volumes/record", "volumes/volumetest",
+		"internal/base/retry", "internal/base/secretname", "volumes/record", "volumes/volumetest",
 		"internal/diagnose/alerting/decide", "netstack", "netstack/xlat", "netstack/dns64",
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/logs"
 )
@@ -51,7 +52,8 @@ func (s *sender) run(ctx context.Context) {
 		s.health.lost(reason, "look for the reason in the receiver's own log; many limit the age, size or rate of lines")
 	}}
 
-	for pause := firstRetry; ctx.Err() == nil; {
+	backoff := retry.Backoff{First: firstRetry, Max: lastRetry}
+	for ctx.Err() == nil {
 		more, err := s.attempt(ctx)
 		if ctx.Err() != nil {
 			return
@@ -63,12 +65,11 @@ func (s *sender) run(ctx context.Context) {
 		}
 		if err != nil {
 			s.disconnect()
-			wake.After(ctx, retryDelay(pause, err))
-			pause = min(2*pause, lastRetry)
+			wake.After(ctx, retryDelay(backoff.Next(), err))
 			continue
 		}
 
-		pause = firstRetry
+		backoff.Reset()
 		if !more {
 			s.backlog.await(ctx)
 			wake.After(ctx, gatherFor)

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci"
 )
@@ -183,7 +184,8 @@ func fitting(text string, room int) int {
 // awaitDelivery waits until the receiver's kernel has taken all that was written. The protocol confirms nothing.
 func (s *syslog) awaitDelivery(ctx context.Context) error {
 	raw, err := s.socket.(syscall.Conn).SyscallConn() // true of TCP and UDP
-	for pause := refusalWithin; err == nil; pause = min(2*pause, time.Second) {
+	backoff := retry.Backoff{First: refusalWithin, Max: time.Second}
+	for err == nil {
 		queued := 0
 		if err := raw.Control(func(fd uintptr) { queued, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) }); err != nil {
 			return err
@@ -194,7 +196,7 @@ func (s *syslog) awaitDelivery(ctx context.Context) error {
 		if queued == 0 {
 			break
 		}
-		wake.After(ctx, pause)
+		wake.After(ctx, backoff.Next())
 	}
 	return err
 }

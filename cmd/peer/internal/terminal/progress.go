@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/term"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/progress"
 )
 
@@ -26,7 +27,7 @@ func (t *Terminal) StartProgress(ctx context.Context, env func(string) string) (
 			return 80
 		}
 		return width
-	})
+	}, api.FormatDuration)
 	t.Out, t.Errs = t.Meter.Beside(t.Out, IsTerminal(t.Out)), t.Meter.Beside(t.Errs, true)
 
 	drawing, cancel := context.WithCancel(ctx)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/diagnose/finding"
 )
 
@@ -24,8 +25,10 @@ const (
 type pace struct {
 	last time.Time     // of the last attempt
 	wait time.Duration // from then until the next one
-	// pause is the wait after the last delivered message, and retry that after the last failure, or 0 after a success.
-	pause, retry time.Duration
+	// pause is the wait after the last delivered message.
+	pause time.Duration
+	// failures counts the messages that have failed since then.
+	failures int
 
 	// urgent says that the message that was last due has critical news.
 	urgent bool
@@ -39,7 +42,7 @@ func (p *pace) allows(urgent bool, now time.Time) bool {
 	if since := now.Sub(p.last); since < 0 || since >= p.wait {
 		return true
 	}
-	return urgent && p.retry == 0 && p.debtAt(now) <= (urgentBurst-1)*maxPause
+	return urgent && p.failures == 0 && p.debtAt(now) <= (urgentBurst-1)*maxPause
 }
 
 func (p *pace) debtAt(now time.Time) time.Duration {
@@ -79,7 +82,7 @@ func (t *Tracker) Sent(r Rules, now time.Time) {
 		p.pause = 0
 	}
 	p.pause = min(max(2*p.pause, r.For/8), maxPause)
-	p.last, p.wait, p.retry = now, p.pause, 0
+	p.last, p.wait, p.failures = now, p.pause, 0
 
 	if p.urgent {
 		p.debt, p.charged = min(p.debtAt(now)+maxPause, urgentBurst*maxPause), now
@@ -89,13 +92,13 @@ func (t *Tracker) Sent(r Rules, now time.Time) {
 // Failed records a message that was not delivered. after is the wait that the receiver demands, or 0.
 func (t *Tracker) Failed(now time.Time, after time.Duration) {
 	p := &t.pace
-	p.retry = min(max(2*p.retry, firstRetry), maxPause)
-	p.last, p.wait = now, max(p.retry, min(after, maxRetryAfter))
+	p.failures++
+	p.last, p.wait = now, max(retry.Delay(firstRetry, maxPause, p.failures), min(after, maxRetryAfter))
 }
 
 // Hurry ends the wait after a failure, because its cause may be gone.
 func (t *Tracker) Hurry() {
-	if t.pace.retry > 0 {
+	if t.pace.failures > 0 {
 		t.pace.wait = 0
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
 )
 
@@ -132,14 +133,13 @@ func (f *Forwarder) adopt(next *session) {
 
 // dialOnDemand dials whenever datagrams wait and there is no connection.
 func (f *Forwarder) dialOnDemand(ctx context.Context, dialled chan<- Conn) {
-	pause := redialMin
+	backoff := retry.Backoff{First: redialMin, Max: redialMax}
 	for f.awaitDemand(ctx) {
 		conn, err := f.cfg.Dial(ctx)
 		if err != nil {
 			f.cfg.Log.Debug("open a connection for datagrams", "error", err)
 			f.queue.clear() // only a new datagram is worth another dial
-			wake.After(ctx, pause)
-			pause = min(2*pause, redialMax)
+			wake.After(ctx, backoff.Next())
 			continue
 		}
 
@@ -148,8 +148,8 @@ func (f *Forwarder) dialOnDemand(ctx context.Context, dialled chan<- Conn) {
 		case <-ctx.Done():
 			conn.Close()
 		}
-		pause = redialMin
-		wake.After(ctx, pause) // the other end may close each connection at once
+		backoff.Reset()
+		wake.After(ctx, redialMin) // the other end may close each connection at once
 	}
 }
 
