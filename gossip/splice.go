@@ -4,10 +4,10 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"sync"
 	"time"
 
 	"starling.dev/starling/internal/base/lobby"
+	"starling.dev/starling/internal/base/splice"
 )
 
 // splicer copies between pairs of connections.
@@ -30,21 +30,9 @@ func (s *splicer) splice(ctx context.Context, source netip.Addr, near, far net.C
 	watchdog := time.AfterFunc(s.idle, end)
 	defer watchdog.Stop()
 
-	pump := func(to, from net.Conn) {
-		defer end()
-		buffer := make([]byte, 32<<10)
-		for {
-			n, readErr := from.Read(buffer)
-			place.Touch()
-			watchdog.Reset(s.idle)
-			if _, err := to.Write(buffer[:n]); err != nil || readErr != nil {
-				return
-			}
-		}
+	active := func() {
+		place.Touch()
+		watchdog.Reset(s.idle)
 	}
-
-	var both sync.WaitGroup
-	both.Go(func() { pump(near, far) })
-	pump(far, near)
-	both.Wait()
+	_ = splice.Join(near, far, splice.Config{EndTogether: true, OnRead: active}) // both ends notice a broken connection
 }

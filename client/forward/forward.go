@@ -157,6 +157,7 @@ func listenLoopback(port uint16) ([]net.Listener, error) {
 
 // carry copies both ways until the pod closes the connection. When the local side has sent everything, carry
 // tells the pod and still waits for its answer.
+// One end is a stream of messages, which package splice can't join.
 func carry(ctx context.Context, conn net.Conn, p *client.Client, key *apiv1.Key, port uint16) error {
 	defer conn.Close()
 	ctx, cancel := context.WithCancel(ctx)

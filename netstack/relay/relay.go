@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -16,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/internal/base/retry"
+	"starling.dev/starling/internal/base/splice"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
@@ -173,23 +173,13 @@ func (p pod) connect(ctx context.Context, client *net.TCPConn) {
 		program.Close()
 	})()
 
-	var group errgroup.Group
-	group.Go(func() error { return carry(program, client) })
-	if errors.Join(carry(client, program), group.Wait()) != nil {
+	// No limit of the pod covers this memory. By default, the socket and the pipe of a splice would queue megabytes.
+	for _, conn := range []*net.TCPConn{client, program} {
+		if raw, err := conn.SyscallConn(); err == nil {
+			_ = option(unix.SOL_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)("", "", raw)
+		}
+	}
+	if splice.Join(client, program, splice.Config{Buffered: true, AfterError: time.Second}) != nil {
 		_ = client.SetLinger(0)
 	}
-}
-
-// carry copies one direction and then ends it. After an error it also ends the other direction.
-func carry(to, from *net.TCPConn) error {
-	// No limit of the pod covers this memory. By default, the socket and the pipe of a splice would queue megabytes.
-	if raw, err := to.SyscallConn(); err == nil {
-		_ = option(unix.SOL_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)("", "", raw)
-	}
-	_, err := io.Copy(struct{ io.Writer }{to}, struct{ io.Reader }{from})
-	_ = to.CloseWrite()
-	if err != nil {
-		_ = to.SetReadDeadline(time.Now().Add(time.Second))
-	}
-	return err
 }

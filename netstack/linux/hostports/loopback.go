@@ -2,12 +2,12 @@ package hostports
 
 import (
 	"errors"
-	"io"
 	"net"
 	"net/netip"
 	"sync"
 	"time"
 
+	"starling.dev/starling/internal/base/splice"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 )
@@ -79,14 +79,5 @@ func (l *loopback) connect(client net.Conn, to netip.AddrPort) {
 		return
 	}
 	defer pod.Close()
-	var sent sync.WaitGroup
-	sent.Go(func() { carry(pod, client) })
-	carry(client, pod)
-	sent.Wait()
-}
-
-// carry copies data until the sender has no more, and then ends that direction.
-func carry(to, from net.Conn) {
-	_, _ = io.Copy(to, from) // either side may end the connection
-	_ = to.(*net.TCPConn).CloseWrite()
+	_ = splice.Join(client, pod, splice.Config{}) // either side may end the connection
 }
