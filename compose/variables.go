@@ -29,6 +29,7 @@ const variablesSecret = "variables"
 const minReplaced = 12
 
 var (
+	// secretName decides which values are generated and stored. So it must not follow the changes of package secretname.
 	secretName = lazy.Regexp(`(?i)(password|passwd|secret|(^|_)(pass|key|key_base))$`)
 	reference  = regexp.MustCompile(`\$\{secret/` + variablesSecret + `:([^}]+)\}`)
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
@@ -107,9 +107,6 @@ func changedMounts(r lifecycle.Edited) (list []string) {
 	return list
 }
 
-// guardsData matches the names of values that programs store in their data at the first start, or encrypt it with.
-var guardsData = lazy.Regexp(`(?i)pass|pwd|encryption|secret_?key`)
-
 const keepsPassword = "a database keeps the password that it was created with, so change it there too, or its clients are locked out"
 
 // changedPasswords warns if a password in the spec of a program with data changes.
@@ -123,7 +120,7 @@ func changedPasswords(r lifecycle.Edited) (list []string) {
 		for _, name := range slices.Sorted(maps.Keys(after)) {
 			// A value that moves into a secret is most likely the same.
 			hidden := !strings.Contains(before[name], "${secret/") && strings.Contains(after[name], "${secret/")
-			if before[name] != "" && before[name] != after[name] && !hidden && guardsData().MatchString(name) {
+			if before[name] != "" && before[name] != after[name] && !hidden && secretname.GuardsData(name) {
 				list = append(list, fmt.Sprintf("%s has data, and %s changes; %s", r.Key, name, keepsPassword))
 			}
 		}
@@ -135,7 +132,7 @@ func changedPasswords(r lifecycle.Edited) (list []string) {
 func rotatedPasswords(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 	changed := func(name string) bool {
 		path := api.Child(secret.Values, name)
-		return r.Before.Has(path) && r.Before[path] != r.After[path] && guardsData().MatchString(name)
+		return r.Before.Has(path) && r.Before[path] != r.After[path] && secretname.GuardsData(name)
 	}
 	if !secret.Is(r.Key) || !slices.ContainsFunc(r.Before.Keys(secret.Values), changed) {
 		return nil

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
@@ -137,7 +138,7 @@ func (u use) paths() []string {
 
 // lockedOut reports a recent change of a password that an older workload with data uses.
 func lockedOut(s *lifecycle.Scene, source api.Key, value string, changed time.Time) []finding.Finding {
-	if !secret.Is(source) || !guardsData().MatchString(value) || s.Now.Sub(changed) > passwordNotice {
+	if !secret.Is(source) || !secretname.GuardsData(value) || s.Now.Sub(changed) > passwordNotice {
 		return nil
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/base/secretname"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
@@ -202,8 +203,6 @@ func Effects(f api.Fields, source api.Key, changed func(name string) bool) (list
 }
 
 var (
-	secretName    = lazy.Regexp(`(?i)(pass(word|wd|phrase)?|.pwd|_pw|secret|token|(api|secret|private|access|master|encryption)_?key)$`)
-	harmlessName  = lazy.Regexp(`(?i)(by|com|multi|ask)pass$|^oldpwd$`)
 	passwordInURL = lazy.Regexp(`://[^/:@\s]*:[^/@\s]+@`)
 	switchValue   = lazy.Regexp(`(?i)^(|0|1|yes|no|true|false)$`)
 )
@@ -257,5 +256,5 @@ func useRules(f api.Fields, at string, add api.Report) {
 
 // IsSecretName reports whether the name of a variable suggests a secret, as MYSQL_PWD and REDISPASS do.
 func IsSecretName(name string) bool {
-	return secretName().MatchString(name) && !harmlessName().MatchString(name)
+	return secretname.Is(name)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/base/secretname"
 )
 
 // hidden replaces each masked part of a text, whatever its length.
@@ -16,10 +17,9 @@ const (
 	anyValue    = `(` + quotedValue + `|\S*[^\s"])`
 	// nameStart rules out the last part of a path, as in "open /run/db_password: permission denied".
 	nameStart    = `(?i)(?:^|[^\w./-])`
-	passwordName = `(?:[\w.-]*(?:passw(?:or)?d|passphrase|pwd|[_.-]pw|[^y\s/]pass)|pass)`
-	tokenName    = `[\w.-]*(?:secret|token|(?:api|access|account|app|secret|private|master|encryption|signing)[_.-]?key(?:_base)?|` +
-		`credentials?)`
-	assignment = `\\*["']?\]?[ \t]*(?:=>|[=:])[ \t]*`
+	passwordName = secretname.Password
+	tokenName    = secretname.Token
+	assignment   = `\\*["']?\]?[ \t]*(?:=>|[=:])[ \t]*`
 )
 
 // credentialForm is one way in which programs print credentials.

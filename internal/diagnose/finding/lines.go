@@ -3,6 +3,8 @@ package finding
 import (
 	"path"
 	"regexp"
+
+	"starling.dev/starling/internal/base/secretname"
 )
 
 // absolutePath has a group for a path that is no part of a URL or a date.
@@ -17,7 +19,5 @@ func FileIn(line string) string {
 	return path.Clean(all[len(all)-1][1])
 }
 
-var credential = regexp.MustCompile(`(?i)pass(?:[^ei]|$)|pwd|token|secret|key|auth|credential|hook|\S:\S+@|://\S+@|\s-p\S`)
-
 // MayShowCredential reports whether a text may have a password or a token. The masks know only the cluster's secrets.
-func MayShowCredential(text string) bool { return credential.MatchString(text) }
+func MayShowCredential(text string) bool { return secretname.MayOccurIn(text) }
