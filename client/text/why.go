@@ -64,17 +64,6 @@ func background(w *apiv1.WhyResponse) (text string) {
 	return text
 }
 
-// findingsOf returns the findings of an answer. Older peers send only their sentences.
-func findingsOf(w *apiv1.WhyResponse) (list []*apiv1.Finding) {
-	if len(w.GetFindings()) > 0 {
-		return w.GetFindings()
-	}
-	for _, f := range w.GetBeside() {
-		list = append(list, &apiv1.Finding{Rule: f.GetSentence(), Remedy: f.GetFix()})
-	}
-	return list
-}
-
 // link describes one step of the chain, and whether it only waits for its turn. The last step is the cause,
 // which the sentence describes in full.
 func (s Style) link(st *apiv1.StepStatus, orderOnly bool) string {

@@ -158,11 +158,6 @@ func (v Volume) fetch(ctx context.Context, b *apiv1.VolumeBackup, into Volume, c
 	return volume.Request{Machine: machine, From: got.GetData()}, err
 }
 
-// isFull reports whether a fetch has failed for lack of space. A peer of release 0.1.0 sends only restic's words for that.
-func isFull(err error) bool {
-	return client.Is(err, api.VolumeFull) || (client.Is(err, api.Internal) && strings.Contains(err.Error(), "no space left"))
-}
-
 // sibling creates an empty volume of the same size.
 func (v Volume) sibling(ctx context.Context, s state, name string) (Volume, error) {
 	v.Key = client.KeyTo(volume.Key(s.Key.Namespace, name))

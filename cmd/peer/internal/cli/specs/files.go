@@ -235,11 +235,3 @@ func located(err error, specs []specFile) error {
 	}
 	return err
 }
-
-// isAbout reports whether the problems of an error are those of an object.
-func isAbout(said *api.Error, key api.Key) bool {
-	if said.Object.Name == "" { // a peer of release 0.1.0 names the object only in its message
-		return strings.HasPrefix(said.Message, key.String()+" ")
-	}
-	return said.Object == key
-}
