@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -60,9 +61,12 @@ func (p process) running() (pid int, ok bool) {
 // beginning reports whether a process without a command line is still in execve. A process that has ended has
 // no command line either.
 func beginning(pid int) bool {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	_, after, found := bytes.Cut(stat, []byte(") ")) // after the program's name
-	return err == nil && found && !bytes.HasPrefix(after, []byte("Z")) && !bytes.HasPrefix(after, []byte("X"))
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return false
+	}
+	stat, err := p.Stat()
+	return err == nil && stat.State != "Z" && stat.State != "X"
 }
 
 // signal sends a signal to the process and waits until it has ended.

@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/oci/tree"
@@ -44,11 +44,16 @@ func (c Running) Hidden(path string) []string {
 
 // rootWithoutMounts returns the container's root as its shim has mounted it. The shim is its parent, and works in its bundle.
 func (c Running) rootWithoutMounts() (dir string, ok bool) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID)) // it may have ended
-	_, rest, _ := strings.Cut(string(status), "\nPPid:")
-	parent, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
+	p, err := procfs.NewProc(c.PID)
+	if err != nil {
+		return "", false // it has ended
+	}
+	stat, err := p.Stat()
+	if err != nil {
+		return "", false
+	}
 
-	link := filepath.Join("/proc", parent, "cwd")
+	link := fmt.Sprintf("/proc/%d/cwd", stat.PPID)
 	bundle, _ := os.Readlink(link)
 	return filepath.Join(link, "rootfs"), filepath.Base(bundle) == c.ID
 }

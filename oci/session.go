@@ -3,10 +3,9 @@ package oci
 import (
 	"fmt"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -57,30 +56,16 @@ func sameProcessNamespace(a, b uint32) bool {
 	return err == nil && ours == theirs
 }
 
-// allProcesses returns the IDs of the machine's processes.
-func allProcesses() (pids []int) {
-	entries, _ := os.ReadDir("/proc")
-	for _, entry := range entries {
-		if pid, err := strconv.Atoi(entry.Name()); err == nil {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
-}
-
 // membersOf returns the processes of a session.
 func membersOf(session uint32) (list []sessionMember) {
-	for _, pid := range allProcesses() {
-		if sid, err := unix.Getsid(pid); err != nil || sid != int(session) {
+	all, _ := procfs.AllProcs()
+	for _, p := range all {
+		if sid, err := unix.Getsid(p.PID); err != nil || sid != int(session) {
 			continue
 		}
 
-		// The state and the parent follow the program's name, which is in brackets and may contain anything.
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-		if len(fields) >= 2 {
-			parent, _ := strconv.Atoi(fields[1])
-			list = append(list, sessionMember{pid: pid, parent: parent, zombie: fields[0] == "Z"})
+		if stat, err := p.Stat(); err == nil {
+			list = append(list, sessionMember{pid: p.PID, parent: stat.PPID, zombie: stat.State == "Z"})
 		}
 	}
 	return list

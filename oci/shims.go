@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/containerd/errdefs"
+	"github.com/prometheus/procfs"
 )
 
 // If the creation of a task is cancelled, as by the death of the peer, containerd may forget the shim that it has just started.
@@ -42,8 +43,9 @@ func endAbandonedShims(ctx context.Context, r *Runtime, selected func(container 
 
 // findShims returns the shims that the peer's containerd has started for its namespace.
 func findShims(cfg Config) (list []shim) {
-	for _, pid := range allProcesses() {
-		if s, ok := shimAt(cfg, pid); ok {
+	all, _ := procfs.AllProcs()
+	for _, p := range all {
+		if s, ok := shimAt(cfg, p.PID); ok {
 			list = append(list, s)
 		}
 	}

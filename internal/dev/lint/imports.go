@@ -17,7 +17,7 @@ const everything = "..."
 
 // Libraries that several rules allow.
 var (
-	system   = []string{"golang.org/x/sys/unix", "golang.org/x/sync/errgroup"}
+	system   = []string{"golang.org/x/sys/unix", "golang.org/x/sync/errgroup", "github.com/prometheus/procfs"}
 	probes   = []string{"google.golang.org/grpc"} // probes use the protocol of the container
 	wire     = []string{"connectrpc.com/connect", "google.golang.org/protobuf"}
 	kernel   = append([]string{"github.com/google/nftables", "github.com/vishvananda/netlink", "github.com/vishvananda/netns", "github.com/mdlayher/ndp", "github.com/mdlayher/netlink", "github.com/cilium/ebpf", "golang.zx2c4.com/wireguard", "golang.org/x/net"}, system...)

@@ -3,10 +3,9 @@ package hostports
 import (
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
+
+	"github.com/prometheus/procfs"
 
 	"starling.dev/starling/netstack/linux"
 )
@@ -35,17 +34,16 @@ func (t *Table) concerns(a netip.Addr) bool { return !a.IsLoopback() && !t.cfg.C
 
 // holder describes the program that has a socket open.
 func holder(inode string) string {
-	open, _ := filepath.Glob("/proc/[0-9]*/fd/*")
-	for _, fd := range open {
-		if to, err := os.Readlink(fd); err != nil || to != "socket:["+inode+"]" {
+	all, _ := procfs.AllProcs()
+	for _, p := range all {
+		if open, _ := p.FileDescriptorTargets(); !slices.Contains(open, "socket:["+inode+"]") {
 			continue
 		}
-		pid := strings.Split(fd, "/")[2]
-		name, err := os.ReadFile("/proc/" + pid + "/comm")
+		name, err := p.Comm()
 		if err != nil {
 			continue // the process has just ended
 		}
-		return fmt.Sprintf("%s (pid %s)", strings.TrimSpace(string(name)), pid)
+		return fmt.Sprintf("%s (pid %d)", name, p.PID)
 	}
 	return "another program"
 }
