@@ -80,6 +80,8 @@ func Open(cfg Config) (*Lab, error) {
 			Nodes: cfg.Nodes, Members: cfg.Members, CPU: cfg.CPU, Memory: cfg.Memory, Network: cfg.Network,
 			WireGuard: cfg.WireGuard || cfg.Places != "", Disk: cfg.Disk, Places: cfg.Places, Delay: cfg.Delay,
 		}
+	case errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0:
+		return nil, needsRoot()
 	case err != nil:
 		return nil, fmt.Errorf("read lab %s: %w", cfg.Name, err)
 	default:

@@ -38,6 +38,10 @@ func (l *Lab) Up(ctx context.Context) error {
 	if l.state.Disk != 0 && l.state.Disk < MinDisk {
 		return fmt.Errorf("a disk of %d bytes is too small; set --disk to %s or more", l.state.Disk, api.FormatBytes(MinDisk))
 	}
+	if os.Geteuid() != 0 {
+		return needsRoot()
+	}
+
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
@@ -181,4 +185,8 @@ func (l *Lab) Down(ctx context.Context) error {
 		return fmt.Errorf("remove lab %s: %w", l.cfg.Name, err)
 	}
 	return errors.Join(os.RemoveAll(l.dir()), os.RemoveAll(filepath.Dir(filepath.Dir(l.Socket(1)))))
+}
+
+func needsRoot() error {
+	return api.Errorf(api.NoRoot, "a lab has network namespaces and containers, which needs root; run the command with sudo")
 }
