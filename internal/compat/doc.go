@@ -5,6 +5,7 @@
 // machines' data that the release wrote. Never change these files. scripts/freeze adds a release.
 //
 //   - Exported Go names are compared with the release's source, which [Checkout] takes from the history.
+//   - A name that is exported after the latest release needs a line in new-exports.txt.
 //   - Fields, defaults, the codes of errors and findings, and the wire API are tested here, and commands in
 //     cmd/peer/internal/cli, with [Hold].
 //   - Package e2e boots the stored machines, which also shows JSON keys and metric names, and upgrades a lab from the
