@@ -2,7 +2,9 @@ package lint
 
 import (
 	"fmt"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -42,7 +44,7 @@ func (t *Tree) CheckJargon() (problems []string) {
 	}
 	anyOf := words(strings.Join(all, "|"))
 	for _, text := range t.Texts {
-		released := strings.HasSuffix(text.Path, "/deprecated.go") || strings.HasSuffix(text.Path, "/gone.txt") // old names can't change
+		released := slices.Contains([]string{"deprecated.go", "gone.txt", "exports.txt"}, path.Base(text.Path)) // old names can't change
 		if !anywhere(text.Path) || released {
 			continue
 		}

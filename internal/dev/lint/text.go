@@ -15,6 +15,9 @@ type ban struct {
 	why     string
 }
 
+// Debian's package of Docker has the name of its registry.
+func outsidePackageList(p string) bool { return outsideOCI(p) && p != "scripts/vm/make-base" }
+
 func anywhere(p string) bool { return !strings.HasPrefix(p, "internal/dev/lint/") }
 func outsideOCI(p string) bool {
 	return anywhere(p) && !strings.HasPrefix(p, "oci/") && p != "docs/guide/registries.md" // which expand short image names
@@ -25,7 +28,9 @@ var bans = []ban{
 	{regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME)\b`), anywhere, "finish it, or file an issue"},
 	{regexp.MustCompile(`\btime\.Sleep\(`), inTests, "wait for what is to happen, or use testing/synctest"},
 	{regexp.MustCompile(`(^|[\s"'` + "`" + `=(:])/(work|home|Users)/\w`), anywhere, "no path of somebody's own machine"},
-	{regexp.MustCompile(`\b(docker\.io|quay\.io|ghcr\.io|gcr\.io|registry\.k8s\.io|proxy\.golang\.org|npmjs\.org)\b`), outsideOCI, "nothing here needs a registry"},
+	{regexp.MustCompile(`\bdocker\.io\b([^/]|$)`), outsidePackageList, "nothing here needs a registry"},
+	{regexp.MustCompile(`\b(docker\.io/|quay\.io|ghcr\.io|gcr\.io|registry\.k8s\.io|proxy\.golang\.org|npmjs\.org)`),
+		outsideOCI, "nothing here needs a registry"},
 }
 
 // CheckText reports text that no file may contain.
