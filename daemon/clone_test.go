@@ -6,17 +6,18 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"starling.dev/starling/daemon/internal/home"
 )
 
 func TestACloneStaysStoppedUntilAPersonDecides(t *testing.T) {
 	cfg := Config{Data: t.TempDir(), Socket: t.TempDir() + "/peer.sock", Namespace: "clone-test", Logger: slog.New(slog.DiscardHandler)}
-	g := &mesh{cfg: cfg}
-	if _, retires := removal(g.yield(netip.MustParseAddr("192.0.2.3"))); !retires {
+	if _, retires := home.Removal(home.MarkClone(cfg.home(), netip.MustParseAddr("192.0.2.3"))); !retires {
 		t.Error("a clone keeps its pods")
 	}
 
 	err := CheckClone(cfg)
-	if !errors.Is(err, ErrCloned) || !strings.Contains(err.Error(), "192.0.2.3") || !strings.Contains(err.Error(), cfg.cloneFile()) {
+	if !errors.Is(err, ErrCloned) || !strings.Contains(err.Error(), "192.0.2.3") || !strings.Contains(err.Error(), cfg.Data+"/cloned") {
 		t.Errorf("its next start gets %v", err)
 	}
 

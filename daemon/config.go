@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/netstack/linux"
@@ -117,6 +118,14 @@ func (c Config) validate() error {
 	}
 	return identity.CheckName(c.Name)
 }
+
+func (c Config) home() home.Config {
+	return home.Config{
+		Data: c.Data, MachineID: c.MachineID, Logger: c.Logger, Name: c.Name, Cluster: c.Cluster, Network: c.Network, WireGuard: c.WireGuard,
+	}
+}
+
+func (c Config) releases() upgrade.Releases { return upgrade.Releases{Data: c.Data, Key: c.ReleaseKey} }
 
 func hostName() string {
 	name, err := os.Hostname()

@@ -22,7 +22,7 @@ func (d *Daemon) chooseContainerd(ctx context.Context) (socket string, err error
 	if err != nil {
 		return "", err
 	}
-	chosen, err := d.home.store.Get(keyContainerd)
+	chosen, err := d.home.Store.Get(keyContainerd)
 	if err != nil {
 		return "", err
 	}
@@ -32,7 +32,7 @@ func (d *Daemon) chooseContainerd(ctx context.Context) (socket string, err error
 	case string(chosen) == system:
 		return system, nil
 	case listens(ctx, system):
-		return system, d.home.store.Commit(crdt.Commit{Local: []crdt.LocalWrite{{Key: keyContainerd, Value: []byte(system)}}})
+		return system, d.home.Store.Commit(crdt.Commit{Local: []crdt.LocalWrite{{Key: keyContainerd, Value: []byte(system)}}})
 	}
 	if d.cfg.ContainerdSocket != "" {
 		return "", api.Errorf(api.RuntimeUnavailable, "containerd does not answer at %s; start it, or omit the option so that the peer starts its own", system)

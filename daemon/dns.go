@@ -27,7 +27,7 @@ func (d *Daemon) buildNames(context.Context) error {
 
 	d.names, err = standby.NewPrimary(standby.Config{
 		Settings: standby.Settings{
-			Address: netip.AddrPortFrom(netstack.MachineAddress(d.facts.own), dnsPort), Cluster: d.facts.cluster, NAT64: clat.DefaultPrefix,
+			Address: netip.AddrPortFrom(netstack.MachineAddress(d.facts.Own), dnsPort), Cluster: d.facts.Cluster, NAT64: clat.DefaultPrefix,
 			Resolvers: append([]string{filepath.Join(d.cfg.Data, resolvers)}, dns.MachineFiles()...), API: d.cfg.Socket,
 		},
 		Socket: socket, Directory: d.follower.Directory(), Loaded: d.follower.Loaded(), PodNamespace: d.network.NamespacePath, Log: log,

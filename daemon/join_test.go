@@ -16,6 +16,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/gossip/join"
 	"starling.dev/starling/identity"
@@ -35,38 +36,39 @@ func (l *liveTrust) Admitted(key ed25519.PublicKey) (identity.Machine, bool) {
 
 // founder is the first machine of a cluster, without a peer.
 type founder struct {
-	*home
+	*home.Home
 	trust *liveTrust
 }
 
 func newFounder(t *testing.T) founder {
-	h, _, err := openHome(Config{Data: t.TempDir(), Name: "front", Logger: slog.New(slog.DiscardHandler)}.withDefaults())
+	h, _, err := home.Open(Config{Data: t.TempDir(), Name: "front", Logger: slog.New(slog.DiscardHandler)}.withDefaults().home())
 	if err == nil {
-		err = errors.Join(h.found(), h.store.Close())
+		err = errors.Join(h.Found(), h.Store.Close())
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return founder{h, &liveTrust{log: h.log}}
+	return founder{h, &liveTrust{log: h.Log}}
 }
 
 // listen serves the founder's streams at a new address, which it returns.
 func (f founder) listen(t *testing.T) string {
+	quiet := slog.New(slog.DiscardHandler)
 	sponsor := join.Sponsor{
-		Hello: func() (identity.Hello, error) { return f.log.Hello(f.public()) },
+		Hello: func() (identity.Hello, error) { return f.Log.Hello(f.Public()) },
 		Redeem: func(_ context.Context, r identity.Redemption) (identity.JoinReply, error) {
 			f.trust.mu.Lock()
 			defer f.trust.mu.Unlock()
-			if _, err := f.log.Redeem(f.key, r); err != nil {
+			if _, err := f.Log.Redeem(f.Key, r); err != nil {
 				return identity.JoinReply{}, err
 			}
-			return f.log.Welcome(nil), nil
+			return f.Log.Welcome(nil), nil
 		},
-		Peers: func(netip.Addr) []identity.Peer { return []identity.Peer{{Machine: f.id(), Address: "127.0.0.1:1"}} },
-		Log:   f.cfg.Logger,
+		Peers: func(netip.Addr) []identity.Peer { return []identity.Peer{{Machine: f.ID(), Address: "127.0.0.1:1"}} },
+		Log:   quiet,
 	}
 	transport, err := gossip.NewTransport(gossip.TransportConfig{
-		Key: f.key, Trust: f.trust, Bind: netip.MustParseAddrPort("127.0.0.1:0"), Join: sponsor.Serve, Log: f.cfg.Logger,
+		Key: f.Key, Trust: f.trust, Bind: netip.MustParseAddrPort("127.0.0.1:0"), Join: sponsor.Serve, Log: quiet,
 		Lookup: func(crdt.MachineID) []string { return nil }, Handler: func(crdt.MachineID, []byte) {},
 	})
 	if err == nil {
@@ -89,8 +91,8 @@ func TestMemberIsToldTheNewAddressOfAnother(t *testing.T) {
 		t.Errorf("before joining: %v", err)
 	}
 
-	invitation := identity.Invitation{Sponsor: front.id(), Addresses: []string{old}, Now: time.Now(), Life: time.Hour}
-	token, _, err := front.log.Invite(front.key, invitation, rand.Reader)
+	invitation := identity.Invitation{Sponsor: front.ID(), Addresses: []string{old}, Now: time.Now(), Life: time.Hour}
+	token, _, err := front.Log.Invite(front.Key, invitation, rand.Reader)
 	if err == nil {
 		_, err = Join(t.Context(), cfg, JoinRequest{Token: token.String()})
 	}
@@ -105,12 +107,12 @@ func TestMemberIsToldTheNewAddressOfAnother(t *testing.T) {
 		t.Errorf("at a machine of another cluster: %v", err)
 	}
 
-	h, _, err := openHome(cfg)
+	h, _, err := home.Open(cfg.home())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer h.store.Close()
-	if rows := peerTableOf(h).knownPeers(); len(rows) != 1 || rows[0].ID != front.id() || rows[0].Found.String() != moved {
+	defer h.Store.Close()
+	if rows := h.Peers().Known(); len(rows) != 1 || rows[0].ID != front.ID() || rows[0].Found.String() != moved {
 		t.Errorf("the peer will start with %+v", rows)
 	}
 	if _, err := Rejoin(t.Context(), cfg, moved); api.CodeOf(err) != api.DataDirInUse || !strings.Contains(err.Error(), "systemctl stop") {

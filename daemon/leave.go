@@ -4,84 +4,105 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"time"
+	"path/filepath"
 
-	"golang.org/x/sys/unix"
-
-	"starling.dev/starling/api"
-	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/store"
+	"starling.dev/starling/daemon/follower"
+	"starling.dev/starling/daemon/internal/home"
+	"starling.dev/starling/internal/data/shares"
+	"starling.dev/starling/netstack/clat"
+	"starling.dev/starling/netstack/wireguard"
+	"starling.dev/starling/oci"
+	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/volumes"
 )
 
-// stopPatience is how long Stop waits for the peer's process to end.
-const stopPatience = time.Minute
+// ErrCloned is in the error of a peer that has stopped because another computer has its machine's key. Starting it again won't help.
+var ErrCloned = home.ErrCloned
+
+// CheckClone returns an error with [ErrCloned] if the data directory is marked as that of a clone.
+func CheckClone(cfg Config) error {
+	return home.CheckClone(cfg.withDefaults().home())
+}
 
 // Stop sends SIGTERM to the peer that runs on a data directory, and waits until it has ended. It does nothing unless the process
 // that listens on the socket is the one that holds the directory.
 func Stop(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
-	pid, held := store.Holder(cfg.storeConfig().Dir)
-	if !held {
-		return nil
-	}
-
-	process, err := unix.PidfdOpen(pid, 0) // before the check, so that the signal can't reach a later process with this ID
-	if err != nil {
-		return nil // it has ended, or Purge reports that the directory is in use
-	}
-	defer unix.Close(process)
-	if !listensOn(pid, cfg.Socket) {
-		return nil
-	}
-
-	if err := unix.PidfdSendSignal(process, unix.SIGTERM, nil, 0); err != nil && !errors.Is(err, unix.ESRCH) {
-		return fmt.Errorf("stop the peer (process %d): %w", pid, err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, stopPatience)
-	defer cancel()
-	for wake.After(ctx, 20*time.Millisecond) {
-		if ended, _ := unix.Poll([]unix.PollFd{{Fd: int32(process), Events: unix.POLLIN}}, 0); ended > 0 {
-			return nil
-		}
-	}
-	return api.Errorf(api.TimedOut, "the peer (process %d) has not stopped yet; end it, and run the command again", pid)
-}
-
-// listensOn reports whether a process listens on a Unix socket.
-func listensOn(pid int, socket string) bool {
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket})
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-
-	file, err := conn.File()
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-
-	other, err := unix.GetsockoptUcred(int(file.Fd()), unix.SOL_SOCKET, unix.SO_PEERCRED)
-	return err == nil && int(other.Pid) == pid
+	return home.StopHolder(ctx, cfg.home(), cfg.Socket)
 }
 
 // HasLeft reports whether a data directory shows that its machine has left its cluster, or was removed. The peer must not be running.
 func HasLeft(cfg Config) bool {
-	cfg = cfg.withDefaults()
-	if _, err := os.Stat(cfg.storeConfig().Dir); err != nil {
-		return false // openHome would create it
-	}
-	h, joined, err := openHome(cfg)
-	if err != nil {
-		return false
-	}
-	defer h.store.Close()
+	return home.HasLeft(cfg.withDefaults().home())
+}
 
-	if !joined {
-		return false
+// Purge removes everything that a peer keeps on this machine. The peer must not be running.
+func Purge(ctx context.Context, cfg Config) error {
+	cfg = cfg.withDefaults()
+	if err := cfg.validate(); err != nil {
+		return err
 	}
-	self, _ := h.log.Snapshot().ByID(h.id())
-	return self.Removed
+	if _, err := os.Stat(cfg.Data); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	h, member, err := home.Open(cfg.home())
+	if err != nil {
+		return home.StoreError(cfg.home(), err)
+	}
+	if member {
+		d := &Daemon{cfg: cfg, home: h, shares: shares.Of(cfg.Namespace)}
+		if err := d.purge(ctx); err != nil {
+			return errors.Join(err, h.Store.Close())
+		}
+	}
+	if err := errors.Join(h.Store.Close(), volumes.Unmount(filepath.Join(cfg.Data, volumes.Dir))); err != nil {
+		return err
+	}
+	if err := h.Erase(); err != nil {
+		return err
+	}
+	// Directories with other files stay.
+	for _, dir := range []string{filepath.Dir(oci.LeaseDir(cfg.Namespace)), filepath.Dir(cfg.Socket)} {
+		_ = os.Remove(dir)
+	}
+	return nil
+}
+
+// purge removes the pods' containers and networks.
+func (d *Daemon) purge(ctx context.Context) error {
+	if err := d.buildNetwork(ctx); err != nil {
+		return err
+	}
+	if err := d.purgeContainers(ctx); err != nil {
+		return fmt.Errorf("remove the pods' containers: %w", err)
+	}
+	if err := d.shares.Purge(); err != nil {
+		return fmt.Errorf("unmount the pods' shares: %w", err)
+	}
+	if err := errors.Join(datadir.Of(d.cfg.Namespace).Remove(), d.network.Purge(ctx), clat.Purge(clat.Config{}), wireguard.Purge(), follower.Purge(d.followerConfig()), d.network.Close()); err != nil {
+		return fmt.Errorf("remove the pods' networks: %w", err)
+	}
+	return nil
+}
+
+// purgeContainers removes containers and images, and stops the peer's own containerd. If containerd doesn't
+// work, it fails only if pods are left.
+func (d *Daemon) purgeContainers(ctx context.Context) error {
+	err := d.buildRuntime(ctx)
+	if err == nil {
+		err = d.startContainerd(ctx)
+	}
+	if err == nil {
+		defer d.shares.UnblockAll(shares.None)()
+		err = errors.Join(d.runtime.Purge(ctx), d.runtime.Close())
+	}
+	if err == nil && d.containerd != nil {
+		return d.containerd.Stop(ctx)
+	}
+	if left, _ := filepath.Glob(filepath.Join(d.cfg.Data, "pods/pods/*")); err != nil && len(left) == 0 {
+		d.cfg.Logger.Warn("some images or containers may remain", "error", err)
+		return nil
+	}
+	return err
 }

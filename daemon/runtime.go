@@ -2,21 +2,24 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
-	"slices"
-	"time"
 
-	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api"
+	"starling.dev/starling/daemon/follower"
+	"starling.dev/starling/daemon/internal/probes"
 	"starling.dev/starling/daemon/internal/sleep"
-	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/internal/machine/apparmor"
-	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/internal/machine/memory"
+	"starling.dev/starling/internal/telemetry/history"
+	"starling.dev/starling/internal/telemetry/usage"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/imagestore"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes"
 )
 
 // buildRuntime uses the system's containerd if there is one, or else one that this peer supervises.
@@ -30,7 +33,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find the peer's own program: %w", err)
 	}
-	memory, err := podMemory(d.cfg)
+	podMemory, err := memory.ForPods(d.cfg.Memory)
 	if err != nil {
 		return err
 	}
@@ -38,15 +41,16 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	d.apparmor = apparmor.NewLoader(log)
 	d.apparmor.Profile() // so that the log and `peer doctor` know of a failure before the first container
 
-	d.podSockets, d.logs = newPodSockets(d), newLogStore(d)
+	d.podSockets, d.logs = d.newPodSockets(), d.newLogStore()
 	cfg := oci.Config{
 		Logger: log, Socket: socket, Namespace: d.cfg.Namespace, StateDir: filepath.Join(d.cfg.Data, "pods"),
 		LoggerPath: self, APISockets: d.podSockets, AppArmorProfile: d.apparmor.Profile, LogOpened: d.logs.Opened, KeepLogs: d.logs.Keep,
 		Sources: imagestore.Sources{
-			PlainHTTP: d.cfg.Registries, Login: d.secrets.login, Settings: d.puller.registrySettings,
-			Loaded: d.puller.imageLoaded, Members: d.mesh.imageMembers, Untrusted: d.mesh.isMember,
+			PlainHTTP: d.cfg.Registries, Login: d.secrets.Login, Settings: d.puller.RegistrySettings,
+			Loaded: d.puller.ImageLoaded, Members: d.mesh.ImageMembers, Untrusted: d.mesh.IsMember,
 		},
-		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check, Memory: memory, NoMemoryCgroup: !hasMemoryCgroup(os.DirFS(cgroupRoot)),
+		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check,
+		Memory: podMemory, NoMemoryCgroup: !memory.HasCgroup(os.DirFS(memory.CgroupRoot)),
 	}
 	if d.names != nil { // a peer that only cleans up has neither names nor sites
 		cfg.NamesSocket, cfg.AwaitRequests = d.names.Socket(), d.follower.Requests.Await
@@ -55,68 +59,47 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.facts.version = d.runtime.Version
+	d.facts.RuntimeVersion = d.runtime.Version
 	d.leases, err = oci.NewLeases(oci.LeaseConfig{Logger: log, Namespace: d.cfg.Namespace, GuardPath: self})
 	return err
 }
 
-// serverRuntime adapts the runtime to the API server.
-type serverRuntime struct {
-	*oci.Runtime
-	*imagestore.Store
-	need    imagestore.Need
-	sleeper *sleep.Sleeper
+// newPodSockets returns the sockets through which pods call the API. They use the core only once they run.
+func (d *Daemon) newPodSockets() *podsocket.Sockets {
+	query := func(ctx context.Context, do func(*peer.Core)) error { return d.core.Query(ctx, do) }
+
+	return podsocket.New(podsocket.Config{
+		Dir: filepath.Join(d.cfg.Data, "sockets"), Lookup: podsocket.LookupIn(query),
+		Changed: func() <-chan struct{} { return d.core.Turned() },
+		Logger:  d.cfg.Logger.With("part", "pods' API"),
+	})
 }
 
-// serverNetwork adapts the machine's network to the API server.
-type serverNetwork struct{ d *Daemon }
+// newProberAndSleeper builds two tasks that need each other: a sleeping pod gets no probes, and a waking one waits for them.
+func (d *Daemon) newProberAndSleeper() (prober *probes.Prober, sleeper *sleep.Sleeper) {
+	prober = probes.New(probes.Config{
+		Core: d.core, Dial: d.podDialer().DialQuietly, Exec: d.runtime.Exec, Condemn: d.runtime.Condemn,
+		Runtime: d.facts.Runtime, Declared: d.runtime.Declared, Mask: d.masks().Of, Log: d.cfg.Logger.With("part", "probes"),
+		Sleep: func(podID string, sidecars bool) probes.Sleep {
+			state := sleeper.State(podID)
+			return probes.Sleep{Unknown: !state.Found, Stopped: !state.Runs(sidecars), Wakes: state.Wakes}
+		},
+	})
 
-func (n serverNetwork) State(ctx context.Context) (string, error) {
-	text, err := n.d.network.State(ctx)
-	tunnels, failed := n.tunnelState(ctx)
-	translated, lost := n.translationState()
-	return text + translated + tunnels + n.d.follower.State(), errors.Join(err, failed, lost)
+	sleeper = sleep.New(sleep.Config{
+		Core: d.core, Containers: oci.NewSuspender(d.runtime), Probe: prober.Passes, Log: d.cfg.Logger.With("part", "sleep"),
+		Network: func(podID string) (namespace, link string) {
+			return d.network.NamespacePath(podID), netstack.HostLink(d.cfg.Namespace, podID)
+		},
+	})
+	return prober, sleeper
 }
 
-func (n serverNetwork) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
-	list, err := n.d.network.Doctor(ctx, n.ports())
-	out := slices.Concat(n.d.mesh.cloneFindings(), n.d.mesh.withdrawalFindings(),
-		networkFindings(list), cgroupFindings(os.DirFS(cgroupRoot)))
-	for _, f := range list {
-		if f.Sites {
-			out = append(out, checks.NoSites("its firewall drops requests to port 80 or 443", "run `peer doctor --fix`"))
-			break
-		}
-	}
-
-	_, sites := n.d.follower.Health()
-	out = append(out, siteFindings(sites)...)
-	out = append(out, appArmorFindings(n.d.apparmor.Failed())...)
-	return out, err
-}
-
-// dialTimeout bounds connecting to a port of a pod on this machine.
-const dialTimeout = 5 * time.Second
-
-// Dial connects to a port of a pod, and keeps the pod awake until the context ends.
-func (n serverNetwork) Dial(ctx context.Context, podID string, port uint16) (net.Conn, error) {
-	if err := n.d.sleeper.Keep(ctx, podID, sleep.Awake); err != nil {
-		return nil, err
-	}
-	return n.dialQuietly(ctx, podID, port)
-}
-
-// dialQuietly connects to a port of a pod from inside, which is no traffic and wakes nothing.
-func (n serverNetwork) dialQuietly(ctx context.Context, podID string, port uint16) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	return linux.Dial(ctx, n.d.network.NamespacePath(podID), port)
-}
-
-func (r serverRuntime) Discard(ctx context.Context, ref string) (imagestore.Image, error) {
-	return r.Store.Discard(ctx, ref, r.need)
-}
-
-func (r serverRuntime) Prune(ctx context.Context) ([]imagestore.Image, error) {
-	return r.Store.Collect(ctx, r.need, 0)
+func (d *Daemon) newMeter() *usage.Meter {
+	return usage.NewMeter(usage.Config{
+		Core: d.core, Scope: d.cfg.Namespace, Data: d.cfg.Data, Uplink: d.network.Uplink, Traffic: follower.Traffic(d.follower),
+		Address:    d.facts.Address.Load,
+		History:    history.New(filepath.Join(d.cfg.Data, history.Dir)),
+		VolumeSize: func(key api.Key, version string) (int64, error) { return volumes.Used(d.volumes, key, version) },
+	})
 }

@@ -3,28 +3,51 @@ package daemon
 import (
 	"context"
 
+	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/daemon/internal/images"
+	"starling.dev/starling/daemon/internal/placed"
 	"starling.dev/starling/daemon/internal/pressure"
+	"starling.dev/starling/daemon/internal/serve"
+	"starling.dev/starling/daemon/internal/settings"
+	"starling.dev/starling/daemon/internal/withdrawal"
 	"starling.dev/starling/internal/base/heap"
-	"starling.dev/starling/internal/diagnose/mask"
+	"starling.dev/starling/internal/diagnose/alerting"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/store"
 )
 
+// Task is one goroutine of a peer. Constructors start nothing; Run blocks until its context ends.
+type Task interface {
+	Run(ctx context.Context) error
+	String() string
+}
+
+// task is a function with a name.
+type task struct {
+	name string
+	run  func(context.Context) error
+}
+
+func named(name string, run func(context.Context) error) Task { return task{name, run} }
+
+func (t task) Run(ctx context.Context) error { return t.run(ctx) }
+func (t task) String() string                { return t.name }
+
 // coreTasks returns the core, and the tasks that look after its disk and memory.
 func (d *Daemon) coreTasks() []Task {
-	withdrawal := &withdrawer{
-		data: d.cfg.Data, store: d.cfg.storeConfig().Dir, core: d.core, transport: d.mesh.transport, volumes: d.volumes,
-		faults: d.pressure.Faults, log: d.cfg.Logger,
-		whileUnsaved: func(ctx context.Context) { sendUnsavedAlerts(ctx, d) },
+	alerts := alerting.Unsaved{Core: d.core, Sender: d.alerts, Present: d.mesh.Transport.Present, Observe: d.mesh.Observe, Log: d.cfg.Logger}
+	withdrawer := &withdrawal.Withdrawer{
+		Data: d.cfg.Data, Store: d.cfg.home().StoreDir(), Core: d.core, Transport: d.mesh.Transport, Volumes: d.volumes,
+		Faults: d.pressure.Faults, Log: d.cfg.Logger,
+		WhileUnsaved: alerts.Run,
 	}
-	current := func(ctx context.Context) (*store.Store, error) { return d.home.currentStore(ctx, d.core) }
+	current := func(ctx context.Context) (*store.Store, error) { return d.home.CurrentStore(ctx, d.core) }
 
 	return []Task{
 		d.core,
 		named("secrets", d.vault.Run),
-		&scrubber{d.cfg.Logger.With("part", "store"), current},
-		named("withdrawal", withdrawal.Run),
+		&home.Scrubber{Log: d.cfg.Logger.With("part", "store"), Store: current},
+		named("withdrawal", withdrawer.Run),
 		named("unused memory", manageMemory),
 	}
 }
@@ -37,8 +60,7 @@ func manageMemory(ctx context.Context) error {
 
 // containerTasks returns the tasks that start or end containers, or record their exits.
 func (d *Daemon) containerTasks() []Task {
-	masks := mask.Source{Core: d.core, Value: d.secrets.stored}
-	exits := &exitWatcher{core: d.core, runtime: d.runtime, leases: d.leases, placed: &d.placed, masks: masks, meter: d.meter}
+	exits := &placed.ExitWatcher{Core: d.core, Runtime: d.runtime, Leases: d.leases, Pods: &d.pods, Masks: d.masks(), Meter: d.meter}
 	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
 
 	return []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper}
@@ -47,13 +69,13 @@ func (d *Daemon) containerTasks() []Task {
 // podTasks returns the other tasks for containers, and for their images and volumes.
 func (d *Daemon) podTasks() []Task {
 	log, stored := d.cfg.Logger, d.runtime.Images()
-	sweep := &sweeper{
-		core: d.core, runtime: d.runtime, data: datadir.Of(d.cfg.Namespace), volumes: d.volumes, network: d.network,
-		shares: d.shares, scanned: &d.scanned, log: log,
+	sweep := &placed.Sweeper{
+		Core: d.core, Runtime: d.runtime, Data: datadir.Of(d.cfg.Namespace), Volumes: d.volumes, Network: d.network,
+		Shares: d.shares, Scanned: &d.scanned, Log: log,
 	}
-	collector := images.NewCollector(images.CollectorConfig{Store: stored, Needed: d.placed.neededImages, Log: log})
+	collector := images.NewCollector(images.CollectorConfig{Store: stored, Needed: d.pods.NeededImages, Log: log})
 	replicator := images.NewReplicator(images.ReplicatorConfig{
-		Store: stored, Needed: d.placed.neededImages, Members: d.mesh.imageMembers, Log: log,
+		Store: stored, Needed: d.pods.NeededImages, Members: d.mesh.ImageMembers, Log: log,
 	})
 
 	list := []Task{
@@ -61,7 +83,7 @@ func (d *Daemon) podTasks() []Task {
 		named("runtime", d.pressure.Run),
 		named("images", collector.Run),
 		named("copies of images", replicator.Run),
-		named("settings", settings{d.core, []setting{d.puller.settings(), shippingSettings(d.shipper)}}.Run),
+		named("settings", settings.Watcher{Core: d.core, List: []settings.Setting{d.puller.Setting(), shippingSetting(d.shipper)}}.Run),
 		named("log shipping", d.shipper.Run),
 		named("volumes", d.volumes.Run),
 		named("usage", d.meter.Run),
@@ -75,39 +97,39 @@ func (d *Daemon) podTasks() []Task {
 // networkTasks returns the tasks for other machines, and for this machine's network.
 func (d *Daemon) networkTasks() []Task {
 	return []Task{
-		d.mesh.transport,
-		d.mesh.membership,
-		named("trust", d.mesh.followTrust),
-		named("address book", d.mesh.followAddresses),
-		named("calls of newcomers", d.mesh.newcomers.calls.run),
-		named("view", d.mesh.rotateView),
-		named("addresses", d.inventory.watchAddresses),
-		named("address", d.inventory.followAddress),
+		d.mesh.Transport,
+		d.mesh.Membership,
+		named("trust", d.mesh.FollowTrust),
+		named("address book", d.mesh.FollowAddresses),
+		named("calls of newcomers", d.mesh.Calls.Run),
+		named("view", d.mesh.RotateView),
+		named("addresses", d.inventory.WatchAddresses),
+		named("address", d.inventory.FollowAddress),
 		d.follower,
 		d.tunnels,
-		named("carried tunnels", tunnelPaths{&d.mesh}.serve),
+		named("carried tunnels", d.tunnelPaths.Serve),
 		named("network repair", d.network.Run),
-		named(d.nat64.translator.String(), d.nat64.Run),
+		named(d.nat64.Translator.String(), d.nat64.Run),
 		named("names", d.names.Run),
 	}
 }
 
 // apiTasks returns the tasks for commands, and for the requests of members.
 func (d *Daemon) apiTasks() []Task {
-	s := &sockets{
-		path: d.cfg.Socket, ready: d.cfg.Ready, api: d.api, images: d.runtime.Images(), core: d.core,
-		transport: d.mesh.transport, membership: d.mesh.membership, door: d.mesh.door, pods: d.podSockets,
-		trust: d.verifier.Snapshot, listening: make(chan struct{}), reported: make(chan struct{}),
-	}
-	dog := watchdog{set: d.cfg.Watchdog, ready: s.reported, log: d.cfg.Logger, probe: d.core.Probe}
+	s := serve.New(serve.Config{
+		Path: d.cfg.Socket, Members: d.mesh.Transport.APIListener, Users: d.mesh.Door, Pods: d.podSockets,
+		API: d.api, Images: d.runtime.Images(), Trust: d.verifier.Snapshot,
+		Core: d.core, Gossiping: d.mesh.Membership.Ready(), Ready: d.cfg.Ready,
+	})
+	dog := serve.Watchdog{Set: d.cfg.Watchdog, Ready: s.Reported(), Log: d.cfg.Logger, Probe: d.core.Probe}
 
 	return []Task{
-		named("local API", s.serveCommands),
-		named("members' API", s.serveMembers),
-		named("users' API", s.serveUsers),
+		named("local API", s.ServeCommands),
+		named("members' API", s.ServeMembers),
+		named("users' API", s.ServeUsers),
 		named("pods' sockets", d.podSockets.Run),
-		named("pods' API", s.servePods),
-		named("readiness", s.reportReady),
+		named("pods' API", s.ServePods),
+		named("readiness", s.ReportReady),
 		named("watchdog", dog.Run),
 		named("checks", d.api.RunChecks),
 		named("advice", d.advisor.Run),

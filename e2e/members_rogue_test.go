@@ -118,7 +118,7 @@ var rogueEdits = []struct{ file, old, new string }{
 	{"server/ranks.go", "return self.Member", "return self.Member && false"},
 	{"peer/writes.go", `"change the cluster"); fault != nil`, `"change the cluster"); fault != nil && false`},
 	{"identity/manage.go", `preview(l.place(rec)); why != ""`, `preview(l.place(rec)); why != "" && false`},
-	{"daemon/host.go", "m.Address = a.String()", `m.Address = os.Getenv("ROGUE_ADDRESS")`},
+	{"daemon/internal/inventory/facts.go", "m.Address = a.String()", `m.Address = os.Getenv("ROGUE_ADDRESS")`},
 	{"kinds/machine/wireguard.go", `"strconv"`, `"os"; "strconv"`},
 	{"kinds/machine/wireguard.go", "api.Str(end.Key)", `api.Str(os.Getenv("ROGUE_KEY"))`},
 }

@@ -34,7 +34,7 @@ func Rules() []Rule {
 	return slices.Concat(
 		userRules(), decisionRules(), coreRules(),
 		containerRules(), networkRules(), diskRules(),
-		daemonRules(), serverRules(), programRules(), toolRules(),
+		daemonRules(), daemonPartRules(), serverRules(), programRules(), toolRules(),
 		diagnoseRules(), telemetryRules(), logRules(), authRules(), dataRules(), helperRules(),
 	)
 }

@@ -5,31 +5,71 @@ import "slices"
 func daemonRules() []Rule {
 	return []Rule{
 		{Of: "daemon", Libraries: system, Own: []string{
-			"acme", "api", "api/v1/...", "backup", "crdt", "daemon/follower", "daemon/internal/...", "gossip", "gossip/join", "host",
-			"identity", "internal/auth/keyproof", "internal/auth/login", "internal/auth/podsocket", "internal/compat/format1",
-			"internal/data/shares", "internal/diagnose/alerting", "internal/diagnose/checks", "internal/diagnose/explain",
-			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/logs",
-			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/standby",
-			"internal/telemetry/advisor", "internal/telemetry/history", "internal/telemetry/measure", "internal/telemetry/metrics",
-			"internal/telemetry/usage", "kinds", "kinds/alert", "kinds/config", "kinds/features", "kinds/machine", "kinds/pod",
-			"kinds/secret", "kinds/selector", "kinds/volume", "lifecycle", "netstack/...", "oci", "oci/datadir", "oci/imagestore",
-			"peer", "peer/engine", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "peer/wire", "server", "store",
-			"upgrade", "vault", "volumes",
+			"acme", "api", "api/v1", "backup", "crdt", "daemon/follower", "daemon/internal/...", "gossip", "gossip/join", "host",
+			"identity", "internal/auth/keyproof", "internal/auth/podsocket", "internal/compat/format1", "internal/data/shares",
+			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/facts", "internal/diagnose/mask",
+			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/memory",
+			"internal/machine/standby", "internal/telemetry/advisor", "internal/telemetry/history", "internal/telemetry/measure",
+			"internal/telemetry/metrics", "internal/telemetry/usage", "kinds/alert", "kinds/config", "kinds/machine", "lifecycle",
+			"netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "server", "store", "upgrade", "vault",
+			"volumes",
 		}},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",
 			"peer", "peer/registry", "peer/turn",
 		}},
+	}
+}
+
+func daemonPartRules() []Rule {
+	return []Rule{
+		{Of: "daemon/internal/admission", Own: []string{"api", "crdt", "gossip", "identity", "peer"}},
 		{Of: "daemon/internal/gate", Libraries: kernel, Own: []string{"netstack", "netstack/linux", "netstack/relay"}},
-		{Of: "daemon/internal/images", Own: []string{"daemon/internal/pressure", "oci/imagestore"}},
+		{Of: "daemon/internal/home", Libraries: system, Own: []string{
+			"api", "backup", "crdt", "gossip", "gossip/join", "identity", "internal/compat/format1", "internal/telemetry/history",
+			"netstack/linux", "netstack/wireguard", "peer", "peer/registry", "peer/replica", "peer/turn", "peer/voters", "store",
+			"upgrade", "vault", "volumes",
+		}},
+		{Of: "daemon/internal/images", Own: []string{
+			"api", "daemon/internal/pressure", "daemon/internal/settings", "host", "kinds/config", "kinds/secret", "lifecycle",
+			"oci/imagestore", "peer", "peer/engine",
+		}},
+		{Of: "daemon/internal/inventory", Libraries: system, Own: []string{
+			"api", "daemon/internal/pressure", "gossip", "host", "internal/machine/memory", "netstack/linux", "oci", "peer",
+			"peer/engine", "peer/replica",
+		}},
+		{Of: "daemon/internal/mesh", Own: []string{
+			"api", "api/v1", "crdt", "daemon/internal/admission", "daemon/internal/home", "gossip", "gossip/join", "identity",
+			"internal/auth/login", "netstack/clat", "netstack/linux", "oci/imagestore", "peer", "peer/turn", "peer/wire", "server",
+			"upgrade", "volumes",
+		}},
+		{Of: "daemon/internal/placed", Own: []string{
+			"api", "host", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/mask", "internal/logs",
+			"internal/telemetry/usage", "kinds/pod", "kinds/volume", "lifecycle", "netstack/linux", "oci", "oci/datadir",
+			"oci/imagestore", "peer", "peer/engine", "volumes",
+		}},
+		{Of: "daemon/internal/podnet", Own: []string{
+			"api", "crdt", "host", "netstack", "netstack/clat", "netstack/linux", "netstack/relay", "netstack/service",
+			"netstack/wireguard", "peer",
+		}},
 		{Of: "daemon/internal/pressure", Libraries: system, Own: []string{"api", "host", "oci", "oci/imagestore", "peer", "peer/engine"}},
 		{Of: "daemon/internal/probes", Libraries: probes, Own: []string{
 			"api", "host", "internal/diagnose/finding", "internal/diagnose/mask", "kinds/pod", "lifecycle", "oci", "peer",
 			"peer/engine",
 		}},
+		{Of: "daemon/internal/secrets", Own: []string{
+			"api", "api/v1", "crdt", "gossip", "kinds/config", "kinds/secret", "oci/imagestore", "peer", "peer/turn", "server", "vault",
+		}},
+		{Of: "daemon/internal/serve", Own: []string{"identity", "internal/auth/login", "oci/imagestore", "peer", "server"}},
+		{Of: "daemon/internal/settings", Own: []string{"api", "peer"}},
+		{Of: "daemon/internal/shutdown", Own: []string{"host", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine"}},
 		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
 			"api", "api/v1", "daemon/internal/gate", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/pod", "lifecycle",
 			"peer", "peer/engine",
+		}},
+		{Of: "daemon/internal/tunnels", Own: []string{"api/v1", "crdt", "gossip", "host", "identity", "netstack/wireguard"}},
+		{Of: "daemon/internal/withdrawal", Own: []string{
+			"api", "daemon/internal/pressure", "gossip", "kinds/pod", "peer", "store", "volumes",
 		}},
 	}
 }

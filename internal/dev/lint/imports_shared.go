@@ -3,7 +3,7 @@ package lint
 func diagnoseRules() []Rule {
 	return []Rule{
 		{Of: "internal/diagnose/alerting", Own: []string{
-			"api", "internal/diagnose/alerting/...", "internal/diagnose/explain", "internal/diagnose/finding", "kinds/alert",
+			"api", "api/v1", "internal/diagnose/alerting/...", "internal/diagnose/explain", "internal/diagnose/finding", "kinds/alert",
 			"lifecycle", "peer",
 		}},
 		{Of: "internal/diagnose/alerting/decide", Own: []string{"api", "internal/base/retry", "internal/diagnose/finding"}},
@@ -14,6 +14,13 @@ func diagnoseRules() []Rule {
 		}},
 		{Of: "internal/diagnose/explain", Own: []string{
 			"api", "crdt", "internal/diagnose/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine",
+		}},
+		{Of: "internal/diagnose/facts", Libraries: system, Own: []string{
+			"api", "api/v1", "crdt", "gossip", "host", "identity", "internal/data/shares", "internal/diagnose/checks",
+			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/machine/apparmor",
+			"internal/machine/memory", "internal/machine/standby", "internal/telemetry/usage", "kinds/machine", "kinds/pod",
+			"kinds/volume", "lifecycle", "netstack", "netstack/linux", "netstack/linux/firewall", "netstack/policy", "netstack/service",
+			"netstack/site", "netstack/wireguard", "oci", "oci/datadir", "oci/imagestore", "peer", "volumes",
 		}},
 		{Of: "internal/diagnose/finding", Own: []string{"api", "internal/base/lazy", "internal/base/secretname"}},
 		{Of: "internal/diagnose/inspect", Own: []string{
@@ -72,7 +79,10 @@ func logRules() []Rule {
 			Libraries: []string{
 				"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix",
 			},
-			Own: []string{"api/v1", "internal/diagnose/finding", "internal/logs", "internal/logs/podlogs", "oci"},
+			Own: []string{
+				"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/logs/podlogs", "kinds/config", "kinds/features",
+				"kinds/secret", "kinds/selector", "lifecycle", "oci", "peer",
+			},
 		},
 	}
 }
@@ -134,6 +144,7 @@ func helperRules() []Rule {
 		{Of: "internal/spec/textfile"},
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},
 		{Of: "internal/machine/apparmor", Libraries: runtimes},
+		{Of: "internal/machine/memory"},
 		{Of: "internal/machine/sources", Own: []string{"api", "api/v1/...", "lifecycle", "peer"}},
 		{Of: "internal/machine/standby", Libraries: system, Own: []string{"host", "netstack/dns", "netstack/linux", "netstack/service"}},
 		{Of: "internal/base/..."},

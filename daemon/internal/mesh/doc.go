@@ -1,0 +1,3 @@
+// Package mesh connects this machine with the other members. It owns the transport and the membership of package gossip, tells the core
+// about connections, and answers where the other machines are and how to reach them.
+package mesh

@@ -1,0 +1,75 @@
+package placed
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/logs"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/oci/imagestore"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/peer/engine"
+)
+
+// Pods asks the core about the pods on this machine.
+type Pods struct{ Core *peer.Driver }
+
+// ByID returns the key of a pod, and its spec and status, if the core knows the pod.
+func (p *Pods) ByID(ctx context.Context, id string) (key api.Key, fields api.Fields, ok bool) {
+	err := p.Core.Query(ctx, func(c *peer.Core) {
+		if seen, ok := c.ByID(id); ok {
+			key, fields = seen.Key, seen.Fields.Clone()
+			maps.Copy(fields, seen.Status())
+		}
+	})
+	return key, fields, err == nil && key.Name != ""
+}
+
+// LookAtNetwork runs a pod's network step again, because a link that the pod needs appeared or disappeared.
+func (p *Pods) LookAtNetwork(ctx context.Context, podID string) {
+	if key, _, ok := p.ByID(ctx, podID); ok {
+		p.Core.Post(ctx, engine.Again{Key: key, ID: podID, Step: "network"})
+	}
+}
+
+// NeededImages returns the images that the pods placed here need, and the workloads anywhere.
+func (p *Pods) NeededImages(ctx context.Context) (imagestore.Needed, error) {
+	n := imagestore.Needed{Refs: map[string][]string{}}
+	err := p.Core.Query(ctx, func(c *peer.Core) {
+		workloads := slices.DeleteFunc(c.Existing(), func(key api.Key) bool { return c.Catalog().Table(key.Kind).Children == "" })
+		for _, key := range append(workloads, c.Placed()...) {
+			r := c.Roots(key)
+			n.Digests = append(n.Digests, r.Digests...)
+			for _, ref := range r.Images {
+				n.Refs[ref] = append(n.Refs[ref], key.String())
+			}
+		}
+	})
+	return n, err
+}
+
+// Describe returns those of some pods that the core knows, by ID. A peer that is being purged has no core.
+func (p *Pods) Describe(ctx context.Context, ids []string) (map[string]logs.Pod, error) {
+	pods := map[string]logs.Pod{}
+	if p.Core == nil {
+		return pods, nil
+	}
+
+	err := p.Core.Query(ctx, func(c *peer.Core) {
+		for _, id := range ids {
+			if o, ok := c.ByID(id); ok {
+				pods[id] = logs.PodOf(o.Key, o.Fields)
+			}
+		}
+	})
+	return pods, err
+}
+
+// IsReady reports whether the last probe of a generation of a container has passed.
+func (p *Pods) IsReady(ctx context.Context, podID, container, generation string) bool {
+	var last pod.Health
+	err := p.Core.Query(ctx, func(c *peer.Core) { last, _ = c.Cluster(nil).(pod.Prober).Health(podID, container) })
+	return err == nil && last.Generation == generation && last.Ready
+}

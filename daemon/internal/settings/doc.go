@@ -1,0 +1,2 @@
+// Package settings watches the configs and secrets that configure parts of the peer.
+package settings

@@ -1,0 +1,37 @@
+package tunnels
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"starling.dev/starling/host"
+	"starling.dev/starling/netstack/wireguard"
+)
+
+// Switch adapts the device to the machine's lifecycle.
+type Switch struct {
+	Device *wireguard.Device
+	Told   *bool  // the stored setting, for a machine whose spec has none
+	LAN    bool   // pods have addresses of the LAN, which tunnels don't carry
+	Proof  string // that this machine has the device's key
+}
+
+// Ensure implements host.Tunnels.
+func (t Switch) Ensure(_ context.Context, on *bool) (end host.TunnelEnd, err error) {
+	mode := wireguard.Off
+	switch on = cmp.Or(on, t.Told); {
+	case on == nil && !t.LAN:
+		mode = wireguard.Auto
+	case on != nil && *on:
+		mode = wireguard.On
+	}
+	if mode == wireguard.On && t.LAN {
+		return end, errors.New("the cluster's pods have LAN addresses, which WireGuard tunnels don't carry; disable it with `peer machine wireguard NAME off`")
+	}
+	facts, err := t.Device.Ensure(mode)
+	if err != nil || facts == (wireguard.Facts{}) {
+		return end, err
+	}
+	return host.TunnelEnd{Key: facts.Public.String(), Port: facts.Port, Device: facts.Kind, MTU: facts.MTU, Proof: t.Proof}, nil
+}

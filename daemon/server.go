@@ -1,0 +1,68 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/daemon/follower"
+	"starling.dev/starling/daemon/internal/home"
+	"starling.dev/starling/daemon/internal/images"
+	"starling.dev/starling/internal/logs/shipping"
+	"starling.dev/starling/internal/telemetry/advisor"
+	"starling.dev/starling/internal/telemetry/measure"
+	"starling.dev/starling/internal/telemetry/metrics"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/oci/imagestore"
+	"starling.dev/starling/server"
+)
+
+// buildServer creates the server of the API. It serves root, users and other members.
+func (d *Daemon) buildServer(context.Context) (err error) {
+	d.advisor = advisor.New(d.core, func(ctx context.Context, req *apiv1.MeasureRequest) (measure.Result, error) {
+		return server.Gather(ctx, d.api, req)
+	})
+	d.api, err = server.New(d.serverConfig())
+	if err != nil {
+		return err
+	}
+	d.metrics = metrics.NewPort(server.MetricsSource(d.api), d.follower.Directory(), d.cfg.Bind)
+	return nil
+}
+
+// serverConfig returns the configuration of the API server.
+func (d *Daemon) serverConfig() server.Config {
+	backups := &home.BackupWriter{Version: d.cfg.Version, Home: d.home, Core: d.core, Vault: d.vault}
+	collectors := d.newCollectors()
+	return server.Config{
+		Driver: d.core, Runtime: serverRuntime{d.runtime, d.runtime.Images(), d.pods.NeededImages, d.sleeper},
+		Network: d.newServerNetwork(collectors), Members: d.mesh.Transport, Ping: d.mesh.Ping, Elsewhere: d.mesh.Elsewhere,
+		Call: d.mesh.Calls.Add, CanCall: d.mesh.Calls.Check,
+		Key: d.home.Key, Addresses: d.mesh.InviteAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
+		Releases: d.cfg.releases(), Backup: backups.Write, Vault: d.vault, Volumes: d.volumes, Checks: collectors.Checks(),
+		Warn: settingFaults, Entrances: d.mesh.Entrances, Trust: d.verifier.Snapshot,
+		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
+		Meter: d.meter, Sites: d.follower.Sites, AwaitRequests: d.follower.Requests.AwaitHere,
+		BeforeDemotion: func(ctx context.Context) error {
+			return prepareDemotion(ctx, d.cfg.Data, d.name(), d.runtime.Images())
+		},
+	}
+}
+
+// settingFaults warns of an edit that gives a setting a faulty value.
+func settingFaults(r lifecycle.Edited) []string {
+	return slices.Concat(images.RegistryFaults(r), shipping.Faults(r))
+}
+
+// prepareDemotion checks that a machine can become a member. It gives the loaded images to a manager, since a member's tags don't count.
+func prepareDemotion(ctx context.Context, data, machine string, images *imagestore.Store) error {
+	if err := home.RefuseRootKey(data, machine); err != nil {
+		return err
+	}
+	if err := imagestore.PassImages(ctx, images); err != nil {
+		return api.Errorf(api.Invalid, "%s stays a manager, because its loaded images would be lost: %w; "+
+			"make room on another manager, or remove them with `peer image rm`", machine, err)
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/daemon/follower"
+	"starling.dev/starling/daemon/internal/podnet"
+	"starling.dev/starling/daemon/internal/tunnels"
+	"starling.dev/starling/internal/diagnose/facts"
+	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/server"
+)
+
+// serverNetwork joins the parts that answer the API server's questions about the network.
+type serverNetwork struct {
+	podnet.Dialer    // Dial, Behind
+	tunnels.Reporter // Tunnels
+	*facts.Doctor    // Findings
+	*facts.Traffic   // Health
+	distances
+
+	// State describes these, and the tunnels.
+	kernel   *linux.Network
+	nat64    *podnet.NAT64
+	follower *follower.Follower
+}
+
+// distances has the methods that the server asks for at run time.
+type distances interface {
+	server.Latencies
+	IsFar(crdt.MachineID) bool
+}
+
+var _ distances = serverNetwork{}
+
+func (d *Daemon) newServerNetwork(collectors facts.Collectors) serverNetwork {
+	return serverNetwork{
+		Dialer: d.podDialer(), Reporter: tunnels.Reporter{Device: d.tunnels}, Doctor: d.newDoctor(collectors.Links), Traffic: collectors.Traffic,
+		distances: &d.mesh, kernel: d.network, nat64: &d.nat64, follower: d.follower,
+	}
+}
+
+func (n serverNetwork) State(ctx context.Context) (string, error) {
+	text, err := n.kernel.State(ctx)
+	tunnels, failed := n.Reporter.State(ctx)
+	translated, lost := n.nat64.State()
+	return text + translated + tunnels + n.follower.State(), errors.Join(err, failed, lost)
+}

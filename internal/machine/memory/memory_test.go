@@ -1,0 +1,18 @@
+package memory
+
+import "testing"
+
+// A pod that takes all memory of the pods must not make a small machine hang.
+func TestSystemHasTheMemoryThatItNeeds(t *testing.T) {
+	const mib = 1 << 20
+	for _, tt := range []struct{ total, system int64 }{
+		{512 * mib, 256 * mib},
+		{972 * mib, 384 * mib},
+		{4000 * mib, 800 * mib},
+		{64000 * mib, 1024 * mib},
+	} {
+		if got := systemMemory(tt.total); got != tt.system {
+			t.Errorf("of %d MiB the system has %d MiB, want %d", tt.total/mib, got/mib, tt.system/mib)
+		}
+	}
+}
