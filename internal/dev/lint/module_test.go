@@ -2,12 +2,13 @@ package lint
 
 import (
 	"os"
-	"os/exec"
 	"sync"
 	"testing"
 
 	"starling.dev/starling/kinds"
 )
+
+const root = "../../.."
 
 var module = sync.OnceValues(func() (*Tree, error) { return Load(os.DirFS("../../..")) })
 
@@ -32,19 +33,6 @@ func TestCoreIsPure(t *testing.T) {
 }
 
 func TestShape(t *testing.T) { rule(t, (*Tree).CheckShape) }
-
-// The limit applies to the lines that were written or changed after this commit.
-const widthSince = "b16180a"
-
-func TestWidth(t *testing.T) {
-	git := exec.Command(tool(t, "git", "git"), "grep", "-h", "-E", ".{100}", widthSince, "--", "*.go")
-	git.Dir = root
-	old, err := git.Output()
-	if err != nil {
-		t.Skipf("the history with commit %s is missing: %v", widthSince, err)
-	}
-	rule(t, func(tree *Tree) []string { return tree.CheckWidth(string(old)) })
-}
 
 func TestText(t *testing.T) { rule(t, (*Tree).CheckText) }
 

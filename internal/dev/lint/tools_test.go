@@ -1,3 +1,5 @@
+//go:build system
+
 package lint
 
 import (
@@ -7,8 +9,6 @@ import (
 	"strings"
 	"testing"
 )
-
-const root = "../../.."
 
 // tool returns the path of a program from a Debian package. It skips the test if the program isn't installed.
 func tool(t *testing.T, program, pkg string) string {

@@ -19,8 +19,9 @@ func TestAnswersAreOfOneVersion(t *testing.T) {
 		View:    &apiv1.View{Machine: "m1", TimeMs: 1, Voters: 1, Majority: 2, Unreachable: []string{"m2"}, SilentSinceMs: map[string]int64{"m2": 5}},
 	}
 	a.Keep(7, web, old)
+	asked := time.Now()
 	got, ok := a.Of(7, web)
-	if !ok || time.Since(time.UnixMilli(got.GetView().GetTimeMs())) > time.Minute {
+	if !ok || got.GetView().GetTimeMs() < asked.UnixMilli() {
 		t.Fatalf("got %v, %v", got, ok)
 	}
 	got.View.TimeMs = 1
