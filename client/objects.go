@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/kinds"
 )
 
@@ -29,14 +30,10 @@ func (c *Client) Catalog(ctx context.Context) (*api.Catalog, error) {
 }
 
 // KeyTo converts a key to its wire format.
-func KeyTo(k api.Key) *apiv1.Key {
-	return &apiv1.Key{Kind: k.Kind, Namespace: k.Namespace, Name: k.Name}
-}
+func KeyTo(k api.Key) *apiv1.Key { return wire.KeyTo(k) }
 
 // KeyOf converts a key from its wire format.
-func KeyOf(k *apiv1.Key) api.Key {
-	return api.Key{Kind: k.GetKind(), Namespace: k.GetNamespace(), Name: k.GetName()}
-}
+func KeyOf(k *apiv1.Key) api.Key { return wire.KeyOf(k) }
 
 // PodsOf returns the pods of an object.
 func PodsOf(ctx context.Context, peer apiv1connect.StarlingClient, parent *apiv1.Key) ([]*apiv1.Object, error) {

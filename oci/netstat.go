@@ -22,6 +22,7 @@ func (c Running) TCPCounters() TCPCounters {
 }
 
 // netstatCounter returns a counter of /proc/net/netstat, where a line of values follows each line of names.
+// procfs would allocate for each counter, in every check of a container.
 func netstatCounter(text, name string) uint64 {
 	wanted := -1 // the column of the name, once it is found
 	for line := range strings.Lines(text) {

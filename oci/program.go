@@ -72,7 +72,7 @@ func children(pid int) (all []uint32) {
 	return all
 }
 
-// parseProgram parses /proc/PID/status.
+// parseProgram parses /proc/PID/status. procfs leaves out the state and the groups.
 func parseProgram(pid int, status string) Program {
 	const fileSystemID = 3 // after the real, the effective and the saved one
 

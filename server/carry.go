@@ -90,6 +90,7 @@ func (s *Server) Forward(ctx context.Context, stream *connect.BidiStream[apiv1.F
 }
 
 // carry copies both ways until the pod closes the connection or the client disconnects.
+// One end is a stream of messages, which package splice can't join.
 func carry(stream *connect.BidiStream[apiv1.ForwardData, apiv1.ForwardData], conn net.Conn) error {
 	go func() {
 		for {

@@ -2,12 +2,14 @@ package follower
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
@@ -45,14 +47,13 @@ func (r *Requests) Await(ctx context.Context, podID string) {
 		return
 	}
 
-	var others sync.WaitGroup
-	for name, id := range members {
-		if name != r.self && r.answers(name, id) {
-			others.Go(func() { r.awaitAt(ctx, name, id, podID) })
+	awaitOthers := fanout.Start(slices.Collect(maps.Keys(members)), fanout.All, func(name string) {
+		if id := members[name]; name != r.self && r.answers(name, id) {
+			r.awaitAt(ctx, name, id, podID)
 		}
-	}
+	})
 	_ = r.AwaitHere(ctx, podID) // fails only with the context
-	others.Wait()
+	awaitOthers()
 }
 
 // AwaitHere is like Await, for the sites of this machine. It returns the context's error if that ends first.

@@ -99,6 +99,7 @@ func tcpListeners() (list []Listener, err error) {
 
 // Unanswered returns the destinations of the TCP connections that have repeated their first packet and still wait for an answer,
 // in the network namespace of a process. They are sorted. There are none if the process has ended.
+// It reads the table itself, since procfs leaves out the repetitions.
 func Unanswered(pid int) (list []netip.AddrPort) {
 	const synSent, never = "02", "00000000"
 	for _, file := range []string{"tcp", "tcp6"} {

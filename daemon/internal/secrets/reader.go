@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer/turn"
@@ -60,13 +61,11 @@ func (r *Reader) ask(ctx context.Context, members []crdt.MachineID, key api.Key,
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	answers := make(chan [][]byte, len(members)) // so that no sender blocks
-	for _, id := range members {
-		go func() {
-			req := &apiv1.ExportSecretRequest{Key: &apiv1.Key{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}, Refs: refs}
-			got, _ := server.NewMemberClient(r.Transport.HTTPClient(id), id.String()).ExportSecret(ctx, req) // another one may answer
-			answers <- got.GetSalted()
-		}()
-	}
+	fanout.Start(members, fanout.All, func(id crdt.MachineID) {
+		req := &apiv1.ExportSecretRequest{Key: &apiv1.Key{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}, Refs: refs}
+		got, _ := server.NewMemberClient(r.Transport.HTTPClient(id), id.String()).ExportSecret(ctx, req) // another one may answer
+		answers <- got.GetSalted()
+	})
 
 	for range members {
 		for _, salted := range <-answers {

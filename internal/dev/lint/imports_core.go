@@ -7,7 +7,7 @@ func userRules() []Rule {
 		{Of: "api", Libraries: []string{"go.yaml.in/yaml/v4"}, Own: []string{"internal/spec/textfile"}},
 		{Of: "api/v1/...", Libraries: wire, Own: []string{"api/v1"}},
 		{Of: "client/...", Libraries: slices.Concat(wire, []string{"go.yaml.in/yaml/v4"}), Own: []string{
-			"api", "api/v1/...", "client", "internal/spec/textfile", "kinds",
+			"api", "api/v1/...", "client", "internal/spec/textfile", "internal/spec/wire", "kinds",
 		}},
 		{Of: "client/forward", Libraries: slices.Concat(system, []string{"github.com/vishvananda/netlink"}), Own: []string{
 			"api/v1", "client",

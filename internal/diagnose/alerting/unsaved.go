@@ -4,12 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -67,20 +67,16 @@ func hasSuccessor(
 	defer cancel()
 
 	var found atomic.Bool
-	var calls sync.WaitGroup
-	for _, m := range others {
+	fanout.Each(others, fanout.All, func(m peer.MemberInfo) {
 		if m.Member {
-			continue
+			return
 		}
 
-		calls.Go(func() {
-			isWithdrawal := func(f *apiv1.Finding) bool { return f.GetCode() == api.DiskFailed && f.GetObject().GetName() == m.Name }
-			if report, err := observe(ctx, m); err == nil && !slices.ContainsFunc(report.GetFindings(), isWithdrawal) {
-				found.Store(true)
-				cancel()
-			}
-		})
-	}
-	calls.Wait()
+		isWithdrawal := func(f *apiv1.Finding) bool { return f.GetCode() == api.DiskFailed && f.GetObject().GetName() == m.Name }
+		if report, err := observe(ctx, m); err == nil && !slices.ContainsFunc(report.GetFindings(), isWithdrawal) {
+			found.Store(true)
+			cancel()
+		}
+	})
 	return found.Load()
 }

@@ -39,6 +39,7 @@ func (m Machine) Since(earlier Machine) Machine {
 	return m
 }
 
+// readMachine runs every few seconds. So it parses only the figures that it needs: procfs allocates ten times as often.
 func readMachine(data string) (m Machine) {
 	m.CPU, m.Cores = parseStat(readText("/proc/stat"))
 	m.Memory, m.MemorySize = parseMeminfo(readText("/proc/meminfo"))

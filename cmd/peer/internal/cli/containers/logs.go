@@ -14,6 +14,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/logs"
 	"starling.dev/starling/internal/telemetry/measure"
 )
@@ -165,8 +166,8 @@ func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each fu
 	defer lines.Close()
 
 	more := lines.Receive()
-	answered := lines.Err() == nil || (connect.IsWireError(lines.Err()) && connect.CodeOf(lines.Err()) != connect.CodePermissionDenied)
-	if answered && (req.GetAll() || req.GetGrep() != "") && lines.ResponseHeader().Get(apiv1.LogsHeader) == "" {
+	refused := connect.CodeOf(lines.Err()) == connect.CodePermissionDenied
+	if !refused && (req.GetAll() || req.GetGrep() != "") && rpc.LacksFields(lines, apiv1.LogsHeader) {
 		return errOldLogs
 	}
 	if older := lines.ResponseHeader().Values(logs.OlderHeader); r.podByPod && len(older) > 0 {

@@ -3,12 +3,11 @@ package specs
 import (
 	"context"
 
-	"connectrpc.com/connect"
-
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/cmd/peer/internal/command"
 	"starling.dev/starling/cmd/peer/internal/exit"
+	"starling.dev/starling/internal/base/rpc"
 )
 
 // planLoss shows what would happen if machines died now.
@@ -17,7 +16,7 @@ func planLoss(ctx context.Context, c *command.Parts, lose []string, output strin
 		return api.Errorf(api.Invalid, "--lose needs a machine, a zone, or any")
 	}
 	got, err := c.Conn.Peer().PlanLoss(ctx, &apiv1.PlanLossRequest{Lose: lose})
-	if connect.CodeOf(err) == connect.CodeUnimplemented {
+	if rpc.LacksCall(err) {
 		return api.Errorf(api.Invalid, "the peer is too old for --lose; run `peer upgrade`")
 	}
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"starling.dev/starling/api"
@@ -13,6 +12,7 @@ import (
 	"starling.dev/starling/client"
 	"starling.dev/starling/client/volumes"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/kinds/selector"
 )
 
@@ -56,7 +56,7 @@ func workloadExisted(ctx context.Context, c *command.Parts, key api.Key) (bool, 
 // rollBackWithData prints the plan of a rollback with data, asks for confirmation, and waits until the volumes are restored.
 func rollBackWithData(ctx context.Context, c *command.Parts, req *apiv1.RollbackRequest, agreed bool) error {
 	plan, err := c.Conn.Peer().RollbackWithData(ctx, &apiv1.RollbackWithDataRequest{Rollback: req, Plan: true})
-	if connect.CodeOf(err) == connect.CodeUnimplemented {
+	if rpc.LacksCall(err) {
 		return api.Errorf(api.Invalid, "the peer is too old for --with-data; nothing was changed. Run `peer upgrade`")
 	}
 	if err != nil {
