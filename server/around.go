@@ -17,7 +17,7 @@ import (
 // the rank member. *v receives this machine's view.
 func (s *Server) around(ctx context.Context, v **apiv1.View) (self string, o sources.Clients, err error) {
 	self, o, err = s.allAround(ctx, v)
-	if err != nil || s.member || !s.callers.onMember() {
+	if err != nil || s.forMachines || !s.callers.onMember() {
 		return self, o, err
 	}
 	return self, sources.Clients{}, s.read(ctx, func(c *peer.Core) *api.Error {
@@ -32,7 +32,7 @@ func (s *Server) allAround(ctx context.Context, v **apiv1.View) (self string, o 
 	var members []peer.MemberInfo
 	err = s.read(ctx, func(c *peer.Core) *api.Error {
 		*v, self = sources.View(c), c.Self().Name
-		if !s.member {
+		if !s.forMachines {
 			members = callable(c)
 		}
 		return nil
@@ -76,7 +76,7 @@ func (s *Server) clientOf(ctx context.Context, machine string) (apiv1connect.Sta
 	switch {
 	case err != nil || here:
 		return nil, err
-	case s.member:
+	case s.forMachines:
 		return nil, wire.Error(api.Errorf(api.MachineUnreachable, "the pod has left the machine that received this request; try again"))
 	}
 	return s.memberClient(id, machine), nil

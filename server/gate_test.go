@@ -15,7 +15,7 @@ import (
 
 // The servers have no core, so a call that passed the gate would not get this answer.
 func TestTheGateStandsBeforeEveryCall(t *testing.T) {
-	for caller, s := range map[access.Callers]*Server{access.Person: {}, access.Manager: {member: true}} {
+	for caller, s := range map[access.Callers]*Server{access.Person: {}, access.Manager: {forMachines: true}} {
 		host := httptest.NewUnstartedServer(s.Handler())
 		host.EnableHTTP2 = true
 		host.StartTLS()

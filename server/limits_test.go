@@ -24,7 +24,7 @@ func (imageLister) Images(context.Context, *apiv1.ImagesRequest) (*apiv1.ImagesR
 // A few compressed kilobytes can become any amount of memory.
 func TestMembersCannotSendHugeMessages(t *testing.T) {
 	_, hostile := apiv1connect.NewStarlingHandler(imageLister{})
-	here := httptest.NewTLSServer((&Server{member: true}).Handler())
+	here := httptest.NewTLSServer((&Server{forMachines: true}).Handler())
 	there := httptest.NewTLSServer(hostile)
 	defer here.Close()
 	defer there.Close()

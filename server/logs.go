@@ -17,7 +17,7 @@ func (s *Server) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.
 	q, err := logs.Parse(req)
 	switch {
 	case err != nil:
-	case req.GetAll() && s.member:
+	case req.GetAll() && s.forMachines:
 		err = s.mergedLogs.SendOwn(ctx, q, out.Send)
 	case req.GetAll():
 		err = s.mergedLogs.Send(ctx, q, out.ResponseHeader(), out.Send)

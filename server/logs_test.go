@@ -25,7 +25,7 @@ type interrupted struct {
 
 func (i interrupted) Logs(ctx context.Context, req *apiv1.LogsRequest, out *connect.ServerStream[apiv1.LogLine]) error {
 	i.stop()
-	return (&Server{member: true}).Logs(ctx, req, out)
+	return (&Server{forMachines: true}).Logs(ctx, req, out)
 }
 
 func TestAFollowedLogDoesNotEndSilentlyWithItsPeer(t *testing.T) {

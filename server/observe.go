@@ -76,6 +76,6 @@ func (s *Server) Doctor(ctx context.Context, _ *apiv1.DoctorRequest) (*apiv1.Doc
 	if err != nil {
 		return nil, err
 	}
-	out.Findings, err = s.inspector.Doctor(ctx, self, s.member)
+	out.Findings, err = s.inspector.Doctor(ctx, self, s.forMachines)
 	return out, err
 }

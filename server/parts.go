@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/auth/users"
 	"starling.dev/starling/internal/data/loss/inquiry"
 	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/diagnose/inspect"
@@ -14,6 +15,7 @@ import (
 	"starling.dev/starling/internal/logs/clusterlogs"
 	"starling.dev/starling/internal/telemetry/gather"
 	"starling.dev/starling/server/internal/changes"
+	"starling.dev/starling/server/internal/machines"
 	"starling.dev/starling/server/internal/secrets"
 )
 
@@ -28,6 +30,9 @@ type parts struct {
 	snapshots    snapshots.Taker
 	restorer     snapshots.Restorer
 	losses       inquiry.Planner
+	planner      changes.Planner
+	roster       machines.Roster
+	enabler      users.Enabler
 }
 
 // assemble gives each part the things that it needs, and returns the server. The server for machines has its own parts, because it
@@ -41,12 +46,12 @@ func (s *Server) assemble() *Server {
 	}
 
 	s.measurements = gather.Cluster{
-		Read: s.read, Around: s.around, Untrusted: s.callers.isUntrusted, NoSuch: inspect.NoSuch,
+		Read: s.read, Around: s.around, Untrusted: s.callers.isUntrusted, NoSuch: inspect.NoSuch, Volumes: s.Volumes,
 		Local: gather.Local{Read: s.read, Runtime: cfg.Runtime, Meter: cfg.Meter, Traffic: cfg.Traffic, Accesses: cfg.Accesses},
 	}
 	s.inspector = s.newInspector()
 
-	s.secrets = secrets.Checker{Read: s.read, Vault: cfg.Vault, Self: s.self, Client: s.memberClient, Alone: s.member}
+	s.secrets = secrets.Checker{Read: s.read, Vault: cfg.Vault, Self: s.self, Client: s.memberClient, Alone: s.forMachines}
 	s.changes = changes.Writer{
 		Core: cfg.Driver, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges, Trail: s.trail, Secrets: s.secrets,
 		Volumes: s.Volumes, Warn: cfg.Warn,
@@ -56,10 +61,20 @@ func (s *Server) assemble() *Server {
 		Read: s.read, Changes: s.changes, Vault: cfg.Vault, Authors: s.authors, Privileges: s.privileges,
 		TakeOn: s.takeSnapshotOn, Discard: s.discardData,
 	}
+	s.planner = changes.Planner{Read: s.read, Writer: s.changes, Snapshots: s.snapshots}
 	s.restorer = snapshots.Restorer{Read: s.read, Changes: s.changes, Privileges: s.privileges, Volumes: s.Volumes}
 	s.losses = inquiry.Planner{
 		Read: s.read, Images: s.Images, Volumes: s.Volumes, CheckSecret: s.secrets.Check, Findings: s.board.All,
 		Refresh: func(ctx context.Context) error { return s.board.Refresh(ctx, observe.Scope{}) },
+	}
+
+	s.roster = machines.Roster{
+		Read: s.read, Core: cfg.Driver, Trail: s.trail, Key: cfg.Key, Self: s.self, Client: s.memberClient, Alone: s.forMachines,
+		Authors: s.authors, Addresses: cfg.Addresses, Call: cfg.Call, CanCall: cfg.CanCall, BeforeDemotion: cfg.BeforeDemotion,
+	}
+	s.enabler = users.Enabler{
+		Read: s.read, Core: cfg.Driver, Trail: s.trail, Key: cfg.Key, Self: s.self, Client: s.memberClient, Alone: s.forMachines,
+		Trust: cfg.Trust, Caller: callerID, Describe: s.changedUser, Patience: secrets.ConfirmTime,
 	}
 	return s
 }
@@ -88,7 +103,7 @@ func (s *Server) newInspector() inspect.Inspector {
 	if members, ok := s.cfg.Members.(interface{ Present() bool }); ok {
 		n.Present = members.Present
 	}
-	if network, ok := s.cfg.Network.(distances); ok && !s.member {
+	if network, ok := s.cfg.Network.(distances); ok && !s.forMachines {
 		n.Zones.IsFar = network.IsFar
 	}
 	return n

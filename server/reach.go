@@ -16,6 +16,7 @@ import (
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
+	"starling.dev/starling/server/internal/untrusted"
 )
 
 // The limits of one message from another member, after decompression. Without them, a member could take all of
@@ -62,7 +63,7 @@ func (c briefClient) Measure(ctx context.Context, req *apiv1.MeasureRequest) (*a
 
 func (s *Server) memberClient(id crdt.MachineID, machine string) apiv1connect.StarlingClient {
 	if s.callers.isUntrusted(machine) {
-		return clientWith(s.cfg.Members.HTTPClient(id), machine, confined(machine), reach(machine))
+		return clientWith(s.cfg.Members.HTTPClient(id), machine, untrusted.Confine(machine), reach(machine))
 	}
 	return NewMemberClient(s.cfg.Members.HTTPClient(id), machine)
 }

@@ -111,7 +111,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 	if req.GetAt() != "" {
 		return s.statusAt(ctx, key, req.GetAt())
 	}
-	if !s.member {
+	if !s.forMachines {
 		if err := s.board.Refresh(ctx, observe.Scope{}); err != nil {
 			return nil, err
 		}

@@ -130,8 +130,8 @@ type Server struct {
 	trail      *trail.Trail
 	// weakPoints is the answer that each `peer status` asks for.
 	weakPoints *cache.Slow[*apiv1.PlanLossResponse]
-	// member says that the callers are other machines, of either rank, not people.
-	member bool
+	// forMachines says that the callers are other machines, of either rank, not people.
+	forMachines bool
 }
 
 // New returns the server for people: root on the local socket, and users on the connections of a [login.Door].
@@ -150,7 +150,7 @@ func New(cfg Config) (*Server, error) {
 // ForMembers returns the server for other members.
 func (s *Server) ForMembers() *Server {
 	members := *s
-	members.member = true
+	members.forMachines = true
 	return members.assemble()
 }
 
@@ -180,7 +180,7 @@ const minCompressed = 1 << 10
 // Handler returns the HTTP handler of the service. It refuses the calls that the server's callers may not make.
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
-	if s.member {
+	if s.forMachines {
 		gate := connect.WithInterceptors(s.callers.gate(access.Machines))
 		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest), connect.WithCompressMinBytes(minCompressed)))
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

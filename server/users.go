@@ -74,3 +74,11 @@ func (s *Server) Can(ctx context.Context, req *apiv1.CanRequest) (*apiv1.CanResp
 	})
 	return out, err
 }
+
+// EnableUsers adds the first user.
+func (s *Server) EnableUsers(ctx context.Context, req *apiv1.EnableUsersRequest) (*apiv1.ChangeUserResponse, error) {
+	if s.cfg.Trust == nil || s.cfg.Entrances == nil {
+		return nil, wire.Error(api.Errorf(api.Invalid, "this peer accepts no users"))
+	}
+	return s.enabler.Enable(ctx, req)
+}

@@ -14,8 +14,10 @@ import (
 	"starling.dev/starling/internal/data/backups"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/data/snapshots"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes/record"
 )
 
 // Volumes lists the data on the disks of all reachable machines.
@@ -40,7 +42,7 @@ func (s *Server) Volumes(ctx context.Context, req *apiv1.VolumesRequest) (*apiv1
 		theirs, err := c.Volumes(ctx, req)
 		return func() { out.Data = append(out.Data, theirs.GetData()...) }, err
 	})()
-	if out.Data, err = withoutFalseClaims(ctx, s.read, s.doubts, out.Data, isHome); err != nil {
+	if out.Data, err = sources.WithoutFalseClaims(ctx, s.read, s.doubts, out.Data, isHome); err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(out.Data, func(a, b *apiv1.VolumeData) int {
@@ -94,4 +96,9 @@ func (s *Server) discardData(ctx context.Context, req *apiv1.VolumeData) (*apiv1
 		return out, wire.Error(err)
 	}
 	return &apiv1.DiscardDataResponse{}, wire.Error(s.cfg.Volumes.Discard(ctx, wire.KeyOf(req.GetKey()), req.GetName()))
+}
+
+// isHome reports whether data is a volume's current one, or is being sent as such.
+func isHome(d *apiv1.VolumeData) bool {
+	return d.GetRole() == string(record.Home) || d.GetSendingTo() != ""
 }

@@ -1,24 +1,16 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
-	"slices"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
-	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
-	"starling.dev/starling/internal/data/snapshots"
-	"starling.dev/starling/internal/machine/sources"
-	"starling.dev/starling/internal/spec/admit"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
-	"starling.dev/starling/server/internal/present"
-	"starling.dev/starling/vault"
 )
 
 // Apply writes a change set.
@@ -80,39 +72,5 @@ func (s *Server) Plan(ctx context.Context, req *apiv1.ApplyRequest) (*apiv1.Plan
 	if err != nil {
 		return nil, wire.Error(err)
 	}
-	who, fault := s.authors.Of(ctx, req.GetAuthor())
-	if fault != nil {
-		return nil, wire.Error(fault)
-	}
-	prepared, err := admit.Prepare(ctx, admit.Secrets{Vault: s.cfg.Vault, Random: vault.Random}, edits, admit.Plan)
-	if err != nil {
-		return nil, wire.Error(err)
-	}
-	out, edits := &apiv1.PlanResponse{TakesSnapshots: true}, prepared.Edits
-	var plans []peer.ObjectPlan
-	var wanted rollback.Plan
-	err = s.read(ctx, func(c *peer.Core) (fault *api.Error) {
-		if fault = s.privileges.MayWeaken(access.CallerOf(ctx), c, edits); fault != nil {
-			return fault
-		}
-		plans, fault = c.Plan(who, edits)
-		for _, p := range plans {
-			out.Objects = append(out.Objects, present.Plan(c, p))
-		}
-		out.View, wanted = sources.View(c), snapshots.Wanted(c, req, plans)
-		s.snapshots.Suggest(access.CallerOf(ctx), c, plans, wanted, out)
-		return cmp.Or(fault, s.snapshots.MayMark(access.CallerOf(ctx), c, who, wanted, edits))
-	})
-	if err != nil {
-		return nil, err
-	}
-	for i, p := range out.Objects {
-		p.Concerns = append(p.Concerns, s.changes.DescribeMoves(ctx, plans[i].Moves)...)
-	}
-	warnings, _ := s.changes.Warnings(ctx, edits, func(look func(*peer.Core) bool) error { // the plan is of use without them
-		return s.cfg.Driver.Query(ctx, func(c *peer.Core) { look(c) })
-	})
-	out.Warnings = slices.Concat(warnings, prepared.Notes, wanted.Warnings)
-	out.Snapshots = s.snapshots.Estimate(ctx, wanted)
-	return out, nil
+	return s.planner.Plan(ctx, req, edits)
 }

@@ -91,7 +91,13 @@ func serverRules() []Rule {
 		{Of: "server/internal/changes", Own: []string{
 			"api", "api/v1", "internal/auth/access", "internal/auth/trail", "internal/machine/sources", "internal/spec/admit",
 			"internal/spec/wire", "lifecycle", "peer", "server/internal/present", "server/internal/secrets", "vault", "volumes/record",
+			"internal/data/rollback", "internal/data/snapshots",
 		}},
+		{Of: "server/internal/machines", Libraries: wire, Own: []string{
+			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/trail",
+			"internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "peer",
+		}},
+		{Of: "server/internal/untrusted", Libraries: wire, Own: []string{"api/v1", "internal/spec/wire", "internal/telemetry/gather"}},
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "server/internal/present", Own: []string{
 			"api", "api/v1", "crdt", "internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/observe",

@@ -46,7 +46,7 @@ func telemetryRules() []Rule {
 		}},
 		{Of: "internal/telemetry/gather", Libraries: wire, Own: []string{
 			"api", "api/v1/...", "crdt", "internal/machine/sources", "internal/spec/wire", "internal/telemetry/history",
-			"internal/telemetry/measure", "internal/telemetry/traffic", "internal/telemetry/usage", "lifecycle", "oci", "peer",
+			"internal/telemetry/measure", "internal/telemetry/traffic", "internal/telemetry/usage", "lifecycle", "oci", "peer", "volumes/record",
 		}},
 		{Of: "internal/telemetry/history", Own: []string{"api", "internal/telemetry/traffic"}},
 		{Of: "internal/telemetry/measure", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{
@@ -104,8 +104,8 @@ func authRules() []Rule {
 			"internal/spec/wire", "peer",
 		}},
 		{Of: "internal/auth/users", Own: []string{
-			"api", "api/v1", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login", "internal/machine/sources",
-			"internal/spec/admit", "internal/spec/wire", "peer",
+			"api", "api/v1/...", "crdt", "identity", "internal/auth/access", "internal/auth/audit", "internal/auth/login",
+			"internal/auth/trail", "internal/machine/sources", "internal/spec/admit", "internal/spec/wire", "peer",
 		}},
 	}
 }
@@ -145,7 +145,7 @@ func helperRules() []Rule {
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},
 		{Of: "internal/machine/apparmor", Libraries: runtimes},
 		{Of: "internal/machine/memory"},
-		{Of: "internal/machine/sources", Own: []string{"api", "api/v1/...", "lifecycle", "peer"}},
+		{Of: "internal/machine/sources", Own: []string{"api", "api/v1/...", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "internal/machine/standby", Libraries: system, Own: []string{"host", "netstack/dns", "netstack/linux", "netstack/service"}},
 		{Of: "internal/base/..."},
 		{Of: "internal/base/printable", Libraries: wire},

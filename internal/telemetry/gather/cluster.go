@@ -26,6 +26,8 @@ type Cluster struct {
 	Around func(ctx context.Context, v **apiv1.View) (self string, others sources.Clients, err error)
 	// Untrusted reports whether a machine has the rank member.
 	Untrusted func(machine string) bool
+	// Volumes lists the data of all reachable machines.
+	Volumes func(context.Context, *apiv1.VolumesRequest) (*apiv1.VolumesResponse, error)
 	// NoSuch returns the error for an object that doesn't exist.
 	NoSuch func(*peer.Core, api.Key) *api.Error
 }

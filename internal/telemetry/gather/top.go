@@ -2,14 +2,20 @@ package gather
 
 import (
 	"cmp"
+	"context"
+	"maps"
 	"slices"
+	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api/v1/apiv1connect"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
+	"starling.dev/starling/volumes/record"
 )
 
-// CompleteTop adds the usage of this machine, self, to the answers of the asked machines, and sorts all. machine may be nil.
-func CompleteTop(out *apiv1.TopResponse, asked []string, self string, here []*apiv1.ContainerUsage, machine *apiv1.MachineUsage) {
+// completeTop adds the usage of this machine, self, to the answers of the asked machines, and sorts all. machine may be nil.
+func completeTop(out *apiv1.TopResponse, asked []string, self string, here []*apiv1.ContainerUsage, machine *apiv1.MachineUsage) {
 	out.Older = olderIn(out, asked)
 	for _, u := range here {
 		u.Machine = self
@@ -23,4 +29,38 @@ func CompleteTop(out *apiv1.TopResponse, asked []string, self string, here []*ap
 	slices.SortFunc(out.Containers, func(a, b *apiv1.ContainerUsage) int {
 		return cmp.Or(wire.KeyOf(a.GetKey()).Compare(wire.KeyOf(b.GetKey())), cmp.Compare(a.GetContainer(), b.GetContainer()))
 	})
+}
+
+// Top measures the current usage of the containers on all reachable machines. The result is never stored.
+// alone says that another machine asks. It gets no volumes.
+func (g Cluster) Top(ctx context.Context, req *apiv1.TopRequest, alone bool) (*apiv1.TopResponse, error) {
+	out := &apiv1.TopResponse{}
+	self, others, err := g.Around(ctx, &out.View)
+	if err != nil {
+		return nil, err
+	}
+	done := others.Ask(&out.View.Unreachable, func(c apiv1connect.StarlingClient) (func(), error) {
+		theirs, err := c.Top(ctx, req)
+		return func() {
+			out.Containers = append(out.Containers, theirs.GetContainers()...)
+			out.Machines = append(out.Machines, theirs.GetMachines()...)
+		}, err
+	})
+	here, machine, err := g.Local.Usage(ctx, time.Duration(req.GetWindowMs())*time.Millisecond)
+	done()
+	if err != nil {
+		return nil, wire.Error(err)
+	}
+	out.Containers, err = sources.WithoutFalseClaims(ctx, g.Read, g.Untrusted, out.Containers,
+		func(*apiv1.ContainerUsage) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	completeTop(out, slices.Sorted(maps.Keys(others)), self, here, machine)
+	if alone {
+		return out, nil
+	}
+	data, err := g.Volumes(ctx, &apiv1.VolumesRequest{})
+	out.Volumes = slices.DeleteFunc(data.GetData(), func(d *apiv1.VolumeData) bool { return d.GetRole() != string(record.Home) })
+	return out, err
 }
