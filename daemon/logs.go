@@ -13,12 +13,9 @@ import (
 	"starling.dev/starling/kinds/config"
 )
 
-// endedLogsLimit is the most bytes that a machine keeps of the output of pods that have ended.
-const endedLogsLimit = 512 << 20
-
 func (d *Daemon) newLogStore() *podlogs.Store {
 	return podlogs.New(podlogs.Config{
-		StateDir: filepath.Join(d.cfg.Data, "pods"), Describe: d.pods.Describe, Limit: endedLogsLimit, Now: time.Now, Log: d.cfg.Logger,
+		StateDir: filepath.Join(d.cfg.Data, "pods"), Describe: d.pods.Describe, Limit: podlogs.MachineLimit, Now: time.Now, Log: d.cfg.Logger,
 		Short: func() bool {
 			room, err := pressure.RoomIn(d.cfg.Data)
 			return err == nil && room.Lacks(true) != "" // before the disk counts as full

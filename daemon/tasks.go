@@ -13,6 +13,8 @@ import (
 	"starling.dev/starling/internal/base/heap"
 	"starling.dev/starling/internal/diagnose/alerting"
 	"starling.dev/starling/oci/datadir"
+	"starling.dev/starling/oci/imagestore"
+	"starling.dev/starling/server"
 	"starling.dev/starling/store"
 )
 
@@ -116,9 +118,15 @@ func (d *Daemon) networkTasks() []Task {
 
 // apiTasks returns the tasks for commands, and for the requests of members.
 func (d *Daemon) apiTasks() []Task {
+	store := d.runtime.Images()
 	s := serve.New(serve.Config{
 		Path: d.cfg.Socket, Members: d.mesh.Transport.APIListener, Users: d.mesh.Door, Pods: d.podSockets,
-		API: d.api, Images: d.runtime.Images(), Trust: d.verifier.Snapshot,
+		ForRoot:  serve.Handlers{Calls: d.api.Handler(), Registry: store.Registry()},
+		ForRoles: serve.Handlers{Calls: server.UserHandler(d.api), Registry: server.GuardRegistry(d.api, store.Registry())},
+		ForMachines: serve.Handlers{
+			Calls:    d.api.ForMembers().Handler(),
+			Registry: serve.ByRank(d.verifier.Snapshot, store.ForMembers(), imagestore.ForUntrusted(store)),
+		},
 		Core: d.core, Gossiping: d.mesh.Membership.Ready(), Ready: d.cfg.Ready,
 	})
 	dog := serve.Watchdog{Set: d.cfg.Watchdog, Ready: s.Reported(), Log: d.cfg.Logger, Probe: d.core.Probe}

@@ -13,7 +13,6 @@ import (
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/login"
 	"starling.dev/starling/internal/base/wake"
-	"starling.dev/starling/oci/imagestore"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/server"
 )
@@ -24,15 +23,17 @@ type Config struct {
 	Members     func() net.Listener
 	Users, Pods net.Listener
 
-	API    *server.Server
-	Images *imagestore.Store
-	Trust  func() *identity.Snapshot
+	// ForRoot, ForMachines and ForRoles serve the socket for commands, the other machines, and users and pods.
+	ForRoot, ForMachines, ForRoles Handlers
 
 	Core *peer.Driver
 	// Gossiping is closed once the membership answers.
 	Gossiping <-chan struct{}
 	Ready     func() error // see daemon.Config
 }
+
+// Handlers serve one kind of callers.
+type Handlers struct{ Calls, Registry http.Handler }
 
 // Sockets serves the API, to commands, to users, to pods and to other members.
 type Sockets struct {
@@ -58,17 +59,16 @@ func (s *Sockets) ServeCommands(ctx context.Context) error {
 		return err
 	}
 	close(s.listening)
-	return server.Serve(peer.Impatient(ctx), l, withRegistry(s.cfg.API.Handler(), s.cfg.Images.Registry()))
+	return server.Serve(peer.Impatient(ctx), l, s.cfg.ForRoot.both())
 }
 
 // ServeMembers serves the other machines.
 func (s *Sockets) ServeMembers(ctx context.Context) error {
-	registry := byRank(s.cfg.Trust, s.cfg.Images.ForMembers(), imagestore.ForUntrusted(s.cfg.Images))
-	return server.Serve(peer.Impatient(ctx), s.cfg.Members(), withRegistry(s.cfg.API.ForMembers().Handler(), registry))
+	return server.Serve(peer.Impatient(ctx), s.cfg.Members(), s.cfg.ForMachines.both())
 }
 
-// byRank chooses the handler for each request of another machine. A demotion thus applies to open connections too.
-func byRank(trust func() *identity.Snapshot, managers, others http.Handler) http.Handler {
+// ByRank chooses the handler for each request of another machine. A demotion thus applies to open connections too.
+func ByRank(trust func() *identity.Snapshot, managers, others http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		handler := others
 		if r.TLS != nil {
@@ -88,14 +88,13 @@ func (s *Sockets) ServePods(ctx context.Context) error { return s.serveWithRoles
 
 // serveWithRoles serves callers whose roles limit them.
 func (s *Sockets) serveWithRoles(ctx context.Context, l net.Listener) error {
-	handler := withRegistry(server.UserHandler(s.cfg.API), server.GuardRegistry(s.cfg.API, s.cfg.Images.Registry()))
-	return server.Serve(peer.Impatient(ctx), l, login.WithSwitch(handler))
+	return server.Serve(peer.Impatient(ctx), l, login.WithSwitch(s.cfg.ForRoles.both()))
 }
 
-func withRegistry(calls, registry http.Handler) http.Handler {
+func (h Handlers) both() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/", calls)
-	mux.Handle("/v2/", registry)
+	mux.Handle("/", h.Calls)
+	mux.Handle("/v2/", h.Registry)
 	return mux
 }
 

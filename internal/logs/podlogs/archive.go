@@ -15,6 +15,8 @@ import (
 )
 
 const (
+	// MachineLimit is the most bytes that a machine keeps of the output of pods that have ended.
+	MachineLimit = 512 << 20
 	// keepFor is how long the logs of a stay remain after its end.
 	keepFor = 24 * time.Hour
 	// maxStays limits the archive's directories, which a job that runs each minute would multiply.
