@@ -3,6 +3,7 @@ package containers
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,3 +73,7 @@ func olderMachines(values []string) string {
 	}
 	return "each of " + strings.Join(slices.Sorted(slices.Values(values)), ", ")
 }
+
+// errOldLogs means that a merged stream or a search was refused before its first line.
+var errOldLogs = errors.New("the peer runs an older release, which can't merge or search logs; run `peer upgrade`, " +
+	"or name a pod, a deployment or a job, without --label and --grep")

@@ -3,7 +3,6 @@ package containers
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -151,10 +150,6 @@ func (r *logReader) withNotices(each func(*apiv1.LogLine)) func(*apiv1.LogLine) 
 		}
 	}
 }
-
-// errOldLogs means that a merged stream or a search was refused before its first line.
-var errOldLogs = errors.New("the peer runs an older release, which can't merge or search logs; run `peer upgrade`, " +
-	"or name a pod, a deployment or a job, without --label and --grep")
 
 func (r *logReader) receive(ctx context.Context, req *apiv1.LogsRequest, each func(*apiv1.LogLine)) error {
 	ctx, cancel := context.WithCancel(ctx)
