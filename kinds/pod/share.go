@@ -248,7 +248,8 @@ func ParseShare(text string) (host.Share, error) {
 }
 
 var (
-	shareOption  = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_.-]*(=[^,\x00-\x1f]+)?$`)
+	shareOption = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_.-]*(=[^,\x00-\x1f]+)?$`)
+	// secretOption matches the options by which mount.cifs takes credentials. Unlike package secretname, it does not guess.
 	secretOption = lazy.Regexp(`^(user(name)?|pass(word)?2?|cred(entials)?)=`)
 )
 

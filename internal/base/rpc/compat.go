@@ -9,7 +9,8 @@ import "connectrpc.com/connect"
 func LacksCall(err error) bool { return connect.CodeOf(err) == connect.CodeUnimplemented }
 
 // LacksFields reports whether a peer has answered without the header by which it confirms newer fields of a request. An older
-// release ignores those fields, and returns no error. Call it after the stream's first Receive.
+// release ignores those fields, and returns no error. Call it after the stream's first Receive. A call without a stream repeats
+// the field in its answer instead.
 func LacksFields[T any](stream *connect.ServerStreamForClient[T], header string) bool {
 	answered := stream.Err() == nil || connect.IsWireError(stream.Err())
 	return answered && stream.ResponseHeader().Get(header) == ""

@@ -9,10 +9,10 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
@@ -44,12 +44,9 @@ func (e ErrorPages) Check(ctx context.Context, sites []site.Site, report site.Re
 	defer cancel()
 
 	sites = slices.DeleteFunc(slices.Clone(sites), func(s site.Site) bool { return !hasPlainFront(s) || !erringPod(s, report).IsValid() })
-	found := make([]*apiv1.Finding, min(len(sites), maxPages))
-	var requests sync.WaitGroup
-	for i := range found {
-		requests.Go(func() { found[i] = e.quote(ctx, sites[i], erringPod(sites[i], report)) })
-	}
-	requests.Wait()
+	found := fanout.Map(sites[:min(len(sites), maxPages)], fanout.All, func(s site.Site) *apiv1.Finding {
+		return e.quote(ctx, s, erringPod(s, report))
+	})
 	return slices.DeleteFunc(found, func(f *apiv1.Finding) bool { return f == nil })
 }
 

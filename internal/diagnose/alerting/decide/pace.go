@@ -81,7 +81,7 @@ func (t *Tracker) Sent(r Rules, now time.Time) {
 	if now.Sub(p.last) > calmAfter {
 		p.pause = 0
 	}
-	p.pause = min(max(2*p.pause, r.For/8), maxPause)
+	p.pause = min(max(2*p.pause, r.For/8), maxPause) // no retry.Delay, since an edit of the rules changes the least pause
 	p.last, p.wait, p.failures = now, p.pause, 0
 
 	if p.urgent {
