@@ -10,9 +10,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/volumes"
@@ -126,7 +126,7 @@ func (l *Lab) mountedDisk(n int) (device string, err error) {
 	if len(devices) == 0 {
 		return "", nil
 	}
-	mounts, err := procfs.GetMounts()
+	mounts, err := os.ReadFile("/proc/self/mountinfo") // procfs would fail on any odd line of another mount
 	if err != nil {
 		return "", err
 	}
@@ -135,9 +135,10 @@ func (l *Lab) mountedDisk(n int) (device string, err error) {
 		return "", err
 	}
 
-	for _, m := range mounts {
-		if m.MountPoint == filepath.Join(parent, "data") && slices.Contains(devices, m.MajorMinorVer) {
-			return m.MajorMinorVer, nil
+	for line := range strings.Lines(string(mounts)) {
+		fields := strings.Fields(line) // ID, parent, device, root, mount point
+		if len(fields) > 4 && fields[4] == filepath.Join(parent, "data") && slices.Contains(devices, fields[2]) {
+			return fields[2], nil
 		}
 	}
 	return "", nil
