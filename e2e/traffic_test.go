@@ -201,12 +201,13 @@ func TestTrafficContinues(t *testing.T) {
 	c.apply(t, 1, "alice", web2) // it stays there, and may run anywhere
 	during("a power cut", func() {
 		c.laboratory(t, "kill", "3")
-		c.await(t, 1, "web2", "on another machine", func(s seen) bool { return s.ready() && s.status("machine") != "m3" })
 		c.awaitPhase(t, 1, "m3", "silent")
 		c.awaitPhase(t, 2, "m3", "silent")
+		continues(100) // the network follows the verdict
 		for _, f := range all {
 			f.excuse()
 		}
+		c.await(t, 1, "web2", "on another machine", func(s seen) bool { return s.ready() && s.status("machine") != "m3" })
 		continues(500)
 		c.laboratory(t, "start", "3")
 		before := c.current(t, 1, "web3").number("containers.app.pid")
