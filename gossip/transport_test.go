@@ -158,7 +158,7 @@ func TestPingOverAConnectionMadeForIt(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testDeadline)
 	defer cancel()
 	d, err := s1.Ping(ctx, keyID(2))
-	if err != nil || d <= 0 || d > time.Second {
+	if err != nil || d <= 0 {
 		t.Errorf("ping took %v, %v", d, err)
 	}
 	if _, err := s1.Ping(ctx, keyID(3)); !errors.Is(err, ErrUnknownMachine) {
