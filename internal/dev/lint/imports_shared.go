@@ -144,7 +144,7 @@ func helperRules() []Rule {
 		{Of: "internal/spec/textfile"},
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},
 		{Of: "internal/machine/apparmor", Libraries: runtimes},
-		{Of: "internal/machine/memory", Libraries: system},
+		{Of: "internal/machine/memory"},
 		{Of: "internal/machine/sources", Own: []string{"api", "api/v1/...", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "internal/machine/standby", Libraries: system, Own: []string{"host", "netstack/dns", "netstack/linux", "netstack/service"}},
 		{Of: "internal/base/..."},

@@ -1,14 +1,11 @@
 package memory
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
-
-	"github.com/prometheus/procfs"
 )
 
 // CgroupRoot is where the kernel's cgroups are mounted.
@@ -27,23 +24,16 @@ func ForPods(override int64) (int64, error) {
 	if override > 0 {
 		return override, nil
 	}
-	total, err := machineMemory()
+	var kib int64
+	info, err := os.ReadFile("/proc/meminfo") // with procfs, any odd line would keep the peer from starting
+	if err == nil {
+		_, err = fmt.Sscanf(string(info), "MemTotal: %d kB", &kib)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("read the machine's memory from /proc/meminfo: %w", err)
 	}
+	total := kib << 10
 	return total - systemMemory(total), nil
-}
-
-func machineMemory() (int64, error) {
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		return 0, err
-	}
-	info, err := proc.Meminfo()
-	if err != nil || info.MemTotalBytes == nil {
-		return 0, cmp.Or(err, errors.New("it has no total"))
-	}
-	return int64(*info.MemTotalBytes), nil
 }
 
 // systemMemory returns how much of a machine's memory pods can't use: a fifth, but at least 384 MiB and at most
