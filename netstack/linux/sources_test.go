@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strconv"
 	"testing"
 	"time"
 
@@ -70,6 +71,7 @@ func TestPodAdvertisesNothing(t *testing.T) {
 		if err != nil {
 			return err
 		}
+		link.Name = strconv.Itoa(link.Index) // package net caches the indexes of names across namespaces
 		conn, _, err := ndp.Listen(link, ndp.LinkLocal)
 		if err != nil {
 			return err
