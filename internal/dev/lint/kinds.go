@@ -107,11 +107,11 @@ func isKind(e ast.Expr) bool {
 	return false
 }
 
-// CheckKindless reports code in a package that must know no kind, if it asks a kind whether a key is its own, as in volume.Is(key).
+// CheckKindless reports code in or below a package that must know no kind, if it asks whether a key has a kind, as in volume.Is(key).
 // The import rules keep the kinds themselves out of such a package; this covers other ways to reach them.
 func (t *Tree) CheckKindless(pkg string) (problems []string) {
 	for _, f := range t.Files {
-		if f.Test() || f.Package() != pkg {
+		if f.Test() || !fits(pkg+"/...", f.Package()) {
 			continue
 		}
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {

@@ -11,7 +11,7 @@ func TestServerKnowsNoKind(t *testing.T) {
 }
 
 func TestKindsInTheServerAreRejected(t *testing.T) {
-	tree, err := Load(fstest.MapFS{"server/a.go": {Data: []byte(`package server
+	tree, err := Load(fstest.MapFS{"server/internal/cache/a.go": {Data: []byte(`package server
 
 import (
 	"errors"

@@ -166,3 +166,10 @@ func TestBrokenLinks(t *testing.T) {
 	}).CheckLinks()
 	want(t, got, "README.md: link to docs/b.md: there is no docs/b.md", "README.md: link to docs/a.md#three: no such heading")
 }
+
+func TestLibrariesOfNodeAreSkippedInAnyFolder(t *testing.T) {
+	got := tree(t, map[string]string{"old/node_modules/x/run": "#!/bin/sh", "old/a.txt": "ours"})
+	if len(got.Texts) != 1 {
+		t.Errorf("read %v", got.Texts)
+	}
+}

@@ -54,7 +54,7 @@ func Load(fsys fs.FS) (*Tree, error) {
 			return err
 		case name == ".git" && !d.IsDir():
 			return nil // a worktree's pointer to the repository
-		case d.IsDir() && slices.Contains([]string{".git", ".vagrant", "bin", "dist", "cmd/peer/internal/web/node_modules"}, name):
+		case d.IsDir() && (d.Name() == "node_modules" || slices.Contains([]string{".git", ".vagrant", "bin", "dist"}, name)):
 			return fs.SkipDir
 		}
 		t.names[name] = true
