@@ -1,4 +1,4 @@
-// Package fanout asks many machines at once. The caller sets the timeouts, and decides what a failure means.
+// Package fanout asks many machines at once. The caller sets the timeouts, and handles failures.
 package fanout
 
 import "sync"

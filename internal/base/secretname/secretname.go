@@ -1,6 +1,6 @@
 // Package secretname knows the names that people give to secrets. It is pure.
 //
-// Its rules differ in what a mistake costs. [Is] and [GuardsData] lead to warnings, and so must rarely be wrong. The patterns
+// Its rules differ in the cost of a mistake. [Is] and [GuardsData] lead to warnings, and so must rarely be wrong. The patterns
 // [Password] and [Token] hide a value, and [MayOccurIn] withholds a whole text, so they must rarely miss.
 package secretname
 

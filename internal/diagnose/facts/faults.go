@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/internal/diagnose/observe"
 )
 
-// Faults describes what is wrong with the container runtime and the disks. A text is empty if nothing is.
+// Faults describes the problems of the container runtime and the disks. A text is empty if nothing is.
 type Faults struct{ Runtime, Disk string }
 
 // FaultCheck reports the faults of the container runtime and the disks. It only reads the monitor's last result, so it runs in

@@ -18,7 +18,7 @@ import (
 	"starling.dev/starling/vault"
 )
 
-// Planner tells what its writer would do.
+// Planner predicts the effects of a write.
 type Planner struct {
 	Read      sources.Read
 	Writer    Writer
