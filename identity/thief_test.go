@@ -19,6 +19,9 @@ type thief struct {
 	stolen, madeUp []string
 	// removedManagers maps the keys of removed managers to their removal.
 	removedManagers map[string]crdt.ID
+	// inherited maps a machine to the removals of the managers whose stolen keys admitted it, also through other machines. It is as
+	// dangerous as these keys.
+	inherited map[crdt.MachineID][]crdt.ID
 	// records may arrive at any time. late ones arrive after the demotions, since a machine trusts a demoted key until it hears of that.
 	records, late [][]byte
 	// left holds the machines that have removed themselves, as members may.
@@ -75,6 +78,7 @@ func steal(c *cluster) *thief {
 	honest := c.logs["m1"]
 	th := &thief{cluster: c, log: copyOf(c.t, honest.Genesis(), honest.Since(0))}
 	th.removedManagers, th.left = map[string]crdt.ID{}, map[string]bool{}
+	th.inherited = map[crdt.MachineID][]crdt.ID{}
 	var signers []string
 	for _, name := range c.machines {
 		m, _ := honest.Snapshot().ByID(c.id(name))
@@ -113,19 +117,29 @@ func (th *thief) chooseParents(d *draft, kind Kind) bool {
 		d.parents = []crdt.ID{admitted.rec.id, th.log.nodes[rapid.IntRange(0, th.log.Len()-1).Draw(th.t, "parent")].rec.id}
 	}
 
-	removal, wasManager := th.removedManagers[d.by]
-	if !wasManager {
+	if kind == KindRemove || kind == KindReplace || kind == KindLock { // it could pretend not to know of a removal
+		d.parents = append(d.parents, th.removalsBehind(d.by)...)
+	}
+	if _, wasManager := th.removedManagers[d.by]; !wasManager {
 		return true
 	}
 	switch kind {
-	case KindRemove, KindReplace, KindLock: // it could pretend not to know of its removal
-		d.parents = append(d.parents, removal)
 	case KindDemote:
 		return false
 	case KindMemberGrant: // it could turn ranks on
 		return th.log.Snapshot().HasRanks()
 	}
 	return true
+}
+
+// removalsBehind returns the removals of the managers whose authority a key can claim.
+func (th *thief) removalsBehind(name string) []crdt.ID {
+	removals := slices.Clone(th.inherited[th.id(name)])
+	if removal, wasManager := th.removedManagers[name]; wasManager {
+		removals = append(removals, removal)
+	}
+	slices.SortFunc(removals, crdt.ID.Compare)
+	return slices.Compact(removals)
 }
 
 // sign signs a record with any stamp, and reports whether a log keeps it.
@@ -144,6 +158,9 @@ func (th *thief) sign(d *draft, body Body) (Record, bool) {
 	if r, removes := body.(Remove); removes && r.Machine == th.id(d.by) && slices.Contains(th.stolen, d.by) {
 		demotion := th.log.Snapshot().judge.demotions[r.Machine]
 		th.left[d.by] = th.left[d.by] || th.asMember[d.by] || covers(th.log, rec.id, demotion)
+	}
+	if a, admits := admission(body); admits {
+		th.inherited[IDOf(a.PublicKey)] = append(th.inherited[IDOf(a.PublicKey)], th.removalsBehind(d.by)...)
 	}
 	if a, admits := admission(body); admits && th.removedManagers[d.by].IsZero() {
 		for _, name := range []string{"false1", "false2", "false3"} {
