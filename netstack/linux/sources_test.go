@@ -65,7 +65,9 @@ func TestPodAdvertisesNothing(t *testing.T) {
 	c.routeAll()
 	m := c.machines[0]
 	liar, victim := m.attach(1), m.attach(2)
-	before := m.sh(t, "ip -6 route show table all; ip -6 neigh | sort")
+	// The kernel adds the routes for a new link's own addresses in the background, so these are left out.
+	const learned = "ip -6 route show table all | grep -v -e 'table local' -e '^fe80::/64 '; ip -6 neigh | sort"
+	before := m.sh(t, learned)
 	check(t, in(t, liar.path, func() error {
 		link, err := net.InterfaceByName("eth0")
 		if err != nil {
@@ -85,7 +87,7 @@ func TestPodAdvertisesNothing(t *testing.T) {
 		)
 	}))
 	check(t, ping(t, liar.path, netstack.MachineAddress(m.own), 8)) // the machine has processed both by now
-	if after := m.sh(t, "ip -6 route show table all; ip -6 neigh | sort"); after != before {
+	if after := m.sh(t, learned); after != before {
 		t.Errorf("the machine believed its pod:\n%s\nbefore:\n%s", after, before)
 	}
 }
