@@ -10,11 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // addresses lists the addresses of one link, or of all if link is nil.
 func (s *space) addresses(link netlink.Link, names map[int]*netlink.LinkAttrs) ([]netstack.Address, error) {
-	list, err := s.nl.AddrList(link, netlink.FAMILY_ALL)
+	list, err := dump.Consistent(func() ([]netlink.Addr, error) { return s.nl.AddrList(link, netlink.FAMILY_ALL) })
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // SetAliases sets the second address of each IPv4 alias of the cluster, and the range of new aliases. The caller must not change
@@ -56,7 +57,7 @@ const widestNetwork = 8
 
 // IPv4Networks returns the IPv4 networks to which others have given the machine a route.
 func (n *Network) IPv4Networks() (list []netip.Prefix, err error) {
-	routes, err := n.host.nl.RouteList(nil, netlink.FAMILY_V4)
+	routes, err := dump.Consistent(func() ([]netlink.Route, error) { return n.host.nl.RouteList(nil, netlink.FAMILY_V4) })
 	if err != nil {
 		return nil, fmt.Errorf("list routes: %w", err)
 	}

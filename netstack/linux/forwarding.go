@@ -13,6 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // The settings that make a machine forward packets, which pods need.
@@ -64,7 +65,7 @@ func (n *Network) transit(uplinks []string) (netstack.Transit, error) {
 	if err != nil || before == nil {
 		return netstack.Transit{}, err
 	}
-	links, err := n.host.nl.LinkList()
+	links, err := dump.Consistent(n.host.nl.LinkList)
 	if err != nil {
 		return netstack.Transit{}, fmt.Errorf("list links: %w", err)
 	}
@@ -98,7 +99,7 @@ func (n *Network) restoreForwarding() error {
 	if before == nil {
 		return nil
 	}
-	links, err := n.host.nl.LinkList()
+	links, err := dump.Consistent(n.host.nl.LinkList)
 	if err != nil {
 		return fmt.Errorf("list links: %w", err)
 	}

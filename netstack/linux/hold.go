@@ -16,6 +16,7 @@ import (
 
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // The kernel removes a held address unless it is renewed, so a machine whose peer has died releases
@@ -133,7 +134,7 @@ func (h *Holder) Own() ([]netip.Addr, error) {
 }
 
 func (h *Holder) addresses() (own, leased []netip.Addr, err error) {
-	list, err := h.n.host.nl.AddrList(nil, netlink.FAMILY_ALL)
+	list, err := dump.Consistent(func() ([]netlink.Addr, error) { return h.n.host.nl.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
 		return nil, nil, fmt.Errorf("list addresses: %w", err)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // An address that moves to this machine is advertised several times, so that neighbours learn of
@@ -37,7 +38,7 @@ func (n *Network) LANPrefix() (netip.Prefix, error) {
 	if err != nil {
 		return netip.Prefix{}, err
 	}
-	list, err := n.host.nl.AddrList(link, netlink.FAMILY_V6)
+	list, err := dump.Consistent(func() ([]netlink.Addr, error) { return n.host.nl.AddrList(link, netlink.FAMILY_V6) })
 	if err != nil {
 		return netip.Prefix{}, fmt.Errorf("list addresses: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // link returns the link with a name, or nil without an error if it does not exist.
@@ -26,7 +27,7 @@ func (s *space) link(name string) (netlink.Link, error) {
 
 // links returns all links by index.
 func (s *space) links() (map[int]*netlink.LinkAttrs, error) {
-	list, err := s.nl.LinkList()
+	list, err := dump.Consistent(s.nl.LinkList)
 	if err != nil {
 		return nil, fmt.Errorf("list links: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // syncNeighbours makes the permanent neighbours of a pod's link match the plan.
@@ -48,7 +49,7 @@ func (s *space) neighbours(index int, link string) ([]netstack.Neighbour, error)
 		return nil, fmt.Errorf("open a netlink socket: %w", err)
 	}
 	defer nl.Close()
-	list, err := nl.NeighList(index, netlink.FAMILY_ALL)
+	list, err := dump.Consistent(func() ([]netlink.Neigh, error) { return nl.NeighList(index, netlink.FAMILY_ALL) })
 	if err != nil {
 		return nil, fmt.Errorf("list neighbours: %w", err)
 	}
@@ -81,7 +82,7 @@ func (s *space) proxies() (map[netstack.Proxy]bool, error) {
 		return nil, fmt.Errorf("open a netlink socket: %w", err)
 	}
 	defer nl.Close()
-	list, err := nl.NeighProxyList(0, netlink.FAMILY_V6)
+	list, err := dump.Consistent(func() ([]netlink.Neigh, error) { return nl.NeighProxyList(0, netlink.FAMILY_V6) })
 	if err != nil {
 		return nil, fmt.Errorf("list neighbour proxies: %w", err)
 	}

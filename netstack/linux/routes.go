@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // ourRoutes returns the routes of our protocol in the main table: those through one link, or all if
@@ -27,7 +28,7 @@ func (s *space) ourRoutes(index int, names map[int]*netlink.LinkAttrs) ([]netsta
 func (s *space) listRoutes(filter *netlink.Route, mask uint64, names map[int]*netlink.LinkAttrs) ([]netstack.Route, error) {
 	var have []netstack.Route
 	for _, family := range []int{netlink.FAMILY_V6, netlink.FAMILY_V4} {
-		list, err := s.nl.RouteListFiltered(family, filter, mask)
+		list, err := dump.Consistent(func() ([]netlink.Route, error) { return s.nl.RouteListFiltered(family, filter, mask) })
 		if err != nil {
 			return nil, fmt.Errorf("list routes: %w", err)
 		}

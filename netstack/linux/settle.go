@@ -11,6 +11,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // settleTimeout limits the wait for the kernel's deferred work, which normally takes less than a
@@ -75,7 +77,9 @@ func (s *space) settled(link string, a netip.Addr) (bool, error) {
 
 func (s *space) isLocal(a netip.Addr) (bool, error) {
 	filter := &netlink.Route{Table: unix.RT_TABLE_LOCAL}
-	list, err := s.nl.RouteListFiltered(netlink.FAMILY_V6, filter, netlink.RT_FILTER_TABLE)
+	list, err := dump.Consistent(func() ([]netlink.Route, error) {
+		return s.nl.RouteListFiltered(netlink.FAMILY_V6, filter, netlink.RT_FILTER_TABLE)
+	})
 	if err != nil {
 		return false, fmt.Errorf("list local addresses: %w", err)
 	}

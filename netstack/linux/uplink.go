@@ -11,6 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // errNoUplink means that the machine has no link to other machines.
@@ -71,7 +72,7 @@ func (n *Network) uplinks(links map[int]*netlink.LinkAttrs, defaults []netlink.R
 func (s *space) defaultRoutes() ([]netlink.Route, error) {
 	var routes []netlink.Route
 	for _, family := range []int{netlink.FAMILY_V6, netlink.FAMILY_V4} {
-		list, err := s.nl.RouteListFiltered(family, &netlink.Route{}, 0)
+		list, err := dump.Consistent(func() ([]netlink.Route, error) { return s.nl.RouteListFiltered(family, &netlink.Route{}, 0) })
 		if err != nil {
 			return nil, fmt.Errorf("list routes: %w", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // forgetFlows makes the kernel forget the UDP flows and unanswered TCP connections to the machine's ports that no longer end where
@@ -25,7 +26,7 @@ func (t *Table) forgetFlows(before, now netstack.Entrances) error {
 		return fmt.Errorf("open a conntrack socket: %w", err)
 	}
 	defer h.Close()
-	addresses, err := h.AddrList(nil, netlink.FAMILY_ALL)
+	addresses, err := dump.Consistent(func() ([]netlink.Addr, error) { return h.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
 		return fmt.Errorf("list the machine's addresses: %w", err)
 	}

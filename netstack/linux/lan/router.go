@@ -10,6 +10,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/netstack/internal/dump"
 	"starling.dev/starling/netstack/linux"
 )
 
@@ -130,7 +131,7 @@ func (r router) public() (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("look up the link of %s: %w", r.place.name, err)
 	}
-	list, err := r.nl.AddrList(link, netlink.FAMILY_V4)
+	list, err := dump.Consistent(func() ([]netlink.Addr, error) { return r.nl.AddrList(link, netlink.FAMILY_V4) })
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("list the addresses of %s: %w", r.place.name, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"starling.dev/starling/netstack/internal/dump"
 	"starling.dev/starling/netstack/linux"
 )
 
@@ -131,7 +132,7 @@ func (s *space) setPort(name string, up bool) error {
 }
 
 func (s *space) deletePorts() error {
-	links, err := s.nl.LinkList()
+	links, err := dump.Consistent(s.nl.LinkList)
 	if err != nil {
 		return fmt.Errorf("list the ports of the bridge: %w", err)
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/netstack/internal/dump"
 )
 
 // Table is a table in a network namespace.
@@ -33,7 +35,7 @@ func (t Table) dump(kind int, attrs []*nl.RtAttr, got func(attributes) error) er
 	for _, a := range attrs {
 		req.AddData(a)
 	}
-	messages, err := req.Execute(unix.NETLINK_NETFILTER, 0)
+	messages, err := dump.Consistent(func() ([][]byte, error) { return req.Execute(unix.NETLINK_NETFILTER, 0) })
 	if err != nil {
 		return err
 	}
