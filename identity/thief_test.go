@@ -19,8 +19,8 @@ type thief struct {
 	stolen, madeUp []string
 	// removedManagers maps the keys of removed managers to their removal.
 	removedManagers map[string]crdt.ID
-	// inherited maps a machine to the removals of the managers whose stolen keys admitted it, also through other machines. It is as
-	// dangerous as these keys.
+	// inherited maps a machine to the removals of the managers whose stolen keys made it a manager, also through other machines.
+	// It is as dangerous as these keys.
 	inherited map[crdt.MachineID][]crdt.ID
 	// records may arrive at any time. late ones arrive after the demotions, since a machine trusts a demoted key until it hears of that.
 	records, late [][]byte
@@ -159,7 +159,7 @@ func (th *thief) sign(d *draft, body Body) (Record, bool) {
 		demotion := th.log.Snapshot().judge.demotions[r.Machine]
 		th.left[d.by] = th.left[d.by] || th.asMember[d.by] || covers(th.log, rec.id, demotion)
 	}
-	if a, admits := admission(body); admits {
+	if a, admits := admission(body); admits && !th.log.Snapshot().judge.admitsMember(th.log.index[rec.id]) {
 		th.inherited[IDOf(a.PublicKey)] = append(th.inherited[IDOf(a.PublicKey)], th.removalsBehind(d.by)...)
 	}
 	if a, admits := admission(body); admits && th.removedManagers[d.by].IsZero() {
