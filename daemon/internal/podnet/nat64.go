@@ -36,7 +36,7 @@ func (n *NAT64) Build(log *slog.Logger) (err error) {
 func (n *NAT64) Run(ctx context.Context) error {
 	err := n.Translator.Run(ctx)
 	if err != nil && ctx.Err() == nil {
-		n.log.Warn("this machine has no NAT64, so pods with `ipv4: clat` can't run here", "error", err)
+		n.log.Warn("this machine has no NAT64, so pods with `ipv4: clat` can't run here until the peer is restarted", "error", err)
 		n.untranslated.Store(&err)
 	}
 	return nil
