@@ -17,6 +17,8 @@ import (
 func TestIsolationReachesTheKernel(t *testing.T) {
 	f := newFixture(t)
 	first, _ := os.ReadFile("/proc/1/comm")
+	// The program has both limits, and a command beside it has the hard one. In runc 1.1, an exec races with Go's raising of the soft limit.
+	const openFiles = `(?s)open files +1\d\d +200 .*open files +\d+ +200 `
 	for _, c := range []struct {
 		host.Isolation
 		want []string
@@ -26,13 +28,15 @@ func TestIsolationReachesTheKernel(t *testing.T) {
 			Drop: []string{"ALL"}, Add: []string{"NET_ADMIN"}, Setuid: true, ReadOnly: true, Groups: []string{"44"},
 			Tmpfs: map[string]int64{"/dev/shm": 1 << 30}, Ulimits: map[string][2]uint64{"nofile": {100, 200}},
 			Sysctls: map[string]string{"net.core.somaxconn": "777"}, Devices: []host.Device{{Source: "/dev/null", Target: "/dev/other", Access: "r"}},
-		}, []string{`CapBnd:\t0000000000001000`, `NoNewPrivs:\t0`, `Groups:.*44`, ` / overlay ro`, `/dev/shm .*size=1048576k`, `open files +1\d\d +200`, `\n777\n$`}},
+		}, []string{`CapBnd:\t0000000000001000`, `NoNewPrivs:\t0`, `Groups:.*44`, ` / overlay ro`, `/dev/shm .*size=1048576k`,
+			openFiles, `\n777\n$`}},
 		{host.Isolation{Privileged: true, HostPID: true, HostNetwork: true}, []string{`/sys sysfs rw`, "^" + regexp.QuoteMeta(string(first))}},
 	} {
 		spec := app()
 		spec.Isolation = c.Isolation
 		pid := f.ensure(spec)[0].PID
-		got, _ := f.output("app", "/bin/probe", "cat", "/proc/1/comm", "/proc/self/status", "/proc/self/limits", "/proc/mounts", "/proc/sys/net/core/somaxconn", "/dev/other")
+		got, _ := f.output("app", "/bin/probe", "cat", "/proc/1/comm", "/proc/self/status", "/proc/1/limits", "/proc/self/limits",
+			"/proc/mounts", "/proc/sys/net/core/somaxconn", "/dev/other")
 		for _, want := range c.want {
 			if !regexp.MustCompile(want).MatchString(got) {
 				t.Errorf("with %+v, %s is not in\n%s", c.Isolation, want, got)
