@@ -17,7 +17,7 @@ import (
 func TestIsolationReachesTheKernel(t *testing.T) {
 	f := newFixture(t)
 	first, _ := os.ReadFile("/proc/1/comm")
-	// The program has both limits, and a command beside it has the hard one. In runc 1.1, an exec races with Go's raising of the soft limit.
+	// Check both limits of PID 1, but only the hard limit of an exec: runc 1.1 has a race that can raise its soft limit.
 	const openFiles = `(?s)open files +1\d\d +200 .*open files +\d+ +200 `
 	for _, c := range []struct {
 		host.Isolation
