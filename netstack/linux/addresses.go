@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // addresses lists the addresses of one link, or of all if link is nil.

@@ -8,7 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // SetAliases sets the second address of each IPv4 alias of the cluster, and the range of new aliases. The caller must not change

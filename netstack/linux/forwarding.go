@@ -13,7 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // The settings that make a machine forward packets, which pods need.

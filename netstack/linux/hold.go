@@ -16,7 +16,7 @@ import (
 
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // The kernel removes a held address unless it is renewed, so a machine whose peer has died releases

@@ -18,7 +18,7 @@ import (
 
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // An address that moves to this machine is advertised several times, so that neighbours learn of

@@ -9,7 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // link returns the link with a name, or nil without an error if it does not exist.

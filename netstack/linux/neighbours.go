@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // syncNeighbours makes the permanent neighbours of a pod's link match the plan.

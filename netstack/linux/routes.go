@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // ourRoutes returns the routes of our protocol in the main table: those through one link, or all if

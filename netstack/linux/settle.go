@@ -12,7 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // settleTimeout limits the wait for the kernel's deferred work, which normally takes less than a

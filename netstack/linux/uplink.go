@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // errNoUplink means that the machine has no link to other machines.

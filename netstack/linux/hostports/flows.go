@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // forgetFlows makes the kernel forget the UDP flows and unanswered TCP connections to the machine's ports that no longer end where

@@ -10,8 +10,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/netstack/internal/dump"
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // The links of a router.

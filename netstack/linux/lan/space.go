@@ -11,8 +11,8 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/netstack/internal/dump"
 	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 const (

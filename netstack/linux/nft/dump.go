@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
-	"starling.dev/starling/netstack/internal/dump"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // Table is a table in a network namespace.
