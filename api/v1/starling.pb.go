@@ -2502,6 +2502,7 @@ type StatusResponse struct {
 	View          *View                  `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
 	FromMs        int64                  `protobuf:"varint,5,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"` // where at is a rev: when it was written
 	Traffic       *Traffic               `protobuf:"bytes,6,opt,name=traffic,proto3" json:"traffic,omitempty"`              // if it was requested, and sites may pass requests for the object
+	Problems      []*Problem             `protobuf:"bytes,7,rep,name=problems,proto3" json:"problems,omitempty"`            // without a name: the warnings and critical problems of the objects, one for each cause
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2574,6 +2575,13 @@ func (x *StatusResponse) GetFromMs() int64 {
 func (x *StatusResponse) GetTraffic() *Traffic {
 	if x != nil {
 		return x.Traffic
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetProblems() []*Problem {
+	if x != nil {
+		return x.Problems
 	}
 	return nil
 }
@@ -4314,6 +4322,8 @@ type Problem struct {
 	Finding       *Finding               `protobuf:"bytes,2,opt,name=finding,proto3" json:"finding,omitempty"`
 	Affected      uint32                 `protobuf:"varint,3,opt,name=affected,proto3" json:"affected,omitempty"` // the pods that show it, or the objects that wait for a silent machine
 	Intended      bool                   `protobuf:"varint,4,opt,name=intended,proto3" json:"intended,omitempty"` // it only follows from a stop, from scaling to 0, or from switching off a drained machine
+	Effects       []*Problem             `protobuf:"bytes,5,rep,name=effects,proto3" json:"effects,omitempty"`    // the other problems with the same cause
+	Silenced      bool                   `protobuf:"varint,6,opt,name=silenced,proto3" json:"silenced,omitempty"` // a person has silenced it in every alert that selects it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4372,6 +4382,20 @@ func (x *Problem) GetAffected() uint32 {
 func (x *Problem) GetIntended() bool {
 	if x != nil {
 		return x.Intended
+	}
+	return false
+}
+
+func (x *Problem) GetEffects() []*Problem {
+	if x != nil {
+		return x.Effects
+	}
+	return nil
+}
+
+func (x *Problem) GetSilenced() bool {
+	if x != nil {
+		return x.Silenced
 	}
 	return false
 }
@@ -7073,19 +7097,23 @@ func (*DoctorRequest) Descriptor() ([]byte, []int) {
 
 // Finding is something that is wrong although the steps are done, or that soon will be.
 type Finding struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	What          string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"` // of Doctor: the check, or the object
-	Rule          string                 `protobuf:"bytes,2,opt,name=rule,proto3" json:"rule,omitempty"` // what is wrong. For Why and Status, a sentence that names the object
-	Remedy        string                 `protobuf:"bytes,3,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	Fix           string                 `protobuf:"bytes,4,opt,name=fix,proto3" json:"fix,omitempty"`           // shell commands that carry out the remedy, one per line; empty if it needs a person
-	Object        *Key                   `protobuf:"bytes,5,opt,name=object,proto3" json:"object,omitempty"`     // without a name: all objects of the kind
-	Code          string                 `protobuf:"bytes,6,opt,name=code,proto3" json:"code,omitempty"`         // see docs/reference/findings.md
-	Severity      string                 `protobuf:"bytes,7,opt,name=severity,proto3" json:"severity,omitempty"` // notice | warning | critical
-	Machine       string                 `protobuf:"bytes,8,opt,name=machine,proto3" json:"machine,omitempty"`
-	SinceMs       int64                  `protobuf:"varint,9,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`           // when it began or was first observed; 0: unknown
-	ObservedMs    int64                  `protobuf:"varint,10,opt,name=observed_ms,json=observedMs,proto3" json:"observed_ms,omitempty"` // when a machine last saw it; 0: it follows from the replicated state
-	Figures       map[string]string      `protobuf:"bytes,11,rep,name=figures,proto3" json:"figures,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Command       string                 `protobuf:"bytes,12,opt,name=command,proto3" json:"command,omitempty"` // that the remedy recommends, if any
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	What       string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"` // of Doctor: the check, or the object
+	Rule       string                 `protobuf:"bytes,2,opt,name=rule,proto3" json:"rule,omitempty"` // what is wrong. For Why and Status, a sentence that names the object
+	Remedy     string                 `protobuf:"bytes,3,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Fix        string                 `protobuf:"bytes,4,opt,name=fix,proto3" json:"fix,omitempty"`           // shell commands that carry out the remedy, one per line; empty if it needs a person
+	Object     *Key                   `protobuf:"bytes,5,opt,name=object,proto3" json:"object,omitempty"`     // without a name: all objects of the kind
+	Code       string                 `protobuf:"bytes,6,opt,name=code,proto3" json:"code,omitempty"`         // see docs/reference/findings.md
+	Severity   string                 `protobuf:"bytes,7,opt,name=severity,proto3" json:"severity,omitempty"` // notice | warning | critical
+	Machine    string                 `protobuf:"bytes,8,opt,name=machine,proto3" json:"machine,omitempty"`
+	SinceMs    int64                  `protobuf:"varint,9,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`           // when it began or was first observed; 0: unknown
+	ObservedMs int64                  `protobuf:"varint,10,opt,name=observed_ms,json=observedMs,proto3" json:"observed_ms,omitempty"` // when a machine last saw it; 0: it follows from the replicated state
+	Figures    map[string]string      `protobuf:"bytes,11,rep,name=figures,proto3" json:"figures,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Command    string                 `protobuf:"bytes,12,opt,name=command,proto3" json:"command,omitempty"` // that the remedy recommends, if any
+	// Why, Status and Overview also set the following.
+	Headline      string `protobuf:"bytes,13,opt,name=headline,proto3" json:"headline,omitempty"`              // the deepest cause and its effect, in one short line
+	Detail        string `protobuf:"bytes,14,opt,name=detail,proto3" json:"detail,omitempty"`                  // more about that cause, such as a program's last lines
+	CauseId       string `protobuf:"bytes,15,opt,name=cause_id,json=causeId,proto3" json:"cause_id,omitempty"` // the same for all findings with that cause
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7204,10 +7232,32 @@ func (x *Finding) GetCommand() string {
 	return ""
 }
 
+func (x *Finding) GetHeadline() string {
+	if x != nil {
+		return x.Headline
+	}
+	return ""
+}
+
+func (x *Finding) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *Finding) GetCauseId() string {
+	if x != nil {
+		return x.CauseId
+	}
+	return ""
+}
+
 type ObserveRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Mine          *Observations          `protobuf:"bytes,1,opt,name=mine,proto3" json:"mine,omitempty"`    // of the caller
 	Fresh         bool                   `protobuf:"varint,2,opt,name=fresh,proto3" json:"fresh,omitempty"` // run all checks before answering
+	About         *Key                   `protobuf:"bytes,3,opt,name=about,proto3" json:"about,omitempty"`  // with fresh: the object of `peer why`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7254,6 +7304,13 @@ func (x *ObserveRequest) GetFresh() bool {
 		return x.Fresh
 	}
 	return false
+}
+
+func (x *ObserveRequest) GetAbout() *Key {
+	if x != nil {
+		return x.About
+	}
+	return nil
 }
 
 type Observations struct {
@@ -10471,7 +10528,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x03net\x18\x02 \x01(\bR\x03net\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\tR\x02at\x12\x14\n" +
 	"\x05lines\x18\x04 \x01(\x05R\x05lines\x12\x18\n" +
-	"\atraffic\x18\x05 \x01(\bR\atraffic\"\xe5\x01\n" +
+	"\atraffic\x18\x05 \x01(\bR\atraffic\"\x97\x02\n" +
 	"\x0eStatusResponse\x122\n" +
 	"\aobjects\x18\x01 \x03(\v2\x18.starling.v1.ObjectStateR\aobjects\x12\x1d\n" +
 	"\n" +
@@ -10479,7 +10536,8 @@ const file_starling_proto_rawDesc = "" +
 	"\x03net\x18\x03 \x01(\tR\x03net\x12%\n" +
 	"\x04view\x18\x04 \x01(\v2\x11.starling.v1.ViewR\x04view\x12\x17\n" +
 	"\afrom_ms\x18\x05 \x01(\x03R\x06fromMs\x12.\n" +
-	"\atraffic\x18\x06 \x01(\v2\x14.starling.v1.TrafficR\atraffic\"\xd6\x01\n" +
+	"\atraffic\x18\x06 \x01(\v2\x14.starling.v1.TrafficR\atraffic\x120\n" +
+	"\bproblems\x18\a \x03(\v2\x14.starling.v1.ProblemR\bproblems\"\xd6\x01\n" +
 	"\aTraffic\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x125\n" +
 	"\afigures\x18\x02 \x03(\v2\x1b.starling.v1.TrafficFiguresR\afigures\x12;\n" +
@@ -10627,12 +10685,14 @@ const file_starling_proto_rawDesc = "" +
 	"GroupedPod\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\amachine\x18\x02 \x01(\tR\amachine\x12\x1a\n" +
-	"\brestarts\x18\x03 \x01(\x03R\brestarts\"\x81\x01\n" +
+	"\brestarts\x18\x03 \x01(\x03R\brestarts\"\xcd\x01\n" +
 	"\aProblem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12.\n" +
 	"\afinding\x18\x02 \x01(\v2\x14.starling.v1.FindingR\afinding\x12\x1a\n" +
 	"\baffected\x18\x03 \x01(\rR\baffected\x12\x1a\n" +
-	"\bintended\x18\x04 \x01(\bR\bintended\"\xee\x02\n" +
+	"\bintended\x18\x04 \x01(\bR\bintended\x12.\n" +
+	"\aeffects\x18\x05 \x03(\v2\x14.starling.v1.ProblemR\aeffects\x12\x1a\n" +
+	"\bsilenced\x18\x06 \x01(\bR\bsilenced\"\xee\x02\n" +
 	"\vLogsRequest\x12\"\n" +
 	"\x03key\x18\x01 \x01(\v2\x10.starling.v1.KeyR\x03key\x12\x1c\n" +
 	"\tcontainer\x18\x02 \x01(\tR\tcontainer\x12\x16\n" +
@@ -10862,7 +10922,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x06failed\x18\x05 \x01(\x03R\x06failed\x12\x18\n" +
 	"\alatency\x18\x06 \x03(\x03R\alatency\x12\x18\n" +
 	"\astarted\x18\a \x01(\x03R\astarted\"\x0f\n" +
-	"\rDoctorRequest\"\x9e\x03\n" +
+	"\rDoctorRequest\"\xed\x03\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x12\n" +
 	"\x04rule\x18\x02 \x01(\tR\x04rule\x12\x16\n" +
@@ -10877,13 +10937,17 @@ const file_starling_proto_rawDesc = "" +
 	" \x01(\x03R\n" +
 	"observedMs\x12;\n" +
 	"\afigures\x18\v \x03(\v2!.starling.v1.Finding.FiguresEntryR\afigures\x12\x18\n" +
-	"\acommand\x18\f \x01(\tR\acommand\x1a:\n" +
+	"\acommand\x18\f \x01(\tR\acommand\x12\x1a\n" +
+	"\bheadline\x18\r \x01(\tR\bheadline\x12\x16\n" +
+	"\x06detail\x18\x0e \x01(\tR\x06detail\x12\x19\n" +
+	"\bcause_id\x18\x0f \x01(\tR\acauseId\x1a:\n" +
 	"\fFiguresEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"U\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"}\n" +
 	"\x0eObserveRequest\x12-\n" +
 	"\x04mine\x18\x01 \x01(\v2\x19.starling.v1.ObservationsR\x04mine\x12\x14\n" +
-	"\x05fresh\x18\x02 \x01(\bR\x05fresh\"\xa3\x01\n" +
+	"\x05fresh\x18\x02 \x01(\bR\x05fresh\x12&\n" +
+	"\x05about\x18\x03 \x01(\v2\x10.starling.v1.KeyR\x05about\"\xa3\x01\n" +
 	"\fObservations\x120\n" +
 	"\bfindings\x18\x01 \x03(\v2\x14.starling.v1.FindingR\bfindings\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x18\n" +
@@ -11421,224 +11485,227 @@ var file_starling_proto_depIdxs = []int32{
 	28,  // 41: starling.v1.StatusResponse.objects:type_name -> starling.v1.ObjectState
 	2,   // 42: starling.v1.StatusResponse.view:type_name -> starling.v1.View
 	31,  // 43: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
-	32,  // 44: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	145, // 45: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
-	1,   // 46: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
-	27,  // 47: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
-	34,  // 48: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
-	2,   // 49: starling.v1.WhyResponse.view:type_name -> starling.v1.View
-	36,  // 50: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
-	94,  // 51: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
-	94,  // 52: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
-	39,  // 53: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
-	42,  // 54: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
-	2,   // 55: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
-	1,   // 56: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
-	1,   // 57: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
-	9,   // 58: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
-	1,   // 59: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
-	44,  // 60: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
-	2,   // 61: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
-	1,   // 62: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
-	1,   // 63: starling.v1.Event.key:type_name -> starling.v1.Key
-	51,  // 64: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
-	54,  // 65: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
-	65,  // 66: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 67: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
-	24,  // 68: starling.v1.Summary.object:type_name -> starling.v1.Object
-	52,  // 69: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
-	53,  // 70: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
-	94,  // 71: starling.v1.Problem.finding:type_name -> starling.v1.Finding
-	1,   // 72: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	146, // 73: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
-	58,  // 74: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
-	61,  // 75: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
-	1,   // 76: starling.v1.ExecStart.key:type_name -> starling.v1.Key
-	61,  // 77: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
-	1,   // 78: starling.v1.CopyStart.key:type_name -> starling.v1.Key
-	59,  // 79: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
-	1,   // 80: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	147, // 81: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
-	65,  // 82: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
-	2,   // 83: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
-	2,   // 84: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
-	2,   // 85: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
-	2,   // 86: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
-	80,  // 87: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
-	2,   // 88: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
-	1,   // 89: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
-	83,  // 90: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
-	2,   // 91: starling.v1.TopResponse.view:type_name -> starling.v1.View
-	123, // 92: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
-	84,  // 93: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
-	1,   // 94: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
-	88,  // 95: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	148, // 96: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
-	2,   // 97: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
-	1,   // 98: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
-	1,   // 99: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
-	1,   // 100: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	149, // 101: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
-	89,  // 102: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
-	92,  // 103: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
-	83,  // 104: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
-	56,  // 105: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
-	88,  // 106: starling.v1.Measurements.history:type_name -> starling.v1.Series
-	1,   // 107: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
-	1,   // 108: starling.v1.Finding.object:type_name -> starling.v1.Key
-	150, // 109: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
-	96,  // 110: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
-	94,  // 111: starling.v1.Observations.findings:type_name -> starling.v1.Finding
-	94,  // 112: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
-	2,   // 113: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	151, // 114: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
-	2,   // 115: starling.v1.DebugResponse.view:type_name -> starling.v1.View
-	101, // 116: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
-	1,   // 117: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	152, // 118: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	153, // 119: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	154, // 120: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
-	104, // 121: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	155, // 122: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
-	2,   // 123: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
-	2,   // 124: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	156, // 125: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
-	1,   // 126: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
-	1,   // 127: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
-	2,   // 128: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
-	1,   // 129: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
-	123, // 130: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
-	2,   // 131: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
-	1,   // 132: starling.v1.VolumeData.key:type_name -> starling.v1.Key
-	1,   // 133: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
-	1,   // 134: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
-	1,   // 135: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
-	1,   // 136: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
-	129, // 137: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
-	130, // 138: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
-	130, // 139: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
-	134, // 140: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
-	2,   // 141: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
-	130, // 142: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
-	134, // 143: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
-	2,   // 144: starling.v1.UsersResponse.view:type_name -> starling.v1.View
-	2,   // 145: starling.v1.CanResponse.view:type_name -> starling.v1.View
-	113, // 146: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
-	5,   // 147: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
-	5,   // 148: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
-	16,  // 149: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
-	20,  // 150: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
-	21,  // 151: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
-	23,  // 152: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
-	29,  // 153: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
-	33,  // 154: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
-	43,  // 155: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
-	46,  // 156: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
-	48,  // 157: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
-	49,  // 158: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
-	55,  // 159: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
-	57,  // 160: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
-	60,  // 161: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
-	63,  // 162: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
-	64,  // 163: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
-	67,  // 164: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
-	69,  // 165: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
-	71,  // 166: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
-	73,  // 167: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
-	131, // 168: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
-	132, // 169: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
-	135, // 170: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
-	137, // 171: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
-	75,  // 172: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
-	79,  // 173: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
-	76,  // 174: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
-	78,  // 175: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
-	82,  // 176: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
-	86,  // 177: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
-	90,  // 178: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
-	37,  // 179: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
-	40,  // 180: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
-	93,  // 181: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
-	95,  // 182: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
-	139, // 183: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	12,  // 184: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	108, // 185: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	106, // 186: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	100, // 187: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	103, // 188: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	75,  // 189: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	110, // 190: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	111, // 191: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	114, // 192: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	115, // 193: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	117, // 194: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	119, // 195: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	121, // 196: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	75,  // 197: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	127, // 198: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	123, // 199: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	124, // 200: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	98,  // 201: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 202: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 203: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 204: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 205: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	22,  // 206: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	26,  // 207: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	30,  // 208: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	35,  // 209: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	45,  // 210: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	47,  // 211: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	28,  // 212: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	50,  // 213: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	56,  // 214: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	62,  // 215: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	60,  // 216: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	63,  // 217: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	66,  // 218: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	68,  // 219: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	70,  // 220: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	72,  // 221: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	74,  // 222: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	133, // 223: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	133, // 224: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	136, // 225: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	138, // 226: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	81,  // 227: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	81,  // 228: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	77,  // 229: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	81,  // 230: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	85,  // 231: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	87,  // 232: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	91,  // 233: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	38,  // 234: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	41,  // 235: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	97,  // 236: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	96,  // 237: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	140, // 238: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	15,  // 239: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	109, // 240: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	107, // 241: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	102, // 242: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	105, // 243: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	110, // 244: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	75,  // 245: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	112, // 246: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	75,  // 247: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	116, // 248: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	118, // 249: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	120, // 250: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	122, // 251: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	75,  // 252: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	128, // 253: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	126, // 254: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	125, // 255: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	99,  // 256: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	202, // [202:257] is the sub-list for method output_type
-	147, // [147:202] is the sub-list for method input_type
-	147, // [147:147] is the sub-list for extension type_name
-	147, // [147:147] is the sub-list for extension extendee
-	0,   // [0:147] is the sub-list for field type_name
+	54,  // 44: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
+	32,  // 45: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
+	145, // 46: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	1,   // 47: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
+	27,  // 48: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
+	34,  // 49: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
+	2,   // 50: starling.v1.WhyResponse.view:type_name -> starling.v1.View
+	36,  // 51: starling.v1.WhyResponse.beside:type_name -> starling.v1.Fault
+	94,  // 52: starling.v1.WhyResponse.findings:type_name -> starling.v1.Finding
+	94,  // 53: starling.v1.WhyResponse.cause:type_name -> starling.v1.Finding
+	39,  // 54: starling.v1.TunnelsResponse.tunnels:type_name -> starling.v1.Tunnel
+	42,  // 55: starling.v1.RoundTripsResponse.trips:type_name -> starling.v1.RoundTrip
+	2,   // 56: starling.v1.RoundTripsResponse.view:type_name -> starling.v1.View
+	1,   // 57: starling.v1.HistoryRequest.key:type_name -> starling.v1.Key
+	1,   // 58: starling.v1.HistoryEntry.key:type_name -> starling.v1.Key
+	9,   // 59: starling.v1.HistoryEntry.diff:type_name -> starling.v1.FieldDiff
+	1,   // 60: starling.v1.HistoryEntry.snapshots:type_name -> starling.v1.Key
+	44,  // 61: starling.v1.HistoryResponse.entries:type_name -> starling.v1.HistoryEntry
+	2,   // 62: starling.v1.HistoryResponse.view:type_name -> starling.v1.View
+	1,   // 63: starling.v1.EventsRequest.key:type_name -> starling.v1.Key
+	1,   // 64: starling.v1.Event.key:type_name -> starling.v1.Key
+	51,  // 65: starling.v1.OverviewResponse.objects:type_name -> starling.v1.Summary
+	54,  // 66: starling.v1.OverviewResponse.problems:type_name -> starling.v1.Problem
+	65,  // 67: starling.v1.OverviewResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 68: starling.v1.OverviewResponse.view:type_name -> starling.v1.View
+	24,  // 69: starling.v1.Summary.object:type_name -> starling.v1.Object
+	52,  // 70: starling.v1.Summary.pods:type_name -> starling.v1.PodGroup
+	53,  // 71: starling.v1.PodGroup.first:type_name -> starling.v1.GroupedPod
+	94,  // 72: starling.v1.Problem.finding:type_name -> starling.v1.Finding
+	54,  // 73: starling.v1.Problem.effects:type_name -> starling.v1.Problem
+	1,   // 74: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
+	146, // 75: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	58,  // 76: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
+	61,  // 77: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
+	1,   // 78: starling.v1.ExecStart.key:type_name -> starling.v1.Key
+	61,  // 79: starling.v1.ExecStart.size:type_name -> starling.v1.TerminalSize
+	1,   // 80: starling.v1.CopyStart.key:type_name -> starling.v1.Key
+	59,  // 81: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
+	1,   // 82: starling.v1.ForwardData.key:type_name -> starling.v1.Key
+	147, // 83: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	65,  // 84: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
+	2,   // 85: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
+	2,   // 86: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
+	2,   // 87: starling.v1.DemoteMachineResponse.view:type_name -> starling.v1.View
+	2,   // 88: starling.v1.ResetQuorumResponse.view:type_name -> starling.v1.View
+	80,  // 89: starling.v1.ImagesResponse.images:type_name -> starling.v1.Image
+	2,   // 90: starling.v1.ImagesResponse.view:type_name -> starling.v1.View
+	1,   // 91: starling.v1.ContainerUsage.key:type_name -> starling.v1.Key
+	83,  // 92: starling.v1.TopResponse.containers:type_name -> starling.v1.ContainerUsage
+	2,   // 93: starling.v1.TopResponse.view:type_name -> starling.v1.View
+	123, // 94: starling.v1.TopResponse.volumes:type_name -> starling.v1.VolumeData
+	84,  // 95: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
+	1,   // 96: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
+	88,  // 97: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
+	148, // 98: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	2,   // 99: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
+	1,   // 100: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
+	1,   // 101: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
+	1,   // 102: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
+	149, // 103: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	89,  // 104: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
+	92,  // 105: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
+	83,  // 106: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
+	56,  // 107: starling.v1.Measurements.accesses:type_name -> starling.v1.LogLine
+	88,  // 108: starling.v1.Measurements.history:type_name -> starling.v1.Series
+	1,   // 109: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
+	1,   // 110: starling.v1.Finding.object:type_name -> starling.v1.Key
+	150, // 111: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	96,  // 112: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
+	1,   // 113: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
+	94,  // 114: starling.v1.Observations.findings:type_name -> starling.v1.Finding
+	94,  // 115: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
+	2,   // 116: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
+	151, // 117: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	2,   // 118: starling.v1.DebugResponse.view:type_name -> starling.v1.View
+	101, // 119: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
+	1,   // 120: starling.v1.StepCall.key:type_name -> starling.v1.Key
+	152, // 121: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	153, // 122: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	154, // 123: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	104, // 124: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
+	155, // 125: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	2,   // 126: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
+	2,   // 127: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
+	156, // 128: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	1,   // 129: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
+	1,   // 130: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
+	2,   // 131: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
+	1,   // 132: starling.v1.ExportSecretRequest.key:type_name -> starling.v1.Key
+	123, // 133: starling.v1.VolumesResponse.data:type_name -> starling.v1.VolumeData
+	2,   // 134: starling.v1.VolumesResponse.view:type_name -> starling.v1.View
+	1,   // 135: starling.v1.VolumeData.key:type_name -> starling.v1.Key
+	1,   // 136: starling.v1.TakeSnapshotRequest.key:type_name -> starling.v1.Key
+	1,   // 137: starling.v1.VolumeSnapshot.key:type_name -> starling.v1.Key
+	1,   // 138: starling.v1.BackupsRequest.key:type_name -> starling.v1.Key
+	1,   // 139: starling.v1.BackupsRequest.into:type_name -> starling.v1.Key
+	129, // 140: starling.v1.BackupsResponse.backups:type_name -> starling.v1.VolumeBackup
+	130, // 141: starling.v1.ChangeUserRequest.add_roles:type_name -> starling.v1.UserRole
+	130, // 142: starling.v1.ChangeUserRequest.drop_roles:type_name -> starling.v1.UserRole
+	134, // 143: starling.v1.ChangeUserResponse.user:type_name -> starling.v1.UserInfo
+	2,   // 144: starling.v1.ChangeUserResponse.view:type_name -> starling.v1.View
+	130, // 145: starling.v1.UserInfo.roles:type_name -> starling.v1.UserRole
+	134, // 146: starling.v1.UsersResponse.users:type_name -> starling.v1.UserInfo
+	2,   // 147: starling.v1.UsersResponse.view:type_name -> starling.v1.View
+	2,   // 148: starling.v1.CanResponse.view:type_name -> starling.v1.View
+	113, // 149: starling.v1.HealthResponse.ChecksEntry.value:type_name -> starling.v1.Check
+	5,   // 150: starling.v1.Starling.Apply:input_type -> starling.v1.ApplyRequest
+	5,   // 151: starling.v1.Starling.Plan:input_type -> starling.v1.ApplyRequest
+	16,  // 152: starling.v1.Starling.PlanLoss:input_type -> starling.v1.PlanLossRequest
+	20,  // 153: starling.v1.Starling.Rollback:input_type -> starling.v1.RollbackRequest
+	21,  // 154: starling.v1.Starling.RollbackWithData:input_type -> starling.v1.RollbackWithDataRequest
+	23,  // 155: starling.v1.Starling.Get:input_type -> starling.v1.GetRequest
+	29,  // 156: starling.v1.Starling.Status:input_type -> starling.v1.StatusRequest
+	33,  // 157: starling.v1.Starling.Why:input_type -> starling.v1.WhyRequest
+	43,  // 158: starling.v1.Starling.History:input_type -> starling.v1.HistoryRequest
+	46,  // 159: starling.v1.Starling.Events:input_type -> starling.v1.EventsRequest
+	48,  // 160: starling.v1.Starling.Watch:input_type -> starling.v1.WatchRequest
+	49,  // 161: starling.v1.Starling.Overview:input_type -> starling.v1.OverviewRequest
+	55,  // 162: starling.v1.Starling.Logs:input_type -> starling.v1.LogsRequest
+	57,  // 163: starling.v1.Starling.Exec:input_type -> starling.v1.ExecInput
+	60,  // 164: starling.v1.Starling.Copy:input_type -> starling.v1.CopyData
+	63,  // 165: starling.v1.Starling.Forward:input_type -> starling.v1.ForwardData
+	64,  // 166: starling.v1.Starling.Machines:input_type -> starling.v1.MachinesRequest
+	67,  // 167: starling.v1.Starling.Invite:input_type -> starling.v1.InviteRequest
+	69,  // 168: starling.v1.Starling.RemoveMachine:input_type -> starling.v1.RemoveMachineRequest
+	71,  // 169: starling.v1.Starling.DemoteMachine:input_type -> starling.v1.DemoteMachineRequest
+	73,  // 170: starling.v1.Starling.ResetQuorum:input_type -> starling.v1.ResetQuorumRequest
+	131, // 171: starling.v1.Starling.EnableUsers:input_type -> starling.v1.EnableUsersRequest
+	132, // 172: starling.v1.Starling.ChangeUser:input_type -> starling.v1.ChangeUserRequest
+	135, // 173: starling.v1.Starling.Users:input_type -> starling.v1.UsersRequest
+	137, // 174: starling.v1.Starling.Can:input_type -> starling.v1.CanRequest
+	75,  // 175: starling.v1.Starling.LoadImage:input_type -> starling.v1.Chunk
+	79,  // 176: starling.v1.Starling.Images:input_type -> starling.v1.ImagesRequest
+	76,  // 177: starling.v1.Starling.ExportImage:input_type -> starling.v1.ExportImageRequest
+	78,  // 178: starling.v1.Starling.RemoveImages:input_type -> starling.v1.RemoveImagesRequest
+	82,  // 179: starling.v1.Starling.Top:input_type -> starling.v1.TopRequest
+	86,  // 180: starling.v1.Starling.Series:input_type -> starling.v1.SeriesRequest
+	90,  // 181: starling.v1.Starling.Measure:input_type -> starling.v1.MeasureRequest
+	37,  // 182: starling.v1.Starling.Tunnels:input_type -> starling.v1.TunnelsRequest
+	40,  // 183: starling.v1.Starling.RoundTrips:input_type -> starling.v1.RoundTripsRequest
+	93,  // 184: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
+	95,  // 185: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
+	139, // 186: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
+	12,  // 187: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	108, // 188: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	106, // 189: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	100, // 190: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	103, // 191: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	75,  // 192: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	110, // 193: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	111, // 194: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	114, // 195: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	115, // 196: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	117, // 197: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	119, // 198: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	121, // 199: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	75,  // 200: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	127, // 201: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	123, // 202: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	124, // 203: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	98,  // 204: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 205: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 206: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 207: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 208: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	22,  // 209: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	26,  // 210: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	30,  // 211: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	35,  // 212: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	45,  // 213: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	47,  // 214: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	28,  // 215: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	50,  // 216: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	56,  // 217: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	62,  // 218: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	60,  // 219: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	63,  // 220: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	66,  // 221: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	68,  // 222: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	70,  // 223: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	72,  // 224: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	74,  // 225: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	133, // 226: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	133, // 227: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	136, // 228: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	138, // 229: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	81,  // 230: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	81,  // 231: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	77,  // 232: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	81,  // 233: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	85,  // 234: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	87,  // 235: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	91,  // 236: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	38,  // 237: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	41,  // 238: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	97,  // 239: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	96,  // 240: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	140, // 241: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	15,  // 242: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	109, // 243: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	107, // 244: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	102, // 245: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	105, // 246: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	110, // 247: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	75,  // 248: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	112, // 249: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	75,  // 250: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	116, // 251: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	118, // 252: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	120, // 253: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	122, // 254: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	75,  // 255: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	128, // 256: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	126, // 257: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	125, // 258: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	99,  // 259: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	205, // [205:260] is the sub-list for method output_type
+	150, // [150:205] is the sub-list for method input_type
+	150, // [150:150] is the sub-list for extension type_name
+	150, // [150:150] is the sub-list for extension extendee
+	0,   // [0:150] is the sub-list for field type_name
 }
 
 func init() { file_starling_proto_init() }
