@@ -98,8 +98,9 @@ soak: ## Kill and cut apart peers while people write, and rot a peer's disk, ROU
 	STARLING_STORE_KILLS=$(ROUNDS) STARLING_STORE_FLIPS=$(ROUNDS) STARLING_STORE_POWER=$(ROUNDS) STARLING_STORE_CUTS=$(ROUNDS) \
 	  go test -count=1 -timeout 0 -v -tags system -run 'TestKilledWriterLosesNothing|TestBitFlips|TestPowerLossLosesNothing|TestTruncatedFiles' ./store
 
-generate: ## Generate code from api/v1/starling.proto, and compile the programs in C
+generate: ## Generate code from api/v1/starling.proto and the rules of diagnosis, and compile the programs in C
 	go run ./internal/dev/gen
+	go test ./internal/diagnose/explain -rewrite
 
 clean: ## Remove what was built
 	rm -rf bin dist

@@ -30,7 +30,7 @@ const (
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: []finding.Doc{
+		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
 			{Code: allowUnused, Means: "No pod has the labels of one end of the Allow, so it permits or limits nothing."},
 			{Code: allowWrongPort, Means: "The pods that the Allow leads to declare ports, but none of those that it permits."},
 			{Code: allowBypassed, Means: "A pod under the Allow has its machine's network or additional interfaces, which no Allow covers."},
@@ -38,7 +38,7 @@ func explainer() lifecycle.Explainer {
 			{Code: NotAllowed, Means: "No Allow permits the connections of a site, of a host port, or to a required object."},
 			{Code: ConnectionRefused, Means: "The Allows have refused a pod's connection in the last 2 minutes. Both ends have the finding, " +
 				"if both are pods."},
-		},
+		}),
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			return slices.Concat(unused(s, of), wrongPorts(s, of.Object), bypasses(s, of.Object), covered(s, of.Object))
 		},

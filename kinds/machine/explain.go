@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
@@ -29,7 +30,7 @@ const upgradePaused = "UpgradePaused"
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: append([]finding.Doc{
+		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
 			{Code: api.ClockSkew, Means: "The machine's clock is more than 30 seconds from those of most machines."},
 			{Code: api.DiskFailed, Means: "The machine can't write, so it has withdrawn from the cluster."},
 			{Code: api.DiskFull, Means: "A disk of the machine is nearly full, so it takes no new pods."},
@@ -42,7 +43,7 @@ func explainer() lifecycle.Explainer {
 			{Code: LinkOneWay, Means: "The machine can't dial another, which calls back instead."},
 			{Code: LinkWithoutUDP, Means: "The machine's probes don't arrive at another by UDP, so they use the connection."},
 			{Code: LinkWithoutTunnel, Means: "Another machine is behind a NAT and has no tunnel to this one, so their pods can't reach each other."},
-		}, resolverDocs...),
+		}, resolverDocs),
 		Findings: findings, Cause: cause, Describe: describe,
 		Phase: func(of lifecycle.Subject) string {
 			if of.Eval.Goal == api.TargetDrained && of.Eval.Verdict != lifecycle.Converged {

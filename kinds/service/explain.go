@@ -32,7 +32,7 @@ const (
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: append([]finding.Doc{
+		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
 			{Code: noPodSelected, Means: "No pod of the namespace has the labels that the service selects."},
 			{Code: noReadyPod, Means: "The service selects pods, but none of them is ready."},
 			{Code: podsNotReady, Means: "Some of the service's pods have failed or are blocked."},
@@ -40,7 +40,7 @@ func explainer() lifecycle.Explainer {
 			{Code: targetMismatch, Means: "A port has the name of one port of the pods, and leads to another. Only `why` shows that."},
 			{Code: TargetClosed, Means: "A ready pod does not listen on a port that the service leads to. It is critical if none listens on any."},
 			{Code: NoSuchPort, Means: "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding."},
-		}, clientDocs...),
+		}, clientDocs),
 		Observed: true, Findings: findings, Affects: affects, Describe: describe,
 		Cause: func(s *lifecycle.Scene, of lifecycle.Subject, _ lifecycle.StepState, f finding.Finding) finding.Finding {
 			return WithHolders(s, of.Object, f)

@@ -39,7 +39,7 @@ func All() api.Key { return api.Key{Kind: table.Name} }
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: slices.Concat([]finding.Doc{
+		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
 			{Code: CertificateExpired, Means: "The site's certificate has expired, or is not valid yet."},
 			{Code: CertificateExpiring, Means: "The certificate expires within 14 days, and less than a quarter of its life is left."},
 			{Code: CertificateWrong, Means: "The certificate does not cover a host of the site, or can't be read."},

@@ -24,7 +24,7 @@ const (
 
 func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: []finding.Doc{
+		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
 			almostFullDoc, contentsDoc,
 			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
@@ -34,7 +34,7 @@ func explainer(pods Pods) lifecycle.Explainer {
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},
 			{Code: volumeKept, Means: "The volume has outlived its pod, as after a scale-down. Only `why` shows that."},
 			{Code: volumeHeldUp, Means: "A volume that the object uses or moves with is not ready, or its copy or backup fails."},
-		},
+		}),
 		Findings: findings, Describe: describeUse, Serves: serves,
 		Cause: func(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 			return cause(s, pods, of, step, f)

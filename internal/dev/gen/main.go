@@ -16,18 +16,29 @@ const protoDir = "api/v1"
 
 func main() {
 	root := flag.String("root", ".", "the module's root `directory`")
+	onlyRules := flag.Bool("rules", false, "only list the rules of diagnosis")
 	flag.Parse()
-	err := generate(*root, filepath.Join(*root, protoDir))
-	for _, object := range objects {
-		err = errors.Join(err, compile(*root, filepath.Join(*root, programs, object)))
-	}
-	for file := range reapers {
-		err = errors.Join(err, compileReaper(*root, filepath.Join(*root, reaperDir, file)))
+
+	err := writeRules(*root)
+	if !*onlyRules {
+		err = errors.Join(err, compileAll(*root))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gen:", err)
 		os.Exit(1)
 	}
+}
+
+// compileAll compiles the wire API and the programs in C.
+func compileAll(root string) error {
+	err := generate(root, filepath.Join(root, protoDir))
+	for _, object := range objects {
+		err = errors.Join(err, compile(root, filepath.Join(root, programs, object)))
+	}
+	for file := range reapers {
+		err = errors.Join(err, compileReaper(root, filepath.Join(root, reaperDir, file)))
+	}
+	return err
 }
 
 // generate writes the wire API's code below out.

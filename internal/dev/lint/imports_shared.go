@@ -17,6 +17,7 @@ func diagnoseRules() []Rule {
 		}},
 		{Of: "internal/diagnose/facts", Libraries: system, Own: []string{
 			"api", "api/v1", "crdt", "gossip", "host", "identity", "internal/data/shares", "internal/diagnose/checks",
+			"internal/diagnose/rules/...",
 			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/machine/apparmor",
 			"internal/machine/memory", "internal/machine/standby", "internal/telemetry/usage", "kinds/machine", "kinds/pod",
 			"kinds/volume", "lifecycle", "netstack", "netstack/linux", "netstack/linux/firewall", "netstack/policy", "netstack/service",
@@ -30,6 +31,12 @@ func diagnoseRules() []Rule {
 		{Of: "internal/diagnose/mask", Own: []string{"api", "crdt", "kinds/pod", "kinds/secret", "peer", "peer/engine"}},
 		{Of: "internal/diagnose/observe", Libraries: wire, Own: []string{
 			"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/spec/wire", "kinds",
+		}},
+		{Of: "internal/diagnose/rules/rulestest", Libraries: []string{"github.com/cockroachdb/datadriven", "go.yaml.in/yaml/v4"}, Own: []string{
+			"internal/diagnose/finding", "internal/diagnose/rules",
+		}},
+		{Of: "internal/diagnose/rules/...", Own: []string{
+			"api", "internal/base/lazy", "internal/diagnose/finding", "internal/diagnose/rules/...", "kinds/...",
 		}},
 		{Of: "internal/diagnose/tunnels", Own: []string{"api", "api/v1", "internal/diagnose/finding", "internal/machine/sources", "peer"}},
 		{Of: "internal/diagnose/zones", Own: []string{

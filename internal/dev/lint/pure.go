@@ -15,7 +15,7 @@ func Pure() []string {
 		"api", "host", "kinds/...", "crdt/...", "identity/...", "lifecycle/...", "sched/...", "quorum/...", "rules/...", "peer/...",
 		"internal/spec/admit", "internal/auth/audit", "internal/diagnose/explain", "internal/diagnose/finding", "internal/base/queue",
 		"internal/base/retry", "internal/base/secretname", "volumes/record", "volumes/volumetest",
-		"internal/diagnose/alerting/decide", "netstack", "netstack/xlat", "netstack/dns64",
+		"internal/diagnose/alerting/decide", "internal/diagnose/rules/...", "netstack", "netstack/xlat", "netstack/dns64",
 	}
 }
 

@@ -72,3 +72,27 @@ func General() []Doc {
 		{TwinInDefault, "A namesake was created in the namespace default in the last hour, as by a file that lacks its namespace."},
 	}
 }
+
+// Retired documents codes that no finding has any more. They stay valid in specs. instead says where their faults show now.
+func Retired(instead string, codes ...string) (docs []Doc) {
+	for _, code := range codes {
+		docs = append(docs, Doc{code, "No longer reported. " + instead})
+	}
+	return docs
+}
+
+// ruleDoc documents the code of a rule, for a kind.
+type ruleDoc struct {
+	kind string
+	Doc
+}
+
+// OfRules documents the codes that the rules of machines declare for a kind.
+func OfRules(kind string) (docs []Doc) {
+	for _, d := range ruleDocs {
+		if d.kind == kind {
+			docs = append(docs, d.Doc)
+		}
+	}
+	return docs
+}

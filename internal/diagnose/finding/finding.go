@@ -41,17 +41,27 @@ type Finding struct {
 	// Code is for programs, and never changes. It is that of a [Doc], or an error code of package api.
 	Code     string
 	Severity Severity
+	Layer    Layer
+	// Symptom says how a harm shows, if its cause may be another finding. Explains holds the symptoms that this finding can cause, at its
+	// object and at those that depend on it.
+	Symptom, Explains Symptoms
 	// Machine is where the problem is, or "".
 	Machine string
 	// Since is when the problem began, or was first observed; zero if that is unknown.
 	Since time.Time
 	// Observed is when a machine last saw the problem; zero if it follows from the replicated state.
 	Observed time.Time
-	// Figures holds the values that the sentence names, for programs.
+	Details
+	// Figures holds further values for the programs of users. No decision reads them.
 	Figures map[string]string
-	// Sentence describes the problem, and names the object.
+	// Sentence describes the problem, and names the object. Its first clause, up to a semicolon or the end of the line, states the
+	// problem in at most about 100 characters. No decision reads it.
 	Sentence string
-	Remedy   Remedy
+	// Topic names the part of a machine that `peer doctor` lists the finding under, if that is neither its Check nor its Object.
+	Topic string
+	// Effect says in a few words how a harm affects its object, as in "requests to site/shop fail". It follows the cause in a headline.
+	Effect string
+	Remedy Remedy
 
 	// Because is another object that is at fault, or zero. If that is held up or was deleted, its explanation continues the
 	// sentence, and its remedy replaces this one.
@@ -74,6 +84,7 @@ type Finding struct {
 type Remedy struct {
 	Text    string // whole sentences, or ""
 	Command string // the command that Text recommends first, or ""
+	Fix     string // shell commands for `peer doctor --fix`, one per line, or ""
 }
 
 // Advise returns a remedy without a command.
@@ -133,12 +144,14 @@ const (
 
 // Hint returns a notice that only `why` shows. It suits a setting that is valid, and may not have the intended effect.
 func Hint(code, sentence string, remedy Remedy) Finding {
-	return Finding{Code: code, Severity: Notice, Figures: map[string]string{FigureEvidence: ForWhy}, Sentence: sentence, Remedy: remedy}
+	return Finding{
+		Code: code, Severity: Notice, Layer: Evidence, Figures: map[string]string{FigureEvidence: ForWhy}, Sentence: sentence, Remedy: remedy,
+	}
 }
 
 // Confirmed returns evidence as a finding that answers show.
 func (f Finding) Confirmed() Finding {
-	f.Figures = maps.Clone(f.Figures)
+	f.Layer, f.Figures = Harm, maps.Clone(f.Figures)
 	delete(f.Figures, FigureEvidence)
 	return f
 }

@@ -1,6 +1,8 @@
 package observe
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -20,6 +22,7 @@ func Decode(f *apiv1.Finding) finding.Finding {
 		Object: key, Code: f.GetCode(), Severity: finding.ParseSeverity(f.GetSeverity()), Machine: f.GetMachine(), Figures: f.GetFigures(),
 		Since: timeOf(f.GetSinceMs()), Observed: timeOf(f.GetObservedMs()), Remedy: finding.Remedy{Command: f.GetCommand()},
 	}
+	out.DecodeFigures()
 
 	out.Sentence = fmt.Sprintf("%s on %s: %s", f.GetWhat(), f.GetMachine(), f.GetRule())
 	if f.GetWhat() == key.String() {
@@ -42,9 +45,9 @@ func Decode(f *apiv1.Finding) finding.Finding {
 // Encode returns a finding in the form of the API.
 func Encode(f finding.Finding) *apiv1.Finding {
 	return &apiv1.Finding{
-		What: f.Object.String(), Rule: f.Sentence, Remedy: f.Remedy.Text, Command: f.Remedy.Command,
+		What: f.Object.String(), Rule: f.Sentence, Remedy: f.Remedy.Text, Command: f.Remedy.Command, Fix: f.Remedy.Fix,
 		Object: wire.KeyTo(f.Object),
-		Code:   f.Code, Severity: f.Severity.String(), Machine: f.Machine, Figures: f.Figures,
+		Code:   f.Code, Severity: f.Severity.String(), Machine: f.Machine, Figures: f.EncodeFigures(),
 		SinceMs: millis(f.Since), ObservedMs: millis(f.Observed),
 	}
 }
@@ -56,6 +59,28 @@ func ForDoctor(f finding.Finding) *apiv1.Finding {
 		out.Remedy = strings.ToLower(text[:1]) + text[1:]
 	}
 	return out
+}
+
+// NewCheck returns a check that runs rules. Their sentences don't name the object. A finding without an object is about this machine,
+// and one without a code is a [finding.MachineCheck].
+func NewCheck(name string, every time.Duration, run func(context.Context) ([]finding.Finding, error)) Check {
+	return Check{Name: name, Every: every, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
+		list, err := run(ctx)
+		return Report(list), err
+	}}
+}
+
+// Report returns the findings of rules in the form of [Check.Run].
+func Report(list []finding.Finding) (report []*apiv1.Finding) {
+	for _, f := range list {
+		out := ForDoctor(f)
+		out.What, out.Code = cmp.Or(f.Topic, f.Check, out.What), cmp.Or(f.Code, finding.MachineCheck)
+		if f.Object.Kind == "" {
+			out.Object = nil
+		}
+		report = append(report, out)
+	}
+	return report
 }
 
 func timeOf(ms int64) time.Time {

@@ -1,0 +1,19 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"testing"
+)
+
+func TestTheListsOfRulesAreCurrent(t *testing.T) {
+	files, err := listRules("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range files {
+		if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s is out of date (%v); run go run ./internal/dev/gen -rules", file, err)
+		}
+	}
+}
