@@ -202,7 +202,7 @@ func (c *cluster) awaitAnswerOf(t *testing.T, n int, key string, pattern *regexp
 	var a answer
 	deadline := time.Now().Add(patience)
 	until(t, "the true cause", func() bool {
-		a = c.ask(t, n, "", "why", key)
+		a = c.ask(t, n, "", "why", key, "--details")
 		if time.Now().After(deadline.Add(-time.Second)) {
 			t.Fatalf("why %s at m%d does not match\n%s\nbut says %v", key, n, pattern, a)
 		}

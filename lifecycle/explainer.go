@@ -22,9 +22,13 @@ type Explainer struct {
 	Supports func(*Scene, Subject) []Support
 	// Cause refines the general explanation of the step that holds up an object.
 	Cause func(s *Scene, of Subject, step StepState, general finding.Finding) finding.Finding
+	// Effect completes the cause that holds up an object with its consequences for that. The cause may lie with a child.
+	Effect func(s *Scene, of Subject, cause finding.Finding) finding.Finding
 	// Describe summarizes a converged object in a few clauses.
 	Describe func(*Scene, Subject) []string
 	// LeadsTo reports whether an object with some fields passes requests to another one of its namespace.
+	//
+	// Deprecated: Nothing calls it.
 	LeadsTo func(s *Scene, f api.Fields, to api.Key) bool
 	// Remains is a clause that says what outlasts the deletion of an object, if that may surprise people.
 	Remains string

@@ -125,6 +125,10 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 			state.Findings, state.Severity = present.Findings(found), finding.Worst(found).String()
 			out.Objects = append(out.Objects, state)
 		}
+		if key.Kind == "" && key.Name == "" && !s.forMachines {
+			isRemark := func(p explain.Problem) bool { return p.Severity < finding.Warning && !p.Intended }
+			out.Problems = present.Problems(c, slices.DeleteFunc(explain.Problems(e, list), isRemark))
+		}
 		if key.Name != "" && len(out.Objects) == 0 {
 			return inspect.NoSuch(c, key)
 		}

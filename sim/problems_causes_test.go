@@ -19,11 +19,11 @@ func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {
 	s.runFor(time.Minute)
 	at := s.machines[1]
 
-	problem := func(cause, behind string, others ...finding.Finding) string {
+	problem := func(symptom finding.Symptoms, behind string, others ...finding.Finding) string {
 		observed := []finding.Finding{{
 			Object: keyOf(t, "site/shop"), Machine: "m1", Code: site.ServerErrors, Severity: finding.Critical, Sentence: "requests fail",
-			Figures: map[string]string{finding.FigureVague: "true", finding.FigureCause: cause, finding.FigureBehind: behind},
-			Remedy:  finding.Run("Look at %s.", "peer logs"),
+			Symptom: symptom, Details: finding.Details{Backends: strings.Fields(behind)},
+			Remedy: finding.Run("Look at %s.", "peer logs"),
 		}}
 		for _, o := range at.core.Objects("Pod") {
 			owner, _, _ := strings.Cut(o.Key.Name, "-")
@@ -42,22 +42,22 @@ func TestAVagueProblemNamesTheCauseBehindIt(t *testing.T) {
 		}
 		return "no problem has the ID"
 	}
-	says(t, problem("5xx", "web"), "critical requests fail. Look at `peer logs`.")
+	says(t, problem(finding.Failing, "web"), "critical requests fail. Look at `peer logs`.")
 	for _, o := range at.core.Objects("Pod") {
 		unrelated := finding.Finding{
 			Object: o.Key, Machine: o.Fields.String("spec.require.node.hostname"), Code: "CPUThrottled", Severity: finding.Warning,
 			Observed: at.clock(), Sentence: "it is slow", Remedy: finding.Advise("Raise its limit."),
 		}
-		says(t, problem("5xx", "web", unrelated), "critical requests fail. Look at `peer logs`.")
+		says(t, problem(finding.Failing, "web", unrelated), "critical requests fail. Look at `peer logs`.")
 	}
 
 	s.machines[2].cutPower()
 	s.runFor(time.Minute)
-	says(t, problem("5xx", "web"), "critical requests fail; ", "uses deployment/api", "uses service/db", "m3, which has been silent",
+	says(t, problem(finding.Failing, "web"), "critical requests fail; ", "uses deployment/api", "uses service/db", "m3, which has been silent",
 		"Bring the machine back", "!peer logs")
-	says(t, problem("5xx", ""), "m3, which has been silent") // as an earlier release reports it
-	says(t, problem("5xx", "docs"), "critical requests fail. Look at `peer logs`.")
-	says(t, problem("unreachable", "web"), "critical requests fail. Look at `peer logs`.")
+	says(t, problem(finding.Failing, ""), "m3, which has been silent")
+	says(t, problem(finding.Failing, "docs"), "critical requests fail. Look at `peer logs`.")
+	says(t, problem(finding.Unreachable, "web"), "critical requests fail. Look at `peer logs`.")
 }
 
 func TestADeclaredDependencyIsALikelyCauseToo(t *testing.T) {
@@ -71,7 +71,7 @@ func TestADeclaredDependencyIsALikelyCauseToo(t *testing.T) {
 	at := s.machines[1]
 	e := explain.New(at.core, explain.Input{Now: at.clock(), Observed: []finding.Finding{{
 		Object: keyOf(t, "site/shop"), Machine: "m1", Code: site.ServerErrors, Severity: finding.Critical, Sentence: "requests fail",
-		Figures: map[string]string{finding.FigureVague: "true", finding.FigureCause: "5xx"},
+		Symptom: finding.Failing,
 	}}})
 	var sentences string
 	for _, p := range explain.Problems(e, at.core.List("")) {

@@ -62,10 +62,10 @@ func TestReportsOfMembersAddUpAndDisplaceNothing(t *testing.T) {
 	observation := func(code, machine string, pod api.Key) finding.Finding {
 		f := finding.Finding{
 			Object: keyOf(t, "service/front"), Code: code, Severity: finding.Warning, Machine: machine, Observed: at.clock(),
-			Sentence: fmt.Sprint(code, machine, pod), Figures: map[string]string{"pod": pod.String(), "open": "0"},
+			Sentence: fmt.Sprint(code, machine, pod), Details: finding.Details{Pod: pod.String()}, Explains: finding.Refused,
 		}
 		if machine == "member" {
-			f.Figures[finding.FigureCheck] = finding.Reported
+			f.Check = finding.Reported
 		}
 		return f
 	}

@@ -35,18 +35,6 @@ func TestWhyNamesTheLastEditOfWhatAnObjectUses(t *testing.T) {
 	says(t, lastEdit(), "changed spec.values.mode", "!hunter2")
 }
 
-func TestWhyFindsAChangeThatWentToTheDefaultNamespace(t *testing.T) {
-	s := newScenario(t, 3, settings+configured)
-	s.runFor(time.Minute)
-	s.apply(s.machines[0], strings.Replace(settings, "namespace: shop, ", "", 1))
-	s.runFor(time.Minute)
-	says(t, s.why(s.machines[1], "deployment/shop/web"), "notice TwinInDefault", "apply it with namespace: shop", "peer delete config/c")
-
-	s.apply(s.machines[0], strings.Replace(settings, "old", "new", 1))
-	s.runFor(time.Minute)
-	says(t, s.why(s.machines[1], "deployment/shop/web"), "!TwinInDefault")
-}
-
 func TestWhyDescribesWhatAnObjectDoes(t *testing.T) {
 	const more = `{kind: Deployment, name: db, spec: {replicas: 2, ` + mounting + "}}\n---\n" +
 		`{kind: Job, name: nightly, spec: {schedule: "0 2 * * *", ` + plain + "}}\n---\n" +
@@ -91,15 +79,6 @@ func TestWhyNamesAnEditThatUndidAnother(t *testing.T) {
 	says(t, a.LastEdit, "which undid the change of user:alice")
 }
 
-func TestWhyNamesAConfigThatNothingUses(t *testing.T) {
-	checkAnswers(t, map[string]whyCase{
-		"beside a deployment": {settings + strings.Replace(settings, "name: c,", "name: former,", 1) + configured, "deployment/shop/web",
-			[]string{"notice SourceUnused", "wrote config/shop/former", "!config/shop/c "}},
-		"of a project":  {web + "{kind: Config, name: compose-objects, spec: {}}", "deployment/web", []string{"!SourceUnused"}},
-		"of registries": {web + "{kind: Config, name: registries, spec: {}}", "deployment/web", []string{"!SourceUnused"}},
-	})
-}
-
 func TestWhyNamesTheDataOfADeploymentThatWasRenamed(t *testing.T) {
 	const db = `{kind: Deployment, name: db, spec: {volumes: {data: {type: directory}}, ` +
 		`containers: {app: {image: "localhost/hello:1", mounts: {data: {path: /data}}}}}}`
@@ -112,33 +91,4 @@ func TestWhyNamesTheDataOfADeploymentThatWasRenamed(t *testing.T) {
 	s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "deployment/db")})
 	s.runFor(time.Minute)
 	says(t, s.why(s.machines[1], "deployment/store"), "the data of the deleted deployment/db is in volume/db-0-data")
-}
-
-func TestAConfigThatRolledBackPodsUseIsNotUnused(t *testing.T) {
-	s := newScenario(t, 3, settings+configured)
-	s.runFor(time.Minute)
-	s.apply(s.machines[0], `{kind: Deployment, name: web, namespace: shop, spec: {containers: {app: {image: "localhost/missing:1"}}}}`)
-	s.runFor(20 * time.Minute)
-	says(t, s.why(s.machines[1], "deployment/shop/web"), "back at revision 1", "!SourceUnused")
-}
-
-func TestWhyNamesAStoppedWorkloadBesideOneWithProblems(t *testing.T) {
-	const others = `{kind: Deployment, name: broken, spec: {containers: {app: {image: "localhost/missing:1"}}}}` + "\n---\n" +
-		"{kind: Deployment, name: spare, spec: {replicas: 0, " + plain + "}}\n---\n{kind: Deployment, name: worker, spec: {" + plain + "}}"
-
-	for remedy, fields := range map[string]api.Fields{
-		"peer scale deployment/worker 1": {"spec.replicas": api.Int(0)},
-		"peer start deployment/worker":   {"lifecycle.target": api.Str(api.TargetStopped)},
-	} {
-		s := newScenario(t, 3, web+others)
-		at := s.machines[1]
-		s.runFor(time.Minute)
-		s.write(at, peer.Edit{Kind: peer.EditPatch, Key: keyOf(t, "deployment/worker"), Fields: fields})
-		s.runFor(time.Minute)
-
-		says(t, s.why(at, "deployment/broken"), "notice StoppedBeside: user:alice", remedy, "!spare", "!pod/worker")
-		for _, other := range []string{"deployment/web", "deployment/worker", "deployment/spare"} {
-			says(t, s.why(at, other), "!StoppedBeside")
-		}
-	}
 }

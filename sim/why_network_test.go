@@ -67,30 +67,13 @@ func TestWhyNamesAPoolThatNoMachineAnswersFor(t *testing.T) {
 	says(t, s.why(s.machines[0], "pool/named"), "!PoolUnanswered")
 }
 
-func TestASiteNamesTheFirewallBeforeItsEffect(t *testing.T) {
-	s := newScenario(t, 3, web+webSite)
-	s.runFor(time.Minute)
-	effect := finding.Finding{
-		Object: keyOf(t, "site/shop"), Machine: "m1", Code: "ConnectionsFail", Severity: finding.Warning, Sentence: "m1 can't connect",
-		Figures: map[string]string{"cause": "unreachable", "podMachine": "m3"},
-	}
-	cause := finding.Finding{
-		Object: keyOf(t, "machine/m3"), Machine: "m3", Code: finding.MachineCheck, Severity: finding.Critical, Sentence: "a firewall drops",
-	}
-
-	before, _, both := strings.Cut(s.why(s.machines[0], "site/shop", effect, cause), effect.Sentence)
-	if !both || !strings.Contains(before, cause.Sentence) {
-		t.Errorf("before the effect: %s", before)
-	}
-}
-
 func TestALinkThatWorksIsNamedOnlyForItsMachine(t *testing.T) {
 	s := newScenario(t, 3, web)
 	s.runFor(time.Minute)
 	at := s.hosts()[0]
 	carried := finding.Finding{
 		Object: keyOf(t, "machine/"+at.name), Machine: at.name, Code: "LinkCarried", Severity: finding.Notice, Sentence: "it is carried",
-		Figures: map[string]string{finding.FigureAdvice: "true"},
+		Details: finding.Details{Advice: true},
 	}
 
 	says(t, s.why(at, "machine/"+at.name, carried), carried.Sentence)
@@ -105,23 +88,20 @@ func TestAClientLearnsOfTheFirewallOnItsServersMachine(t *testing.T) {
 	}
 	unanswered := finding.Finding{
 		Object: keyOf(t, "pod/app"), Machine: "m1", Code: pod.ConnectionsUnanswered, Severity: finding.Warning, Sentence: "no answer",
-		Figures: map[string]string{finding.FigureUnreached: "m3"},
+		Details: finding.Details{Unreached: []string{"m3"}},
 	}
 
 	says(t, s.why(s.machines[1], "pod/app", firewall, unanswered), "no answer", "!drops UDP")
-	unanswered.Figures[finding.FigureUnreached] = "m2 m3"
+	unanswered.Unreached = []string{"m2", "m3"}
 	says(t, s.why(s.machines[1], "pod/app", firewall, unanswered), "notice MachineCheck: a rule drops UDP")
 
 	s.apply(s.machines[0], strings.Replace(web, "labels:", "require: {node.hostname: m2}, labels:", 1))
 	needs, impatient := lookedUp(t, "web.default", ""), complaint(t, "timed out")
-	says(t, s.why(s.machines[1], "pod/app", firewall, needs, impatient), "!drops UDP")
-	impatient.Severity, impatient.Figures[finding.FigureCause] = finding.Warning, "timeout"
+	says(t, s.why(s.machines[1], "pod/app", firewall, needs), "!drops UDP")
 	says(t, s.why(s.machines[1], "pod/app", firewall, needs, impatient), "drops UDP")
 
 	at, hidden := s.machines[1], func(key api.Key) bool { return key.Name != "app" && key.Kind != "Machine" }
 	in := explain.Input{Now: at.clock(), Observed: []finding.Finding{firewall, needs, impatient}, Hidden: hidden}
-	says(t, fmt.Sprint(explain.New(at.core, in).Findings(needs.Object)), "timed out", "!drops UDP")
-
-	s.apply(at, webService)
-	says(t, s.why(at, "pod/app", firewall, lookedUp(t, "front.default web.default", ""), impatient), "!drops UDP")
+	a, _ := explain.New(at.core, in).Why(needs.Object)
+	says(t, fmt.Sprint(a.Findings), "timed out", "!drops UDP")
 }

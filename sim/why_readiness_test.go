@@ -40,13 +40,11 @@ func TestWhyNamesTheLockThatKeepsAPodFromListening(t *testing.T) {
 	health := pod.Health{Generation: pod.Generation(o.Status(), "app"), Report: report}
 	at.post(engine.Probed{Key: o.Key, ID: o.ID, Container: "app", Health: health})
 	s.runFor(20 * time.Second)
-	says(t, s.why(at, "pod/p"), "still starting or uses another port", "!a lock")
+	says(t, s.why(at, "pod/p"), "!a lock")
 
 	lock := finding.Finding{
 		Object: o.Key, Machine: o.Status().String("status.machine"), Observed: at.clock(), Code: pod.AwaitsLock, Severity: finding.Notice,
-		Figures: map[string]string{finding.FigureEvidence: finding.ForWhy}, Sentence: "it waits for a lock", Remedy: finding.Advise("Free it."),
+		Layer: finding.Cause, Explains: finding.Slow, Sentence: "it waits for a lock", Remedy: finding.Advise("Free it."),
 	}
-	says(t, s.why(at, "pod/p", lock), "; it waits for a lock. Free it.")
-	s.runFor(2 * time.Minute)
-	says(t, s.why(at, "pod/p", lock), "!a lock")
+	says(t, s.why(at, "pod/p", lock), "the likely cause: it waits for a lock. Free it.")
 }

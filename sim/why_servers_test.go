@@ -8,7 +8,6 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/pod"
-	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/peer"
 )
 
@@ -17,14 +16,14 @@ const caller = "{kind: Pod, name: app, spec: {require: {node.hostname: m1}, " + 
 func lookedUp(t *testing.T, names, recent string) finding.Finding {
 	return finding.Finding{
 		Object: keyOf(t, "pod/app"), Machine: "m1", Code: pod.NamesUsed, Severity: finding.Notice, Sentence: "it has looked up names",
-		Figures: map[string]string{finding.FigureEvidence: "true", pod.FigureNames: names, pod.FigureRecent: recent},
+		Layer: finding.Fact, Details: finding.Details{Names: strings.Fields(names), RecentNames: strings.Fields(recent)},
 	}
 }
 
 func complaint(t *testing.T, line string) finding.Finding {
 	return finding.Finding{
 		Object: keyOf(t, "pod/app"), Machine: "m1", Code: pod.ErrorsInOutput, Severity: finding.Notice, Sentence: "it reports " + line,
-		Figures: map[string]string{"line": line, pod.FigureOngoing: "true"},
+		Layer: finding.Evidence, Details: finding.Details{Quote: line},
 	}
 }
 
@@ -43,8 +42,6 @@ func TestWhyFollowsAClientToTheServersThatItLookedUp(t *testing.T) {
 	says(t, s.why(at, "pod/app", once), "notice ServerAtFault: pod/app uses service/front", "scaled to 0")
 	refused := complaint(t, "connection refused")
 	says(t, s.why(at, "pod/app", once, refused), "notice ServerAtFault")
-	refused.Severity, refused.Figures[finding.FigureCause], refused.Remedy = finding.Warning, "refused", finding.Advise("Check the port.")
-	says(t, s.why(at, "pod/app", once, refused), "warning ServerAtFault", "!Check the port")
 
 	s.write(at, peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "deployment/web")})
 	s.runFor(time.Minute)
@@ -64,38 +61,6 @@ func TestWhyFollowsAClientThroughAnInternalSite(t *testing.T) {
 	s.write(at, peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "site/orders")})
 	s.runFor(time.Minute)
 	says(t, s.why(at, "pod/app", needs), "deleted site/orders")
-}
-
-func TestWhyOfAServerQuotesItsClients(t *testing.T) {
-	s := newScenario(t, 3, web+webService+caller)
-	s.runFor(time.Minute)
-	at, one, two := s.machines[1], lookedUp(t, "web.default", ""), lookedUp(t, "front.default web.default", "")
-
-	says(t, s.why(at, "deployment/web", one), "!ClientErrors")
-	says(t, s.why(at, "deployment/web", one, complaint(t, "OOM command not allowed")), "notice ClientErrors", "OOM command not allowed")
-	says(t, s.why(at, "deployment/web", two, complaint(t, "front: error")), "!ClientErrors")
-	says(t, s.why(at, "service/front", two, complaint(t, "front: error")), "notice ClientErrors")
-}
-
-func TestWhyLinksMissingPagesToAMountThatHidesFiles(t *testing.T) {
-	s := newScenario(t, 3, web+webSite)
-	s.runFor(time.Minute)
-	at := s.machines[1]
-	p := at.core.List("Pod")[0]
-	hides := finding.Finding{
-		Object: p.Object.Key, Machine: p.Kind.MachineOf(p.Object), Code: pod.MountHidesFiles, Severity: finding.Notice, Sentence: "it hides",
-		Figures: map[string]string{"path": "/srv"},
-	}
-	forbidden := finding.Finding{
-		Object: keyOf(t, "site/shop"), Code: site.RequestsRejected, Severity: finding.Notice, Sentence: "its pods answer 403",
-		Figures: map[string]string{"status": "403", "path": "/", site.FigurePersistent: "true"},
-	}
-
-	says(t, s.why(at, "site/shop", hides), "!warning")
-	says(t, s.why(at, "site/shop", forbidden), "!warning")
-	says(t, s.why(at, "site/shop", hides, forbidden), "warning RequestsRejected: its pods answer 403; it hides")
-	hides.Figures = map[string]string{"path": "/etc/nginx/conf.d"}
-	says(t, s.why(at, "site/shop", hides, forbidden), "!warning")
 }
 
 func TestWhyLeadsWithTheReasonForASilence(t *testing.T) {
@@ -130,24 +95,6 @@ func TestWhyOfARolloutWithoutRoomForItsSurge(t *testing.T) {
 	says(t, s.why(s.machines[1], "deployment/web"), "no machine fits", "!SurgeUnplaced")
 }
 
-func TestWhyNamesAServerThatAHangingPodWaitsFor(t *testing.T) {
-	s := newScenario(t, 3, web+webSite)
-	s.runFor(time.Minute)
-	at := s.machines[1]
-	p := at.core.List("Pod")[0]
-	awaits := finding.Finding{
-		Object: p.Object.Key, Machine: p.Kind.MachineOf(p.Object), Code: pod.AwaitsAnswer, Severity: finding.Notice, Sentence: "it waits for db",
-		Observed: at.clock(), Figures: map[string]string{finding.FigureEvidence: "true"},
-	}
-	late := finding.Finding{Object: keyOf(t, "site/shop"), Code: site.RequestsTimeOut, Severity: finding.Warning, Sentence: "it is late"}
-	late.Figures = map[string]string{"path": "/"}
-
-	says(t, s.why(at, "site/shop", awaits), "!AwaitsAnswer")
-	says(t, s.why(at, "site/shop", awaits, late), "warning AwaitsAnswer: it waits for db")
-	s.runFor(2 * time.Minute)
-	says(t, s.why(at, "site/shop", awaits, late), "!AwaitsAnswer")
-}
-
 func TestWhyOfASelectorThatIsTooWide(t *testing.T) {
 	staging := strings.Replace(web, "name: web", "name: staging", 1)
 	checkAnswers(t, map[string]whyCase{
@@ -172,8 +119,8 @@ func TestServersThatLookEachOtherUpAreStillSuspected(t *testing.T) {
 
 	e := explain.New(at.core, explain.Input{Now: at.clock(), Observed: observed})
 	e.Findings(keyOf(t, "deployment/web")) // as status does
-	if list := e.Findings(keyOf(t, "pod/app")); len(list) != 1 || !strings.HasSuffix(list[0].Sentence, "it is odd") {
-		t.Errorf("got %+v", list)
+	if a, _ := e.Why(keyOf(t, "pod/app")); len(a.Findings) != 1 || !strings.HasSuffix(a.Findings[0].Sentence, "it is odd") {
+		t.Errorf("got %+v", a.Findings)
 	}
 }
 
@@ -224,10 +171,9 @@ func TestWhyOfAClientNamesWhatHasHappenedToItsServer(t *testing.T) {
 	event := finding.Finding{Object: server.Object.Key, Machine: server.Kind.MachineOf(server.Object), Sentence: "it has lost data"}
 
 	event.Code, event.Severity = pod.VolumeEmptied, finding.Warning
-	says(t, s.why(at, "pod/app", needs, event), "warning ServerAtFault", "it has lost data")
+	says(t, s.why(at, "pod/app", needs, event), "notice ServerAtFault", "it has lost data")
 
 	stopped := complaint(t, "connection refused")
-	delete(stopped.Figures, pod.FigureOngoing)
 	event.Code, event.Severity = pod.DatabaseWithoutVolume, finding.Notice
 	says(t, s.why(at, "pod/app", needs, event, stopped), "it has lost data")
 }

@@ -55,13 +55,6 @@ func TestWhyOfSettingsWithoutEffect(t *testing.T) {
 		"a full split": {split("100"), "site/shop", []string{"ShareZero", "don't see changes to web"}},
 		"a canary":     {split("10"), "site/shop", []string{"!ShareZero"}},
 
-		"an unused config": {settings, "config/shop/c", []string{"SourceUnused"}},
-		"an unused secret": {"{kind: Secret, name: s, spec: {values: {a: b}}}", "secret/s", []string{"SourceUnused"}},
-		"misplaced settings": {"{kind: Config, name: registries, namespace: shop, spec: {values: {a: b}}}", "config/shop/registries",
-			[]string{"only in the namespace default", "!mount it"}},
-		"a job in the background": {`{kind: Job, name: j, spec: {manual: true, containers: {app: {image: "localhost/hello:1", ` +
-			`command: [sh, -c, "export &"]}}}}`, "job/j", []string{"WorkInBackground"}},
-		"a used config":      {settings + configured, "config/shop/c", []string{"!SourceUnused"}},
 		"backups of nothing": {backedUp, "volume/data", []string{"BackupOfUnused"}},
 		"backups of data":    {backedUp + "{kind: Pod, name: db, spec: {" + mounting + "}}", "volume/data", []string{"!BackupOfUnused"}},
 	})
@@ -93,21 +86,6 @@ func TestWhyDescribesSettingsThatSurprise(t *testing.T) {
 			a, _ := s.machines[1].explainer().Why(keyOf(t, c.object))
 			says(t, a.Description, c.want...)
 		})
-	}
-}
-
-func TestWhyNamesEditsThatGoBackAndForth(t *testing.T) {
-	toNew := peer.Edit{Kind: peer.EditPatch, Key: keyOf(t, "config/shop/c"), Fields: api.Fields{"spec.values.mode": api.Str("new")}}
-	for rival, want := range map[string]string{"user:bob": "user:alice and user:bob set it back 3 times", "user:alice": "!EditsAlternate"} {
-		s := newScenario(t, 3, settings+configured)
-		for range 2 {
-			s.people.ask(s.machines[0], "edit", rival, func(peer.Answer) {}, []peer.Edit{toNew})
-			s.runFor(time.Minute)
-			says(t, s.why(s.machines[1], "deployment/shop/web"), "!EditsAlternate")
-			s.apply(s.machines[0], settings)
-			s.runFor(time.Minute)
-		}
-		says(t, s.why(s.machines[1], "deployment/shop/web"), want)
 	}
 }
 
@@ -179,17 +157,6 @@ func TestWhyOfLeftovers(t *testing.T) {
 	says(t, s.why(s.machines[1], "volume/db-0-d"), "!VolumeKept")
 }
 
-func TestWhyNamesAnEditedValueThatNothingUses(t *testing.T) {
-	for values, want := range map[string]string{"mode: old, level: debug": "nothing uses its value level", "mode: new": "!SourceUnused"} {
-		s := newScenario(t, 3, settings+configured)
-		s.runFor(time.Minute)
-		s.apply(s.machines[0], strings.Replace(settings, "mode: old", values, 1))
-		s.runFor(time.Minute)
-		says(t, s.why(s.machines[1], "config/shop/c"), want)
-		says(t, s.why(s.machines[1], "deployment/shop/web"), want)
-	}
-}
-
 func TestWhyFollowsAPodToTheVolumeThatItAwaits(t *testing.T) {
 	s := newScenario(t, 3, web)
 	if refused := s.refusal("{kind: Step, name: s, spec: {kind: Volume, loop: audit, where: executor, requiredBy: [hold]}}"); refused != "" {
@@ -205,31 +172,10 @@ func TestWhyFollowsAPodToTheVolumeThatItAwaits(t *testing.T) {
 	says(t, cause, "is not on", "loop audit is not attached", "!longer timeout")
 }
 
-func TestWhatALoopWritesForItselfIsNotCalledUnused(t *testing.T) {
-	s := newScenario(t, 3, web)
-	state := peer.Edit{Kind: peer.EditApply, Key: keyOf(t, "config/state"), Fields: api.Fields{"spec.values.a": api.Str("b")}}
-	s.people.ask(s.machines[0], "edit", api.ProgramAuthor+"sites", func(peer.Answer) {}, []peer.Edit{state})
+func TestWhySaysWhatOutlastsANamespace(t *testing.T) {
+	s := newScenario(t, 3, web+"{kind: Namespace, name: default}")
+	s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, "namespace/default")})
 	s.runFor(time.Minute)
-	says(t, s.why(s.machines[1], "deployment/web"), "!SourceUnused")
-}
-
-func TestWhyNamesDeletionsBesideTheWorkload(t *testing.T) {
-	s := newScenario(t, 3, web+"{kind: Config, name: old}\n---\n{kind: Namespace, name: default}\n---\n"+webSite)
-	s.runFor(time.Minute)
-	for _, name := range []string{"site/shop", "config/old", "namespace/default"} {
-		s.write(s.machines[0], peer.Edit{Kind: peer.EditDelete, Key: keyOf(t, name)})
-	}
-	s.runFor(time.Minute)
-	says(t, s.why(s.machines[1], "deployment/web"), "user:alice deleted site/shop", "it passed requests to deployment/web", "!config/old")
-
 	gone, _ := s.machines[1].explainer().Missing(keyOf(t, "namespace/default"))
 	says(t, gone.Sentence, "user:alice deleted", "none of the objects in it")
-
-	s.apply(s.machines[0], strings.Replace(webSite, "name: shop", "name: store", 1))
-	s.runFor(time.Minute)
-	says(t, s.why(s.machines[1], "deployment/web"), "!DeletedBeside")
-
-	s.apply(s.machines[0], webWith("require: {rack: none}"))
-	s.runFor(time.Minute)
-	says(t, s.why(s.machines[1], "deployment/web"), "user:alice deleted config/old")
 }

@@ -233,22 +233,6 @@ func TestWhyNamesTheConditionThatAFailoverWaitsFor(t *testing.T) {
 	says(t, s.why(s.other(home), "volume/data"), "no reachable machine has a copy of volume/data")
 }
 
-func TestWhyLinksFailedConnectionsToASilentMachine(t *testing.T) {
-	s := newScenario(t, 3, "{kind: Pod, name: db, spec: {onLoss: wait, require: {node.hostname: m3}, "+plain+"}}\n---\n"+
-		"{kind: Pod, name: app, spec: {require: {node.hostname: m1}, "+plain+"}}")
-	timeouts := finding.Finding{
-		Object: keyOf(t, "pod/app"), Machine: "m1", Severity: finding.Warning, Sentence: "it reports timeouts",
-		Figures: map[string]string{finding.FigureCause: "timeout"},
-	}
-	s.runFor(time.Minute)
-	says(t, s.why(s.machines[0], "pod/app", timeouts), "!ServerSilent")
-
-	s.machines[2].cutPower()
-	s.runFor(time.Minute)
-	says(t, s.why(s.machines[0], "pod/app"), "!ServerSilent")
-	says(t, s.why(s.machines[0], "pod/app", timeouts), "warning ServerSilent", "pod/db is on machine m3, which has been silent")
-}
-
 // A kind that a later release adds needs nothing but its declaration to be explained.
 func TestWhyOfAnAddedKind(t *testing.T) {
 	greeting := lifecycle.Kind{
@@ -341,13 +325,11 @@ func TestWhyRemembersTheCauseOfARestart(t *testing.T) {
 	says(t, s.why(s.other(s.hosts()[0]), "deployment/web"), "converged", "the last failure: container app exited with code 1")
 }
 
-func TestWhatAMachineSaysOfSomePodsIsNotInheritedByOthers(t *testing.T) {
+func TestAMachinesWarningIsANoticeForItsPods(t *testing.T) {
 	s := newScenario(t, 3, web)
 	m := s.hosts()[0]
 	f := finding.Finding{Object: keyOf(t, "machine/"+m.name), Code: "Odd", Severity: finding.Warning, Sentence: "it is odd"}
 	says(t, s.why(m, "deployment/web", f), "notice Odd")
 
-	f.Figures = map[string]string{finding.FigureAffected: "1"}
-	says(t, s.why(m, "deployment/web", f), "!Odd")
 	says(t, s.why(m, "machine/"+m.name, f), "warning Odd")
 }

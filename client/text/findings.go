@@ -1,6 +1,7 @@
 package text
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -53,7 +54,11 @@ func lead(o *apiv1.ObjectState) string {
 		return ""
 	}
 	f := o.GetFindings()[0]
-	return f.GetSeverity() + ": " + oneLine(f.GetRule())
+	return f.GetSeverity() + ": " + cmp.Or(f.GetHeadline(), oneLine(f.GetRule()))
+}
+
+func (s Style) severity(name string) string {
+	return s.paint(map[string]string{warning: sgrYellow, critical: sgrRed}[name], name)
 }
 
 // staleAfter is the age from which an observation is printed with its age.
@@ -66,7 +71,7 @@ func (s Style) findings(list []*apiv1.Finding, aside bool) string {
 	for _, f := range list {
 		label := "also"
 		if !aside && isTrouble(f.GetSeverity()) {
-			label = s.paint(map[string]string{warning: sgrYellow, critical: sgrRed}[f.GetSeverity()], f.GetSeverity())
+			label = s.severity(f.GetSeverity())
 		}
 
 		fmt.Fprintf(&b, "%s: %s", label, f.GetRule())

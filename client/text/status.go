@@ -17,23 +17,31 @@ func (s Style) Overview(list []*apiv1.ObjectState) string {
 	if len(list) == 0 {
 		return "there are no objects\n"
 	}
-	rows := [][]string{{"OBJECT", "VERDICT", "PHASE", "MACHINE", "NOW"}}
-	counts, troubled := map[string]int{}, 0
+
+	text, troubled := s.objects(list, s.now), 0
 	for _, o := range list {
-		counts[o.GetObject().GetVerdict()]++
 		if isHidden(o) {
 			troubled++
 		}
-		rows = append(rows, []string{
-			client.KeyOf(o.GetObject().GetKey()).String(), orNone(o.GetObject().GetVerdict()), orNone(phaseOf(o)),
-			orNone(machineOf(o.GetObject())), s.now(o),
-		})
 	}
-	text := s.fit(Table(rows)) + "\n" + summary(len(list), counts)
 	if troubled > 0 {
 		text += fmt.Sprintf("%d of the converged ones with a warning or worse; see `peer why OBJ`\n", troubled)
 	}
 	return text
+}
+
+// objects prints the table of an overview, and counts the verdicts. now returns the last column.
+func (s Style) objects(list []*apiv1.ObjectState, now func(*apiv1.ObjectState) string) string {
+	rows := [][]string{{"OBJECT", "VERDICT", "PHASE", "MACHINE", "NOW"}}
+	counts := map[string]int{}
+	for _, o := range list {
+		counts[o.GetObject().GetVerdict()]++
+		rows = append(rows, []string{
+			client.KeyOf(o.GetObject().GetKey()).String(), orNone(o.GetObject().GetVerdict()), orNone(phaseOf(o)),
+			orNone(machineOf(o.GetObject())), now(o),
+		})
+	}
+	return s.fit(Table(rows)) + "\n" + summary(len(list), counts)
 }
 
 func summary(n int, counts map[string]int) string {

@@ -10,12 +10,12 @@ import (
 )
 
 // Why prints the cause, the remedy, and the chain that leads to the cause, and then the findings. If the steps are done and
-// a finding is more than a notice, or tells of failing requests, that comes first.
+// a finding is more than a notice, that comes first.
 func (s Style) Why(w *apiv1.WhyResponse) string {
 	var b strings.Builder
 	findings := findingsOf(w)
-	if w.GetVerdict() == "converged" && (isTrouble(w.GetSeverity()) || slices.ContainsFunc(findings, castsDoubt)) {
-		b.WriteString(s.leadingFindings(findings, w.GetSeverity()))
+	if w.GetVerdict() == "converged" && isTrouble(w.GetSeverity()) {
+		b.WriteString(s.findings(findings, false))
 		b.WriteString(s.paint(sgrDim, "its verdict is converged, since all its steps are done") + "\n")
 		if w.GetFix() != "" { // a person has stopped it
 			fmt.Fprintf(&b, "also: %s\nto do: %s\n", w.GetSentence(), w.GetFix())
@@ -39,18 +39,6 @@ func (s Style) Why(w *apiv1.WhyResponse) string {
 	isCause := func(f *apiv1.Finding) bool { return strings.Contains(w.GetSentence(), f.GetRule()) }
 	findings = slices.DeleteFunc(slices.Clone(findings), isCause)
 	return b.String() + s.findings(findings, true) + background(w) + s.AnyView(w.GetView())
-}
-
-// castsDoubt reports whether a finding has the figure finding.FigureDoubt.
-func castsDoubt(f *apiv1.Finding) bool { return f.GetFigures()["doubt"] != "" }
-
-// leadingFindings prints the findings with which an answer begins. Among mere notices, one about failing requests comes first.
-func (s Style) leadingFindings(list []*apiv1.Finding, worst string) string {
-	i := slices.IndexFunc(list, castsDoubt)
-	if isTrouble(worst) || i < 0 {
-		return s.findings(list, false)
-	}
-	return "notice" + strings.TrimPrefix(s.findings(slices.Concat(list[i:i+1], list[:i], list[i+1:]), false), "also")
 }
 
 // background prints the object's description and its last edit.

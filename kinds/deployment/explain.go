@@ -46,6 +46,7 @@ func explainer() lifecycle.Explainer {
 		ByExecutor: []string{CodeScaleAtMax, CodeLoadUnknown, CodeNotJudged},
 		Findings:   findings,
 		Cause:      cause,
+		Effect:     effect,
 		Supports:   supports,
 		Describe:   describe,
 		Phase: func(of lifecycle.Subject) string {
@@ -76,16 +77,17 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	pods := backend.Of(s, Entry(of.Object))
 	list = slices.Concat(list, overruled(s, of.Object), mixedImages(key, pods))
 
-	f := finding.Finding{Code: noPods, Severity: finding.Warning}
+	f := finding.Finding{Code: noPods, Severity: finding.Notice}
 	switch {
 	case len(pods) == 0 && of.Object.Fields.Has("spec.scaling"):
-		f.Severity, f.Sentence = finding.Notice, fmt.Sprintf("%s has no pods, because the loop in its spec.scaling has scaled it to 0", key)
+		f.Sentence = fmt.Sprintf("%s has no pods, because the loop in its spec.scaling has scaled it to 0", key)
 		f.Intended = true
 	case len(pods) == 0:
 		f.Sentence = fmt.Sprintf("%s has no pods, because it is scaled to 0 replicas", key)
 		f.Remedy = finding.Run("If it should serve, run %s.", fmt.Sprintf("peer scale %s 1", key))
 		f.Intended = true
 	case ended(pods):
+		f.Severity = finding.Warning
 		f.Code, f.Sentence = podsEnded, fmt.Sprintf("all pods of %s have completed, and are not started again", key)
 		f.Remedy = finding.Run("%s shows their output. If the program should keep running, set restart: always; otherwise use a Job.",
 			"peer logs "+key.String())

@@ -32,7 +32,6 @@ const (
 	oldSpecServes     = "OldSpecServes"
 	readinessLost     = "ReadinessLost"
 	requirementDown   = "RequirementDown"
-	serverSilent      = "ServerSilent"
 	restarted         = "Restarted"
 	machineUnsuited   = "MachineUnsuited"
 	stoppedForDrain   = "StoppedForDrain"
@@ -50,7 +49,6 @@ var findingDocs = []finding.Doc{
 	{Code: PortUnreachable, Means: "The program listens on a port, but only on the loopback address, or only for IPv4."},
 	{Code: readinessLost, Means: "A pod lost its readiness in the last 10 minutes. From 3 times on, it alerts as `ReadinessFailed`."},
 	{Code: requirementDown, Means: "The pod runs, but an object in its dependsOn is stopped, deleted or not up."},
-	{Code: serverSilent, Means: "The pod's connections fail while another workload of its namespace has a pod on a silent machine."},
 	{Code: machineUnsuited, Means: "The labels of the pod's machine have changed, and no longer suit its spec. The pod keeps running."},
 	{Code: stoppedForDrain, Means: "The pod keeps data in a directory of its drained machine, so it stops there instead of moving."},
 	{Code: TagMoved, Means: "A localhost tag was given to another image after the pod had got its image."},
@@ -93,7 +91,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		list = append(list, lingering(s, o)...)
 	}
 	if of.Works() && o.Results["container"].Outputs.Bool("status.running") {
-		list = slices.Concat(list, restarts(s, o), lostReadiness(s, o), requirementsDown(s, o), staleValues(s, o), silentServers(s, o))
+		list = slices.Concat(list, restarts(s, o), lostReadiness(s, o), requirementsDown(s, o), staleValues(s, o))
 	}
 	return list
 }
@@ -233,32 +231,6 @@ func hiddenNames(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Findin
 	return list
 }
 
-// silentServers offers a reason for a pod's failed connections: a pod of another workload in its namespace is on a silent machine.
-// That guess is for a pod that has looked up no name of the cluster.
-func silentServers(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
-	failing := slices.ContainsFunc(s.Observed(o.Key), func(f finding.Finding) bool {
-		return f.Code == ConnectionsUnanswered || slices.Contains([]string{"timeout", "unreachable", "refused"}, f.Figures[finding.FigureCause])
-	})
-	if !failing || len(LookedUp(s, o.Key)) > 0 {
-		return nil
-	}
-
-	owner := Owner(o)
-	for _, other := range s.In(table.Name, o.Key.Namespace) {
-		if other.Fields.String(fieldParent) == owner {
-			continue
-		}
-		if seen, ok := s.See(other.Key); ok && seen.Eval.Silent != "" {
-			return []finding.Finding{{
-				Code: serverSilent, Severity: finding.Warning, Because: other.Key,
-				Figures:  map[string]string{finding.FigureExplains: finding.ExplainsConnections},
-				Sentence: fmt.Sprintf("connections of %s fail, and their server may be %s", owner, other.Key),
-			}}
-		}
-	}
-	return nil
-}
-
 // Dependencies returns the objects that a pod requires and that go on working for it. A job only has to succeed before its start.
 func Dependencies(s *lifecycle.Scene, spec api.Fields) (keys []api.Key) {
 	for _, text := range Required(spec) {
@@ -290,6 +262,7 @@ func requirementsDown(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.F
 			Code: requirementDown, Severity: finding.Warning, Because: key, Figures: map[string]string{"requires": key.String()},
 			Sentence: fmt.Sprintf("%s requires %s, which is not up", Owner(o), key),
 			Remedy:   finding.ForCode(api.ObjectMissing), ServerDown: true,
+			Explains: finding.Failing | finding.Slow, Effect: Owner(o) + " requires it",
 		})
 	}
 	return list

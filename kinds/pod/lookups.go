@@ -31,7 +31,7 @@ var lookupDocs = []finding.Doc{
 // LookedUp returns the existing services and deployments that a pod has looked up.
 func LookedUp(s *lifecycle.Scene, key api.Key) (servers []*lifecycle.Object) {
 	for _, f := range s.Observed(key) {
-		for full := range strings.FieldsSeq(f.Figures[FigureNames]) {
+		for _, full := range f.Names {
 			name, namespace, _ := strings.Cut(full, ".")
 			for _, kind := range []string{"Service", "Deployment"} {
 				if o, ok := s.Cluster.Object(api.Key{Kind: kind, Namespace: namespace, Name: name}); ok && !o.Deleted {

@@ -141,7 +141,7 @@ func mismatchedTargets(s *lifecycle.Scene, o *lifecycle.Object) []finding.Findin
 	}
 
 	return []finding.Finding{{
-		Code: targetMismatch, Severity: finding.Notice, Figures: map[string]string{finding.FigureEvidence: finding.ForWhy},
+		Code: targetMismatch, Severity: finding.Notice, Layer: finding.Evidence,
 		Sentence: fmt.Sprintf("%s: %s", o.Key, strings.Join(clauses, "; ")),
 		Remedy:   finding.Run("Unless that is intended, correct or remove the target in spec.ports with %s.", "peer edit "+o.Key.String()),
 	}}
@@ -155,7 +155,7 @@ func podFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	}
 	if len(pods) == 0 {
 		return []finding.Finding{{
-			Code: noPodSelected, Severity: finding.Critical, Because: absentParent(s, of.Object),
+			Code: noPodSelected, Severity: finding.Critical, Because: absentParent(s, of.Object), Effect: key.String() + " has no pod",
 			Sentence: fmt.Sprintf("%s has no ready pod: no pod of namespace %s has the labels %s%s",
 				key, key.Namespace, strings.Join(backend.Pairs(spec.Select), ", "), backend.Nearest(s, key.Namespace, spec.Select)),
 			Remedy: finding.Advise("Correct the service's spec.select, or give the pods these labels in spec.labels."),
@@ -193,7 +193,7 @@ func closedEverywhere(s *lifecycle.Scene, key api.Key, serving backend.Pods) []f
 	var last finding.Finding
 	for _, o := range serving {
 		i := slices.IndexFunc(observed, func(f finding.Finding) bool {
-			return f.Code == TargetClosed && f.Figures["pod"] == o.Key.String() && f.Figures["open"] == "0"
+			return f.Code == TargetClosed && f.Pod == o.Key.String() && f.Explains&finding.Refused != 0
 		})
 		if i < 0 {
 			return nil

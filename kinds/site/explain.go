@@ -52,7 +52,7 @@ func explainer() lifecycle.Explainer {
 			{Code: RequestsThrottled, Means: "The pods of a route answer more than half of its recent requests with 429."},
 			{Code: UpgradesFail, Means: "The pods of a route have declined 5 requests for a WebSocket from one machine, and accepted none."},
 		}, requestDocs, needDocs, nameDocs, unusedDocs),
-		Findings: findings, Supports: backends, Cause: cause, Describe: describe, LeadsTo: leadsTo, Observed: true, Everywhere: true,
+		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
 	}
 }
 
@@ -65,15 +65,6 @@ func backendOf(s *lifecycle.Scene, namespace, name string) (service.Spec, bool) 
 		return deployment.Entry(o), true
 	}
 	return service.Spec{}, false
-}
-
-// leadsTo implements [lifecycle.Explainer.LeadsTo].
-func leadsTo(s *lifecycle.Scene, f api.Fields, to api.Key) bool {
-	belongs := func(o *lifecycle.Object) bool { return pod.Owner(o) == to.String() }
-	return slices.ContainsFunc(ends(f), func(e end) bool {
-		spec, ok := backendOf(s, to.Namespace, e.name)
-		return ok && (spec.Key == to || slices.ContainsFunc(backend.Of(s, spec), belongs))
-	})
 }
 
 func backends(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {

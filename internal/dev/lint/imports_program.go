@@ -100,7 +100,8 @@ func serverRules() []Rule {
 		{Of: "server/internal/untrusted", Libraries: wire, Own: []string{"api/v1", "internal/spec/wire", "internal/telemetry/gather"}},
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "server/internal/present", Own: []string{
-			"api", "api/v1", "crdt", "internal/diagnose/explain", "internal/diagnose/finding", "internal/diagnose/observe",
+			"api", "api/v1", "crdt", "internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/finding",
+			"internal/diagnose/observe",
 			"internal/machine/sources", "internal/spec/revisions", "internal/spec/wire", "lifecycle", "peer", "peer/engine",
 			"peer/replica",
 		}},

@@ -13,7 +13,7 @@ func diagnoseRules() []Rule {
 			"internal/telemetry/traffic", "kinds/...", "netstack/...",
 		}},
 		{Of: "internal/diagnose/explain", Own: []string{
-			"api", "crdt", "internal/diagnose/finding", "kinds", "kinds/config", "lifecycle", "peer", "peer/engine",
+			"api", "crdt", "internal/diagnose/finding", "kinds", "lifecycle", "peer", "peer/engine",
 		}},
 		{Of: "internal/diagnose/facts", Libraries: system, Own: []string{
 			"api", "api/v1", "crdt", "gossip", "host", "identity", "internal/data/shares", "internal/diagnose/checks",

@@ -20,14 +20,14 @@ const (
 	maxAffected = 100
 )
 
-// idOf returns a problem's ID, in a form whose size is known.
-func idOf(p explain.Problem) string {
-	id := strings.Map(func(r rune) rune {
+// storedID returns a problem's ID, in a form whose size is known.
+func storedID(id string) string {
+	id = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' || strings.ContainsRune(`"\<>&`, r) {
 			return '_'
 		}
 		return r
-	}, p.ID())
+	}, id)
 	return id[:min(len(id), maxID)]
 }
 
@@ -39,7 +39,7 @@ func partsOf(id string) (object, code string) {
 
 // masked returns a problem without credentials. Any of its texts may quote a program or a spec, and come from an older peer.
 func masked(p explain.Problem) explain.Problem {
-	for _, text := range []*string{&p.Sentence, &p.Remedy.Text, &p.Remedy.Command} {
+	for _, text := range []*string{&p.Sentence, &p.Root.Text, &p.Root.Effect, &p.Remedy.Text, &p.Remedy.Command} {
 		*text = finding.MaskCredentials(*text)
 	}
 	return p
@@ -52,9 +52,11 @@ func problemsOf(entries []decide.Entry, words map[string]explain.Problem) []noti
 		seen := masked(words[e.ID])
 		p := notify.Problem{ID: e.ID, State: notify.Firing, Severity: e.Severity.String(), Since: e.Began()}
 		p.Object, p.Code = partsOf(e.ID)
-		p.Cause = cmp.Or(seen.Sentence, fmt.Sprintf("an earlier sender has found %s at %s", p.Code, p.Object))
-		if seen.Sentence != "" && seen.Severity < e.Severity {
-			p.Cause = fmt.Sprintf("an earlier sender has found it more severe than this: %s", seen.Sentence)
+		headline, detail := seen.Headline()
+		cause := strings.TrimSpace(headline + "\n" + detail)
+		p.Cause = cmp.Or(cause, fmt.Sprintf("an earlier sender has found %s at %s", p.Code, p.Object))
+		if cause != "" && seen.Severity < e.Severity {
+			p.Cause = fmt.Sprintf("an earlier sender has found it more severe than this: %s", cause)
 		}
 		if e.Ended != 0 {
 			p.State, p.Ended, p.Missed = notify.Resolved, time.Unix(e.Ended, 0).UTC(), e.Told == 0

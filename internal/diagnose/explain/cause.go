@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,18 +18,48 @@ import (
 const awaitLease = "Wait: a majority of the voters is reachable, and a lease expires 17 seconds after its last renewal. " +
 	"If this lasts, run `peer doctor`."
 
-// cause explains the step that holds up an object, in the words of the object's kind if that has any.
-func (e *Explainer) cause(s engine.Seen, st lifecycle.StepState) finding.Finding {
+// cause explains the step at the end of a chain, in the words of the object's kind if that has any.
+func (e *Explainer) cause(last Link) finding.Finding {
+	s, st := last.Of, last.StepState
 	if Expelled(e.core, s.Object.Key) {
-		return e.removed(s.Object.Key)
+		return e.rooted(e.removed(s.Object.Key))
 	}
 
-	f := finding.Finding{Object: s.Object.Key, Code: st.Code, Machine: st.Machine, Since: beginning(st)}
-	f.Sentence, f.Remedy = steps{e.core, e.scene}.general(s, st)
-	if refine := s.Kind.Explainer.Cause; refine != nil {
-		return refine(e.scene, subject(s), st, f)
+	code, words := e.codeOf(last), steps{e.core, e.scene}
+	f := finding.Finding{Object: s.Object.Key, Code: st.Code, Machine: st.Machine, Since: beginning(st), Symptom: finding.SymptomOf(code)}
+	f.Sentence, f.Remedy = words.general(s, st)
+	if st.Code == api.ObjectNotUp {
+		f.Because, _ = nextOf(s, last.Link)
 	}
+
+	short := f
+	short.Sentence = cmp.Or(words.short(s, st), f.Sentence)
+	if refine := s.Kind.Explainer.Cause; refine != nil {
+		f, short = refine(e.scene, subject(s), st, f), refine(e.scene, subject(s), st, short)
+	}
+
+	at := OwnerOf(s)
+	hasCode := func(other finding.Finding) bool { return other.Code == code }
+	if machine := awaitedMachine([]Link{last}); machine != "" {
+		at = machineKey(machine)
+	} else if slices.ContainsFunc(e.observed[machineKey(st.Machine)], hasCode) { // as with a full disk
+		at = machineKey(st.Machine)
+	}
+	f.Root = finding.Root{ID: idOf(at, code, ""), Text: short.Sentence}
 	return f
+}
+
+// codeOf returns the code of the problem that a step stands for, also between two attempts.
+func (e *Explainer) codeOf(last Link) string {
+	if last.Of.Eval.Silent != "" {
+		return api.MachineSilent
+	}
+
+	code := cmp.Or(last.Code, last.Result.Code)
+	if code == "" && last.Result.Failures > 0 {
+		code, _ = e.scene.LastFailure(last.Of.Object.Key, last.Step)
+	}
+	return cmp.Or(code, finding.HeldUp)
 }
 
 // beginning returns since when a step has held up its object, or zero if that is unknown. Of a step that fails, the state has only the
@@ -79,6 +110,20 @@ func (e steps) general(s engine.Seen, st lifecycle.StepState) (string, finding.R
 		return e.waitsForMachine(s, st, machine)
 	}
 	return fmt.Sprintf("%s: step %s is about to run on %s", key, st.Step, st.Machine), finding.Remedy{}
+}
+
+// short returns the message of a step that fails, after the name of the workload. It is "" if the message needs the step's name.
+func (e steps) short(s engine.Seen, st lifecycle.StepState) string {
+	code, message := st.Code, st.Message
+	if code == "" && st.Result.Failures > 0 { // a retry is running
+		code, message = e.scene.LastFailure(s.Object.Key, st.Step)
+	}
+
+	isGeneral := slices.Contains([]string{"", api.StepFailed, api.TimedOut, api.MachineSilent}, code) || strings.Contains(st.Step, ":")
+	if isGeneral || message == "" || s.Eval.Silent != "" || st.State == lifecycle.StateUndoing {
+		return ""
+	}
+	return fmt.Sprintf("%s: %s", OwnerOf(s), message)
 }
 
 // remedyFor returns the remedy for an error code, with the object's name in the command that shows its output.

@@ -1,7 +1,10 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
@@ -61,84 +64,112 @@ func relation(to Link) string {
 	return "child"
 }
 
-// causeOf says in one sentence what blocks an object, and how to fix it. If another object is the cause, it
-// includes that object's sentence. depth bounds the further objects that it follows.
-func (e *Explainer) causeOf(seen engine.Seen, chain []Link, depth int) finding.Finding {
-	last := chain[len(chain)-1]
-	f, _ := e.continued(e.cause(last.Of, last.StepState), depth)
-	if last.Of.Object.Key == seen.Object.Key {
+// causeOf says what blocks an object, and how to fix it. If another object is the cause, it includes that object's sentence.
+func (e *Explainer) causeOf(seen engine.Seen, chain []Link) finding.Finding {
+	key, last := seen.Object.Key, chain[len(chain)-1]
+	f, _ := e.continued(e.cause(last))
+	f = e.traced(f)
+
+	if OwnerOf(last.Of) != OwnerOf(seen) {
+		f.Root.Effect = key.String() + " waits for it"
+	}
+	if effect := seen.Kind.Explainer.Effect; effect != nil {
+		f = effect(e.scene, subject(seen), f)
+	}
+	if last.Of.Object.Key == key {
 		return f
 	}
 
 	own := ""
 	for _, l := range chain {
-		if l.Of.Object.Key == seen.Object.Key && l.Message != "" {
+		if l.Of.Object.Key == key && l.Message != "" {
 			own = ": " + l.Message
 		}
 	}
-	f.Sentence = fmt.Sprintf("%s%s; %s", seen.Object.Key, own, f.Sentence)
+	f.Sentence = fmt.Sprintf("%s%s; %s", key, own, f.Sentence)
 	return f
 }
 
-// continued adds to a finding the explanation of the object that is at fault. It also returns that explanation's sentence, or "".
-func (e *Explainer) continued(f finding.Finding, depth int) (finding.Finding, string) {
-	if f.Because.Name == "" || depth == 0 || e.hidden(f.Because) {
-		return f, ""
-	}
-	next, ok := e.fault(f.Because, depth-1)
-	if !ok {
-		if hint := e.namesake(f.Because); hint != "" && f.Sentence != "" {
-			f.Sentence += "; " + hint
-		}
-		return f, ""
+// continued adds to a finding the explanation of the object that is at fault. It returns false if the finding says nothing without one.
+func (e *Explainer) continued(f finding.Finding) (finding.Finding, bool) {
+	standsAlone := f.Sentence != "" && !f.Suspects
+	if f.Because.Name == "" || e.hidden(f.Because) {
+		return f, standsAlone
 	}
 
-	if f.Sentence != "" {
-		f.Sentence += "; "
+	next, ok := e.fault(f.Because)
+	if !ok {
+		if _, exists := e.see(f.Because); !exists {
+			f.Root.ID = idOf(f.Because, "", "")
+		}
+		if hint := e.namesake(f.Because); hint != "" {
+			f.Sentence, f.Root.Text = f.Sentence+"; "+hint, f.Root.Text+"; "+hint
+		}
+		return f, standsAlone
 	}
-	f.Sentence += next.Sentence
-	f.ServerDown = (f.ServerDown || f.Suspects && next.ServerDown) && !next.IsReported()
+
+	own, _ := finding.FirstClause(f.Root.Text)
+	f.Root, f.Intended = next.Root, f.Intended || next.Intended
+	f.Root.Effect = cmp.Or(f.Effect, own)
+	f.Sentence = strings.TrimPrefix(f.Sentence+"; "+next.Sentence, "; ")
+
+	serverFails := next.ServerDown || next.Severity == finding.Critical || next.Explains&^finding.Slow != 0
+	f.ServerDown = (f.ServerDown || (f.Suspects && serverFails)) && !next.IsReported()
+	if f.Suspects && !f.ServerDown {
+		f.Explains = 0
+	}
 	if next.Remedy.Text != "" || next.Code != "" {
 		f.Remedy = next.Remedy
 	}
 	if f.Since.IsZero() {
 		f.Since = next.Since
 	}
-	return f, next.Sentence
+	return f, true
 }
 
 // fault returns why an object does not do its work, or false if nothing is known against it.
-func (e *Explainer) fault(key api.Key, depth int) (finding.Finding, bool) {
-	f, known := e.faults[key]
-	if !known {
-		if found, ok := e.findFault(key, depth); ok {
-			f = &found
-		}
-		if f != nil || !e.pending[key] { // in a cycle, its findings are not known yet
-			e.faults[key] = f
-		}
+func (e *Explainer) fault(key api.Key) (finding.Finding, bool) {
+	if f, known := e.faults[key]; known || e.pending[key] || len(e.pending) == maxDepth {
+		return f, known
 	}
-	if f == nil {
-		return finding.Finding{}, false
+	e.pending[key] = true
+	defer delete(e.pending, key)
+
+	f, found := e.findFault(key)
+	if found {
+		e.faults[key] = f
 	}
-	return *f, true
+	return f, found
 }
 
-func (e *Explainer) findFault(key api.Key, depth int) (finding.Finding, bool) {
+func (e *Explainer) findFault(key api.Key) (finding.Finding, bool) {
 	s, exists := e.see(key)
 	if !exists || s.Object.Deleted {
-		return e.deleted(key)
+		f, known := e.deleted(key)
+		return e.rooted(f), known
 	}
+
+	isOff := s.Kind.Down(s.Eval.Goal)
 	if chain := e.chainOf(s); len(chain) > 0 {
-		return e.causeOf(s, chain, depth), true
+		f := e.causeOf(s, chain)
+		f.Intended = f.Intended || isOff
+		return f, true
 	}
-	if s.Kind.Down(s.Eval.Goal) {
-		return e.reached(s), true
+	if isOff {
+		f := e.reached(s)
+		f.Object, f.Intended = key, true
+		return e.rooted(f), true
 	}
-	if list := e.Findings(key); finding.Worst(list) >= finding.Warning {
-		return list[0], true
+
+	list := e.Findings(key)
+	i := slices.IndexFunc(list, func(f finding.Finding) bool { return f.Severity >= finding.Warning && !f.Intended })
+	if i < 0 {
+		i = slices.IndexFunc(list, func(f finding.Finding) bool { return f.Intended })
 	}
-	return finding.Finding{}, false
+	if i < 0 {
+		return finding.Finding{}, false
+	}
+	return list[i], true
 }
 
 // namesake names a config or secret that may have been meant instead of a missing one: one with a similar name in the same

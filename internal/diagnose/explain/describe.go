@@ -3,6 +3,7 @@ package explain
 import (
 	"strings"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
@@ -34,4 +35,9 @@ func description(c *peer.Core, scene *lifecycle.Scene, of lifecycle.Subject) str
 		clauses = append(clauses[:maxClauses], "...")
 	}
 	return strings.Join(clauses, "; ")
+}
+
+// configuresCluster reports whether a config or secret is one from which all machines take their settings.
+func configuresCluster(key api.Key) bool {
+	return key.Namespace == api.DefaultNamespace && (key.Name == "registries" || key.Name == "log-shipping")
 }

@@ -41,20 +41,21 @@ type Explainer struct {
 	keysAt uint64                                    // the engine's version when keys was filled
 	lists  map[api.Key][]*lifecycle.Object           // by kind and namespace
 	labels map[string]map[string][]*lifecycle.Object // the pods, by namespace and label
-	faults map[api.Key]*finding.Finding              // nil for an object without one
+	faults map[api.Key]finding.Finding               // only of the objects that have one
 	revs   map[api.Key][]crdt.Rev
+	owned  map[api.Key][]finding.Finding
 	found  map[api.Key][]finding.Finding // has a nil entry while the object's findings are computed, which ends cycles
 
-	pending map[api.Key]bool // the objects whose findings are being computed
+	pending map[api.Key]bool // the objects whose faults are being searched
 }
 
 // New returns an explainer. Use it only between two turns of the core.
 func New(c *peer.Core, in Input) *Explainer {
 	e := &Explainer{
 		core: c, unsaved: in.Unsaved, observed: map[api.Key][]finding.Finding{}, revs: map[api.Key][]crdt.Rev{},
-		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]*finding.Finding{},
+		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]finding.Finding{},
 		seen: map[api.Key]*engine.Seen{}, lists: map[api.Key][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
-		pending: map[api.Key]bool{}, hidden: in.Hidden,
+		owned: map[api.Key][]finding.Finding{}, pending: map[api.Key]bool{}, hidden: in.Hidden,
 	}
 	if e.hidden == nil {
 		e.hidden = func(api.Key) bool { return false }
@@ -64,7 +65,7 @@ func New(c *peer.Core, in Input) *Explainer {
 			continue // it may quote the object's output
 		}
 		e.observed[f.Object] = append(e.observed[f.Object], f)
-		if other := machineKey(f.Figures[finding.FigureOtherEnd]); other.Name != "" && f.Code == finding.MachineCheck {
+		if other := machineKey(f.OtherEnd); other.Name != "" && f.Code == finding.MachineCheck {
 			f.Severity = min(f.Severity, finding.Warning) // it is another machine's word
 			e.observed[other] = append(e.observed[other], f)
 		}
@@ -167,81 +168,6 @@ func subject(s engine.Seen) lifecycle.Subject {
 		return lifecycle.Subject{}
 	}
 	return lifecycle.Subject{Object: s.Object, Kind: &s.Kind.Kind, Graph: s.Kind.Graph, Eval: s.Eval}
-}
-
-// Answer is the answer of `peer why`.
-type Answer struct {
-	Verdict lifecycle.State
-	// Cause says what holds the object up, or else which goal it has reached.
-	Cause finding.Finding
-	// Chain leads from the object's goal to the cause.
-	Chain []Link
-	// Findings lists the other problems, the worst first.
-	Findings []finding.Finding
-	// Description summarizes the object, if its steps are done. It may be "".
-	Description string
-	// LastEdit describes a person's latest edit in the last day: of the object, of one that does its work, or of a server that their
-	// errors may concern. It may be "".
-	LastEdit string
-}
-
-// Why explains an object. It returns false if that does not exist.
-func (e *Explainer) Why(key api.Key) (Answer, bool) {
-	s, ok := e.see(key)
-	if !ok {
-		return Answer{}, false
-	}
-
-	e.scene.Asked = true
-	related := e.related(key)
-	servers := involved(e, related)
-	related = slices.Concat(related, servers)
-	related = related[:min(len(related), maxRelated)]
-	a := Answer{Verdict: s.Eval.Verdict, Chain: e.chainOf(s)}
-	own := e.Findings(key)
-	a.LastEdit = lastEdit(e.scene, related, own)
-	a.Findings = slices.Concat(own, alternatingEdits(e.scene, related), observedHints(e.scene, related, own))
-	if !failsOutright(a.Chain, own) {
-		a.Findings = append(a.Findings, busyMachines(e.scene, related, own)...)
-	}
-	if len(own) > 0 || len(a.Chain) > 0 {
-		a.Findings = append(a.Findings, failedJobs(e, related)...)
-	}
-	inTrouble := len(a.Chain) > 0 || slices.ContainsFunc(own, isTrouble)
-	if inTrouble {
-		a.Findings = append(a.Findings, stoppedWorkloads(e, related, a.Chain)...)
-	}
-	if i := slices.IndexFunc(own, isTrouble); i >= 0 {
-		a.Findings = slices.Concat(a.Findings, errorsOfOtherClients(e, related), changedJobs(e, related, own[i].Since, a.Findings))
-	}
-	a.Findings = append(a.Findings, findingsOfServers(e, servers, a.Findings)...)
-	a.Findings = slices.Concat(a.Findings, unusedSources(e.core, e.scene, related), noticesOf(e.scene, servers, a.Findings))
-	a.Findings = append(a.Findings, evidenceFor(e.scene, related, a.Findings)...)
-	blocks := slices.IndexFunc(a.Findings, func(f finding.Finding) bool { return f.Blocks && f.Object == key })
-	switch {
-	case e.unsaved != nil && (len(a.Chain) > 0 || key == machineKey(e.scene.Self)):
-		code := api.CodeOf(e.unsaved)
-		a.Verdict, a.Chain = lifecycle.Blocked, nil
-		a.Cause = finding.Finding{
-			Code: code, Machine: e.scene.Self, Remedy: finding.ForCode(code),
-			Sentence: fmt.Sprintf("%s: %s can't write: %v", key, e.scene.Self, e.unsaved),
-		}
-	case len(a.Chain) > 0:
-		a.Cause = e.causeOf(s, a.Chain, maxDepth)
-	case blocks >= 0:
-		a.Verdict, a.Cause = lifecycle.Blocked, a.Findings[blocks]
-	case Expelled(e.core, key):
-		a.Cause = e.removed(key)
-	default:
-		a.Cause, a.Description = e.reached(s), description(e.core, e.scene, subject(s))
-		if slices.ContainsFunc(own, func(f finding.Finding) bool { return f.Object == key && f.Figures[finding.FigureDoubt] != "" }) {
-			a.Cause.Sentence += ", but recent requests to it have failed"
-		}
-	}
-
-	a.Cause.Object = key
-	a.Findings = append(a.Findings, deletedBeside(e, related, inTrouble, append([]finding.Finding{a.Cause}, a.Findings...))...)
-	return a, true
 }
 
 // reached describes an object whose steps are done.

@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -17,14 +16,13 @@ import (
 // maxFindings bounds the findings of one object. A deployment with a thousand pods could inherit as many.
 const maxFindings = 20
 
-// Findings returns an object's problems beside its steps, the worst first. They come from its kind, from the checks of
-// machines, and from the objects that do its work.
+// Findings returns the harms of an object beside its steps, the worst first, each with its deepest cause. They come from its kind, from
+// the checks of machines, and from the objects that do its work.
 func (e *Explainer) Findings(key api.Key) []finding.Finding {
 	if list, known := e.found[key]; known {
 		return list
 	}
-	e.found[key], e.pending[key] = nil, true
-	defer delete(e.pending, key)
+	e.found[key] = nil
 
 	s, ok := e.see(key)
 	if !ok || e.hidden(key) {
@@ -32,66 +30,85 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 	}
 
 	var list []finding.Finding
-	told := map[string]bool{} // the sentences that continue another one
-	own := limitReported(key, e.own(s))
-	for _, f := range own {
-		f.Object = cmp.Or(f.Object, key)
-		whole, rest := e.continued(f, maxDepth)
-		if whole.Sentence != "" && (rest != "" || !f.Suspects) {
-			list = append(list, whole)
-			told[rest] = told[rest] || f.Sentence != ""
+	for _, f := range e.own(s) {
+		if f.Layer != finding.Harm {
+			continue
+		}
+		if whole, ok := e.continued(f); ok {
+			list = append(list, e.traced(whole))
 		}
 	}
-	list = slices.Concat(list, e.ofSupports(s), e.ofMachine(s), ofUnreached(e, own))
 
-	list = finding.Rank(slices.DeleteFunc(list, func(f finding.Finding) bool { return told[f.Sentence] }))
+	list = finding.Rank(slices.Concat(list, e.ofSupports(s), e.ofMachine(s)))
 	e.found[key] = slices.Clip(list[:min(len(list), maxFindings)])
 	return e.found[key]
 }
 
-// own returns the findings about an object itself.
-func (e *Explainer) own(s engine.Seen) (list []finding.Finding) {
+// own returns the harms, the causes and the evidence of an object itself. It follows none of them to other objects.
+func (e *Explainer) own(s engine.Seen) []finding.Finding {
 	key := s.Object.Key
-	if compute := s.Kind.Explainer.Findings; compute != nil {
-		list = compute(e.scene, subject(s))
+	list, known := e.owned[key]
+	if known {
+		return list
 	}
-	list = slices.DeleteFunc(slices.Concat(list, affecting(e, s)), func(f finding.Finding) bool {
-		return !e.scene.Asked && f.Figures[finding.FigureEvidence] == finding.ForWhy
-	})
 
+	if compute := s.Kind.Explainer.Findings; compute != nil {
+		list = slices.Clone(compute(e.scene, subject(s)))
+	}
+	for _, affects := range e.affects {
+		list = append(list, affects(e.scene, subject(s))...)
+	}
 	for _, f := range slices.Concat(e.observed[key], e.observed[api.Key{Kind: key.Kind}]) {
-		if f.Code == finding.PeerStopped && s.Eval.Goal == api.TargetDrained {
-			continue // a drained machine may be switched off
+		if f.Object.Name == "" { // it concerns all objects of the kind, so they share the cause
+			f.Root.ID = idOf(machineKey(f.Machine), f.Code, f.Check)
 		}
-
-		// A report can be older than a stop or a move, and only an object's own machine knows about it.
-		placed, stopped := s.Kind.Table.OnMachine && !s.Kind.Table.IsMachine, s.Kind.Table.HasContainers && !hasStarted(s)
-		if !stopped && (!placed || f.Machine == s.Kind.MachineOf(s.Object)) && f.Figures[finding.FigureEvidence] == "" {
+		if applies(f, s) {
 			f.Object = key
 			list = append(list, f)
 		}
 	}
-
 	if key == machineKey(e.scene.Self) {
 		list = append(list, ofVoters(e)...)
 	}
-	return slices.Concat(list, conflictFindings(s), e.strayTwin(s))
-}
 
-// affecting returns the findings that other kinds have about an object.
-func affecting(e *Explainer, s engine.Seen) (list []finding.Finding) {
-	for _, affects := range e.affects {
-		list = append(list, affects(e.scene, subject(s))...)
+	list = limitReported(key, append(list, conflictFindings(s)...))
+	for i, f := range list {
+		f.Object = cmp.Or(f.Object, key)
+		list[i] = e.rooted(f)
 	}
+	e.owned[key] = list
 	return list
 }
 
-// hasStarted reports whether an object's containers were started, and are not to stop. They need not be ready.
-func hasStarted(s engine.Seen) bool {
-	done := slices.ContainsFunc(s.Eval.Steps, func(st lifecycle.StepState) bool {
-		return st.Step == "container" && st.State == lifecycle.StateDone
-	})
-	return done && !s.Object.Deleted && s.Eval.Goal != api.TargetStopped
+// applies reports whether an observation holds for an object now. A report can be older than a stop or a move.
+func applies(f finding.Finding, s engine.Seen) bool {
+	switch table := s.Kind.Table; {
+	case f.Layer == finding.Fact:
+		return false
+	case table.IsMachine && f.Code == finding.PeerStopped:
+		return s.Eval.Goal != api.TargetDrained // a drained machine may be switched off
+	case table.OnMachine && !table.IsMachine && f.Machine != s.Kind.MachineOf(s.Object):
+		return false
+	case !table.HasContainers:
+		return true
+	}
+
+	// A pod that keeps crashing has no running container, and its last one tells why.
+	container, _ := s.Eval.Step("container")
+	return !s.Object.Deleted && s.Eval.Goal != api.TargetStopped && (container.State == lifecycle.StateDone || f.Layer != finding.Harm)
+}
+
+// rooted returns a finding as its own deepest cause.
+func (e *Explainer) rooted(f finding.Finding) finding.Finding {
+	if from, err := e.scene.Parse(f.From); err == nil && f.To == f.Object.String() { // both ends of a connection have the finding
+		f.Root.ID = idOf(e.ownerOf(from), f.Code, f.Check)
+	}
+	if reason, known := e.scene.Silence(f.Object.Name); known && reason.Object == f.Object && reason.Code == f.Code {
+		f.Root.ID = idOf(f.Object, api.MachineSilent, "")
+	}
+	f.Symptom |= finding.SymptomOf(f.Continues)
+	f.Root.ID, f.Root.Text = cmp.Or(f.Root.ID, e.problemID(f)), f.Sentence
+	return f
 }
 
 // NoQuorum returns a finding if this machine reaches too few voters.
@@ -163,110 +180,23 @@ func (e *Explainer) ofSupports(s engine.Seen) (list []finding.Finding) {
 			}
 		}
 	}
-	return withoutRepeats(e, list)
-}
-
-func (e *Explainer) supports(s engine.Seen) []lifecycle.Support {
-	if of := s.Kind.Explainer.Supports; of != nil {
-		return of(e.scene, subject(s))
-	}
-	return nil
+	return list
 }
 
 // works reports whether an object has no critical finding.
 func (e *Explainer) works(key api.Key) bool { return finding.Worst(e.Findings(key)) < finding.Critical }
 
-// ofMachine returns the findings of an object's machine, one step less severe. If that machine is silent, it adds those
-// of this one, since the cause may be here.
+// ofMachine returns the critical findings of an object's machine, as warnings.
 func (e *Explainer) ofMachine(s engine.Seen) (list []finding.Finding) {
-	machines := []string{s.Kind.MachineOf(s.Object)}
-	switch {
-	case !s.Kind.Table.OnMachine:
+	if !s.Kind.Table.OnMachine || s.Kind.Table.IsMachine {
 		return nil
-	case s.Kind.Table.IsMachine && s.Eval.Silent == "":
-		return nil // they are its own
-	case s.Kind.Table.IsMachine:
-		machines = []string{e.scene.Self}
-	case s.Eval.Silent != "":
-		machines = append(machines, e.scene.Self)
 	}
 
-	for _, machine := range machines {
-		for _, f := range e.observed[machineKey(machine)] {
-			if f.Figures[finding.FigureEvidence] != "" || (f.Figures[finding.FigureAdvice] == "true" && s.Eval.Silent == "") {
-				continue // it names no problem, so it explains nothing about the object
-			}
-
-			least := finding.Notice
-			explains := f.Figures[finding.FigureExplains]
-			suffers := func(own finding.Finding) bool { return own.Severity >= finding.Warning && f.HasCauseOf(own) }
-			// Many pods look up no names.
-			spared := explains == finding.ExplainsLookups && !slices.ContainsFunc(e.observed[s.Object.Key], suffers)
-			if explains != "" && !spared { // it must keep up with the errors that it causes
-				least = min(f.Severity, finding.Warning)
-			}
-			if f.Figures[finding.FigureAffected] == "" {
-				f.Severity = max(f.Severity-1, least)
-				list = append(list, f)
-			}
+	for _, f := range e.observed[machineKey(s.Kind.MachineOf(s.Object))] {
+		if f.Layer == finding.Harm && f.Severity == finding.Critical {
+			f.Severity = finding.Warning
+			list = append(list, e.rooted(f))
 		}
 	}
 	return list
-}
-
-// ofUnreached returns some failed checks of the machines that some findings' connections don't reach. They are notices, since a check
-// may concern other packets.
-func ofUnreached(e *Explainer, findings []finding.Finding) (list []finding.Finding) {
-	machines := map[string]bool{}
-	for _, f := range findings {
-		if f.Because.Name == "" || !e.hidden(f.Because) { // the reader may not know where that runs
-			for machine := range strings.FieldsSeq(f.Figures[finding.FigureUnreached]) {
-				machines[machine] = true
-			}
-		}
-	}
-
-	for _, machine := range slices.Sorted(maps.Keys(machines)) {
-		taken := 0
-		for _, f := range e.observed[machineKey(machine)] {
-			if taken < maxHints && f.Code == finding.MachineCheck && f.Severity >= finding.Warning && f.Figures[finding.FigureAdvice] == "" {
-				f.Severity = finding.Notice
-				list = append(list, f)
-				taken++
-			}
-		}
-	}
-	return list
-}
-
-// Machines returns the machines whose observations concern an object, sorted. all is true if every machine's do.
-func (e *Explainer) Machines(key api.Key) (names []string, all bool) {
-	machines := map[string]bool{}
-	related := e.related(key)
-	concerned := slices.Concat(related, involved(e, related))
-	if slices.ContainsFunc(e.Findings(key), isTrouble) {
-		for _, c := range otherClients(e, related) {
-			concerned = append(concerned, c.Seen)
-		}
-	}
-
-	for _, s := range concerned {
-		all = all || s.Kind.Explainer.Everywhere
-		for _, f := range e.observed[s.Object.Key] {
-			for machine := range strings.FieldsSeq(f.Figures[finding.FigureUnreached]) {
-				if _, exists := e.see(machineKey(machine)); exists {
-					machines[machine] = true
-				}
-			}
-		}
-		if s.Eval.Silent != "" {
-			machines[e.scene.Self], machines[s.Eval.Silent] = true, true
-		} else if machine := s.Kind.MachineOf(s.Object); machine != "" {
-			machines[machine] = true
-			for _, f := range e.observed[machineKey(machine)] {
-				machines[cmp.Or(f.Machine, machine)] = true // the other end of a path
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(machines)), all
 }

@@ -10,6 +10,7 @@ import (
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 )
@@ -207,4 +208,14 @@ func Conflicts(s engine.Seen) (list []Conflict) {
 			"The next apply, edit or rollback confirms the current one; a deletion deletes both", l.Creator, l.ID)}})
 	}
 	return list
+}
+
+// explainerOf returns the explainer of a built-in kind, or else an empty one.
+func explainerOf(kind string) lifecycle.Explainer {
+	for _, k := range kinds.All() {
+		if k.Table.Name == kind {
+			return k.Explainer
+		}
+	}
+	return lifecycle.Explainer{}
 }

@@ -25,8 +25,15 @@ type Problem struct {
 }
 
 // ID identifies a problem on every machine, for as long as it lasts.
-func (p Problem) ID() string {
-	return strings.TrimSuffix(p.Object.String()+":"+p.Code+":"+p.Figures[finding.FigureCheck], ":")
+func (p Problem) ID() string { return idOf(p.Object, p.Code, p.Check) }
+
+func idOf(object api.Key, code, check string) string {
+	return strings.TrimSuffix(object.String()+":"+code+":"+check, ":")
+}
+
+// problemID returns the ID that a finding has among the problems.
+func (e *Explainer) problemID(f finding.Finding) string {
+	return idOf(e.ownerOf(f.Object), cmp.Or(f.Continues, f.Code), f.Check)
 }
 
 // unreadyFor is how long an object may wait for its readiness probe before that is a problem.
@@ -59,9 +66,11 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 	for i, p := range list {
 		if p.Code == api.MachineSilent && p.Object == machineKey(p.Object.Name) {
 			list[i].Affected = waiting[p.Object.Name]
+			machine, _ := e.see(p.Object)
+			list[i].Intended = machine.Eval.Goal == api.TargetDrained && len(list[i].Affected) == 0
 		}
-		if intended(e, list[i]) {
-			list[i].Severity, list[i].Intended = finding.Notice, true
+		if list[i].Intended {
+			list[i].Severity = finding.Notice
 		}
 	}
 	blameMajority(e, list)
@@ -91,6 +100,14 @@ func OwnerOf(s engine.Seen) api.Key {
 	return s.Object.Key
 }
 
+// ownerOf is like [OwnerOf], for an object that need not exist.
+func (e *Explainer) ownerOf(key api.Key) api.Key {
+	if s, ok := e.see(key); ok {
+		return OwnerOf(s)
+	}
+	return key
+}
+
 // awaitedMachine returns the silent machine at the end of a chain, or "".
 func awaitedMachine(chain []Link) string {
 	if len(chain) == 0 {
@@ -111,23 +128,17 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 	}
 
 	last := chain[len(chain)-1]
-	code := cmp.Or(last.Code, last.Result.Code)
-	if code == "" && last.Result.Failures > 0 { // a retry is running
-		code, _ = e.scene.LastFailure(last.Of.Object.Key, last.Step)
-	}
 	switch {
 	case last.Of.Eval.Silent != "":
-		code = api.MachineSilent
 	case last.State == lifecycle.StateBlocked, last.State == lifecycle.StateRetrying, last.Result.Failures > 0:
 	case last.Step == api.TargetReady && !last.Since.IsZero() && e.scene.Now.Sub(last.Since) > unreadyFor:
 	default:
 		return Problem{}, false
 	}
 
-	p := Problem{Finding: e.causeOf(s, chain, maxDepth)}
-	p.Object, p.Code, p.Severity = s.Object.Key, cmp.Or(code, finding.HeldUp), finding.Critical
+	p := Problem{Finding: e.causeOf(s, chain)}
+	p.Object, p.Code, p.Severity = s.Object.Key, e.codeOf(last), finding.Critical
 	p.Observed = time.Time{} // an observation may word the cause, but the steps show the problem
-	p.Intended = waitsForIntent(e, chain, maxDepth)
 	if last.Of.Eval.Silent != "" {
 		p.Since = last.Of.Eval.SilentSince
 	}
@@ -180,13 +191,12 @@ func ownFindings(e *Explainer, s engine.Seen) (list []Problem) {
 		if f.Continues != "" {
 			p.Code, p.Since = f.Continues, time.Time{} // the finding has the time of the last error
 		}
-		if origin, ok := e.see(f.Object); f.Object != key && (!ok || OwnerOf(origin) != key) {
+		if e.ownerOf(f.Object) != key {
 			continue
 		}
 		if f.Object != key {
 			p.Object, p.Affected = key, []api.Key{f.Object}
 		}
-		p.Finding = withCause(e, s, p.Finding)
 		list = append(list, p)
 	}
 	return list

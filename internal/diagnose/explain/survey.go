@@ -44,7 +44,7 @@ func NewSurvey(e *Explainer, all []engine.Seen) Survey {
 			continue
 		}
 
-		related := e.related(key)
+		related := e.walk(e.declared, key)
 		isOn := func(machines map[string]bool) bool {
 			return slices.ContainsFunc(related, func(r engine.Seen) bool { return !r.Object.Deleted && machines[r.Kind.MachineOf(r.Object)] })
 		}

@@ -5,12 +5,7 @@ import "starling.dev/starling/api"
 // The codes of findings that belong to no single kind. A kind declares its own in its folder.
 const (
 	ChecksUnavailable = "ChecksUnavailable"
-	DeletedBeside     = "DeletedBeside"
-	EditsAlternate    = "EditsAlternate"
 	HeldUp            = "HeldUp"
-	ErrorBeside       = "ErrorBeside"
-	JobChangedBeside  = "JobChangedBeside"
-	JobFailedBeside   = "JobFailedBeside"
 	LogLinesLost      = "LogLinesLost"
 	LogShippingFailed = "LogShippingFailed"
 	MachineCheck      = "MachineCheck"
@@ -18,12 +13,9 @@ const (
 	PeerDead          = "PeerDead"
 	PeerMute          = "PeerMute"
 	PeerStopped       = "PeerStopped"
-	SourceUnused      = "SourceUnused"
-	StoppedBeside     = "StoppedBeside"
 	TunnelCarried     = "TunnelCarried"
 	TunnelFailed      = "TunnelFailed"
 	VotersInOneZone   = "VotersInOneZone"
-	TwinInDefault     = "TwinInDefault"
 )
 
 // FigureAffected is a figure of a machine's finding: the number of pods that have a finding of their own about it. The other
@@ -39,24 +31,22 @@ const FigureUnreached = "unreached"
 // FigureCheck is the figure of a [MachineCheck] that names the check.
 const FigureCheck = "check"
 
-// Reported is the [FigureCheck] that a survey for alerts gives to the observations of members about a shared object. It ends their ID.
+// Reported is the [Details.Check] that a survey for alerts gives to the observations of members about a shared object. It ends their ID.
 const Reported = "reported"
 
 // IsReported reports whether a finding has the check [Reported].
-func (f Finding) IsReported() bool { return f.Figures[FigureCheck] == Reported }
+func (f Finding) IsReported() bool { return f.Check == Reported }
 
 // General documents the codes above.
 func General() []Doc {
-	return []Doc{
+	retired := Retired("`why` names the last edit of an object's dependencies, and `peer history` lists all edits.",
+		"DeletedBeside", "EditsAlternate", "JobChangedBeside", "SourceUnused", "StoppedBeside", "TwinInDefault")
+	retired = append(retired, Retired("Ask `why` about the other workload.", "ErrorBeside", "JobFailedBeside")...)
+
+	return append([]Doc{
 		{ChecksUnavailable, "A machine is connected, but does not report its findings, so its problems are unknown."},
 		{api.Conflict, "People edited the same field, or created the same object, at the same time."},
-		{DeletedBeside, "In the last 24 hours, a person deleted a workload's site, or any object beside one with problems. " +
-			"Only `why` shows that."},
-		{EditsAlternate, "Within 24 hours, a field was set back 3 times in a row, or 8 times by one author. Only `why` shows that."},
 		{HeldUp, "A step without an error code holds up the object, such as a readiness probe that has not succeeded for 2 minutes."},
-		{ErrorBeside, "A workload that shares a server with one that has problems has written an error. Only `why` shows that."},
-		{JobChangedBeside, "A job beside a workload was added or changed before its problem began, and has run. Only `why` shows that."},
-		{JobFailedBeside, "A job in the namespace of a workload with problems has failed in the last 24 hours. Only `why` shows that."},
 		{LogLinesLost, "In the last hour, a receiver of config/log-shipping rejected lines, or a log was deleted before it was sent."},
 		{LogShippingFailed, "A machine can't send logs to a receiver of config/log-shipping. It keeps trying, and the lines wait."},
 		{MachineCheck, "A check of `peer doctor` has failed. The figure `check` names it: firewall, forwarding, disk, clone and others."},
@@ -64,13 +54,10 @@ func General() []Doc {
 		{PeerDead, "A silent machine refuses connections to its peer's port, so its peer has probably died. Only `why` looks for that."},
 		{PeerMute, "A silent machine answers a ping, but no connection to its peer's port. Only `why` looks for that."},
 		{PeerStopped, "A machine is silent because it was shut down, or its peer was stopped. Only those that were connected then know it."},
-		{SourceUnused, "A person wrote a config, a secret or one value in the last hour, and nothing uses it. Only `why` shows that."},
-		{StoppedBeside, "A person stopped a workload beside one with problems, or scaled it to 0, in the last 24 hours. Only `why` shows that."},
 		{TunnelCarried, "WireGuard's packets travel through a connection, usually by way of a third machine. Only `why` shows that."},
 		{TunnelFailed, "The WireGuard tunnel between two machines carries nothing in one direction or in both."},
 		{VotersInOneZone, "One zone has at least half of the voters, so the others have no majority without it."},
-		{TwinInDefault, "A namesake was created in the namespace default in the last hour, as by a file that lacks its namespace."},
-	}
+	}, retired...)
 }
 
 // Retired documents codes that no finding has any more. They stay valid in specs. instead says where their faults show now.

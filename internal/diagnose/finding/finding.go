@@ -3,7 +3,6 @@ package finding
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -63,6 +62,7 @@ type Finding struct {
 	Effect string
 	Remedy Remedy
 
+	Root Root
 	// Because is another object that is at fault, or zero. If that is held up or was deleted, its explanation continues the
 	// sentence, and its remedy replaces this one.
 	Because api.Key
@@ -144,16 +144,7 @@ const (
 
 // Hint returns a notice that only `why` shows. It suits a setting that is valid, and may not have the intended effect.
 func Hint(code, sentence string, remedy Remedy) Finding {
-	return Finding{
-		Code: code, Severity: Notice, Layer: Evidence, Figures: map[string]string{FigureEvidence: ForWhy}, Sentence: sentence, Remedy: remedy,
-	}
-}
-
-// Confirmed returns evidence as a finding that answers show.
-func (f Finding) Confirmed() Finding {
-	f.Layer, f.Figures = Harm, maps.Clone(f.Figures)
-	delete(f.Figures, FigureEvidence)
-	return f
+	return Finding{Code: code, Severity: Notice, Layer: Evidence, Figures: map[string]string{}, Sentence: sentence, Remedy: remedy}
 }
 
 // FigureVague marks a finding whose remedy only says where to look. That remedy is dropped if a warning has a precise one.
@@ -196,82 +187,23 @@ const (
 	ExplainsConnections = "refused,unreachable,timeout,permission" // the kernel reports a prohibited packet as "permission denied"
 )
 
-// explains reports whether a finding gives the reason for another one of the same object, or of one on the finding's machine.
-func (f Finding) explains(effect Finding) bool {
-	near := f.Object == effect.Object || f.Object == api.Key{Kind: "Machine", Name: effect.Machine}
-	return near && f.HasCauseOf(effect)
-}
-
-// HasCauseOf reports whether a finding explains errors of the kind that another one reports, on whichever object.
-func (f Finding) HasCauseOf(effect Finding) bool {
-	cause := effect.Figures[FigureCause]
-	return cause != "" && slices.Contains(strings.Split(f.Figures[FigureExplains], ","), cause)
-}
-
-// LikelyCause returns the finding with a precise remedy that best accounts for a vague one. beside holds the findings of the same
-// object, and behind those of the objects that do the failing work. What only members report is no cause.
-func (f Finding) LikelyCause(beside, behind []Finding) (Finding, bool) {
-	first := func(list []Finding, fits func(Finding) bool) (Finding, bool) {
-		for _, c := range list {
-			if fits(c) && c.Remedy.Text != "" && c.Figures[FigureVague] == "" && !c.IsReported() {
-				return c, true
-			}
-		}
-		return Finding{}, false
-	}
-
-	if c, ok := first(beside, func(c Finding) bool { return c.Severity >= Warning && c.explains(f) }); ok {
-		return c, true
-	}
-	if slices.Contains(strings.Split(ExplainsConnections, ","), f.Figures[FigureCause]) {
-		return Finding{}, false // the request has not reached the program, so its servers don't matter
-	}
-	return first(behind, func(c Finding) bool { return c.ServerDown }) // any other finding may have nothing to do with it
-}
-
-// Rank sorts the worst findings first, and keeps the order of equally bad ones. Among those, a reason moves before the error that it
-// explains. Of findings with the same sentence, as when several machines observe the same, only the first stays.
+// Rank sorts the worst findings first, and among equally bad ones the harms, the causes, and then the quotes. Otherwise it keeps the
+// order. Of findings that would print the same, as when several machines observe one thing, only the first stays.
 func Rank(list []Finding) []Finding {
+	isQuote := func(f Finding) int {
+		if f.Quote != "" {
+			return 1
+		}
+		return 0
+	}
 	slices.SortStableFunc(list, func(a, b Finding) int {
-		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.Figures[FigureAside], b.Figures[FigureAside]))
+		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.Layer, b.Layer), isQuote(b)-isQuote(a))
 	})
 
 	said := map[string]bool{}
-	list = slices.DeleteFunc(list, func(f Finding) bool {
+	return slices.DeleteFunc(list, func(f Finding) bool {
 		repeated := said[f.Sentence]
 		said[f.Sentence] = true
 		return repeated
 	})
-
-	for i, f := range list {
-		if f.Figures[FigureExplains] == "" {
-			continue
-		}
-		first := slices.IndexFunc(list[:i], func(effect Finding) bool { return effect.Severity == f.Severity && f.explains(effect) })
-		if first >= 0 {
-			copy(list[first+1:], list[first:i])
-			list[first] = f
-		}
-	}
-	dropGeneralRemedies(list)
-	return list
-}
-
-// dropGeneralRemedies removes the remedies that other findings make needless.
-func dropGeneralRemedies(list []Finding) {
-	var reasons []Finding
-	precise := false
-	for _, f := range list {
-		if f.Remedy.Text != "" && f.Severity >= Warning && f.Figures[FigureExplains] != "" {
-			reasons = append(reasons, f)
-		}
-		precise = precise || (f.Remedy.Text != "" && f.Severity >= Warning && f.Figures[FigureVague] == "")
-	}
-
-	for i, effect := range list {
-		explained := slices.ContainsFunc(reasons, func(f Finding) bool { return f.explains(effect) })
-		if explained || (precise && effect.Figures[FigureVague] != "") {
-			list[i].Remedy = Remedy{}
-		}
-	}
 }

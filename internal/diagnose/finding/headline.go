@@ -1,6 +1,9 @@
 package finding
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // FirstClause splits a sentence at the end of its first line, or before that at a semicolon outside of brackets and quotes.
 func FirstClause(sentence string) (clause, rest string) {
@@ -18,4 +21,48 @@ func FirstClause(sentence string) (clause, rest string) {
 		}
 	}
 	return sentence, ""
+}
+
+// Root is the deepest cause of a finding, which may be the finding itself. Package explain sets it.
+type Root struct {
+	// ID is the same for all findings with this cause. If the cause is a problem of the cluster, it is the ID of that.
+	ID string
+	// Text describes the cause, as a sentence does. Further lines may quote a program.
+	Text string
+	// Effect says in a few words what follows for the finding's object. It may be "".
+	Effect string
+}
+
+// maxHeadline is the length from which a headline continues in the detail.
+const maxHeadline = 110
+
+// Headline returns one short line with the deepest cause of a finding and its effect, and the remaining words about that cause.
+func (f Finding) Headline() (line, detail string) {
+	text := cmp.Or(f.Root.Text, f.Sentence)
+	line, detail = FirstClause(text)
+	if len(line) > maxHeadline {
+		line = line[:lineEnd(line)]
+		detail = strings.TrimPrefix(text[len(line):], " ")
+	}
+
+	switch effect := f.Root.Effect; {
+	case effect == "":
+	case len(line)+len(effect) < maxHeadline && (len(line) == len(text) || text[len(line)] != ' '):
+		line += "; " + effect
+	default:
+		detail = strings.TrimPrefix(detail+"\n"+effect, "\n")
+	}
+	return line, detail
+}
+
+// lineEnd returns where to break a clause that is too long: after a colon or a comma if one is near the limit, or else after a word.
+func lineEnd(clause string) int {
+	head := clause[:maxHeadline]
+	if i := max(strings.LastIndex(head, ": "), strings.LastIndex(head, ", ")); i > maxHeadline/2 {
+		return i + 1
+	}
+	if i := strings.LastIndex(head, " "); i > 0 {
+		return i
+	}
+	return len(clause)
 }

@@ -1,6 +1,10 @@
 package finding
 
-import "strings"
+import (
+	"strings"
+
+	"starling.dev/starling/api"
+)
 
 // Layer says how much a finding proves, and so where it is shown.
 type Layer uint8
@@ -47,4 +51,15 @@ func (s Symptoms) String() string {
 		}
 	}
 	return strings.Join(names, ",")
+}
+
+// SymptomOf returns the symptom of a step's error code, if the fault lies in or behind a program.
+func SymptomOf(code string) Symptoms {
+	switch code {
+	case api.ContainerExited, api.JobFailed:
+		return Failing
+	case api.ReadinessFailed, api.LivenessFailed:
+		return Refused | Slow | Failing
+	}
+	return 0
 }

@@ -48,7 +48,7 @@ func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found [
 // concernsDoctor leaves out evidence, and the troubles of programs, which are not the machine's.
 func concernsDoctor(catalog *api.Catalog, f *apiv1.Finding) bool {
 	table := catalog.Table(f.GetObject().GetKind())
-	if table.HasContainers || f.GetFigures()[finding.FigureEvidence] != "" {
+	if table.HasContainers || observe.Decode(f).Layer != finding.Harm {
 		return false
 	}
 	return table.IsMachine || f.GetSeverity() != finding.Notice.String()

@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"context"
-	"maps"
 	"time"
 
 	"starling.dev/starling/api"
@@ -48,13 +47,10 @@ func markHearsay(in explain.Input, catalog *api.Catalog, isUntrusted func(machin
 		case !isUntrusted(f.Machine) || catalog.Table(f.Object.Kind).OnMachine:
 		case f.Object.Name == "": // it concerns all objects of a kind, so the fault is the machine's
 			f.Object = api.Key{Kind: "Machine", Name: f.Machine}
-		case f.Figures[finding.FigureEvidence] != "":
-			continue // problems that follow from evidence would have no mark
+		case f.Layer != finding.Harm:
+			continue // problems that follow from it would have no mark
 		default:
-			figures := map[string]string{}
-			maps.Copy(figures, f.Figures)
-			figures[finding.FigureCheck] = finding.Reported
-			f.Figures = figures
+			f.Check = finding.Reported
 		}
 		list = append(list, f)
 	}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/job"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -78,6 +77,6 @@ func addBackups(s *scrape, list []*lifecycle.Object) {
 func addProblems(s *scrape, list []explain.Problem) {
 	for _, p := range list {
 		of := p.Object
-		s.set("starling_finding", 1, p.Severity.String(), p.Code, of.Kind, of.Namespace, of.Name, p.Figures[finding.FigureCheck])
+		s.set("starling_finding", 1, p.Severity.String(), p.Code, of.Kind, of.Namespace, of.Name, p.Check)
 	}
 }

@@ -44,7 +44,7 @@ func basisOf(entries int64, members []peer.MemberInfo, observed []finding.Findin
 		basis = append(basis, fmt.Sprintln(m.Name, m.Alive))
 	}
 	for _, f := range observed {
-		basis = append(basis, fmt.Sprintln(f.Machine, f.Object, f.Code, f.Severity, f.Figures[finding.FigureCheck]))
+		basis = append(basis, fmt.Sprintln(f.Machine, f.Object, f.Code, f.Severity, f.Check))
 	}
 	slices.Sort(basis)
 	return basis

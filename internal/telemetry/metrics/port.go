@@ -60,7 +60,7 @@ const portCheck = "metrics"
 func failedPorts(observed []finding.Finding) map[string]bool {
 	failed := map[string]bool{}
 	for _, f := range observed {
-		if f.Code == finding.MachineCheck && f.Figures[finding.FigureCheck] == portCheck && f.Object.Name == f.Machine {
+		if f.Code == finding.MachineCheck && f.Check == portCheck && f.Object.Name == f.Machine {
 			failed[f.Machine] = true
 		}
 	}

@@ -80,7 +80,7 @@ func TestOnlyAMachineItselfSaysThatItsPortFails(t *testing.T) {
 	about := func(name, by, check string) finding.Finding {
 		return finding.Finding{
 			Object: api.Key{Kind: "Machine", Name: name}, Machine: by, Code: finding.MachineCheck,
-			Figures: map[string]string{finding.FigureCheck: check},
+			Details: finding.Details{Check: check},
 		}
 	}
 	got := failedPorts([]finding.Finding{about("m1", "m1", portCheck), about("m2", "m3", portCheck), about("m3", "m3", "disk")})

@@ -91,8 +91,8 @@ func only(fields map[string]string, paths []string) map[string]string {
 // observedPhase returns the phase of an object, or the word that its machine has for it, such as "asleep".
 func observedPhase(e *explain.Explainer, s engine.Seen) string {
 	for _, f := range e.Findings(s.Object.Key) {
-		if phase := f.Figures[apiv1.FigurePhase]; phase != "" && f.Object == s.Object.Key && s.Eval.Verdict == lifecycle.Converged {
-			return phase
+		if f.Phase != "" && f.Object == s.Object.Key && s.Eval.Verdict == lifecycle.Converged {
+			return f.Phase
 		}
 	}
 	return explain.Phase(s)

@@ -10,7 +10,7 @@ import (
 // Why converts the answer of `peer why`.
 func Why(a explain.Answer) *apiv1.WhyResponse {
 	out := &apiv1.WhyResponse{
-		Verdict: string(a.Verdict), Sentence: a.Cause.Sentence, Fix: a.Cause.Remedy.Text, Cause: observe.Encode(a.Cause),
+		Verdict: string(a.Verdict), Sentence: a.Cause.Sentence, Fix: a.Cause.Remedy.Text, Cause: findingTo(a.Cause),
 		Findings: Findings(a.Findings), Severity: finding.Worst(a.Findings).String(),
 		Description: a.Description, LastEdit: a.LastEdit,
 	}
@@ -26,7 +26,14 @@ func Why(a explain.Answer) *apiv1.WhyResponse {
 // Findings converts findings.
 func Findings(list []finding.Finding) (out []*apiv1.Finding) {
 	for _, f := range list {
-		out = append(out, observe.Encode(f))
+		out = append(out, findingTo(f))
 	}
+	return out
+}
+
+func findingTo(f finding.Finding) *apiv1.Finding {
+	out := observe.Encode(f)
+	out.Headline, out.Detail = f.Headline()
+	out.CauseId = f.Root.ID
 	return out
 }

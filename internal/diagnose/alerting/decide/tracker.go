@@ -19,6 +19,8 @@ type Problem struct {
 	// ID begins with the object's key and a colon.
 	ID       string
 	Severity finding.Severity
+	// Cause is the ID of its deepest cause, which may be its own, or "". Problems with one cause get one entry.
+	Cause string
 	// Witnesses lists the machines that observe the problem. It has "" or is empty if that follows from the replicated state.
 	Witnesses []string
 	// Hearsay says that only untrusted machines claim the problem, and that the object is not theirs. They are the witnesses.
@@ -35,7 +37,7 @@ type Problem struct {
 // Look is the state of the cluster at one time.
 type Look struct {
 	At time.Time
-	// Problems lists the worst first.
+	// Problems lists the worst first, and a cause before its effects.
 	Problems []Problem
 	// Unknown reports whether the absence of a problem proves nothing, because its witness, or another machine that could show it,
 	// was not heard.
@@ -99,24 +101,34 @@ type flap struct {
 func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, overflow int) {
 	step := t.advance(look.At)
 	t.resume(r, entries, look, step)
-	after, handled := t.follow(r, entries, look, step)
 
+	shown := map[string]Problem{}
 	for _, p := range look.Problems {
-		if handled[p.ID] || !p.Selected || p.Severity < r.Severity {
-			continue
-		}
+		shown[p.ID] = p
+	}
+	after, handled := t.follow(r, entries, look, shown, step)
 
-		handled[p.ID] = true
-		w := t.note(p.ID, step, true, false)
+	var pending []Problem
+	for _, p := range look.Problems {
+		if !handled[p.ID] && p.Selected && p.Severity >= r.Severity {
+			pending, handled[p.ID] = append(pending, p), true
+		}
+	}
+
+	waits := t.waitsByCause(pending, step)
+	for _, p := range pending {
+		lasted := max(t.watched[p.ID].lasted, waits[p.ID])
 		switch {
+		case isCovered(p, after, shown):
+			delete(t.watched, p.ID) // if it outlasts its cause, its wait begins then
 		case crowded(after, p):
 		case !hasRoom(after, p):
 			if !p.Silenced {
 				overflow++
 			}
-		case w.lasted >= r.For:
+		case lasted >= r.For:
 			after = append(makeRoom(after), Entry{
-				ID: p.ID, Severity: p.Severity, Since: look.At.Add(-w.lasted).Unix(),
+				ID: p.ID, Severity: p.Severity, Since: look.At.Add(-lasted).Unix(),
 				Witness: p.witness(), Hearsay: p.Hearsay, Silenced: p.Silenced,
 			})
 		}
@@ -128,12 +140,10 @@ func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, o
 }
 
 // follow applies a look to the problems that have an entry. It returns the remaining entries, and the IDs that it has dealt with.
-func (t *Tracker) follow(r Rules, entries []Entry, look Look, step time.Duration) (after []Entry, handled map[string]bool) {
-	shown, handled := map[string]Problem{}, map[string]bool{}
-	for _, p := range look.Problems {
-		shown[p.ID] = p
-	}
-
+func (t *Tracker) follow(
+	r Rules, entries []Entry, look Look, shown map[string]Problem, step time.Duration,
+) (after []Entry, handled map[string]bool) {
+	handled = map[string]bool{}
 	for _, e := range entries {
 		p, found := shown[e.ID]
 		if e.Silenced && found && !p.Silenced { // it has waited, but needs to be selected and to find room like a new one

@@ -86,7 +86,7 @@ func statusFrame(got *apiv1.StatusResponse, arriving []*apiv1.Image, one bool, w
 func printStatus(t *terminal.Terminal, got *apiv1.StatusResponse, output string, one bool) error {
 	style := t.Style()
 	if !one || output != "" {
-		return t.Show(got, output, style.Overview(got.GetObjects()))
+		return t.Show(got, output, style.Cluster(got))
 	}
 	for _, o := range got.GetObjects() {
 		t.Print(style.Status(o))

@@ -120,6 +120,6 @@ func waited(parent, ctx context.Context, c *command.Parts, key *apiv1.Key, condi
 		late.Err = fmt.Errorf("%w: %w", late.Err, client.AsError(err))
 		return late
 	}
-	c.Term.Note(c.Term.Style().Why(why))
+	c.Term.Note(c.Term.Style().ShortWhy(why))
 	return late
 }

@@ -63,6 +63,17 @@ for (const [intended, tone] of [[true, "idle"], [false, "critical"]]) {
   });
 }
 
+test("the first page has one problem for a cause, and folds a silenced one", async (t) => {
+  const [object, site, job] = ["Deployment", "Site", "Job"].map((kind) => item(kind));
+  const problem = (of, more) => ({ id: of.key.kind, finding: finding(of, "critical"), affected: 0, ...more });
+  const { page } = await show(t, object, { problems: [problem(object, { effects: [problem(site)] }), problem(job, { silenced: true })] });
+  await page.goto("http://localhost/#/");
+
+  await page.getByText("1 silenced problem").waitFor();
+  assert.match(await page.getByRole("article").textContent(), /deployment\/web.*Also affected: site\/web/);
+  assert.equal(await page.getByText("1 problem", { exact: true }).count(), 1);
+});
+
 test("each machine's notice outlasts a flood of lines, until it is resolved", async (t) => {
   const { page, server } = await show(t, item("Deployment"), { tab: "/logs" });
   const say = (stream, machine, text, resolves) => server.send("logs", { timeNs: "0", stream, machine, line: btoa(text), resolves });

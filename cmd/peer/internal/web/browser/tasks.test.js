@@ -24,7 +24,7 @@ function task(name, perform, link) {
 task("see why a site fails", async ({ page, click, sees, menu }) => {
   await click("link", "Sites", menu);
   await click("link", /^blog$/, page.getByRole("table"));
-  await sees(/site\/blog has no ready pod.*localhost\/blog:3/, page.getByRole("region", { name: "Why" }));
+  await sees(/localhost\/blog:3.*site\/blog/, page.getByRole("region", { name: "Why" }));
 });
 
 task("find why a pod is blocked and fix it", async ({ page, click, sees, dialog }) => {

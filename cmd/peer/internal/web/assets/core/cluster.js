@@ -12,6 +12,9 @@ import { keyText } from "./keys.js";
 const events = ["JobFailed", "RolledBack"];
 const dayMs = 86400e3;
 
+/** @param {Problem} p */
+export const withEffects = (p) => [p, ...(p.effects ?? [])];
+
 /** @param {Overview} overview */
 function index(overview) {
   const now = Number(overview.view.timeMs);
@@ -19,10 +22,12 @@ function index(overview) {
 
   /** @param {Problem} p */
   const isOld = ({ finding }) => events.includes(finding.code) && Number(finding.sinceMs) > 0 && now - Number(finding.sinceMs) > dayMs;
-  const troubles = overview.problems.filter((p) => p.finding.severity !== "notice" && !isOld(p));
-  const old = new Set(overview.problems.filter(isOld).map((p) => keyText(p.finding.object)));
-  const intended = new Set(overview.problems.filter((p) => p.intended).map((p) => keyText(p.finding.object)));
-  const worst = new Map([...troubles].reverse().map((p) => [keyText(p.finding.object), p.finding.severity]));
+  const troubles = overview.problems.filter((p) => p.finding.severity !== "notice" && !p.silenced && !withEffects(p).every(isOld));
+  const all = overview.problems.flatMap(withEffects);
+  const old = new Set(all.filter(isOld).map((p) => keyText(p.finding.object)));
+  const intended = new Set(all.filter((p) => p.intended).map((p) => keyText(p.finding.object)));
+  const silenced = new Set(all.filter((p) => p.silenced && p.finding.severity !== "notice").map((p) => keyText(p.finding.object)));
+  const worst = new Map(troubles.flatMap(withEffects).reverse().map((p) => [keyText(p.finding.object), p.finding.severity]));
 
   return {
     ...overview,
@@ -30,7 +35,8 @@ function index(overview) {
     now,
     /** The problems that need a person, and the others. */
     troubles,
-    remarks: overview.problems.filter((p) => !troubles.includes(p)),
+    remarks: overview.problems.filter((p) => !troubles.includes(p) && !p.silenced),
+    silenced: overview.problems.filter((p) => p.silenced),
 
     /** @param {Key} key */
     find: (key) => byKey.get(keyText(key)),
@@ -47,6 +53,8 @@ function index(overview) {
       const key = keyText(object.key);
       if (!object.key.name) return worstTone(pods.map(toneOf));
       if (worst.has(key)) return severity === "critical" ? severity : /** @type {Tone} */ (worst.get(key));
+
+      if (silenced.has(key)) return "idle";
 
       const tone = toneOf({ ...object, severity });
       return old.has(key) || (tone === "critical" && intended.has(key)) ? "idle" : tone; // as one that waits for a stopped object

@@ -13,9 +13,9 @@
  * @typedef {{object: Item, severity: string, pods: PodGroup[]}} Summary
  * @typedef {{
  *   object: Key, code: string, severity: string, rule: string, remedy: string, command: string, sinceMs: string,
- *   figures: Record<string, string>
+ *   figures: Record<string, string>, headline?: string, detail?: string, causeId?: string
  * }} Finding
- * @typedef {{id: string, finding: Finding, affected: number, intended: boolean}} Problem
+ * @typedef {{id: string, finding: Finding, affected: number, intended: boolean, silenced?: boolean, effects?: Problem[]}} Problem
  * @typedef {{
  *   name: string, address: string, alive: boolean, voter: boolean, phase: string, rank: string, version: string, pods: number,
  *   cpuMilli: string, memory: string, usedCpuMilli: string, usedMemory: string

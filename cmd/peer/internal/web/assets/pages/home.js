@@ -22,7 +22,8 @@ function Problems() {
 
   return troubles.length > 0 && html`<section class="findings" aria-label="Problems">
     ${shown.map((p) => html`
-      <${FindingNote} key=${p.id} named finding=${p.finding} tone=${toneOfFinding(p.finding)} affected=${p.affected} />`)}
+      <${FindingNote} key=${p.id} named finding=${p.finding} tone=${toneOfFinding(p.finding)} affected=${p.affected}
+        effects=${p.effects} />`)}
     ${shown.length < troubles.length && html`<div>
       <button onClick=${() => setAll(true)}>Show ${troubles.length - shown.length} more</button>
     </div>`}
@@ -30,10 +31,10 @@ function Problems() {
   </section>`;
 }
 
-function Remarks() {
-  const { remarks } = useCluster();
+/** @param {{remarks: import("../core/types.js").Problem[], noun: string}} props */
+function Remarks({ remarks, noun }) {
   return remarks.length > 0 && html`<details>
-    <summary>${count(remarks.length, "notice")}</summary>
+    <summary>${count(remarks.length, noun)}</summary>
     <div class="findings">
       ${remarks.map((p) => html`<${FindingNote} key=${p.id} named finding=${p.finding} tone="idle" affected=${p.affected} />`)}
     </div>
@@ -72,7 +73,8 @@ export function Home() {
   const { troubles, moreProblems } = cluster;
   const apps = rowsOf(cluster, lists[0]).filter((s) => s.object.key.name);
 
-  const unlisted = cluster.problems.at(-1)?.finding.severity === "notice" ? 0 : moreProblems; // they may be worse than notices
+  const last = cluster.problems.at(-1);
+  const unlisted = last?.silenced || last?.finding.severity === "notice" ? 0 : moreProblems; // they may be worse than notices
   const tone = troubles.length > 0 ? toneOfFinding(troubles[0].finding) : "warning";
   let verdict = html`<${Badge} tone="good">No problems<//>`;
   if (cluster.partial) verdict = html`<${Badge} tone="busy">Checking…<//>`;
@@ -93,5 +95,6 @@ export function Home() {
       <${RecentChanges} />
     </div>
     <${Charts} />
-    <${Remarks} />`;
+    <${Remarks} remarks=${cluster.silenced} noun="silenced problem" />
+    <${Remarks} remarks=${cluster.remarks} noun="notice" />`;
 }

@@ -1,6 +1,6 @@
 // The answer of `peer why` for one object.
 import { every, useAnswer } from "../core/answer.js";
-import { useCluster } from "../core/cluster.js";
+import { useCluster, withEffects } from "../core/cluster.js";
 import { capital } from "../core/format.js";
 import { html } from "../core/html.js";
 import { keyText } from "../core/keys.js";
@@ -9,9 +9,11 @@ import { Failed, Sentence } from "../parts/notes.js";
 
 /** @import { Finding, ObjectState, Why as Answer } from "../core/types.js" */
 
+/** @param {Finding} f */
+const causeOf = (f) => f.causeId || f.rule;
+
 /** @type {(f: Finding, index: number, all: Finding[]) => boolean} */
-const isFirstOfItsPods = (f, index, all) => f.object.kind !== "Pod"
-  || all.findIndex((other) => other.code === f.code && other.object.kind === "Pod") === index;
+const isFirstOfItsCause = (f, index, all) => all.findIndex((other) => causeOf(other) === causeOf(f)) === index;
 
 /**
  * Explains an object. The machines run their checks for each question, so it asks only when the state changes, and twice a minute.
@@ -24,7 +26,7 @@ export function Why({ state: { object, severity } }) {
   const { value, failure } = useAnswer("why", { key: object.key }, version);
   if (!value) return html`<${Failed} failure=${failure} />`;
 
-  const problem = cluster.troubles.find((p) => keyText(p.finding.object) === keyText(object.key));
+  const problem = cluster.troubles.flatMap(withEffects).find((p) => keyText(p.finding.object) === keyText(object.key));
   const summary = cluster.find(object.key);
   const held = value.verdict !== "converged";
   const tone = problem ? toneOfFinding(problem.finding) : value.verdict === "progressing" ? "busy" : "critical";
@@ -32,8 +34,8 @@ export function Why({ state: { object, severity } }) {
     held && html`<${FindingNote} finding=${value.cause} tone=${summary && cluster.tone(summary) === "idle" ? "idle" : tone} />`,
     !held && value.cause.remedy && html`<${FindingNote} finding=${value.cause} tone="idle" />`,
     ...value.findings
-      .filter((f) => f.rule !== value.cause.rule)
-      .filter(isFirstOfItsPods)
+      .filter((f) => causeOf(f) !== causeOf(value.cause))
+      .filter(isFirstOfItsCause)
       .map((f) => html`<${FindingNote} finding=${f} tone=${toneOfFinding(f)} />`),
   ].filter(Boolean);
 

@@ -8,7 +8,7 @@ import { hrefOf } from "../core/route.js";
 import { CommandButton } from "./command.js";
 import { Link, Sentence, Time } from "./notes.js";
 
-/** @import { Finding, Key, Tone } from "../core/types.js" */
+/** @import { Finding, Key, Problem, Tone } from "../core/types.js" */
 
 /** The labels of the commands that a button runs, by their first words. The server has the binding list. */
 const runs = {
@@ -74,11 +74,24 @@ function Remedy({ command }) {
   return html`<div class="remedy">${button}<code>${command}</code></div>`;
 }
 
-/** @param {{finding: Finding, tone: Tone, affected?: number, named?: boolean}} props */
-export function FindingNote({ finding, tone, affected = 0, named }) {
+/**
+ * Links to the other objects that suffer from a problem's cause.
+ * @param {{object: Key, effects: Problem[]}} props
+ */
+function Effects({ object, effects }) {
+  const others = new Map(effects.map(({ finding }) => [keyText(finding.object), finding.object]));
+  others.delete(keyText(object));
+  return others.size > 0 && html`<p class="muted">
+    Also affected: ${[...others].map(([text, key], i) => html`${i > 0 && ", "}<${Link} to=${key}>${text}<//>`)}
+  </p>`;
+}
+
+/** @param {{finding: Finding, tone: Tone, affected?: number, effects?: Problem[], named?: boolean}} props */
+export function FindingNote({ finding, tone, affected = 0, effects = [], named }) {
   const label = { critical: "Critical", warning: "Warning", busy: "In progress", good: "Notice", idle: "Notice" }[tone];
   const prefix = `${keyText(finding.object)}: `;
-  const cause = named && finding.rule.startsWith(prefix) ? finding.rule.slice(prefix.length) : finding.rule;
+  const headline = finding.headline || finding.rule;
+  const cause = named && headline.startsWith(prefix) ? headline.slice(prefix.length) : headline;
 
   return html`<article class="finding ${tone}">
     <p class="about">
@@ -90,6 +103,8 @@ export function FindingNote({ finding, tone, affected = 0, named }) {
       </span>
     </p>
     <p class="cause"><${Sentence} text=${cause} /></p>
+    ${finding.detail && html`<p class="cause muted"><${Sentence} text=${finding.detail} /></p>`}
+    <${Effects} object=${finding.object} effects=${effects} />
     ${finding.remedy && html`<p class="muted"><${Sentence} text=${finding.remedy} /></p>`}
     ${finding.command ? html`<${Remedy} command=${finding.command} />` : html`<${NextStep} finding=${finding} />`}
   </article>`;

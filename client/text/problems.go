@@ -1,0 +1,104 @@
+package text
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
+)
+
+// maxAffected limits the objects that are named below a problem.
+const maxAffected = 5
+
+// Cluster is like [Style.Overview], and ends with the problems, one for each cause. It only counts those that are silenced.
+func (s Style) Cluster(status *apiv1.StatusResponse) string {
+	if len(status.GetProblems()) == 0 {
+		return s.Overview(status.GetObjects())
+	}
+
+	var loud, silenced int
+	var list string
+	for _, p := range status.GetProblems() {
+		if p.GetSilenced() {
+			silenced++
+		} else if f := p.GetFinding(); isTrouble(f.GetSeverity()) {
+			loud++
+			list += labelled(s.severity(f.GetSeverity()), f.GetHeadline()) + labelled("  also affected", affectedBy(p))
+		}
+	}
+
+	notes := quietNotes(status.GetProblems())
+	text := s.objects(status.GetObjects(), func(o *apiv1.ObjectState) string { return cmp.Or(notes.of(o), s.now(o)) })
+	if loud > 0 {
+		text += fmt.Sprintf("\n%s; see `peer why OBJ`\n%s", count(loud, "problem"), list)
+	}
+	if silenced > 0 {
+		text += s.paint(sgrDim, count(silenced, "silenced problem")) + "\n"
+	}
+	return text
+}
+
+// affectedBy names the other objects that suffer from a problem's cause.
+func affectedBy(p *apiv1.Problem) string {
+	names := []string{objectOf(p)}
+	for _, effect := range p.GetEffects() {
+		if !slices.Contains(names, objectOf(effect)) {
+			names = append(names, objectOf(effect))
+		}
+	}
+
+	names = names[1:]
+	if len(names) > maxAffected {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxAffected], ", "), len(names)-maxAffected)
+	}
+	return strings.Join(names, ", ")
+}
+
+func objectOf(p *apiv1.Problem) string { return client.KeyOf(p.GetFinding().GetObject()).String() }
+
+// notes holds the words that replace trouble that is silenced or intended, by object and by the ID of the cause. They are "" where
+// there is also other trouble.
+type notes map[string]string
+
+func quietNotes(problems []*apiv1.Problem) notes {
+	all := notes{}
+	for _, group := range problems {
+		for _, p := range append([]*apiv1.Problem{group}, group.GetEffects()...) {
+			note := ""
+			if p.GetIntended() {
+				note = "intended: " + p.GetFinding().GetHeadline()
+			} else if p.GetSilenced() {
+				note = "silenced: " + p.GetFinding().GetCode()
+			}
+
+			for _, key := range []string{objectOf(p), p.GetFinding().GetCauseId()} {
+				if _, known := all[key]; !known || note == "" {
+					all[key] = note
+				}
+			}
+		}
+	}
+	return all
+}
+
+// of returns the note for an object all of whose trouble is quiet, or "".
+func (n notes) of(o *apiv1.ObjectState) (note string) {
+	if object := o.GetObject(); object.GetVerdict() != "converged" {
+		return n[cmp.Or(api.Fields(object.GetFields()).String("spec.parent.object"), client.KeyOf(object.GetKey()).String())]
+	}
+
+	for _, f := range o.GetFindings() {
+		if !isTrouble(f.GetSeverity()) {
+			continue
+		}
+		if n[f.GetCauseId()] == "" {
+			return ""
+		}
+		note = cmp.Or(note, n[f.GetCauseId()])
+	}
+	return note
+}

@@ -1,0 +1,56 @@
+package alerting
+
+import (
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/alert"
+	"starling.dev/starling/lifecycle"
+)
+
+// silencedBy returns the IDs of the problems that an alert's silences hold back. The silence of a cause covers its effects, unless
+// those are worse.
+func silencedBy(spec alert.Spec, problems []explain.Problem, now time.Time) map[string]bool {
+	direct := map[string]finding.Severity{}
+	for _, p := range problems {
+		if spec.SilencedThrough(p.Object, p.Code, now, p.Affected) {
+			direct[p.ID()] = p.Severity
+		}
+	}
+
+	silenced := map[string]bool{}
+	for _, p := range problems {
+		silenced[p.ID()] = max(direct[p.ID()], direct[p.CauseID()]) >= p.Severity
+	}
+	return silenced
+}
+
+// Silenced returns the IDs of the problems that a person has silenced, and that no other alert announces.
+func Silenced(cluster lifecycle.Cluster, problems []explain.Problem, now time.Time) map[string]bool {
+	silenced, announced := map[string]bool{}, map[string]bool{}
+	for _, o := range cluster.Objects("Alert") {
+		if o.Deleted || o.Fields.String("lifecycle.target") == api.TargetStopped {
+			continue
+		}
+
+		spec := alert.SpecOf(o.Key, o.Fields)
+		held := silencedBy(spec, problems, now)
+		for _, p := range problems {
+			inScope := spec.Scope() == "" || spec.Scope() == p.Object.Namespace
+			switch {
+			case !inScope || spec.Form == "" || !spec.SelectsThrough(p.Object, p.Code, p.Affected):
+			case held[p.ID()]:
+				silenced[p.ID()] = true
+			case p.Severity >= spec.Severity:
+				announced[p.ID()] = true
+			}
+		}
+	}
+
+	for id := range announced {
+		delete(silenced, id)
+	}
+	return silenced
+}

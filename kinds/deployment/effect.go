@@ -1,0 +1,63 @@
+package deployment
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/internal/backend"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+// recentEdit is how long after an edit its rollback is offered for a rollout that fails.
+const recentEdit = time.Hour
+
+// effect implements [lifecycle.Explainer.Effect].
+func effect(s *lifecycle.Scene, of lifecycle.Subject, cause finding.Finding) finding.Finding {
+	if cause.Code == api.RolledBack && cause.Object == of.Object.Key {
+		return afterRollback(of.Object, cause)
+	}
+
+	key, pods := of.Object.Key, backend.Of(s, Entry(of.Object))
+	serving := pods.Serving(s)
+	if len(serving) == 0 || cause.Code == "" || of.Eval.Goal == api.TargetStopped {
+		return cause
+	}
+
+	newest := newestPods(pods)
+	isUpdated := func(o *lifecycle.Object) bool {
+		seen, _ := s.See(o.Key)
+		return slices.Contains(newest, o.Key.String()) && !pod.Entry(seen.Object, seen.Graph).Outdated
+	}
+	if slices.ContainsFunc(serving, isUpdated) {
+		cause.Root.Effect = fmt.Sprintf("%d of %d pods serve", len(serving), len(pods))
+		return cause
+	}
+
+	cause.Root.Effect = fmt.Sprintf("the %d old pods still serve", len(serving))
+	if len(serving) == 1 {
+		cause.Root.Effect = "the old pod still serves"
+	}
+	if _, edited := s.Edited(key, "spec"); s.Now.Sub(edited) < recentEdit {
+		undo := finding.Run("Undo the edit with %s, or fix the cause. ", "peer rollback "+key.String())
+		cause.Remedy = finding.Remedy{Text: undo.Text + cause.Remedy.Text, Command: undo.Command}
+	}
+	return cause
+}
+
+// afterRollback puts the failure of a revision before the rollback, which the step's message begins with.
+func afterRollback(o *lifecycle.Object, cause finding.Finding) finding.Finding {
+	result := o.Results[StepPods]
+	failure := result.Outputs.String("status.trial.failure")
+	rollback, _, _ := strings.Cut(result.Message, ": ")
+	if name, message, _ := strings.Cut(failure, ": "); strings.HasPrefix(name, "pod/") { // that pod is gone
+		failure = message
+	}
+
+	cause.Root.Text, cause.Root.Effect = fmt.Sprintf("%s: %s\n%s", o.Key, failure, rollback), "it was rolled back"
+	return cause
+}
