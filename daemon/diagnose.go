@@ -40,7 +40,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 
 	return facts.Collectors{
 		Containers: containers,
-		Storage:    &facts.Storage{Core: d.core, Containers: containers, Volumes: d.volumes, Shares: d.shares, Self: d.name},
+		Storage:    &facts.Storage{Core: d.core, Containers: containers, Volumes: d.volumes, Shares: d.shares},
 		Traffic: &facts.Traffic{
 			Proxy: d.follower, Names: d.names, ResolvConf: filepath.Join(d.cfg.Data, resolvers),
 			Directory: directory, Containers: containers, Self: d.name,

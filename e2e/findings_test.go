@@ -111,7 +111,7 @@ func TestWhyNamesAConfigThatTheProgramWasNotToldOf(t *testing.T) {
   onChange: none, mounts: {c: {config: untold, path: /c}}}}}}`
 	says(t, c.ask(t, 1, specs, "apply", "-f", "-").String(), "created")
 	c.awaitReady(t, 1, "untold")
-	if why := c.must(t, 1, "why", "untold"); strings.Contains(why, "config/untold") {
+	if why := c.must(t, 1, "why", "untold", "-o", "json"); strings.Contains(why, "ValueUnread") {
 		t.Errorf("before a change: %s", why)
 	}
 
@@ -119,7 +119,7 @@ func TestWhyNamesAConfigThatTheProgramWasNotToldOf(t *testing.T) {
 	until(t, "why names the change", func() bool { // the start is known to the second, so one in the same second does not count
 		edits++
 		c.ask(t, 1, strings.Replace(specs, "price: old", fmt.Sprint("price: new", edits), 1), "apply", "-f", "-")
-		return strings.Contains(c.must(t, 1, "why", "untold"), "also: config/untold changed after container app of pod/untold started")
+		return c.remark(t, "pod/untold", "config/untold changed after container app of pod/untold started") != nil
 	})
 }
 
@@ -182,7 +182,7 @@ func TestWhyQuotesAFailedJobWithoutItsSecrets(t *testing.T) {
   env: {PASSWORD: "${secret/quoted:password}"}, args: [--nonsense]}}}}`
 	c.apply(t, 1, "alice", job)
 
-	c.awaitSaid(t, 2, "address ***", "why", "job/quoted")
+	c.awaitRemark(t, "job/quoted", "address ***")
 }
 
 func TestWhyQuotesTheErrorOfAJobThatSucceeds(t *testing.T) {
@@ -193,7 +193,7 @@ func TestWhyQuotesTheErrorOfAJobThatSucceeds(t *testing.T) {
 	url := c.awaitReady(t, 1, "source").url(t)
 	c.apply(t, 1, "alice", `{kind: Job, name: swallows, spec: {containers: {app: {image: "`+helloImage+`", args: [--get, "`+url+`"]}}}}`)
 
-	c.awaitSaid(t, 2, `exited with 0, but wrote an error: "ERROR no table from source"`, "why", "job/swallows")
+	c.awaitRemark(t, "job/swallows", `exited with 0, but wrote an error: "ERROR no table from source"`)
 }
 
 func TestWhyNamesTheHelperThatKeepsAJobFromEnding(t *testing.T) {
@@ -221,16 +221,16 @@ func TestWhyNamesATagThatHasMoved(t *testing.T) {
 	load(1, "1")
 	c.apply(t, 1, "alice", `{kind: Pod, name: behind, spec: {require: {node.hostname: m2}, containers: {app: {image: "`+ref+`"}}}}`)
 	c.awaitReady(t, 1, "behind")
-	if why := c.must(t, 1, "why", "behind"); strings.Contains(why, "earlier image") {
+	if why := c.must(t, 1, "why", "behind", "-o", "json"); strings.Contains(why, "earlier image") {
 		t.Errorf("before the tag has moved: %s", why)
 	}
 
 	load(3, "2")
-	c.awaitSaid(t, 1, ref+" was loaded or pushed again", "why", "behind")
+	c.awaitRemark(t, "pod/behind", ref+" was loaded or pushed again")
 	c.must(t, 1, "restart", "behind")
 	until(t, "the notice ends", func() bool {
-		status := c.ask(t, 1, "", "status", "behind") // which runs no check
-		return status.code == 0 && !strings.Contains(status.out, "earlier image")
+		why := c.ask(t, 1, "", "why", "behind", "-o", "json")
+		return why.code == 0 && !strings.Contains(why.out, "earlier image")
 	})
 }
 

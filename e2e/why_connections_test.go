@@ -64,7 +64,7 @@ func TestWhyNamesConnectionsThatGetNoAnswer(t *testing.T) {
 		})
 	}
 
-	c.awaitSaid(t, 2, "whose connections to ["+lost+"]:5432 get no answer", "why", "waiting")
+	c.awaitRemark(t, "pod/waiting", "its connections to ["+lost+"]:5432 get no answer")
 }
 
 func TestWhyNamesTheAddressOfAPodThatIsGone(t *testing.T) {
@@ -74,12 +74,12 @@ func TestWhyNamesTheAddressOfAPodThatIsGone(t *testing.T) {
 	url := c.awaitReady(t, 1, "former").url(t)
 	c.apply(t, 1, "alice", `{kind: Pod, name: behind, spec: {containers: {app: {image: "`+helloImage+`", env: {DB: "`+url+`"}}}}}`)
 	c.awaitReady(t, 1, "behind")
-	if why := c.must(t, 1, "why", "behind"); strings.Contains(why, "cluster address") {
+	if why := c.must(t, 1, "why", "behind", "-o", "json"); strings.Contains(why, "cluster address") {
 		t.Errorf("while the pod exists: %s", why)
 	}
 
 	check(t, c.delete(t.Context(), keyOf(t, "pod/former")))
-	c.awaitSaid(t, 2, "in its variable DB, and no pod or service has that address", "why", "behind")
+	c.awaitRemark(t, "pod/behind", "outdated cluster address in its variable DB")
 }
 
 func TestWhyFollowsAClientToTheServerThatItLooksUp(t *testing.T) {

@@ -6,9 +6,37 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 )
 
-func TestWhyQuotesTheErrorThatAProgramRepeats(t *testing.T) {
+// remark returns the finding of `why` at m2 whose sentence has a text, or nil.
+func (c *cluster) remark(t *testing.T, object, text string) *apiv1.Finding {
+	t.Helper()
+	why, _ := c.lab.Client(2).Why(t.Context(), &apiv1.WhyRequest{Key: client.KeyTo(keyOf(t, object))}) // m2 may not have it yet
+	for _, f := range why.GetFindings() {
+		if strings.Contains(f.GetRule(), text) {
+			return f
+		}
+	}
+	return nil
+}
+
+// awaitRemark waits for such a finding, which must be only a notice.
+func (c *cluster) awaitRemark(t *testing.T, object, text string) (f *apiv1.Finding) {
+	t.Helper()
+	until(t, "why "+object+" says "+text, func() bool {
+		f = c.remark(t, object, text)
+		return f != nil
+	})
+	if f.GetSeverity() != "notice" {
+		t.Errorf("it is more than a notice: %v", f)
+	}
+	return f
+}
+
+func TestWhyQuotesAnErrorWithoutAdvice(t *testing.T) {
 	const token = "k7Qz91xWp3Lm"
 	c := need(t)
 	c.remove(t, "pod/grumbler", "secret/grumbler")
@@ -19,20 +47,17 @@ func TestWhyQuotesTheErrorThatAProgramRepeats(t *testing.T) {
 	says(t, c.ask(t, 1, specs, "apply", "-f", "-").String(), "created")
 	pid := c.awaitReady(t, 1, "grumbler").number("containers.app.pid")
 
-	var why string
-	until(t, "why quotes the line", func() bool {
-		writeFile(t, fmt.Sprintf("/proc/%d/fd/2", pid), []byte("open /srv/"+token+": read-only file system\n"))
-		why = c.ask(t, 2, "", "why", "grumbler").out
-		return strings.Contains(why, `times: "open /srv/***: read-only file system"`)
-	})
-	if strings.Contains(why, token) {
+	writeFile(t, fmt.Sprintf("/proc/%d/fd/2", pid), []byte("open /srv/"+token+": read-only file system\n"))
+	if f := c.awaitRemark(t, "pod/grumbler", `wrote "open /srv/***: read-only file system"`); f.GetRemedy() != "" {
+		t.Errorf("the quote has advice: %v", f)
+	}
+	if why := c.must(t, 2, "why", "grumbler", "-o", "json"); strings.Contains(why, token) {
 		t.Errorf("why shows the secret: %s", why)
 	}
-	c.awaitSaid(t, 2, "remove spec.containers.app.security.readonly", "why", "grumbler")
-	c.awaitSaid(t, 2, "TOKEN from the value token of secret/grumbler, and it ends in a newline", "why", "grumbler")
+	c.awaitRemark(t, "pod/grumbler", "TOKEN from the value token of secret/grumbler, and it ends in a newline")
 
 	writeFile(t, fmt.Sprintf("/proc/%d/root/up/full", pid), make([]byte, 1<<20))
-	c.awaitSaid(t, 2, `has filled its tmpfs of 1Mi at "/up"`, "why", "grumbler")
+	c.awaitRemark(t, "pod/grumbler", `has filled its tmpfs of 1Mi at "/up"`)
 }
 
 func TestWhyExplainsAScriptWithWindowsLineEnds(t *testing.T) {
@@ -54,8 +79,8 @@ func TestWhyNamesAMountedFileThatWasNeverOpened(t *testing.T) {
 {kind: Pod, name: careless, spec: {containers: {app: {image: "` + helloImage + `", mounts: {c: {config: ignored, path: /conf}}}}}}`
 	c.apply(t, 1, "alice", specs)
 
-	why := c.awaitSaid(t, 2, "has not opened /conf/app.conf", "why", "careless")
-	says(t, why.out, "converged: ", "its last output")
+	c.awaitRemark(t, "pod/careless", "has not opened /conf/app.conf")
+	says(t, c.must(t, 2, "why", "careless", "-o", "json"), "its last output")
 	if status := c.must(t, 2, "status", "pod/careless"); strings.Contains(status, "has not opened") {
 		t.Errorf("status has the hint:\n%s", status)
 	}
@@ -68,12 +93,10 @@ func TestWhyReadsLogFilesAndMeasuresVolumes(t *testing.T) {
 	root := fmt.Sprintf("/proc/%d/root", c.awaitReady(t, 1, "hoarder").number("containers.app.pid"))
 
 	writeFile(t, root+"/d/dump", make([]byte, 12<<20))
-	until(t, "why quotes the log file", func() bool {
-		writeFile(t, root+"/app.log", []byte("ERROR no table orders\n"))
-		return strings.Contains(c.ask(t, 2, "", "why", "hoarder").out, `its log file "/app.log": "ERROR no table orders"`)
-	})
-	c.awaitSaid(t, 2, `its files take 12Mi, and "dump" has 12Mi of that`, "why", "volume/hoard")
-	if why := c.must(t, 2, "why", "hoarder"); strings.Contains(why, "its files take") {
-		t.Errorf("the pod has a finding about a volume with room:\n%s", why)
+	writeFile(t, root+"/app.log", []byte("ERROR no table orders\n"))
+	c.awaitRemark(t, "pod/hoarder", `its log file "/app.log": "ERROR no table orders"`)
+	c.awaitSaid(t, 2, `its files take 12Mi, and \"dump\" has 12Mi of that`, "why", "volume/hoard", "-o", "json")
+	if f := c.remark(t, "pod/hoarder", "its files take"); f != nil {
+		t.Errorf("the pod has a finding about a volume with room: %v", f)
 	}
 }

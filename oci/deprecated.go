@@ -1,6 +1,13 @@
 package oci
 
-import "starling.dev/starling/oci/imagestore"
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/oci/imagestore"
+)
 
 // Image is the former name of [imagestore.Image].
 //
@@ -31,3 +38,17 @@ func (c Running) ListenOverflows() uint64 { return c.TCPCounters().ListenOverflo
 //
 // Deprecated: Use [Running.TCPCounters].
 func (c Running) RepeatedSYNs() uint64 { return c.TCPCounters().RepeatedSYNs }
+
+// Programs returns the names of the container's first processes without its reaper, sorted and each once.
+//
+// Deprecated: No finding depends on the names of programs.
+func (c Running) Programs() (names []string) {
+	for _, pid := range c.processes() {
+		name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+		if err == nil && (!c.Reaper || int(pid) != c.PID) {
+			names = append(names, strings.TrimSpace(string(name)))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -42,18 +42,6 @@ func (c Running) Program() (Program, error) {
 	return parseProgram(pid, status), nil
 }
 
-// Programs returns the names of the container's first processes without its reaper, sorted and each once.
-func (c Running) Programs() (names []string) {
-	for _, pid := range c.processes() {
-		name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
-		if err == nil && (!c.Reaper || int(pid) != c.PID) {
-			names = append(names, strings.TrimSpace(string(name)))
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // firstChild returns the child of a process that has the lowest number, or 0. The reaper's other children are orphans, which are younger.
 func firstChild(pid int) int {
 	all := children(pid)

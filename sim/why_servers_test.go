@@ -156,7 +156,7 @@ func TestWhyOfAFailingClientLooksAtItsServer(t *testing.T) {
 
 	server := s.machines[1].core.List("Pod")[1]
 	loses := finding.Finding{
-		Object: server.Object.Key, Machine: server.Kind.MachineOf(server.Object), Code: pod.DatabaseWithoutVolume, Severity: finding.Notice,
+		Object: server.Object.Key, Machine: server.Kind.MachineOf(server.Object), Code: pod.VolumeUnused, Severity: finding.Notice,
 		Sentence: "its database has no volume",
 	}
 	says(t, s.why(s.machines[1], "pod/app", needs, loses), "!no volume")
@@ -174,6 +174,6 @@ func TestWhyOfAClientNamesWhatHasHappenedToItsServer(t *testing.T) {
 	says(t, s.why(at, "pod/app", needs, event), "notice ServerAtFault", "it has lost data")
 
 	stopped := complaint(t, "connection refused")
-	event.Code, event.Severity = pod.DatabaseWithoutVolume, finding.Notice
+	event.Code, event.Severity = pod.VolumeUnused, finding.Notice
 	says(t, s.why(at, "pod/app", needs, event, stopped), "it has lost data")
 }

@@ -122,20 +122,6 @@ func TestWhyNamesTheUsersOfAnExhaustedPool(t *testing.T) {
 	says(t, s.why(s.machines[1], "service/front"), "used by service/old", "in other namespaces: 1", "!theirs")
 }
 
-func TestWhyNamesAChangeThatOnlyAnInitContainerGets(t *testing.T) {
-	const reads = `env: {MODE: "${config/c:mode}"}, `
-	for also, want := range map[string]string{"": "only the init container seed gets it", reads: "!ValueForInit"} {
-		s := newScenario(t, 3, settings+`{kind: Pod, name: p, namespace: shop, spec: {volumes: {d: {size: 1Gi}}, containers: {`+
-			`seed: {role: init, `+reads+`image: "localhost/hello:1", mounts: {d: {path: /d}}}, app: {`+also+`image: "localhost/hello:1"}}}}`)
-		s.runFor(time.Minute)
-		says(t, s.why(s.machines[1], "pod/shop/p"), "converged", "!ValueForInit")
-
-		s.apply(s.machines[0], strings.Replace(settings, "old", "new", 1))
-		s.runFor(time.Minute)
-		says(t, s.why(s.machines[1], "pod/shop/p"), want)
-	}
-}
-
 func TestWhyNamesReplicasThatStayedOnOneMachine(t *testing.T) {
 	s := newScenario(t, 3, webWith("replicas: 2, require: {node.hostname: m1}"))
 	s.runFor(time.Minute)

@@ -296,18 +296,6 @@ func TestWhyFollowsARolloutToTheJobThatItWaitsFor(t *testing.T) {
 	says(t, s.why(s.machines[0], "deployment/web"), "has no deadline", "`peer job cancel job/migrate`")
 }
 
-func TestWhyNamesAPasswordThatChangedUnderADatabase(t *testing.T) {
-	const containers = `containers: {app: {image: "localhost/hello:1", env: {P: "${secret/db:password}"}}}`
-	s := newScenario(t, 3, "{kind: Secret, name: db, spec: {values: {password: one}}}\n---\n"+
-		"{kind: Pod, name: db, spec: {volumes: {d: {type: directory}}, "+containers+"}}\n---\n"+
-		"{kind: Pod, name: app, spec: {"+containers+"}}")
-	m := s.machines[0]
-	says(t, s.why(m, "pod/app"), "converged", "!notice")
-
-	s.apply(m, "{kind: Secret, name: db, spec: {values: {password: two}}}")
-	says(t, s.why(m, "pod/app"), "notice PasswordChanged", "pod/db was created")
-}
-
 func TestWhyQuotesTheMachineThatHadNoRoom(t *testing.T) {
 	s := newScenario(t, 2, web)
 	for _, m := range s.machines {

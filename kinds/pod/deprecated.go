@@ -3,6 +3,8 @@ package pod
 import (
 	"slices"
 
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -28,4 +30,45 @@ func Notices(of *lifecycle.Object, pods []*lifecycle.Object) (list []string) {
 func MustLeave(o *lifecycle.Object, c lifecycle.Cluster) bool {
 	machine := machineOf(o)
 	return machine != "" && Barred(c, o.Key.Namespace, o.Fields, machine) != "" && !isAnchored(o, c)
+}
+
+// Codes that no finding has any more.
+//
+// Deprecated: [ErrorsInOutput] quotes a program's errors.
+const (
+	DatabaseWithoutVolume = "DatabaseWithoutVolume"
+	LastComplaint         = "LastComplaint"
+	LogsToFile            = "LogsToFile"
+	OutputBuffered        = "OutputBuffered"
+)
+
+var retiredContainerDocs = slices.Concat(
+	finding.Retired("See `DataWithoutVolume` and `VolumeUnused`.", DatabaseWithoutVolume),
+	finding.Retired("See `ErrorsInOutput` and `ErrorInLogFile`.", LastComplaint, LogsToFile, OutputBuffered),
+	finding.Retired("`why` names the last edit of a config or secret.", "PasswordChanged", "ValueForInit"),
+)
+
+// Figures that no finding has any more.
+const (
+	FigureOngoing = "ongoing"
+	FigureBriefly = "briefly"
+	FigureMessage = "message"
+)
+
+// Awaited returns the finding that names the servers from which a pod awaits an answer.
+func Awaited(s *lifecycle.Scene, key api.Key) []finding.Finding {
+	return freshlyObserved(s, key, AwaitsAnswer)
+}
+
+// AwaitedNow is the same as [Awaited].
+func AwaitedNow(s *lifecycle.Scene, key api.Key) []finding.Finding { return Awaited(s, key) }
+
+// Bottleneck returns the finding that says that a pod's workload keeps a processor busy.
+func Bottleneck(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	owner, _ := s.Parse(Owner(o))
+	return freshlyObserved(s, owner, CPUBound)
+}
+
+func freshlyObserved(s *lifecycle.Scene, key api.Key, code string) []finding.Finding {
+	return slices.DeleteFunc(slices.Clone(s.Observed(key)), func(f finding.Finding) bool { return f.Code != code || !s.Fresh(f) })
 }

@@ -75,9 +75,6 @@ func commandOf(o *lifecycle.Object) []string {
 	return []string{fmt.Sprintf("its command is %q", s.CommandLine)}
 }
 
-// FigureMessage is a figure of [LastLine]: the last line before the records of requests, or "".
-const FigureMessage = "message"
-
 // LastLineOf returns a clause that quotes the latest line of some pods, or nil.
 func LastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
 	var last finding.Finding
@@ -91,12 +88,7 @@ func LastLineOf(s *lifecycle.Scene, pods []*lifecycle.Object) []string {
 	if last.Code == "" {
 		return nil
 	}
-
-	clause := fmt.Sprintf("its last output, %s ago, was %q", s.Ago(last.Since), last.Figures["line"])
-	if message := last.Figures[FigureMessage]; message != "" {
-		clause += fmt.Sprintf("; before the requests, it wrote %q", message)
-	}
-	return []string{clause}
+	return []string{fmt.Sprintf("its last output, %s ago, was %q", s.Ago(last.Since), last.Quote)}
 }
 
 func distinct(list []string) []string {

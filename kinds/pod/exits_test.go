@@ -24,7 +24,7 @@ func TestTheWaitForProbesNamesAnEarlierKill(t *testing.T) {
 func TestAContainerThatIsSlowToStopIsQuoted(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	s := &lifecycle.Scene{Now: now, Observed: func(api.Key) []finding.Finding {
-		return []finding.Finding{{Code: LastLine, Since: now, Observed: now, Figures: map[string]string{"line": "draining"}}}
+		return []finding.Finding{{Code: LastLine, Since: now, Observed: now, Details: finding.Details{Quote: "draining"}}}
 	}}
 	of := lifecycle.Subject{Object: &lifecycle.Object{Fields: api.Fields{"spec.stop.grace": api.Str("1h")}}}
 	for _, step := range []lifecycle.StepState{{State: lifecycle.StateRunning}, {State: lifecycle.StateUndoing}} {

@@ -13,7 +13,8 @@ import (
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes:    slices.Concat(finding.OfRules(table.Name), findingDocs, lookupDocs, containerDocs, staleDocs, exitDocs, sleepDocs),
+		Codes: slices.Concat(finding.OfRules(table.Name), findingDocs, lookupDocs, containerDocs, retiredContainerDocs,
+			staleDocs, exitDocs, sleepDocs),
 		Findings: findings, Supports: requirements, Cause: cause, Phase: phase,
 		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {
 			if !of.Object.Results["container"].Outputs.Bool("status.running") {
@@ -96,7 +97,7 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 			"peer edit "+Owner(o))
 		f = withHidingMount(o, step.Message, f)
 	case api.ReadinessFailed:
-		f = afterReadiness(s, o, f)
+		f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
 	case api.VolumesElsewhere:
 		f.Remedy = besideVolumes(s, o, f.Remedy)
 	case api.ObjectMissing, api.ObjectNotUp:

@@ -83,10 +83,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			Code: oldSpecServes, Severity: finding.Notice, Sentence: fmt.Sprintf("%s still serves, %s", o.Key, how),
 		})
 	}
-	list = slices.Concat(list, hiddenFailure(s, of), hiddenNames(s, o), literalReferences(s, o), workerBottleneck(s, o))
-	if seemsToHang(s, of) {
-		list = append(list, Awaited(s, o.Key)...)
-	}
+	list = slices.Concat(list, hiddenFailure(s, of), hiddenNames(s, o), literalReferences(s, o))
 	if of.Works() {
 		list = append(list, lingering(s, o)...)
 	}

@@ -25,7 +25,6 @@ const (
 func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
-			almostFullDoc, contentsDoc,
 			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},

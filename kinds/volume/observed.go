@@ -14,11 +14,6 @@ const (
 	Contents   = "VolumeContents"
 )
 
-var (
-	almostFullDoc = finding.Doc{Code: AlmostFull, Means: "The data takes 90 % of the volume's size, or less for a volume below 500Mi."}
-	contentsDoc   = finding.Doc{Code: Contents, Means: "What takes the space of a volume that is full, or almost. Only `why` shows that."}
-)
-
 // observedAtHome returns a fresh finding of a volume's home.
 func observedAtHome(s *lifecycle.Scene, o *lifecycle.Object, code string) (finding.Finding, bool) {
 	for _, f := range s.Observed(o.Key) {

@@ -15,9 +15,11 @@ func diagnoseRules() []Rule {
 		{Of: "internal/diagnose/explain", Own: []string{
 			"api", "crdt", "internal/diagnose/finding", "kinds", "lifecycle", "peer", "peer/engine",
 		}},
+		{Of: "internal/diagnose/facts/files", Libraries: system, Own: []string{"internal/diagnose/finding", "internal/diagnose/rules/..."}},
+		{Of: "internal/diagnose/facts/quote", Own: []string{"internal/diagnose/finding", "internal/diagnose/rules/container"}},
 		{Of: "internal/diagnose/facts", Libraries: system, Own: []string{
 			"api", "api/v1", "crdt", "gossip", "host", "identity", "internal/data/shares", "internal/diagnose/checks",
-			"internal/diagnose/rules/...",
+			"internal/diagnose/facts/files", "internal/diagnose/facts/quote", "internal/diagnose/rules/...",
 			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/machine/apparmor",
 			"internal/machine/memory", "internal/machine/standby", "internal/telemetry/usage", "kinds/machine", "kinds/pod",
 			"kinds/volume", "lifecycle", "netstack", "netstack/linux", "netstack/linux/firewall", "netstack/policy", "netstack/service",

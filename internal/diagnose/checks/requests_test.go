@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/netstack/dns"
 	"starling.dev/starling/netstack/service"
@@ -76,19 +75,5 @@ func TestWordsForNames(t *testing.T) {
 	}
 	if f := list[1]; f.What != "pod/app" || f.Severity != "warning" || !strings.Contains(f.Rule, "its lookups of names outside") {
 		t.Error(f)
-	}
-}
-
-func TestAGuessAboutClosedConnectionsYieldsToAQuotedCause(t *testing.T) {
-	sites := []site.Site{{Routes: []site.Route{{Path: "/"}}}}
-	report := site.Report{Failing: []site.FailingRoute{{Path: "/", Cause: site.CauseClosed, Pods: []netip.AddrPort{{}}}}}
-	quote := observe.Decode(newTalker(time.Hour).says(3, "[1] [CRITICAL] WORKER TIMEOUT (pid:6)")[0])
-
-	for _, tls := range []bool{false, true} {
-		closed := observe.Decode(Requests(sites, report, service.NewDirectory(), "m1", func(netip.AddrPort) bool { return tls })[0])
-		first := finding.Rank([]finding.Finding{closed, quote})[0]
-		if strings.Contains(closed.Remedy.Text, "TLS") || (first.Remedy.Text != "") != tls {
-			t.Errorf("with TLS %v, the remedy is %q alone, and %q beside the error", tls, closed.Remedy.Text, first.Remedy.Text)
-		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/diagnose/checks"
 	"starling.dev/starling/internal/diagnose/observe"
 )
 
@@ -25,16 +24,13 @@ type Collectors struct {
 
 // Checks returns what this machine observes beside the findings of [Doctor.Findings].
 func (c Collectors) Checks() []observe.Check {
-	tags, output := &tagCheck{Containers: c.Containers}, &checks.Output{Now: time.Now}
 	return []observe.Check{
 		c.Faults,
 		{Name: "the ports of pods", Every: 30 * time.Second, Run: c.Network.checkPorts},
-		c.Containers.limits(c.Network.subnets),
-		c.Storage.volumes("the volumes", time.Minute, &checks.Volumes{Now: time.Now}),
-		c.Storage.directories(),
-		{Name: "the shares of pods", Every: 20 * time.Second, Run: c.Storage.outages},
+		c.Containers.limits(c.Network),
+		c.Storage.check("the volumes", time.Minute, readVolume),
+		observe.NewCheck("the shares of pods", 20*time.Second, c.Storage.checkShares),
 		c.Containers.failures(),
-		c.Containers.programs(output),
 		{Name: "the sites", Every: 10 * time.Second, Run: c.Traffic.checkSites},
 		{Name: "requests and lookups", Every: 10 * time.Second, Run: c.Traffic.checkTraffic},
 		{Name: "the connections of pods", Every: 10 * time.Second, Run: c.Network.checkConnections},
@@ -43,8 +39,7 @@ func (c Collectors) Checks() []observe.Check {
 		{Name: "packet loss", Every: 10 * time.Second, Run: c.Links.checkLoss},
 		{Name: "the links to other machines", Every: 10 * time.Second, Run: c.Links.checkLinks},
 		{Name: "the paths to other machines", Every: 30 * time.Minute, Run: c.Network.checkPaths},
-		{Name: "the meaning of tags", Every: time.Hour, Run: tags.lookUp},
-		{Name: "the images of pods", Every: 10 * time.Second, Run: tags.compare},
+		observe.NewCheck("the meaning of tags", time.Hour, c.Containers.checkTags),
 		c.Sleep,
 		{Name: "the shipping of logs", Every: 10 * time.Second, Run: c.Shipping},
 		c.Usage.historyCheck(),
@@ -55,7 +50,7 @@ func (c Collectors) Checks() []observe.Check {
 		c.Usage.loadCheck(),
 		{Name: "the requests of pods", Every: time.Hour, Run: c.Network.checkEstablished},
 		{Name: "the servers of pods", Every: 30 * time.Second, Run: c.Traffic.contacts},
-		c.Containers.details(output),
-		c.Storage.volumes("the contents of volumes", time.Hour, checks.VolumeSizes(time.Now)),
+		c.Containers.details(),
+		c.Storage.check("the contents of volumes", time.Hour, measureVolume),
 	}
 }

@@ -1,24 +1,20 @@
 package facts
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/diagnose/facts/quote"
 	"starling.dev/starling/internal/diagnose/mask"
-	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/diagnose/rules/container"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/oci"
 	"starling.dev/starling/oci/datadir"
@@ -37,25 +33,26 @@ type Containers struct {
 	Log       *slog.Logger
 }
 
-// limits checks the kernel's counters of containers, and those of their connections.
-func (k *Containers) limits(subnets func() []checks.Subnet) observe.Check {
-	limits := &checks.Limits{Now: time.Now, Sleep: time.Sleep}
-	unanswered := &checks.Unanswered{Now: time.Now, Subnets: subnets}
-	return observe.Check{Name: "the limits of containers", Every: 30 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
-		containers, err := k.running(ctx)
-		if err != nil {
-			return nil, err
-		}
-
-		unanswered.Directory = k.Directory
-		return slices.Concat(limits.Check(containers), unanswered.Check(containers)), nil
-	}}
+// runningContainer is a container that runs on this machine, according to the status of its pod.
+type runningContainer struct {
+	// Snapshot has only the parts that follow from the pod.
+	container.Snapshot
+	// process changes at each restart and at each wake.
+	process  oci.Running
+	restarts int64
+	setup    pod.Setup
+	volumes  []pod.VolumeMount
+	// batch says that it is meant to end, and sandboxed that the kernel shows only the process of its sandbox.
+	batch, sandboxed bool
+	// ownsNetwork says that it stands for the network namespace of its pod. At most one container of a pod does.
+	ownsNetwork bool
+	// confidential says that its output may contain secrets.
+	confidential bool
 }
 
-// running returns the containers that run on this machine, according to the status of their pods.
-func (k *Containers) running(ctx context.Context) ([]checks.Container, error) {
-	var list []checks.Container
-	if err := k.eachStarted(ctx, func(o *lifecycle.Object) { list = append(list, k.containersOf(ctx, o)...) }); err != nil {
+func (k *Containers) running(ctx context.Context) ([]runningContainer, error) {
+	var list []runningContainer
+	if err := k.eachStarted(ctx, func(o *lifecycle.Object) { list = append(list, k.containersOf(o)...) }); err != nil {
 		return nil, err
 	}
 	return list, nil
@@ -73,55 +70,31 @@ func (k *Containers) eachStarted(ctx context.Context, visit func(*lifecycle.Obje
 	})
 }
 
-func (k *Containers) containersOf(ctx context.Context, o *lifecycle.Object) (list []checks.Container) {
+func (k *Containers) containersOf(o *lifecycle.Object) (list []runningContainer) {
 	spec, status := o.Fields, o.Results["container"].Outputs
-	runtime := spec.String("spec.runtime")
-	sandboxed := runtime == "runsc" || runtime == "kata" // the process is that of the sandbox
-	masked := k.maskOf(ctx, o.Key, o.ID, pod.Confidential(spec, status))
+	runtime, networkOwned := spec.String("spec.runtime"), false
 	for _, name := range status.Keys("status.containers") {
 		is, wants := api.Child("status.containers", name), api.Child("spec.containers", name)
-		if !status.Has(is + ".pid") {
-			continue
-		}
-
-		r, woke, runs := oci.Running{
+		process, woke, runs := oci.Running{
 			Namespace: k.Namespace, PodID: o.ID, Container: name, ID: status.String(is + ".id"), PID: int(status.Int(is + ".pid")),
 			Reaper: spec.Bool(wants+".reaper") || spec.Has(wants+".stdin"),
 		}.Current(k.Runtime)
-		if !runs {
+		if !runs || !status.Has(is+".pid") {
 			continue
 		}
 
-		c := checks.Container{
-			Pod: o.Key, Owner: pod.Owner(o),
-			Name: name, ID: r.ID, Started: status.Time(is + ".started"), Restarts: status.Int(is + ".restarts"),
-			CPU: spec.CPU(wants + ".resources.cpu"), Memory: spec.Bytes(wants + ".resources.memory"),
-			Batch: pod.Restart(spec, name) != host.RestartAlways, Job: spec.Has(pod.FieldTicket) && !spec.Has(wants+".role"),
-			Init: spec.String(wants+".role") == "init", Mounts: pod.WritableVolumes(o.Key, spec, name),
-			Counters: func() (checks.Counters, error) {
-				counters, err := r.Counters()
-				return checks.Counters(counters), err
+		c := runningContainer{
+			Snapshot: container.Snapshot{
+				Ref: containerRef(o, name), Age: time.Since(cmp.Or(woke, status.Time(is+".started"))),
+				CPU: spec.CPU(wants + ".resources.cpu"), Memory: spec.Bytes(wants + ".resources.memory"),
+				Job: spec.Has(pod.FieldTicket) && !spec.Has(wants+".role"), Init: spec.String(wants+".role") == "init",
 			},
-			Program: func() (checks.Program, error) {
-				if sandboxed {
-					return checks.Program{}, errors.ErrUnsupported
-				}
-				program, err := r.Program()
-				return checks.Program(program), err
-			},
-			Overran:  func() (time.Time, time.Duration) { return r.Overran(k.Runtime) },
-			LayerDir: r.LayerDir, Setup: pod.SetupOf(o, name), Output: k.outputOf(r), Mask: masked, WorkDir: spec.String(wants + ".workdir"),
+			process: process, restarts: status.Int(is + ".restarts"),
+			setup: pod.SetupOf(o, name), volumes: pod.WritableVolumes(o.Key, spec, name), confidential: pod.Confidential(spec, status),
+			batch: pod.Restart(spec, name) != host.RestartAlways, sandboxed: runtime == "runsc" || runtime == "kata",
 		}
-		if !woke.IsZero() { // to the checks, each wake is a new run
-			c.ID, c.Started, c.Output = fmt.Sprint(c.ID, " ", r.PID), woke, outputSince(woke, c.Output)
-		}
-		c.Values, c.OpenedFiles = k.valuesOf(c.Setup.Data), k.openedFilesOf(c.Setup.Data)
-		if !sandboxed {
-			c.Inside = inside{r}
-		}
-		if !sandboxed && !c.Setup.HostNetwork && !spec.Bool(wants+".security.noNetwork") && !countsOverflows(list) {
-			network := podTCP{r.PID, sync.OnceValue(r.TCPCounters)}
-			c.Overflows, c.Dialing = network.overflows, network
+		if !networkOwned && !c.sandboxed && !c.setup.HostNetwork && !spec.Bool(wants+".security.noNetwork") {
+			c.ownsNetwork, networkOwned = true, true
 		}
 		list = append(list, c)
 	}
@@ -132,26 +105,20 @@ func (k *Containers) containersOf(ctx context.Context, o *lifecycle.Object) (lis
 	return list
 }
 
-// countsOverflows reports whether one of a pod's containers stands for the network namespace that they share.
-func countsOverflows(list []checks.Container) bool {
-	return slices.ContainsFunc(list, func(c checks.Container) bool { return c.Overflows != nil })
+func containerRef(o *lifecycle.Object, name string) container.Ref {
+	return container.Ref{Pod: o.Key, Owner: pod.Owner(o), Name: name}
 }
 
-// inside implements [checks.Inside].
-type inside struct{ r oci.Running }
-
-func (i inside) Descriptors() checks.Descriptors { return checks.Descriptors(i.r.Descriptors()) }
-func (i inside) Tmpfs(path string) checks.Space  { return checks.Space(i.r.Tmpfs(path)) }
-func (i inside) Hidden(path string) []string     { return i.r.Hidden(path) }
-func (i inside) Overridden(path string) []string { return i.r.Overridden(path) }
-func (i inside) Programs() []string              { return i.r.Programs() }
-
-// podTCP implements [checks.Dialing]. It lasts for one check, and reads the counters once.
-type podTCP struct {
-	pid      int
-	counters func() oci.TCPCounters
+// maskOf returns the mask for a pod's output. It reads the secrets at its first use, which must be outside of the core's turn.
+func (k *Containers) maskOf(ctx context.Context, key api.Key, id string, confidential bool) quote.Mask {
+	secrets := sync.OnceValues(func() (mask.Mask, bool) { return k.Masks.Of(ctx, key, id) })
+	return func(lines []string) []string {
+		if !confidential {
+			return lines
+		}
+		if m, ok := secrets(); ok {
+			return m.Lines(lines)
+		}
+		return nil
+	}
 }
-
-func (n podTCP) overflows() uint64            { return n.counters().ListenOverflows }
-func (n podTCP) RepeatedSYNs() uint64         { return n.counters().RepeatedSYNs }
-func (n podTCP) Unanswered() []netip.AddrPort { return linux.Unanswered(n.pid) }

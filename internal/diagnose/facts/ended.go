@@ -2,154 +2,122 @@ package facts
 
 import (
 	"context"
-	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/internal/diagnose/facts/quote"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/diagnose/rules/container"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/oci"
 )
 
-// The limits of the output that is read from a container that has ended permanently.
-const (
-	quotedLines   = 5
-	quotedRunes   = 300 // of each line
-	searchedLines = 50  // for an error
-)
-
 // endedContainer is a container that has exited with an error and is not restarted, or that has completed a job's work.
 type endedContainer struct {
-	pod                  api.Key
-	podID, name, id      string
+	container.Ref
+	podID, id            string
 	failed, confidential bool
 }
 
 // failures returns the check that quotes the output of ended containers. Their steps are done, so no step's message has it.
 func (k *Containers) failures() observe.Check {
-	sentences := map[endedContainer]string{} // the output no longer changes, so it is read once
-	run := func(ctx context.Context) (found []*apiv1.Finding, err error) {
-		ended, err := k.ended(ctx)
-		before := sentences
-		sentences = map[endedContainer]string{}
-		for _, c := range ended {
-			sentence, read := before[c]
+	var known map[endedContainer]container.Ended // the output no longer changes, so it is read once
+	return observe.NewCheck("the failed containers", 30*time.Second, func(ctx context.Context) (found []finding.Finding, err error) {
+		var pods []endedPod
+		if err := k.eachStarted(ctx, func(o *lifecycle.Object) { pods = append(pods, endOf(o)...) }); err != nil {
+			return nil, err
+		}
+
+		before := known
+		known = map[endedContainer]container.Ended{}
+		for _, c := range ofLatestRuns(pods) {
+			ended, read := before[c]
 			if !read {
-				sentence, read = k.describeEnd(ctx, c)
+				ended, read = k.readEnd(ctx, c)
 			}
 			if read {
-				sentences[c] = sentence
-			}
-
-			if sentence != "" {
-				found = append(found, observe.ForDoctor(finding.Finding{
-					Object: c.pod, Code: pod.LastOutput, Severity: finding.Notice, Figures: map[string]string{"container": c.name},
-					Sentence: sentence,
-				}))
+				known[c] = ended
+				found = append(found, container.EndedRules.Judge(ended)...)
 			}
 		}
-		return found, err
-	}
-	return observe.Check{Name: "the failed containers", Every: 30 * time.Second, Run: run}
-}
-
-func (k *Containers) ended(ctx context.Context) ([]endedContainer, error) {
-	var list []endedContainer
-	err := k.eachStarted(ctx, func(o *lifecycle.Object) {
-		status := o.Results["container"].Outputs
-		add := func(name string, failed bool) {
-			id := status.String(api.Child("status.containers", name) + ".id")
-			list = append(list, endedContainer{o.Key, o.ID, name, id, failed, pod.Confidential(o.Fields, status)})
-		}
-
-		if name, code := pod.FailedExit(status); code != 0 {
-			add(name, true)
-			return
-		}
-		for _, name := range status.Keys("status.containers") {
-			if o.Fields.Has(pod.FieldTicket) && status[api.Child("status.containers", name)+".exit"] == "0" {
-				add(name, false)
-			}
-		}
+		return found, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return list, nil
 }
 
-// describeEnd returns the sentence of a container's finding, or "". read is false if a later look may find more.
-func (k *Containers) describeEnd(ctx context.Context, c endedContainer) (sentence string, read bool) {
-	lines, err := k.lastLines(ctx, c, searchedLines)
-	if c.failed {
-		if len(lines) == 0 {
-			return "", false
+// endedPod is a pod with one failed container, or with some that have completed a job's work.
+type endedPod struct {
+	// workload is its job, or else the pod itself. run is the job's run.
+	workload, run string
+	at            time.Time
+	containers    []endedContainer // never empty
+}
+
+// afterRun matches the pod's index and attempt, which follow the run's name in a ticket.
+var afterRun = lazy.Regexp(`-\d+(?:-retry\d+)?$`)
+
+// endOf returns nil if no container of a pod has ended.
+func endOf(o *lifecycle.Object) []endedPod {
+	result, ticket := o.Results["container"], o.Fields.String(pod.FieldTicket)
+	failed, _ := pod.FailedExit(result.Outputs)
+	if failed == "" && ticket == "" {
+		return nil
+	}
+
+	p := endedPod{workload: o.Key.String(), at: result.Finished}
+	if ticket != "" {
+		p.workload, p.run = pod.Owner(o), afterRun().ReplaceAllString(ticket, "")
+	}
+	for _, name := range result.Outputs.Keys("status.containers") {
+		is := api.Child("status.containers", name)
+		if name == failed || (failed == "" && result.Outputs.Has(is+".exit")) {
+			p.containers = append(p.containers, endedContainer{
+				Ref: containerRef(o, name), podID: o.ID, id: result.Outputs.String(is + ".id"),
+				failed: name == failed, confidential: pod.Confidential(o.Fields, result.Outputs),
+			})
 		}
-		return fmt.Sprintf("container %s has failed%s\n%s", c.name, pod.LastLines, strings.Join(checks.Excerpt(lines, quotedLines), "\n")), true
 	}
 
-	if line := checks.LastError(lines); line != "" {
-		return fmt.Sprintf("container %s exited with 0, but wrote an error: %q", c.name, line), true
+	if len(p.containers) == 0 || (failed == "" && result.Outputs.Bool("status.running")) {
+		return nil
 	}
-	return "", err == nil && (len(lines) > 0 || !c.confidential) // withheld lines are read again, as the secret may arrive
+	return []endedPod{p}
 }
 
-// lastLines returns the end of a container's output without the values of secrets. It is empty if it must be withheld.
-func (k *Containers) lastLines(ctx context.Context, c endedContainer, count int) ([]string, error) {
+// ofLatestRuns returns the containers of one pod for each workload: the last that has failed in its latest run, or else the last.
+func ofLatestRuns(pods []endedPod) (list []endedContainer) {
+	slices.SortStableFunc(pods, func(a, b endedPod) int { return a.at.Compare(b.at) })
+	chosen := map[string]endedPod{}
+	for _, p := range pods {
+		earlier, ok := chosen[p.workload]
+		if !ok || p.run != earlier.run || p.containers[0].failed || !earlier.containers[0].failed {
+			chosen[p.workload] = p
+		}
+	}
+
+	for _, workload := range slices.Sorted(maps.Keys(chosen)) {
+		list = append(list, chosen[workload].containers...)
+	}
+	return list
+}
+
+// readEnd reads the end of a container's output. read is false if a later look may find more, as when a secret arrives.
+func (k *Containers) readEnd(ctx context.Context, c endedContainer) (ended container.Ended, read bool) {
+	const searched, quoted = 50, 5
 	var lines []string
-	err := k.Runtime.Logs(ctx, c.podID, c.name, oci.LogOptions{Tail: count}, func(l oci.LogLine) error {
+	err := k.Runtime.Logs(ctx, c.podID, c.Name, oci.LogOptions{Tail: searched}, func(l oci.LogLine) error {
 		lines = append(lines, l.Text)
 		return nil
 	})
 	if err != nil {
-		return nil, err // it wrote nothing, or its pod is gone
+		return container.Ended{}, false // it wrote nothing, or its pod is gone
 	}
 
-	lines = k.masked(ctx, c.pod, c.podID, c.confidential, lines)
-	for i, line := range lines {
-		lines[i] = fmt.Sprintf("%.*s", quotedRunes, strings.ToValidUTF8(line, "?"))
-	}
-	return lines, nil
-}
-
-// crashes explains the output of the pods whose containers keep exiting, or have failed permanently.
-func (k *Containers) crashes(ctx context.Context) (found []*apiv1.Finding, err error) {
-	const most = 32         // of each sort, since each container takes a read of its log
-	taken := map[bool]int{} // by whether they restart
-	outputs := map[endedContainer]checks.Container{}
-	err = k.eachStarted(ctx, func(o *lifecycle.Object) {
-		result := o.Results["container"]
-		failed, code := pod.FailedExit(result.Outputs)
-		for _, name := range o.Fields.Keys("spec.containers") {
-			prepares := o.Fields.String(api.Child("spec.containers", name)+".role") == "init" // its errors may be those of a wait
-			restarts := pod.Restart(o.Fields, name) != host.RestartNever
-			exits := (result.Code == api.ContainerExited && restarts) || (code != 0 && name == failed)
-			if exits && !prepares && taken[restarts] < most {
-				taken[restarts]++
-				ended := endedContainer{pod: o.Key, podID: o.ID, name: name, confidential: pod.Confidential(o.Fields, result.Outputs)}
-				outputs[ended] = checks.Container{
-					Pod: o.Key, Owner: pod.Owner(o), Name: name, Setup: pod.SetupOf(o, name), Mounts: pod.WritableVolumes(o.Key, o.Fields, name),
-					WorkDir: o.Fields.String(api.Child("spec.containers", name) + ".workdir"),
-				}
-			}
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	for ended, c := range outputs {
-		lines, _ := k.lastLines(ctx, ended, quotedLines) // it may have written nothing
-		c.OpenedFiles = k.openedFilesOf(c.Setup.Data)
-		found = append(found, checks.Crash(c, lines)...)
-	}
-	slices.SortFunc(found, func(a, b *apiv1.Finding) int { return strings.Compare(a.What+a.Rule, b.What+b.Rule) })
-	return found, nil
+	lines = k.maskOf(ctx, c.Pod, c.podID, c.confidential).Lines(lines)
+	ended = container.Ended{Ref: c.Ref, Failed: c.failed, Lines: lines[max(len(lines)-quoted, 0):], Error: quote.LastError(lines)}
+	return ended, len(lines) > 0 || (!c.failed && !c.confidential)
 }

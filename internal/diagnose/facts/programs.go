@@ -2,135 +2,105 @@ package facts
 
 import (
 	"context"
-	"io/fs"
-	"os"
+	"path"
 	"slices"
-	"strings"
 	"time"
 
-	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/host"
-	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/diagnose/facts/files"
+	"starling.dev/starling/internal/diagnose/facts/quote"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/diagnose/rules/container"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/oci"
-	"starling.dev/starling/oci/datadir"
 )
 
-// programs checks the output, the variables and the mounts of containers.
-func (k *Containers) programs(output *checks.Output) observe.Check {
-	mistakes := &checks.Mistakes{}
-	return observe.Check{Name: "the output of containers", Every: 30 * time.Second, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
-		containers, err := k.running(ctx)
+// details returns the check that reads the costly parts of each container's snapshot. `why` runs it at once.
+func (k *Containers) details() observe.Check {
+	var listings diskReads[string, bool]
+	return observe.NewCheck("the details of containers", time.Hour, func(ctx context.Context) (found []finding.Finding, err error) {
+		running, err := k.running(ctx)
 		if err != nil {
 			return nil, err
 		}
 
-		errs := output.Check(containers)
-		return slices.Concat(checks.StaleAddresses(containers, k.Directory, k.Cluster),
-			output.KeptAddresses(containers, k.Directory, k.Cluster), errs, mistakes.Check(containers)), nil
-	}}
-}
+		empty, _ := listings.run(ctx, machineDirs(running), func(dir string, _ bool) bool { return files.IsEmptyDir(dir) })
+		unopened := k.Data.Unopened()
+		for _, c := range running {
+			masked := k.maskOf(ctx, c.Pod, c.process.PodID, c.confidential)
+			c.Output, c.Values = k.output(c, masked), k.values(c.setup)
 
-// details looks at the aspects of containers that matter mainly to `peer why`, which asks for them at once.
-func (k *Containers) details(output *checks.Output) observe.Check {
-	return observe.Check{Name: "the details of containers", Every: time.Hour, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
-		containers, err := k.running(ctx)
-		if err != nil {
-			return nil, err
+			killed, grace := c.process.Overran(k.Runtime)
+			c.Overrun = container.Overrun{Grace: grace, Age: time.Since(killed)}
+
+			for _, m := range c.setup.Mounts {
+				seen := container.Mount{Path: m.Path, Hidden: c.hiddenBy(m)}
+				if m.Type == pod.MountValues {
+					seen.Unopened = pathsIn(m, unopened(c.setup.Data, m.Name))
+				}
+				if empty[m.Source] {
+					seen.EmptySource = m.Source
+				}
+				c.Mounts = append(c.Mounts, seen)
+			}
+			found = append(found, container.SnapshotRules.Judge(c.Snapshot)...)
 		}
-
-		files := k.Data.Unopened()
-		unopened := func(c checks.Container, m pod.Mount) []string { return files(c.Setup.Data, m.Name) }
-		crashes, err := k.crashes(ctx)
-		return slices.Concat(crashes, checks.FileLocks(containers, checks.CgroupOf), output.Complaints(containers), checks.Databases(containers),
-			checks.Unopened(containers, unopened, time.Now()), output.LastLines(containers), output.LogFiles(containers),
-			output.Buffered(containers), checks.Overruns(containers, time.Now())), err
-	}}
+		return found, nil
+	})
 }
 
-// outputOf implements [checks.Container.Output].
-func (k *Containers) outputOf(r oci.Running) func(checks.LogMark, func(time.Time, string)) checks.LogMark {
-	return func(after checks.LogMark, each func(time.Time, string)) checks.LogMark {
-		mark, err := r.RecentOutput(k.Runtime, oci.LogMark(after), each)
-		if err != nil {
-			k.Log.Debug("can't read the recent output of a container", "container", r.ID, "error", err)
+// output selects lines of a container's recent output, and of its log files.
+func (k *Containers) output(c runningContainer, masked quote.Mask) container.Output {
+	var lines []quote.Line
+	_, err := c.process.RecentOutput(k.Runtime, oci.LogMark{}, func(at time.Time, text string) {
+		lines = append(lines, quote.Line{At: at, Text: text})
+	})
+	if err != nil {
+		k.Log.Debug("can't read the recent output of a container", "container", c.process.ID, "error", err)
+	}
+
+	out := quote.Select(lines, masked, time.Now())
+	for name, tail := range files.Logs(c.process.LayerDir(), time.Now().Add(-quote.Window)) {
+		if line := quote.LastError(tail); line != "" {
+			out.LogFile, out.LogError = masked.Line("/"+name), masked.Line(line)
+			break
 		}
-		return checks.LogMark(mark)
 	}
+	return out
 }
 
-// maskOf implements [checks.Container.Mask].
-func (k *Containers) maskOf(ctx context.Context, key api.Key, id string, confidential bool) func(string) (string, bool) {
-	return func(line string) (string, bool) {
-		lines := k.masked(ctx, key, id, confidential, []string{line})
-		if len(lines) == 0 {
-			return "", false
+// machineDirs returns the paths of the machine that containers mount.
+func machineDirs(running []runningContainer) (dirs []string) {
+	for _, c := range running {
+		for _, m := range c.setup.Mounts {
+			if m.Type == pod.MountMachine {
+				dirs = append(dirs, m.Source)
+			}
 		}
-		return lines[0], true
 	}
+	return dirs
 }
 
-// masked returns lines of a pod's output without the values of its secrets, or nil if they must be withheld.
-func (k *Containers) masked(ctx context.Context, key api.Key, id string, confidential bool, lines []string) []string {
-	if !confidential {
-		return lines
-	}
-	m, ok := k.Masks.Of(ctx, key, id)
-	if !ok {
+// hiddenBy names files of the image below a mount. It looks only at mounts in memory, since a disk may hang.
+func (c *runningContainer) hiddenBy(m pod.Mount) []string {
+	inMemory := m.Type == pod.MountValues || m.Type == pod.MountTmpfs
+	if !inMemory || c.sandboxed || c.setup.IsBelowShare(m.Path) {
 		return nil
 	}
-	return m.Lines(lines)
+	return c.process.Hidden(m.Path)
 }
 
-// valuesOf implements [checks.Container.Values].
-func (k *Containers) valuesOf(id host.DataID) func() map[string]string {
-	return func() map[string]string {
-		if id.Version == "" {
-			return nil
+// pathsIn returns the paths in the container of some files of a mount.
+func pathsIn(m pod.Mount, names []string) (paths []string) {
+	if m.File != "" {
+		if slices.Contains(names, m.File) {
+			return []string{m.Path}
 		}
-
-		values := map[string]string{}
-		env, _ := datadir.Expand(nil, datadir.Of(k.Namespace).EnvFile(id)) // a container may only mount its values
-		for _, entry := range env {
-			name, value, _ := strings.Cut(entry, "=")
-			values[name] = value
-		}
-		return values
+		return nil
 	}
-}
 
-// openedFilesOf implements [checks.Container.OpenedFiles]. Reading any other file would make it count as opened.
-func (k *Containers) openedFilesOf(id host.DataID) func(pod.Mount) map[string]string {
-	const mostFiles, mostBytes = 64, 4096
-	return func(m pod.Mount) map[string]string {
-		files, unopened := map[string]string{}, k.Data.Unopened()(id, m.Name)
-		dir := os.DirFS(k.Data.MountDir(id, m.Name))
-		_ = fs.WalkDir(dir, ".", func(name string, e fs.DirEntry, err error) error { // the pod may be gone
-			if err != nil || len(files) == mostFiles {
-				return fs.SkipAll
-			}
-			if info, err := e.Info(); err == nil && info.Mode().IsRegular() && info.Size() <= mostBytes && !slices.Contains(unopened, name) {
-				content, _ := fs.ReadFile(dir, name)
-				files[name] = string(content)
-			}
-			return nil
-		})
-		return files
+	for _, name := range names {
+		paths = append(paths, path.Join(m.Path, name))
 	}
-}
-
-// output is the type of [checks.Container.Output].
-type output = func(after checks.LogMark, each func(time.Time, string)) checks.LogMark
-
-// outputSince leaves out the lines from before a container woke. A complaint that it has at each start is no repeated error.
-func outputSince(woke time.Time, all output) output {
-	return func(after checks.LogMark, each func(time.Time, string)) checks.LogMark {
-		return all(after, func(at time.Time, line string) {
-			if !at.Before(woke) {
-				each(at, line)
-			}
-		})
-	}
+	return paths
 }

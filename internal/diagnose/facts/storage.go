@@ -2,14 +2,16 @@ package facts
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/data/shares"
-	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/diagnose/rules/storage"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
 	"starling.dev/starling/lifecycle"
@@ -17,90 +19,110 @@ import (
 	"starling.dev/starling/volumes"
 )
 
-// volumePatience is how long a check waits for the disks of volumes. Somebody may be waiting for `peer why`.
-const volumePatience = time.Second
-
-// Storage looks at this machine's volumes, mounted directories and shares.
+// Storage looks at this machine's volumes and shares.
 type Storage struct {
 	Core       *peer.Driver
 	Containers *Containers
 	Volumes    *volumes.Store
 	Shares     *shares.Mounter
-	Self       func() string // this machine's name
 }
 
-func (s *Storage) volumes(name string, every time.Duration, volumes *checks.Volumes) observe.Check {
-	return observe.Check{Name: name, Every: every, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
-		containers, noContainers := s.Containers.running(ctx)
-		held, noVolumes := s.held(ctx)
-		if err := errors.Join(noContainers, noVolumes); err != nil {
-			return nil, err
-		}
-
-		ctx, cancel := context.WithTimeout(ctx, volumePatience)
-		defer cancel()
-		return volumes.Check(ctx, held, containers)
-	}}
+// heldVolume is a volume whose home is this machine.
+type heldVolume struct {
+	// Volume has only the parts that follow from the specs.
+	storage.Volume
+	// version changes when the data is restored or moves.
+	version string
+	// writers has the container of each of its Mounts.
+	writers []runningContainer
 }
 
-func (s *Storage) directories() observe.Check {
-	directories := &checks.Directories{Now: time.Now}
-	return observe.Check{Name: "the mounted directories", Every: time.Minute, Run: func(ctx context.Context) ([]*apiv1.Finding, error) {
-		containers, err := s.Containers.running(ctx)
+// volumeReader reads a part of a volume's snapshot. earlier is the last look at the same version of the data, or zero.
+type volumeReader func(v heldVolume, u volumes.Usage, earlier volumeLook, now time.Time) volumeLook
+
+// check returns a check that reads all volumes, and judges them.
+func (s *Storage) check(name string, every time.Duration, read volumeReader) observe.Check {
+	var reads diskReads[api.Key, volumeLook]
+	return observe.NewCheck(name, every, func(ctx context.Context) (found []finding.Finding, err error) {
+		held, err := s.held(ctx)
 		if err != nil {
 			return nil, err
 		}
 
-		ctx, cancel := context.WithTimeout(ctx, volumePatience)
-		defer cancel()
-		directories.Self = s.Self()
-		return directories.Check(ctx, containers), nil
-	}}
+		keys := slices.SortedFunc(maps.Keys(held), api.Key.Compare)
+		looks, hung := reads.run(ctx, keys, func(key api.Key, earlier volumeLook) volumeLook { return s.look(held[key], earlier, read) })
+		for _, key := range keys {
+			found = append(found, storage.VolumeRules.Judge(looks[key].Volume)...)
+		}
+		if len(hung) > 0 {
+			return found, fmt.Errorf("the disk of %s does not answer", hung[0])
+		}
+		return found, nil
+	})
 }
 
-// held returns the volumes whose home is this machine.
-func (s *Storage) held(ctx context.Context) ([]checks.Volume, error) {
-	var list []checks.Volume
+// look blocks while the volume's disk hangs.
+func (s *Storage) look(v heldVolume, earlier volumeLook, read volumeReader) volumeLook {
+	if earlier.version != v.version {
+		earlier = volumeLook{}
+	}
+
+	look := volumeLook{databases: earlier.databases}
+	if u, err := s.Volumes.Usage(v.Key, v.version, v.Size); err == nil { // otherwise it is moving, or a step reports the error
+		look = read(v, u, earlier, time.Now())
+	}
+	look.version = v.version
+	return look
+}
+
+func (s *Storage) held(ctx context.Context) (map[api.Key]heldVolume, error) {
+	held := map[api.Key]heldVolume{}
 	err := s.Core.Query(ctx, func(c *peer.Core) {
 		cluster := c.Cluster(nil)
 		for _, o := range cluster.Objects("Volume") {
-			v := volume.In(cluster, o)
-			if o.Deleted || !v.Held() || v.Claim.Machine != c.Self().Name {
-				continue
+			if v := volume.In(cluster, o); !o.Deleted && v.Held() && v.Claim.Machine == c.Self().Name {
+				held[v.Key] = heldVolume{version: v.Version(), Volume: storage.Volume{
+					Key: v.Key, Owner: o.Fields.String(volume.FieldOwner), Size: v.Size, Full: o.Results["limit"].Code == api.VolumeFull,
+				}}
 			}
-
-			list = append(list, checks.Volume{
-				Key: v.Key, Owner: o.Fields.String(volume.FieldOwner), Size: v.Size, Full: o.Results["limit"].Code == api.VolumeFull,
-				Version: v.Version(),
-				Usage: func() (checks.Usage, error) {
-					usage, err := s.Volumes.Usage(v.Key, v.Version(), v.Size)
-					return checks.Usage(usage), err
-				},
-			})
 		}
 	})
-	if err != nil {
+	if err != nil || len(held) == 0 {
 		return nil, err
 	}
-	return list, nil
+
+	running, err := s.Containers.running(ctx)
+	for _, c := range running {
+		for _, m := range c.volumes {
+			if v, ok := held[m.Volume]; ok {
+				v.Mounts = append(v.Mounts, storage.Mount{Of: c.Ref, Field: m.Field, Path: m.Path, Batch: c.batch})
+				v.writers = append(v.writers, c)
+				held[m.Volume] = v
+			}
+		}
+	}
+	return held, err
 }
 
-// outages reports the pods whose shares are unavailable.
-func (s *Storage) outages(ctx context.Context) (found []*apiv1.Finding, err error) {
+// checkShares reports the pods whose shares are unavailable.
+func (s *Storage) checkShares(ctx context.Context) ([]finding.Finding, error) {
 	outages := s.Shares.Outages(ctx)
 	if len(outages) == 0 {
 		return nil, nil
 	}
 
-	err = s.Containers.eachStarted(ctx, func(o *lifecycle.Object) {
+	var list []storage.Outage
+	err := s.Containers.eachStarted(ctx, func(o *lifecycle.Object) {
 		for _, outage := range outages {
-			if url := pod.MountedShare(o, outage.ID); outage.PodID == o.ID && url != "" {
-				found = append(found, checks.ShareDown(o.Key, pod.Owner(o), url, outage))
+			if outage.PodID == o.ID {
+				list = append(list, storage.Outage{
+					Pod: o.Key, Owner: pod.Owner(o), URL: pod.MountedShare(o, outage.ID), Error: fmt.Sprint(outage.Cause), Since: outage.Since,
+				})
 			}
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
-	return found, nil
+	return storage.OutageRules.Judge(list...), nil
 }

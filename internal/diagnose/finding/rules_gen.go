@@ -2,4 +2,33 @@
 
 package finding
 
-var ruleDocs = []ruleDoc{}
+var ruleDocs = []ruleDoc{
+	{"Pod", Doc{"AddressStale", "A variable or an argument has an address of the cluster that no pod or service has. A cause of failures and slowness."}},
+	{"Pod", Doc{"ConnectionsUnanswered", "A pod has repeated 5 first packets of TCP connections. That is a warning if a server of the cluster stays silent for 10 " + "seconds. Otherwise it is a cause of failures and slowness, unless more than 3 destinations are silent. It ends a minute " + "later."}},
+	{"Pod", Doc{"CPUThrottled", "A container was throttled at its CPU limit for 25 % of the last minute. A cause of slowness."}},
+	{"Pod", Doc{"OpenFilesExhausted", "A process has 95 % of the open files that its limit permits. A cause of failures and slowness."}},
+	{"Pod", Doc{"MountEmpty", "A mounted directory of the machine is empty, as the mount point of a missing disk is. Only `why` shows that."}},
+	{"Pod", Doc{"ErrorsInOutput", "`why` quotes the latest 2 kinds of lines that look like errors, for an hour. It searches the last 5 minutes of a " + "container's output, and 64Ki at most."}},
+	{"Pod", Doc{"ForksFail", "A container could not start a process or thread in the last 5 minutes, or is still at that limit. A cause of failures."}},
+	{"Pod", Doc{"ContainerSuspended", "A container is frozen, or a signal has stopped its main process. That is critical if it is the pod's only one."}},
+	{"Pod", Doc{"MountHidesFiles", "A config, secret or tmpfs hides files of the image, or a volume has older versions of them. Only `why` shows that."}},
+	{"Pod", Doc{"InitSlow", "`why` quotes the last line of an init container that has run for a minute."}},
+	{"Pod", Doc{"ProcessOOMKilled", "The kernel killed a process of a running container for lack of memory. The warning ends 5 minutes later."}},
+	{"Pod", Doc{"AwaitsLock", "A container waits for a file lock of another pod or of a program of the machine. A cause of slowness and of closed " + "ports."}},
+	{"Pod", Doc{"ErrorInLogFile", "`why` quotes an error from the last 100 lines of a log file that a container has written in the last 5 minutes. It reads" + " up to 4 files named `*.log`, `*_log`, `*.err` or `nohup.out`, outside of mounts."}},
+	{"Pod", Doc{"MemoryThrashing", "A container can't free 85 % of its memory limit, and reads 500 evicted pages a second again. A cause of slowness."}},
+	{"Pod", Doc{"KilledAtStop", "In the last hour, a container outlasted its grace at a restart in place. Only `why` shows that."}},
+	{"Pod", Doc{"AcceptQueueFull", "In the last 5 minutes, a pod dropped connections at a full accept queue. A cause of slowness and of missing answers."}},
+	{"Pod", Doc{"OutputStopped", "`why` quotes the last line of a running job that has written nothing for a minute."}},
+	{"Pod", Doc{"TmpfsFull", "A tmpfs of a container, or its /dev/shm, has used 95 % of its space or inodes. A cause of failures."}},
+	{"Pod", Doc{"FileNotOpened", "No program has opened a mounted file of a config or secret. Only `why` shows that, from 10 seconds to a day after the " + "start."}},
+	{"Pod", Doc{"ValueSuspect", "A variable from a config or secret is empty, or is one line that ends in a newline. Only `why` shows that, for 3 at " + "most."}},
+	{"Volume", Doc{"VolumeContents", "What takes the space of a volume that is full, or almost. `why` measures up to a few thousand files, from 4Mi on."}},
+	{"Pod", Doc{"VolumeEmptied", "In the last hour, a volume lost the data directory of PostgreSQL, MySQL or MongoDB. That is a warning if the server had " + "run for 5 minutes, or has crashed. Otherwise only `why` shows it."}},
+	{"Volume", Doc{"VolumeAlmostFull", "The data takes 90 % of the volume's size, or less for a volume below 500Mi."}},
+	{"Pod", Doc{"InodesExhausted", "The file system of a volume that a container writes to has used 95 % of its inodes."}},
+	{"Pod", Doc{"DatabaseShared", "Several pods of a deployment can write to one data directory of PostgreSQL, MySQL or MongoDB. A cause of failures."}},
+	{"Pod", Doc{"ShareDown", "The server of a mounted NFS or SMB share has not answered for 5 seconds, or refuses the mount now."}},
+	{"Pod", Doc{"VolumeUnused", "A volume is empty, while its container has written 4Mi outside of its mounts. Only `why` shows that."}},
+	{"Pod", Doc{"VolumeNotWritable", "Owners and modes keep a container's user from writing to a volume, or to half of the files at its top. A cause of " + "failures if it can write to none, and is the only writer."}},
+}

@@ -1,0 +1,121 @@
+package facts
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/rules/container"
+	"starling.dev/starling/netstack/linux"
+	"starling.dev/starling/netstack/service"
+	"starling.dev/starling/oci"
+)
+
+// tcpHistory follows the TCP counters of a pod. The zero value is ready for use.
+type tcpHistory struct {
+	begun     bool
+	overflows eventCounter
+	// repeats is the latest count of repeated first packets, and calm the one before the present series.
+	repeats, calm uint64
+	// silent is a destination of the series, or zero. first and last are the looks that found it waiting.
+	silent      container.Unanswered
+	first, last time.Time
+}
+
+// update records a look. waiting lists the silent destinations. That reads a table of the whole machine, so it is called only after a
+// repetition. The count alone says little, since it includes the answers that a server repeats.
+func (h *tcpHistory) update(n oci.TCPCounters, now time.Time, waiting func() []container.Unanswered) container.Network {
+	if !h.begun { // earlier events may be older than the container
+		h.begun, h.overflows.count, h.repeats = true, n.ListenOverflows, n.RepeatedSYNs
+	}
+	if now.Sub(h.last) >= time.Minute {
+		h.silent, h.calm = container.Unanswered{}, h.repeats
+	}
+	if n.RepeatedSYNs > h.repeats {
+		h.repeats = n.RepeatedSYNs
+		h.noteSilent(waiting(), now)
+	}
+	return container.Network{Overflows: h.overflows.update(n.ListenOverflows, now), Unanswered: h.silent}
+}
+
+func (h *tcpHistory) noteSilent(list []container.Unanswered, now time.Time) {
+	if len(list) == 0 {
+		return
+	}
+
+	inCluster := slices.IndexFunc(list, func(u container.Unanswered) bool { return u.Server != "" })
+	next := list[max(inCluster, 0)]
+	if cmp.Or(next.Server, next.To) != cmp.Or(h.silent.Server, h.silent.To) {
+		h.first = now
+	}
+	next.Repeats, next.Destinations, next.Lasted = h.repeats-h.calm, len(list), now.Sub(h.first)
+	h.silent, h.last = next, now
+}
+
+// silentServers describes the destinations that owe a pod the answer to a first packet.
+func (n *Network) silentServers(c runningContainer) (list []container.Unanswered) {
+	ownerOf := owners(n.Directory)
+	for i, to := range linux.Unanswered(c.process.PID) {
+		u := container.Unanswered{To: to.String()}
+		u.Server, u.Machines = serverAndMachines(n.Directory, ownerOf(to.Addr()), c.Pod)
+		if u.Server == "" && i == 0 { // no other outside one is named
+			u.Link = n.sideLinkTo(to.Addr())
+		}
+		list = append(list, u)
+	}
+	return list
+}
+
+// serverAndMachines names the workload or service that owns an address, and some machines of its pods other than the client's.
+func serverAndMachines(directory *service.Directory, o service.Owner, client api.Key) (server string, some []string) {
+	const most = 3
+	machines := map[string]bool{}
+	switch {
+	case o.Pod != nil:
+		server = cmp.Or(o.Pod.Parent, o.Pod.Key.String())
+		machines[o.Pod.Machine] = true
+	case o.Service != nil:
+		server = o.Service.Key.String()
+		for _, e := range o.Service.Endpoints {
+			if p, ok := directory.Pod(api.Key{Kind: client.Kind, Namespace: o.Service.Namespace, Name: e.Pod}); ok {
+				machines[p.Machine] = true
+			}
+		}
+	}
+
+	own, _ := directory.Pod(client)
+	delete(machines, own.Machine)
+	return server, slices.Sorted(maps.Keys(machines))[:min(len(machines), most)]
+}
+
+// sideLinkTo returns the link whose subnet keeps the packets for an address from the uplink, as a leftover bridge does, or "".
+func (n *Network) sideLinkTo(to netip.Addr) (link string) {
+	longest := -1
+	for _, s := range n.subnets() {
+		switch {
+		case s.Address.Addr() == to:
+			return "" // the server is the machine itself
+		case !s.Address.Contains(to) || s.Address.Bits() <= longest:
+		case s.Uplink:
+			longest, link = s.Address.Bits(), ""
+		default:
+			longest, link = s.Address.Bits(), s.Link
+		}
+	}
+	return link
+}
+
+// owners returns a function that finds the owner of an address, also of the second address of an IPv4 alias.
+func owners(directory *service.Directory) func(netip.Addr) service.Owner {
+	aliases := map[netip.Addr]netip.Addr{}
+	for alias, second := range directory.Aliases() {
+		aliases[second] = alias
+	}
+	return func(a netip.Addr) service.Owner {
+		o, _ := directory.Owner(cmp.Or(aliases[a], a))
+		return o
+	}
+}
