@@ -47,7 +47,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 		},
 		Network: &facts.Network{
 			Kernel: d.network, Holder: d.follower.Holder(), Directory: directory, Cluster: d.facts.Cluster, Self: d.name,
-			FailedConnections: d.follower.FailedConnections, Pod: d.pods.ByID,
+			FailedConnections: d.follower.FailedConnections, Pod: d.pods.ByID, Proxy: d.follower,
 			Awake: func(podID string) bool { return d.sleeper.State(podID).Phase == sleep.Awake },
 		},
 		Links: &facts.Links{
@@ -56,7 +56,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 			Tunnels: d.tunnels, TunnelName: d.tunnelPaths.NameOf, ReturnRoom: withdrawal.ReturnRoom,
 			Elsewhere: func(m gossip.Member) bool { return gossip.Elsewhere(d.mesh.Membership, m) },
 		},
-		Usage: &facts.Usage{Meter: d.meter, HistoryDir: filepath.Join(d.cfg.Data, history.Dir), Self: d.name},
+		Usage: &facts.Usage{Meter: d.meter, HistoryDir: filepath.Join(d.cfg.Data, history.Dir)},
 
 		Faults:   facts.FaultCheck(faults, d.pressure.Changed(), d.containerd != nil),
 		Sleep:    d.sleeper.Check(),

@@ -23,10 +23,10 @@ func TestWhyNamesAConnectionThatNoAllowPermits(t *testing.T) {
 	url := c.awaitReady(t, 1, "asked").url(t)
 	c.awaitReady(t, 1, "asking")
 
-	const reason = " are refused: no Allow of namespace default permits them"
+	const reason = "no Allow of namespace default permits "
 	for pod, want := range map[string]string{
-		"asking": "pod/asking: its connections to TCP port 8080 of pod/asked" + reason,
-		"asked":  "pod/asked: connections from pod/asking to its TCP port 8080" + reason,
+		"asking": "pod/asking: " + reason + "its connections to TCP port 8080 of pod/asked",
+		"asked":  "pod/asked: " + reason + "connections from pod/asking to its TCP port 8080",
 	} {
 		until(t, "why says "+want, func() bool {
 			c.awaitFetch(t, "asking", url, "connection refused") // each time, because a new plan forgets the earlier ones
@@ -36,7 +36,7 @@ func TestWhyNamesAConnectionThatNoAllowPermits(t *testing.T) {
 
 	c.apply(t, 1, "alice", strings.Replace(allow, "former", "asking", 1))
 	c.awaitFetch(t, "asking", url, "hello from asked")
-	until(t, "the finding ends", func() bool { return !strings.Contains(c.ask(t, 2, "", "why", "pod/asking").out, "refused") })
+	until(t, "the finding ends", func() bool { return !strings.Contains(c.ask(t, 2, "", "why", "pod/asking").out, reason) })
 }
 
 func TestWhyNamesConnectionsThatGetNoAnswer(t *testing.T) {
@@ -90,6 +90,6 @@ func TestWhyFollowsAClientToTheServerThatItLooksUp(t *testing.T) {
 	c.awaitReady(t, 1, "caller")
 
 	c.awaitFetch(t, "caller", "http://callee:8080/", "callee")
-	why := c.awaitSaid(t, 2, "pod/caller uses deployment/callee, which is down", "why", "caller")
+	why := c.awaitSaid(t, 2, "pod/caller uses it", "why", "caller")
 	says(t, why.out, "warning: ", "peer scale deployment/callee 1")
 }

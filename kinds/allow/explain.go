@@ -36,8 +36,6 @@ func explainer() lifecycle.Explainer {
 			{Code: allowBypassed, Means: "A pod under the Allow has its machine's network or additional interfaces, which no Allow covers."},
 			{Code: allowCovered, Means: "Another Allow permits all that this one does, so its limits have no effect. Only `why` shows that."},
 			{Code: NotAllowed, Means: "No Allow permits the connections of a site, of a host port, or to a required object."},
-			{Code: ConnectionRefused, Means: "The Allows have refused a pod's connection in the last 2 minutes. Both ends have the finding, " +
-				"if both are pods."},
 		}),
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			return slices.Concat(unused(s, of), wrongPorts(s, of.Object), bypasses(s, of.Object), covered(s, of.Object))
@@ -184,7 +182,9 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 			continue
 		}
 		// This has no sentence of its own, so it is dropped unless the Allow has a finding.
-		list = append(list, finding.Finding{Object: a.Key, Code: NotAllowed, Severity: finding.Warning, Because: a.Key})
+		list = append(list, finding.Finding{
+			Object: a.Key, Code: NotAllowed, Severity: finding.Warning, Because: a.Key, Effect: name + " may not connect",
+		})
 	}
 
 	for _, key := range pod.Dependencies(s, o.Fields) {
@@ -194,7 +194,7 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 		}
 		if by := parts(s, o, other.Object); by != "" {
 			list = append(list, finding.Finding{
-				Code: NotAllowed, Severity: finding.Warning,
+				Code: NotAllowed, Severity: finding.Warning, Explains: finding.Failing,
 				Sentence: fmt.Sprintf("%s requires %s, but no Allow lets it connect there (the namespace has %s)", name, key, by),
 				Remedy:   finding.Run(fmt.Sprintf("If it should connect, add an Allow from its labels to those of %s; see %%s.", key), manual),
 			})
@@ -221,7 +221,7 @@ func refusedBeforeExit(s *lifecycle.Scene, of lifecycle.Subject) (list []finding
 	for _, server := range pod.LookedUp(s, o.Key) {
 		if by := parts(s, o, server); by != "" && server.Key.Kind == "Deployment" && server.Key.String() != name {
 			list = append(list, finding.Finding{
-				Code: NotAllowed, Severity: finding.Warning,
+				Code: NotAllowed, Severity: finding.Warning, Explains: finding.Failing,
 				Sentence: fmt.Sprintf("%s has looked up %s, but no Allow lets it connect there (the namespace has %s)", name, server.Key, by),
 				Remedy:   finding.Advise("Give it the labels that an Allow admits, or add an Allow from its labels to those of %s.", server.Key),
 			})

@@ -136,7 +136,6 @@ func (r OutsideRefusal) Finding() finding.Finding {
 		Object: r.From.Key, Code: ConnectionRefused, Severity: finding.Notice,
 		Figures: map[string]string{
 			"address": r.To.String(), "protocol": r.Port.Protocol, "port": strconv.Itoa(int(r.Port.Port)),
-			finding.FigureExplains: finding.ExplainsConnections,
 		},
 		Sentence: fmt.Sprintf("its connections to %s port %d of %s are refused: its connections to the outside are limited by %s",
 			strings.ToUpper(r.Port.Protocol), r.Port.Port, r.To, firstKeys(keys)),
@@ -146,5 +145,5 @@ func (r OutsideRefusal) Finding() finding.Finding {
 	if r.Repeated {
 		f.Severity = finding.Warning
 	}
-	return f
+	return asCause(f)
 }

@@ -2,7 +2,6 @@ package allow
 
 import (
 	"fmt"
-	"maps"
 	"strconv"
 	"strings"
 
@@ -29,12 +28,12 @@ type Refusal struct {
 // Finding describes a refusal for the end that runs on a machine. The other end's finding follows from it.
 func (r Refusal) Finding(machine string) finding.Finding {
 	figures := map[string]string{
-		"from": r.From.Key.String(), "to": r.To.Key.String(), "protocol": r.Port.Protocol, "port": strconv.Itoa(int(r.Port.Port)),
+		"protocol": r.Port.Protocol, "port": strconv.Itoa(int(r.Port.Port)),
 		"namespaces": strings.Join(r.Namespaces, ","), "repeated": strconv.FormatBool(r.Repeated),
 	}
-	f := refusalAt(r.To.Key, r.From.Key, r.To.Key, figures)
+	f := refusalAt(r.To.Key, r.From.Key, r.To.Key, r.Repeated, figures)
 	if r.From.Machine == machine {
-		f = refusalAt(r.From.Key, r.From.Key, r.To.Key, figures)
+		f = refusalAt(r.From.Key, r.From.Key, r.To.Key, r.Repeated, figures)
 	}
 
 	f.Remedy = finding.Advise("If it should connect, add or correct an Allow in namespace %s, with from: %s, to: %s and %s port %d.",
@@ -60,19 +59,31 @@ func sideOf(p service.Pod) string {
 
 // refusalAt words a refusal for one of its ends. A single one may be a test of the policy, and a server that keeps out another
 // namespace may be meant to, so these are notices.
-func refusalAt(end, from, to api.Key, figures map[string]string) finding.Finding {
-	f := finding.Finding{Object: end, Code: ConnectionRefused, Severity: finding.Notice, Figures: maps.Clone(figures)}
-	delete(f.Figures, finding.FigureExplains) // it holds only for the client
-	if figures["repeated"] == "true" && end.Namespace == from.Namespace {
+func refusalAt(end, from, to api.Key, repeated bool, figures map[string]string) finding.Finding {
+	f := finding.Finding{Object: end, Code: ConnectionRefused, Severity: finding.Notice, Figures: map[string]string{}}
+	f.From, f.To, f.Repeated = from.String(), to.String(), repeated
+	for _, name := range []string{"protocol", "port", "namespaces", "repeated"} { // any others hold only for the observed end
+		f.Figures[name] = figures[name]
+	}
+	if repeated && end.Namespace == from.Namespace {
 		f.Severity = finding.Warning
 	}
 
 	port := fmt.Sprintf("%s port %s", strings.ToUpper(figures["protocol"]), figures["port"])
-	reason := "no Allow of namespace " + strings.ReplaceAll(figures["namespaces"], ",", " or of namespace ") + " permits them"
-	f.Sentence = fmt.Sprintf("connections from %s to its %s are refused: %s", from, port, reason)
+	reason := "no Allow of namespace " + strings.ReplaceAll(figures["namespaces"], ",", " or of namespace ")
+	f.Sentence = fmt.Sprintf("%s permits connections from %s to its %s", reason, from, port)
 	if end == from {
-		f.Sentence = fmt.Sprintf("its connections to %s of %s are refused: %s", port, to, reason)
-		f.Figures[finding.FigureExplains] = finding.ExplainsConnections
+		f.Sentence = fmt.Sprintf("%s permits its connections to %s of %s", reason, port, to)
+		f = asCause(f)
+	}
+	return f
+}
+
+// asCause lets a refusal explain the failures of its client. A single one is no harm in itself.
+func asCause(f finding.Finding) finding.Finding {
+	f.Explains = finding.Failing
+	if f.Severity == finding.Notice {
+		f.Layer = finding.Cause
 	}
 	return f
 }
@@ -100,11 +111,11 @@ func mirrored(s *lifecycle.Scene) (list []finding.Finding) {
 
 	for o := range backend.Reporting(s, ConnectionRefused) {
 		for _, seen := range s.Observed(o.Key) {
-			if seen.Code != ConnectionRefused || seen.Figures["to"] == "" { // a connection to the outside has no other pod
+			if seen.Code != ConnectionRefused || seen.To == "" { // a connection to the outside has no other pod
 				continue
 			}
-			from, noFrom := s.Parse(seen.Figures["from"])
-			to, noTo := s.Parse(seen.Figures["to"])
+			from, noFrom := s.Parse(seen.From)
+			to, noTo := s.Parse(seen.To)
 			if noFrom != nil || noTo != nil {
 				continue
 			}
@@ -113,7 +124,7 @@ func mirrored(s *lifecycle.Scene) (list []finding.Finding) {
 			if o.Key == from {
 				end = to
 			}
-			f := refusalAt(end, from, to, seen.Figures)
+			f := refusalAt(end, from, to, seen.Repeated, seen.Figures)
 			f.Sentence = fmt.Sprintf("%s: %s", end, f.Sentence)
 			f.Machine, f.Since, f.Observed, f.Remedy = seen.Machine, seen.Since, seen.Observed, seen.Remedy
 			list = append(list, f)

@@ -37,13 +37,7 @@ func explainer() lifecycle.Explainer {
 			{Code: api.NoMajority, Means: "The machine reaches too few voters to start leased pods, or to replace pods of silent machines."},
 			{Code: api.RuntimeUnavailable, Means: "containerd does not answer. Containers go on running, but none can start or stop."},
 			{Code: upgradePaused, Means: "An upgrade of the machine was begun and paused."},
-			{Code: ProcessorsBusy, Means: "Nine tenths of the machine's processors work. Only `why` shows that, with the busiest workload."},
-			{Code: PacketLoss, Means: "A tenth or more of the probes between the machine and others are lost. Late answers don't count."},
-			{Code: LinkCarried, Means: "The machine and another can't dial each other, so a third one carries their connections."},
-			{Code: LinkOneWay, Means: "The machine can't dial another, which calls back instead."},
-			{Code: LinkWithoutUDP, Means: "The machine's probes don't arrive at another by UDP, so they use the connection."},
-			{Code: LinkWithoutTunnel, Means: "Another machine is behind a NAT and has no tunnel to this one, so their pods can't reach each other."},
-		}, resolverDocs),
+		}),
 		Findings: findings, Cause: cause, Describe: describe,
 		Phase: func(of lifecycle.Subject) string {
 			if of.Eval.Goal == api.TargetDrained && of.Eval.Verdict != lifecycle.Converged {
@@ -105,14 +99,4 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		clauses = append(clauses, "it has no pods, and running ones don't move by themselves (`peer machine balance` spreads replicas)")
 	}
 	return append(clauses, "its port for metrics is open to "+cmp.Or(finding.List(o.Fields.Strings("spec.metrics.allow")), "nobody"))
-}
-
-// Busy returns the finding that says what keeps a machine's processors busy. Only `why` has a current one.
-func Busy(s *lifecycle.Scene, name string) []finding.Finding {
-	for _, f := range s.Observed(api.Key{Kind: table.Name, Name: name}) {
-		if f.Code == ProcessorsBusy && s.Fresh(f) {
-			return []finding.Finding{f.Confirmed()}
-		}
-	}
-	return nil
 }

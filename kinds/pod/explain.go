@@ -13,7 +13,7 @@ import (
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: slices.Concat(finding.OfRules(table.Name), findingDocs, lookupDocs, containerDocs, retiredContainerDocs,
+		Codes: slices.Concat(finding.OfRules(table.Name), findingDocs, retiredContainerDocs,
 			staleDocs, exitDocs, sleepDocs),
 		Findings: findings, Supports: requirements, Cause: cause, Phase: phase,
 		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {

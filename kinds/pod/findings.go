@@ -45,8 +45,6 @@ var findingDocs = []finding.Doc{
 	{Code: noPortExposed, Means: "A container asks for the port of its image, and the image exposes none."},
 	{Code: oldSpecServes, Means: "An edit has not taken effect, and the containers of the earlier spec still serve."},
 	{Code: api.OverDiskLimit, Means: "The container of a job was killed, because its files took more space than its limit."},
-	{Code: PortClosed, Means: "Nothing listens on a declared port of a ready pod. It is critical if that holds for all its ports."},
-	{Code: PortUnreachable, Means: "The program listens on a port, but only on the loopback address, or only for IPv4."},
 	{Code: readinessLost, Means: "A pod lost its readiness in the last 10 minutes. From 3 times on, it alerts as `ReadinessFailed`."},
 	{Code: requirementDown, Means: "The pod runs, but an object in its dependsOn is stopped, deleted or not up."},
 	{Code: machineUnsuited, Means: "The labels of the pod's machine have changed, and no longer suit its spec. The pod keeps running."},

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -22,11 +21,6 @@ const (
 	FigureNames  = "names"
 	FigureRecent = "recent" // those that the pod has looked up in the last minutes
 )
-
-var lookupDocs = []finding.Doc{
-	{Code: NameLacksIPv4, Means: "The pod keeps asking only for the IPv4 address of a name of the cluster that has only IPv6."},
-	{Code: NameNotFound, Means: "The pod keeps looking up a name that the cluster does not have, while a similar one leads to pods."},
-}
 
 // LookedUp returns the existing services and deployments that a pod has looked up.
 func LookedUp(s *lifecycle.Scene, key api.Key) (servers []*lifecycle.Object) {

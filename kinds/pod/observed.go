@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/internal/diagnose/finding"
 )
 
 // The codes of the findings that a pod's machine observes in its containers.
@@ -42,12 +41,6 @@ const (
 
 // LastLine is the code of the fact with which a machine quotes a running container. Its time is that of the line.
 const LastLine = "LastLine"
-
-var containerDocs = []finding.Doc{
-	{Code: AwaitsAnswer, Means: "A pod awaits a server's answer: for 5 seconds if it seems to hang, or 50 ms if its site is slow."},
-	{Code: ConnectionsHeld, Means: "The clients of a server that is out of connections, or owes an answer. Only `why` shows them."},
-	{Code: CPUBound, Means: "A workload whose requests or workers time out takes two thirds of a core or more. Only `why` shows that."},
-}
 
 // VolumeMount is a container's mount of a volume.
 type VolumeMount struct {

@@ -21,8 +21,6 @@ const poolUnanswered = "PoolUnanswered"
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
-			{Code: AddressInUse, Means: "Another computer on the LAN uses an address that a service has from the pool."},
-			{Code: AddressOffLink, Means: "An address from the pool is in no subnet of the machine that answers for it, so it needs a route."},
 			{Code: poolUnanswered, Means: "No machine answers for the pool's addresses: each lacks a required label, or is drained or silent."},
 		}),
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {

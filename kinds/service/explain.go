@@ -38,8 +38,6 @@ func explainer() lifecycle.Explainer {
 			{Code: podsNotReady, Means: "Some of the service's pods have failed or are blocked."},
 			{Code: severalOwners, Means: "The service's labels select the pods of more than one deployment, which share its requests."},
 			{Code: targetMismatch, Means: "A port has the name of one port of the pods, and leads to another. Only `why` shows that."},
-			{Code: TargetClosed, Means: "A ready pod does not listen on a port that the service leads to. It is critical if none listens on any."},
-			{Code: NoSuchPort, Means: "A pod keeps connecting to a TCP port that a service or a pod does not have. The client has the finding."},
 		}, clientDocs),
 		Observed: true, Findings: findings, Affects: affects, Describe: describe,
 		Cause: func(s *lifecycle.Scene, of lifecycle.Subject, _ lifecycle.StepState, f finding.Finding) finding.Finding {

@@ -40,18 +40,12 @@ func All() api.Key { return api.Key{Kind: table.Name} }
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
-			{Code: CertificateExpired, Means: "The site's certificate has expired, or is not valid yet."},
-			{Code: CertificateExpiring, Means: "The certificate expires within 14 days, and less than a quarter of its life is left."},
-			{Code: CertificateWrong, Means: "The certificate does not cover a host of the site, or can't be read."},
 			hostNotValidatedDoc, recordLeftDoc,
 			{Code: entranceSilent, Means: "A machine is silent, so visitors whose DNS leads there get no answer."},
 			{Code: hostElsewhere, Means: "Another site lists a host that this one covers only by a wildcard, so that site gets the requests."},
 			{Code: routeDown, Means: "No pod behind a route is ready. It is critical if that holds for all routes."},
 			{Code: routeShadowed, Means: "A route has the path of an earlier one, or of the site itself, so it gets no requests."},
-			{Code: SitesNotServed, Means: "A machine can't serve sites: another program has port 80 or 443, or a firewall drops the requests."},
-			{Code: RequestsThrottled, Means: "The pods of a route answer more than half of its recent requests with 429."},
-			{Code: UpgradesFail, Means: "The pods of a route have declined 5 requests for a WebSocket from one machine, and accepted none."},
-		}, requestDocs, needDocs, nameDocs, unusedDocs),
+		}, retiredDocs, needDocs, nameDocs, unusedDocs),
 		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
 	}
 }
@@ -92,13 +86,13 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 			if !IsInternal(of.Object.Fields) { // its callers have Allows of their own
 				list = append(list, hidden(s, key, spec, e.port, serving)...)
 			}
-			list = slices.Concat(list, causesAtPods(s, of.Object, e, serving))
 			continue
 		}
 		down++
 		list = append(list, finding.Finding{
 			Code: routeDown, Severity: finding.Warning, Because: spec.Key, Figures: map[string]string{"to": spec.Key.String()},
-			Sentence: fmt.Sprintf("%s has no ready pod for its requests to %s%s", key, e.name, pods.LastResort(s)), ServerDown: true,
+			Sentence: fmt.Sprintf("%s has no ready pod for its requests to %s%s", key, e.name, pods.LastResort(s)),
+			Effect:   fmt.Sprintf("requests to %s fail", key), ServerDown: true,
 		})
 	}
 	if down == len(all) {
@@ -108,7 +102,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding)
 	}
 	list = append(list, unmetNeeds(s, of.Object)...)
 	list = slices.Concat(list, orderFindings(of.Object), literalPaths(key, of.Object.Fields), withoutShare(of.Object))
-	return slices.Concat(list, brokenPaths(s, key), takenHosts(s, of.Object), shadowedRoutes(of.Object), reachFindings(s, of.Object))
+	return slices.Concat(list, takenHosts(s, of.Object), shadowedRoutes(of.Object), reachFindings(s, of.Object))
 }
 
 // hidden reports a route whose pods only the site of their own machine can reach.
@@ -127,8 +121,8 @@ func hidden(s *lifecycle.Scene, site api.Key, spec service.Spec, port string, po
 		return nil
 	}
 	return []finding.Finding{{
-		Code: allow.NotAllowed, Severity: finding.Warning, Remedy: allow.Admit(number),
-		Sentence: fmt.Sprintf("%s reaches the pods of %s only on their own machines: no Allow admits its requests (the namespace has %s)",
+		Code: allow.NotAllowed, Severity: finding.Warning, Remedy: allow.Admit(number), Explains: finding.Refused | finding.Unreachable,
+		Sentence: fmt.Sprintf("%s reaches the pods of %s only on their own machines; no Allow admits its requests (the namespace has %s)",
 			site, spec.Key, by),
 	}}
 }

@@ -26,7 +26,6 @@ const ValueCA = "ca"
 
 var needDocs = []finding.Doc{
 	{Code: authDown, Means: "The secret or the service that authenticates a route's visitors is missing or not ready, so all get 503."},
-	{Code: PasswordUnusable, Means: "A user's password is a hash that sites can't check, so that user is never admitted."},
 	{Code: trustMissing, Means: "The certificate that verifies a route's pods is missing, so all requests get 502."},
 }
 
@@ -41,7 +40,7 @@ func unmetNeeds(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding
 
 		down++
 		if !slices.ContainsFunc(list, func(other finding.Finding) bool { return other.Sentence == f.Sentence }) {
-			f.Severity = finding.Warning
+			f.Severity, f.Effect = finding.Warning, fmt.Sprintf("requests to %s fail", o.Key)
 			list = append(list, f)
 		}
 	}

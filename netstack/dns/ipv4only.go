@@ -34,7 +34,7 @@ func (s *Server) noteFamily(pod api.Key, q dns.Question, answer *dns.Msg, now ti
 
 // IPv6Names returns the names that pods keep failing to resolve because they ask only for IPv4 addresses.
 func (s *Server) IPv6Names(now time.Time) (list []IPv6Name) {
-	for _, m := range s.withoutIPv4.repeated(now) {
+	for _, m := range s.withoutIPv4.repeated(now, nil) {
 		client, ok := s.cfg.Directory.Pod(m.Pod)
 		if !ok {
 			continue

@@ -28,13 +28,15 @@ const (
 
 const kubernetesDomain = ".svc.cluster.local"
 
-// MissingName is a name that a pod keeps looking up. It does not exist, but a similar one does.
+// MissingName is a name that a pod has looked up, and that the cluster does not have.
 type MissingName struct {
 	Pod           api.Key
-	Name, Nearest string // both with the cluster's domain
+	Name, Nearest string // both with the cluster's domain; Nearest is "" if no name is similar
 	Lookups       int
 	// Namespaces lists the namespaces that have the name, separated by spaces, if there are several. Nearest is then only an example.
 	Namespaces string
+	// Final says that the pod has found no other name since.
+	Final bool
 }
 
 // misses remembers the names that pods did not find. The zero value is ready for use.
@@ -46,6 +48,7 @@ type misses struct {
 type miss struct {
 	lookups int
 	last    time.Time // when the last lookup began
+	final   bool      // whether no lookup has succeeded since
 }
 
 // note records the answer to a pod's query.
@@ -66,7 +69,13 @@ func (ms *misses) note(pod api.Key, q dns.Question, rcode int, now time.Time) {
 func (ms *misses) forget(pod api.Key, name string) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	delete(ms.of[pod], name)
+
+	names := ms.of[pod]
+	delete(names, name)
+	for other, m := range names {
+		m.final = false
+		names[other] = m
+	}
 }
 
 func (ms *misses) add(pod api.Key, name string, now time.Time) {
@@ -86,8 +95,10 @@ func (ms *misses) add(pod api.Key, name string, now time.Time) {
 		delete(names, rarest(names))
 	}
 	if !known || now.Sub(m.last) >= lookupTime {
-		names[name] = miss{m.lookups + 1, now}
+		m.lookups, m.last = m.lookups+1, now
 	}
+	m.final = true
+	names[name] = m
 }
 
 // rarest returns the oldest of the names with the fewest lookups. So a flood of random names evicts only its own.
@@ -101,19 +112,24 @@ func rarest(names map[string]miss) (name string) {
 	return name
 }
 
-// repeated returns the stems that pods keep missing, sorted. It forgets those without a recent lookup.
-func (ms *misses) repeated(now time.Time) (list []MissingName) {
+// repeated returns the stems that pods keep missing, sorted. It forgets those without a recent lookup. See [Server.Misses] for failed.
+func (ms *misses) repeated(now time.Time, failed map[api.Key]time.Time) (list []MissingName) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 
 	for pod, names := range ms.of {
-		maps.DeleteFunc(names, func(_ string, m miss) bool { return now.Sub(m.last) >= missAge })
+		since, hasFailed := failed[pod]
+		if !hasFailed {
+			since = now.Add(-missAge)
+		}
+
+		maps.DeleteFunc(names, func(_ string, m miss) bool { return !m.last.After(since) })
 		if len(names) == 0 {
 			delete(ms.of, pod)
 		}
 		for name, m := range names {
-			if m.lookups >= minLookups {
-				list = append(list, MissingName{Pod: pod, Name: name, Lookups: m.lookups})
+			if m.lookups >= minLookups || hasFailed {
+				list = append(list, MissingName{Pod: pod, Name: name, Lookups: m.lookups, Final: m.final})
 			}
 		}
 	}
@@ -155,9 +171,10 @@ func (s *Server) noteAnswer(client netip.Addr, q, answer *dns.Msg, now time.Time
 	}
 }
 
-// MissingNames returns the names that pods keep looking up without success, although a similar one exists.
-func (s *Server) MissingNames(now time.Time) (list []MissingName) {
-	repeated := s.misses.repeated(now)
+// Misses returns the names of the cluster that pods keep looking up without success. For the pods in failed, one lookup after the
+// given time is enough.
+func (s *Server) Misses(now time.Time, failed map[api.Key]time.Time) (list []MissingName) {
+	repeated := s.misses.repeated(now, failed)
 	if len(repeated) == 0 || !s.cfg.Directory.Synced() {
 		return nil
 	}
@@ -177,15 +194,19 @@ func (s *Server) MissingNames(now time.Time) (list []MissingName) {
 		if !ok {
 			similar, ok = s.zone.nearest(wanted, services)
 		}
-		if !ok || strings.Contains(namespace, ".") {
+		isInNamespace := func(s service.Service) bool { return s.Namespace == namespace }
+		isForCluster := ok || foreign || namespace == "" || slices.ContainsFunc(services, isInNamespace)
+		if !isForCluster || strings.Contains(namespace, ".") {
 			continue
 		}
 
 		if !foreign {
 			m.Name = strings.TrimSuffix(serviceName(wanted), ".")
 		}
-		m.Nearest = strings.TrimSuffix(serviceName(similar), ".")
-		if similar.Namespace != wanted.Namespace && namespace == "" {
+		if ok {
+			m.Nearest = strings.TrimSuffix(serviceName(similar), ".")
+		}
+		if ok && similar.Namespace != wanted.Namespace && namespace == "" {
 			m.Namespaces = strings.Join(severalWith(name, services), " ")
 		}
 		if m.Name != m.Nearest {

@@ -97,7 +97,7 @@ func TestAFloodOfNamesEvictsOnlyItself(t *testing.T) {
 	for i := range 1000 {
 		ms.note(pod, dns.Question{Name: fmt.Sprintf("n%d.", i), Qtype: dns.TypeA}, dns.RcodeNameError, now)
 	}
-	if got := ms.repeated(now); len(got) != 1 || len(ms.of[pod]) > keptMisses {
+	if got := ms.repeated(now, nil); len(got) != 1 || len(ms.of[pod]) > keptMisses {
 		t.Errorf("%d names are kept, and %v are reported", len(ms.of[pod]), got)
 	}
 }
@@ -182,5 +182,28 @@ func TestANameThatSeveralOtherNamespacesHave(t *testing.T) {
 	got := s.MissingNames(now)
 	if len(got) != 1 || got[0].Namespaces != "blog mail" || got[0] == (MissingName{}) { // callers may compare the type
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestOneLookupOfAFailedPodIsKept(t *testing.T) {
+	for queries, want := range map[string]string{
+		"unlike.shop.svc.cluster":                      "unlike.shop.svc.cluster true",
+		"unlike.shop.svc.cluster web.shop.svc.cluster": "unlike.shop.svc.cluster false",
+		"web1.shop.svc.cluster web1.shop.pod.cluster":  "",
+		"example.com.shop.svc.cluster":                 "",
+	} {
+		s, now := newServer(t, nil), time.Unix(1e9, 0)
+		for name := range strings.FieldsSeq(queries) {
+			q := question(name + " AAAA")
+			s.noteAnswer(addr("12"), q, s.respond(t.Context(), addr("12"), q), now)
+		}
+
+		got := ""
+		for _, m := range s.Misses(now.Add(time.Hour), map[api.Key]time.Time{{Kind: "Pod", Namespace: "shop", Name: "web2"}: {}}) {
+			got += fmt.Sprint(m.Name, " ", m.Final)
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", queries, got, want)
+		}
 	}
 }

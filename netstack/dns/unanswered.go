@@ -22,7 +22,7 @@ func (u *unanswered) add(pod api.Key, now time.Time) {
 		u.of = map[api.Key]miss{}
 	}
 	if m := u.of[pod]; now.Sub(m.last) >= lookupTime {
-		u.of[pod] = miss{m.lookups + 1, now}
+		u.of[pod] = miss{lookups: m.lookups + 1, last: now}
 	}
 }
 

@@ -5,13 +5,16 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"strings"
 	"syscall"
 	"time"
 
+	"starling.dev/starling/internal/telemetry/traffic"
 	"starling.dev/starling/netstack/site/internal/forward"
 )
 
-// Cause says why a request to a pod failed.
+// Cause says why a request to a pod failed. Each is also a [traffic.Result].
 type Cause string
 
 // The causes of failed requests.
@@ -65,4 +68,29 @@ func abandoned(r *http.Request, err error, waited time.Duration) bool {
 // byVisitor reports whether a request's error says nothing about the pod.
 func byVisitor(r *http.Request, err error) bool {
 	return r.Context().Err() != nil || errors.Is(err, forward.ErrClient)
+}
+
+// resultOf classifies an answer of a pod.
+func resultOf(r *http.Request, answer *http.Response) traffic.Result {
+	switch {
+	case isServerError(answer.StatusCode):
+		return traffic.ServerError
+	case answer.StatusCode >= http.StatusBadRequest:
+		return traffic.Rejected
+	case redirectsToItself(r, answer):
+		return traffic.Loop
+	}
+	return traffic.Served
+}
+
+// redirectsToItself reports whether an answer makes a browser repeat its request. With a new cookie, it is another request.
+func redirectsToItself(r *http.Request, answer *http.Response) bool {
+	location := answer.Header.Get("Location")
+	if answer.StatusCode/100 != 3 || location == "" || r.Method != http.MethodGet || answer.Header.Get("Set-Cookie") != "" {
+		return false
+	}
+
+	asked := &url.URL{Scheme: r.Header.Get("X-Forwarded-Proto"), Host: r.Host, Path: r.URL.Path, RawQuery: r.URL.RawQuery}
+	to, err := asked.Parse(location)
+	return err == nil && to.Scheme == asked.Scheme && strings.EqualFold(to.Host, asked.Host) && to.RequestURI() == asked.RequestURI()
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"starling.dev/starling/api"
 )
@@ -49,7 +48,7 @@ func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	host, sites := nameOf(hello), s.handler.table.Load()
 	site, ok := sites.site(host)
 	if !ok {
-		s.handler.unknown.note(host, time.Now())
+		s.handler.recordUnknown(host)
 	}
 	if !site.TLS.On() && sites.fallback != nil && (host == "" || sites.fallback.TLS.Default) {
 		site, ok = *sites.fallback, true

@@ -6,32 +6,28 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/telemetry/traffic"
 )
 
 func TestAnswersThatVisitorsCannotUse(t *testing.T) {
-	for answer, want := range map[string]Defect{
-		"200 OK|Content-Length: 3||abc":               "",
-		"200 OK||abc":                                 "",
-		"200 OK|Content-Length: 2||abc":               DefectOverlong,
-		"200 OK|Content-Length: 4||abc":               DefectTruncated,
-		"200 OK|Transfer-Encoding: chunked||1|a|":     DefectTruncated,
-		"301 Moved|Location: http://a:PORT/b||":       DefectRedirect,
-		"301 Moved|Location: http://localhost:PORT||": DefectRedirect,
-		"301 Moved|Location: http://login:PORT/b||":   "",
-		"301 Moved|Location: /b||":                    "",
+	for answer, want := range map[string]traffic.Result{
+		"200 OK|Content-Length: 3||abc":           traffic.Served,
+		"200 OK||abc":                             traffic.Served,
+		"200 OK|Content-Length: 2||abc":           traffic.Overlong,
+		"200 OK|Content-Length: 4||abc":           traffic.Truncated,
+		"200 OK|Transfer-Encoding: chunked||1|a|": traffic.Truncated,
 	} {
 		pod := httptest.NewUnstartedServer(nil)
 		at := netip.MustParseAddrPort(pod.Listener.Addr().String())
 		pod.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			conn, _, _ := http.NewResponseController(w).Hijack()
 			defer conn.Close()
-			_, _ = io.WriteString(conn, strings.NewReplacer("|", "\r\n", "PORT", strconv.Itoa(int(at.Port()))).Replace("HTTP/1.1 "+answer))
+			_, _ = io.WriteString(conn, strings.ReplaceAll("HTTP/1.1 "+answer, "|", "\r\n"))
 		})
 		pod.Start()
 		t.Cleanup(pod.Close)
@@ -39,10 +35,10 @@ func TestAnswersThatVisitorsCannotUse(t *testing.T) {
 		sites := []Site{{Routes: []Route{{Path: "/", Backends: []Backend{{"web", 100}}, Timeout: time.Hour}}}}
 		h := newHandler(func(api.Key, string) []netip.AddrPort { return []netip.AddrPort{at} }, slog.New(slog.DiscardHandler))
 		h.table.Store(newTable(sites))
-		for range minFailures {
+		for range minRepeats {
 			func() {
 				defer func() {
-					if aborted := recover() != nil; aborted != (want == DefectTruncated) {
+					if aborted := recover() != nil; aborted != (want == traffic.Truncated) {
 						t.Errorf("%s: aborted is %t", answer, aborted)
 					}
 				}()
@@ -50,12 +46,8 @@ func TestAnswersThatVisitorsCannotUse(t *testing.T) {
 			}()
 		}
 
-		var got Defect
-		for _, r := range h.outcomes.defective(sites, h.endpoints, time.Now()) {
-			got = r.Defect
-		}
-		if later := h.outcomes.defective(sites, h.endpoints, time.Now().Add(outcomeAge)); got != want || later != nil {
-			t.Errorf("%s: got %q, and later %v", answer, got, later)
+		if got := h.outcomes.rows(sites, h.endpoints, time.Now()); got[len(got)-1].Result != want {
+			t.Errorf("%s: got %v", answer, got)
 		}
 	}
 }

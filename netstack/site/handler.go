@@ -19,13 +19,10 @@ import (
 
 // handler finds the route of each request.
 type handler struct {
-	table      atomic.Pointer[table]
-	callers    atomic.Pointer[callers]
-	cluster    netip.Prefix
-	unknown    unknownHosts
-	admissions admissions
-	logins     admissions
-	filters    *filter.Filters
+	table   atomic.Pointer[table]
+	callers atomic.Pointer[callers]
+	cluster netip.Prefix
+	filters *filter.Filters
 	// accesses holds the entries of the access log that the peer has not received yet.
 	accesses traffic.AccessLog
 	// leaving makes each answer the last one of its connection.
@@ -59,7 +56,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	s, caller, ok := h.siteFor(host, sender, r.TLS != nil)
 	if !ok {
-		h.unknown.note(host, time.Now())
+		h.recordUnknown(host)
 		http.Error(w, fmt.Sprintf("starling: no site has the host %q", host), http.StatusNotFound)
 		return
 	}
@@ -122,28 +119,14 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		return answer, err
 	}
 	began, passed := h.now(), false
-	needsLogin := authenticates(route.Options)
-	if allow := route.Options.Allow; len(allow) > 0 {
-		admitted := allow.Contains(from.client)
-		h.admissions.note(v.key(), from.client, admitted, http.StatusForbidden, began)
-		needsLogin = needsLogin && admitted
-	}
 	pass := func(w http.ResponseWriter, r *http.Request) {
 		passed = true
-		if needsLogin {
-			h.logins.note(v.key(), from.client, true, 0, began)
-		}
 		h.serve(w, r, v)
 	}
 	h.filters.Serve(w, r, route.Options, filter.Visit{Site: s.Name, Client: from.client, Ask: ask}, pass)
-	if !passed && needsLogin && w.entry.Status != http.StatusRequestEntityTooLarge {
-		h.logins.note(v.key(), from.client, false, w.entry.Status, began)
-	}
 	if !passed {
 		h.outcomes.countRoute(v.key(), isServerError(w.entry.Status) && r.Context().Err() == nil, h.now().Sub(began))
-	}
-	if !passed && r.ContentLength > route.Options.MaxBody && w.entry.Status == http.StatusRequestEntityTooLarge {
-		h.limits.note(v, w.entry.Status, began)
+		h.recordFiltered(v, w.entry.Status)
 	}
 }
 

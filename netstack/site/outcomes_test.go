@@ -8,12 +8,16 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/iotest"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/routing"
+	"starling.dev/starling/internal/telemetry/traffic"
 )
 
 func answers(code int) http.HandlerFunc {
@@ -96,7 +100,7 @@ func TestCausesOfFailedRequests(t *testing.T) {
 				now = now.Add(c.waited)
 				return now
 			}
-			for range minFailures {
+			for range tripAfter {
 				r, w := httptest.NewRequest(http.MethodGet, "http://a/", nil), httptest.NewRecorder()
 				if c.visit != nil {
 					r = c.visit(r)
@@ -108,8 +112,10 @@ func TestCausesOfFailedRequests(t *testing.T) {
 			}
 
 			var got Cause
-			for _, f := range h.outcomes.failing(sites, h.endpoints, time.Now()) {
-				got = f.Cause
+			for _, f := range h.outcomes.rows(sites, h.endpoints, time.Now()) {
+				if f.Result.IsFailure() {
+					got = Cause(f.Result)
+				}
 			}
 			if got != c.want {
 				t.Errorf("the cause is %q, want %q", got, c.want)
@@ -118,66 +124,80 @@ func TestCausesOfFailedRequests(t *testing.T) {
 	}
 }
 
-func TestWhenARouteFails(t *testing.T) {
-	causes := map[rune]Cause{
-		'.': "", 't': CauseTimeout, '5': CauseServerError, 'u': CauseUnreachable, 'r': CauseRefused, 'a': CauseAbandoned,
-	}
-	for name, c := range map[string]struct {
-		pods  string // the outcomes of each pod, the oldest first
-		left  int    // the number of pods that have left the route
-		later time.Duration
-		want  string
-	}{
-		"all fail":                {pods: "tt tt tt", want: "timeout at 3 pods, 6 of 6"},
-		"one of two hangs":        {pods: "ttttt .....", want: "timeout at 1 pods, 5 of 10"},
-		"half time out":           {pods: "t.t.t.t.t.", want: "timeout at 1 pods, 5 of 10"},
-		"nearly all are errors":   {pods: "5555.55555", want: "5xx at 1 pods, 9 of 10"},
-		"one page is broken":      {pods: "5.5.5.5.5.5"},
-		"all visitors give up":    {pods: "aaaaaa", want: "abandoned at 1 pods, 6 of 6"},
-		"long polls are given up": {pods: "aa.aa.aa.aa."},
-		"too few to tell":         {pods: "tttt"},
-		"a few among many":        {pods: "t...t...t...t...t t ...."},
-		"requests succeed again":  {pods: "tttttttttttttttttttt....."},
-		"the way is open again":   {pods: "uuuuuuuuuuuu."},
-		"the port is open again":  {pods: "rrrrrrrrrrrr."},
-		"it has begun to answer":  {pods: "rrrrrrrrrrrr5"},
-		"the port closed again":   {pods: "r.rrrrr", want: "refused at 1 pods, 5 of 6"},
-		"a rollout has ended it":  {pods: "tttttttt .", left: 1},
-		"there were no more hits": {pods: "tttttttt", later: outcomeAge},
-	} {
-		now, route := time.Unix(1e9, 0), Route{Path: "/", Backends: []Backend{{"web", 100}}}
-		var o outcomes
-		var pods []netip.AddrPort
-		for i, results := range strings.Fields(c.pods) {
-			pods = append(pods, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i)))
-			for _, result := range results {
-				o.record(targetOf(api.Key{}, route, pods[i]), causes[result], now)
-			}
-		}
-
-		got, ready := "", func(api.Key, string) []netip.AddrPort { return pods[c.left:] }
-		for _, f := range o.failing([]Site{{Routes: []Route{route}}}, ready, now.Add(c.later)) {
-			got = fmt.Sprintf("%s at %d pods, %d of %d", f.Cause, len(f.Pods), f.Failed, f.Requests)
-		}
-		if got != c.want || len(o.of) != len(pods)-c.left {
-			t.Errorf("%s: got %q and %d histories, want %q", name, got, len(o.of), c.want)
+func TestPatternHidesTokensInLowerCase(t *testing.T) {
+	for path, want := range map[string]string{"/reset/jane.doe/abc": "GET /reset/*/*", "/d/kqzvtxwp7mnbrdha/view": "GET /d/*/view"} {
+		if got := patternOf(httptest.NewRequest(http.MethodGet, path, nil)); got != want {
+			t.Errorf("%s: got %q", path, got)
 		}
 	}
 }
 
-func TestAPodThatBeginsToHangIsNoticedAfterFewRequests(t *testing.T) {
-	for gap, want := range map[time.Duration]bool{time.Second: false, 10 * time.Second: true} {
-		var w tally
-		now := time.Unix(1e9, 0)
-		for range keptOutcomes {
-			w.add(outcome{at: now})
+func TestTableCountsAnswersAndOutlastsAScanner(t *testing.T) {
+	w := &world{t: t, pods: map[string][]netip.AddrPort{}}
+	w.pod("web", func(w http.ResponseWriter, r *http.Request) {
+		status, _ := strconv.Atoi(r.Header.Get("Status"))
+		w.Header().Set("Location", "/loop")
+		w.WriteHeader(status)
+	})
+	sites := []Site{named("a", []string{"a"}, to("/", "web"), with("/small", routing.Options{MaxBody: 1}),
+		with("/lan", routing.Options{Allow: routing.Ranges{netip.MustParsePrefix("10.0.0.0/8")}}),
+		with("/login", routing.Options{Forward: &routing.Forward{}}))}
+	h := newHandler(func(k api.Key, _ string) []netip.AddrPort { return w.pods[k.Name] }, slog.New(slog.DiscardHandler))
+	h.table.Store(newTable(sites))
+	get := func(times int, url string, status int) {
+		for range times {
+			r := httptest.NewRequest(http.MethodGet, "http://"+url, strings.NewReader("body"))
+			r.Header.Set("Status", strconv.Itoa(status))
+			h.ServeHTTP(httptest.NewRecorder(), r)
 		}
-		for range minFailures {
-			now = now.Add(gap)
-			w.add(outcome{at: now, cause: CauseAbandoned})
+	}
+	want := func(later time.Duration, want ...string) {
+		t.Helper()
+		var got []string
+		for _, o := range h.outcomes.rows(sites, h.endpoints, time.Now().Add(later)) {
+			got = append(got, fmt.Sprintf("%s %s: %d %d %d %t", o.Result, o.Request, o.Count, o.Streak, o.Relapses, o.AlsoServed))
 		}
-		if w.down(now) != want {
-			t.Errorf("with %s between the failures, down is %v", gap, !want)
+		if !slices.Equal(got, want) {
+			t.Errorf("after %s:\ngot  %q\nwant %q", later, got, want)
+		}
+	}
+
+	get(1, "a/cart", 500)
+	get(periodRequests, "a/cart", 200)
+	get(2, "a/cart", 500)
+	get(1, "a/loop", 302)
+	for _, url := range []string{"b/", "a/api/7/Zx81k.png", "a/small", "a/lan", "a/login"} {
+		get(minRepeats, url, 501)
+	}
+	for i := range 4 * keptRows {
+		get(1, fmt.Sprintf("a/%c%d", 'a'+i/10, i%10), 404)
+	}
+
+	want(0, "unknownHost b: 3 3 0 false", "served : 20 0 0 false", "5xx GET /cart: 3 2 1 true", "loop GET /loop: 1 1 0 false",
+		"4xx GET /api/*/*.png: 3 3 0 false", "tooLarge : 3 3 0 false", "forbidden : 3 3 0 false", "denied : 3 3 0 false")
+	if kept := len(h.outcomes.of[targetOf(sites[0].Key, sites[0].Routes[0], w.pods["web"][0])].others); kept > keptRows {
+		t.Errorf("the pod has %d rows", kept)
+	}
+	want(outcomeAge, "served : 0 0 0 false")
+
+	get(1, "a/cart", 500)
+	delete(w.pods, "web")
+	want(0)
+}
+
+func TestCountsCoverTwoPeriods(t *testing.T) {
+	h, now := history{urls: new(servedURLs)}, time.Unix(1e9, 0)
+	h.add(rowKey{result: traffic.Refused}, 0, netip.Addr{}, now)
+	h.add(rowKey{result: traffic.Timeout}, 0, netip.Addr{}, now)
+	for _, want := range []int{1, 0} {
+		for range periodRequests {
+			h.addSuccess(0, now)
+		}
+		now = now.Add(periodTime)
+		h.expire(now)
+
+		if got := h.appendRows(nil, target{}); len(got) != 2 || got[0].Count != periodRequests || got[1].Count != want {
+			t.Errorf("got %+v, want %d timeouts and no refusal", got, want)
 		}
 	}
 }

@@ -117,11 +117,11 @@ func (p *pods) connect(ctx context.Context, v visit) (pod *net.TCPConn, err erro
 		dialer := net.Dialer{Timeout: backendOf(v, to).DialTimeout}
 		pod, err = dialer.DialTCP(ctx, "tcp", netip.AddrPort{}, to.pod)
 		if err == nil {
-			p.conclude(v, to.pod, "", attempt, p.now())
+			p.recordDial(v, to.pod, "", attempt)
 			break
 		}
 		if ctx.Err() == nil {
-			p.conclude(v, to.pod, causeOf(nil, err, false), attempt, p.now())
+			p.recordDial(v, to.pod, causeOf(nil, err, false), attempt)
 		}
 	}
 	return pod, err

@@ -39,8 +39,6 @@ type pods struct {
 	changes  broadcast // of the results of endpoints and traits
 	outcomes outcomes
 	breakers breakers
-	limits   limitHits
-	failures failureCounts
 	// requests counts the requests for pods, and failed those that got a status of 500 or more. Failures
 	// stop an upgrade, so failed leaves out those that an invalid request can cause.
 	requests, failed atomic.Int64
@@ -76,7 +74,9 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	if err != nil {
 		p.log.Debug("could not answer a request", "host", r.Host, "path", r.URL.Path, "error", err)
 		status, reason := refusal(err)
-		p.limits.note(v, status, p.now())
+		if status == http.StatusRequestEntityTooLarge {
+			p.recordFiltered(v, status)
+		}
 		forward.Refuse(w, r, "starling: "+reason, status)
 		return
 	}
@@ -87,10 +87,7 @@ func (p *pods) serve(w http.ResponseWriter, r *http.Request, v visit) {
 	}
 
 	err = answer.Relay()
-	p.failures.note(v, r, answer.StatusCode, w.Header(), took, p.now())
-	if defect := defectOf(r, answer, a.pod); defect != "" {
-		p.outcomes.recordDefect(targetOf(v.site, *v.route, a.pod), defect, p.now())
-	}
+	p.recordDefect(a, r, answer, took)
 	if err != nil {
 		panic(http.ErrAbortHandler) // the server breaks the connection, and logs nothing
 	}
@@ -205,38 +202,6 @@ func backendOf(v visit, to choice) forward.Backend {
 		b.DialTimeout = max(wakeTimeout, r.Timeout)
 	}
 	return b
-}
-
-// record notes how a request to a pod has ended, unless that says nothing about the pod.
-func (p *pods) record(v visit, pod netip.AddrPort, r *http.Request, answer *forward.Response, err error, began time.Time) {
-	t, now := targetOf(v.site, *v.route, pod), p.now()
-	var cause Cause
-	switch {
-	case err == nil:
-		cause = causeOf(answer.Response, nil, t.http2)
-		p.outcomes.recordAnswer(t, r, answer.Response, now)
-	case abandoned(r, err, now.Sub(began)):
-		p.outcomes.record(t, CauseAbandoned, now)
-		if !forward.Unsent(err) {
-			p.outcomes.countPod(t, true, now.Sub(began)) // a long poll looks the same, but does so in each revision
-		}
-		return // the breaker has no such comparison
-	case byVisitor(r, err):
-		return
-	default:
-		cause = causeOf(nil, err, t.http2)
-	}
-	p.conclude(v, pod, cause, began, now)
-}
-
-// conclude notes the outcome of an attempt. The cause of a success is "".
-func (p *pods) conclude(v visit, pod netip.AddrPort, cause Cause, began, now time.Time) {
-	t := targetOf(v.site, *v.route, pod)
-	p.outcomes.record(t, cause, now)
-	if cause != CauseUnreachable { // that is the fault of a machine or a tunnel, and none of the pod's revision
-		p.outcomes.countPod(t, cause != "", now.Sub(began))
-	}
-	p.breakers.record(v.key(), pod, cause, now)
 }
 
 // mayRepeat reports whether a failed request can be sent to another pod. It can if it never reached

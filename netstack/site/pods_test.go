@@ -227,7 +227,7 @@ func TestUnreachableCanaryIsSkippedAndNotBlamed(t *testing.T) {
 	if got := b.breakers.skipped(v.key(), b.at, traits, b.now); !slices.Equal(got, b.at[:1]) {
 		t.Errorf("of %v, %v are skipped", b.at, got)
 	}
-	if got := b.outcomes.historyOf(targetOf(v.site, *v.route, b.at[0])).counts; got.Requests > 0 {
+	if got := b.outcomes.historyLocked(targetOf(v.site, *v.route, b.at[0])).counts; got.Requests > 0 {
 		t.Errorf("the pod's counts: %v", got)
 	}
 }

@@ -131,23 +131,15 @@ func (s *Server) Failures() map[string]string {
 	return all
 }
 
-// addTraffic adds the failures of recent requests to a report.
+// addTraffic adds the outcomes of recent requests to a report.
 func (s *Server) addTraffic(r *Report, now time.Time) {
 	s.mu.Lock()
 	sites := s.sites
 	s.mu.Unlock()
 
-	r.Failing = s.handler.outcomes.failing(sites, s.cfg.Endpoints, now)
-	r.Rejecting = s.handler.outcomes.rejecting(sites, s.cfg.Endpoints, now)
-	r.Declining = s.handler.outcomes.declining(sites, s.cfg.Endpoints, now)
-	r.Defective = s.handler.outcomes.defective(sites, s.cfg.Endpoints, now)
-	r.Frequent = s.handler.failures.frequent(sites, now)
-	r.Disagreeing = s.handler.outcomes.disagreeing(sites, s.cfg.Endpoints, now)
-	r.Refusing = s.handler.admissions.refusing(sites, now)
-	r.Denying = s.handler.logins.denying(sites, now)
-	r.Limited = s.handler.limits.limited(sites, r.Failing, now)
+	r.Outcomes = s.handler.outcomes.rows(sites, s.cfg.Endpoints, now)
 	r.Traffic = s.handler.outcomes.samples(sites, s.cfg.Endpoints)
-	r.UnknownHosts = s.handler.unknown.repeated(now)
+	r.fillDeprecated()
 }
 
 // Run serves the ports while there are sites, until the context ends or another server replaces it.

@@ -84,26 +84,28 @@ type Report struct {
 	Failures map[string]string
 	// Requests counts the requests for pods since the process started, and Errors those with a status of 500 or more.
 	Requests, Errors int64
-	// Failing lists the routes whose pods fail their requests. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes. This is always empty.
 	Failing []FailingRoute `json:",omitempty"`
-	// Rejecting lists the routes whose pods answer, but serve nothing. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes. This is always empty.
 	Rejecting []RejectingRoute `json:",omitempty"`
-	// Declining lists the routes whose pods throttle most requests, or accept no WebSocket. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes. This is always empty.
 	Declining []DecliningRoute `json:",omitempty"`
-	// Defective lists the routes whose pods send answers that visitors can't use. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes.
 	Defective []DefectiveRoute `json:",omitempty"`
-	// Frequent lists the requests that fail most often. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes.
 	Frequent []FrequentFailure `json:",omitempty"`
-	// Disagreeing lists the routes whose pods answer the same request differently. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes. This is always empty.
 	Disagreeing []DisagreeingRoute `json:",omitempty"`
-	// Refusing lists the routes that admit none of their visitors' addresses. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes. This is always empty.
 	Refusing []RefusingRoute `json:",omitempty"`
-	// Denying lists the routes whose authentication admits no visitor. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes. This is always empty.
 	Denying []DenyingRoute `json:",omitempty"`
-	// Limited lists the routes that end requests at their own limits. A process of an earlier release leaves it out.
+	// Deprecated: Use Outcomes.
 	Limited []LimitedRoute `json:",omitempty"`
-	// UnknownHosts lists the hosts that visitors keep asking for, and that no site had at the time, sorted.
+	// Deprecated: Use Outcomes.
 	UnknownHosts []string `json:",omitempty"`
+	// Outcomes says how recent requests have ended. A process of an earlier release leaves it out.
+	Outcomes []traffic.Outcome `json:",omitempty"`
 	// Traffic holds the counts of the routes and their pods.
 	Traffic []traffic.Sample `json:",omitempty"`
 	// Unconfined says which privileges the process could not give up. It is empty if it has none left.

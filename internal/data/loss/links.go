@@ -3,7 +3,6 @@ package loss
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/machine"
@@ -18,8 +17,8 @@ func CarriedLinks(observed []finding.Finding) (list []Link) {
 		if f.Code != machine.LinkCarried {
 			continue
 		}
-		for to := range strings.SplitSeq(f.Figures["machines"], ",") {
-			list = append(list, Link{From: f.Machine, To: to, Carrier: f.Figures["carrier"]})
+		for _, to := range f.Machines {
+			list = append(list, Link{From: f.Machine, To: to, Carrier: f.Carrier})
 		}
 	}
 	return list

@@ -30,7 +30,7 @@ func networkRules() []Rule {
 		{Of: "netstack/...", Libraries: slices.Concat(kernel, []string{"github.com/miekg/dns"}), Own: []string{"api", "host", "netstack/..."}},
 		{Of: "netstack/dns64", Libraries: []string{"github.com/miekg/dns"}, Own: []string{"netstack/xlat"}},
 		{Of: "netstack/linux/firewall", Libraries: slices.Concat(system, []string{"github.com/google/nftables"}), Own: []string{
-			"netstack", "netstack/linux/nft",
+			"netstack", "netstack/linux/internal/dump", "netstack/linux/nft",
 		}},
 		{Of: "netstack/site", Libraries: []string{"golang.org/x/sync/errgroup"}, Own: []string{
 			"api", "internal/spec/routing", "internal/telemetry/traffic", "netstack", "netstack/clat", "netstack/site/internal/filter",

@@ -8,17 +8,14 @@ func diagnoseRules() []Rule {
 		}},
 		{Of: "internal/diagnose/alerting/decide", Own: []string{"api", "internal/base/retry", "internal/diagnose/finding"}},
 		{Of: "internal/diagnose/alerting/notify", Own: []string{"internal/diagnose/finding", "kinds/alert"}},
-		{Of: "internal/diagnose/checks", Libraries: system, Own: []string{
-			"api", "api/v1", "internal/data/shares", "internal/diagnose/finding", "internal/diagnose/observe", "internal/spec/routing",
-			"internal/telemetry/traffic", "kinds/...", "netstack/...",
-		}},
 		{Of: "internal/diagnose/explain", Own: []string{
 			"api", "crdt", "internal/diagnose/finding", "kinds", "lifecycle", "peer", "peer/engine",
 		}},
 		{Of: "internal/diagnose/facts/files", Libraries: system, Own: []string{"internal/diagnose/finding", "internal/diagnose/rules/..."}},
 		{Of: "internal/diagnose/facts/quote", Own: []string{"internal/diagnose/finding", "internal/diagnose/rules/container"}},
 		{Of: "internal/diagnose/facts", Libraries: system, Own: []string{
-			"api", "api/v1", "crdt", "gossip", "host", "identity", "internal/data/shares", "internal/diagnose/checks",
+			"api", "api/v1", "crdt", "gossip", "host", "identity", "internal/data/shares",
+			"internal/spec/routing", "internal/telemetry/traffic", "kinds/allow", "kinds/secret", "kinds/site", "netstack/relay",
 			"internal/diagnose/facts/files", "internal/diagnose/facts/quote", "internal/diagnose/rules/...",
 			"internal/diagnose/finding", "internal/diagnose/mask", "internal/diagnose/observe", "internal/machine/apparmor",
 			"internal/machine/memory", "internal/machine/standby", "internal/telemetry/usage", "kinds/machine", "kinds/pod",
@@ -38,7 +35,7 @@ func diagnoseRules() []Rule {
 			"internal/diagnose/finding", "internal/diagnose/rules",
 		}},
 		{Of: "internal/diagnose/rules/...", Own: []string{
-			"api", "internal/base/lazy", "internal/diagnose/finding", "internal/diagnose/rules/...", "kinds/...",
+			"api", "internal/base/lazy", "internal/diagnose/finding", "internal/diagnose/rules/...", "internal/telemetry/traffic", "kinds/...",
 		}},
 		{Of: "internal/diagnose/tunnels", Own: []string{"api", "api/v1", "internal/diagnose/finding", "internal/machine/sources", "peer"}},
 		{Of: "internal/diagnose/zones", Own: []string{

@@ -107,15 +107,3 @@ func (n *Network) sideLinkTo(to netip.Addr) (link string) {
 	}
 	return link
 }
-
-// owners returns a function that finds the owner of an address, also of the second address of an IPv4 alias.
-func owners(directory *service.Directory) func(netip.Addr) service.Owner {
-	aliases := map[netip.Addr]netip.Addr{}
-	for alias, second := range directory.Aliases() {
-		aliases[second] = alias
-	}
-	return func(a netip.Addr) service.Owner {
-		o, _ := directory.Owner(cmp.Or(aliases[a], a))
-		return o
-	}
-}

@@ -1,43 +1,12 @@
 package facts
 
 import (
-	"slices"
 	"testing"
 	"testing/fstest"
 
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/netstack/linux"
 )
-
-func TestAFirewallThatDropsDNSExplainsFailedLookups(t *testing.T) {
-	for dropped, want := range map[bool]string{true: finding.ExplainsLookups, false: ""} {
-		found := networkFindings([]linux.Finding{{Check: "firewall", Lookups: dropped}})
-		if got := found[0].GetFigures()[finding.FigureExplains]; got != want {
-			t.Errorf("lookups dropped: %t: got %q, want %q", dropped, got, want)
-		}
-	}
-}
-
-func TestAFaultOfTheNetworkExplainsItsEffects(t *testing.T) {
-	for _, c := range []struct {
-		fault linux.Finding
-		want  []string
-	}{
-		{linux.Finding{Check: "forwarding", CutsOff: true}, []string{"timeout", "unreachable", "unanswered"}},
-		{linux.Finding{Check: "firewall", CutsOff: true, Lookups: true}, []string{"name", "timeout", "unreachable", "unanswered"}},
-		{linux.Finding{Check: "mtu", Other: "m2"}, []string{"timeout", "unreachable"}},
-		{linux.Finding{Check: "firewall", Sites: true}, nil},
-		{linux.Finding{Check: "forwarding", CutsOff: true, IPv4: true}, nil},
-	} {
-		reason := finding.Finding{Figures: networkFindings([]linux.Finding{c.fault})[0].GetFigures()}
-		got := slices.DeleteFunc([]string{"name", "timeout", "unreachable", "unanswered", "space"}, func(cause string) bool {
-			return !reason.HasCauseOf(finding.Finding{Figures: map[string]string{finding.FigureCause: cause}})
-		})
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%+v explains %v, want %v", c.fault, got, c.want)
-		}
-	}
-}
 
 func TestMissingMemoryCgroupIsFound(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -51,6 +20,20 @@ func TestMissingMemoryCgroupIsFound(t *testing.T) {
 	} {
 		if got := cgroupFindings(tt.root); len(got) != tt.want {
 			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestAFaultOfTheNetworkExplainsItsEffects(t *testing.T) {
+	for fault, want := range map[linux.Finding]finding.Symptoms{
+		{Check: "forwarding", CutsOff: true}:             finding.Unreachable | finding.Slow,
+		{Check: "mtu", Other: "m2"}:                      finding.Unreachable | finding.Slow,
+		{Check: "firewall", Lookups: true}:               finding.Failing,
+		{Check: "firewall", Sites: true}:                 0,
+		{Check: "forwarding", CutsOff: true, IPv4: true}: 0,
+	} {
+		if got := networkFindings([]linux.Finding{fault})[0].Explains; got != want {
+			t.Errorf("%+v explains %q, want %q", fault, got, want)
 		}
 	}
 }

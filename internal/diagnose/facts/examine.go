@@ -15,6 +15,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/gossip"
+	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/memory"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/linux/firewall"
@@ -33,7 +34,7 @@ func Examine(ctx context.Context, data DataDir) (*apiv1.DoctorResponse, error) {
 	out := &apiv1.DoctorResponse{View: &apiv1.View{Machine: "this machine"}}
 	tunnels := firewall.Port{Protocol: "udp", Number: wireguard.DefaultPort, Address: netip.IPv4Unspecified()}
 	list, err := linux.Examine(ctx, append(peerPorts(gossip.DefaultGossipPort, gossip.DefaultStreamPort, tunnels.Address), tunnels))
-	out.Findings = append(networkFindings(list), cgroupFindings(os.DirFS(memory.CgroupRoot))...)
+	out.Findings = observe.Report(append(networkFindings(list), cgroupFindings(os.DirFS(memory.CgroupRoot))...))
 	out.Findings = append(out.Findings, takenPorts(peerPorts(gossip.DefaultGossipPort, gossip.DefaultStreamPort, netip.IPv6Unspecified()))...)
 	if data.Lacks != "" {
 		out.Findings = append(out.Findings, &apiv1.Finding{

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 )
@@ -15,29 +14,30 @@ type Faults struct{ Runtime, Disk string }
 // FaultCheck reports the faults of the container runtime and the disks. It only reads the monitor's last result, so it runs in
 // every round.
 func FaultCheck(latest func() Faults, changed <-chan struct{}, ownContainerd bool) observe.Check {
-	run := func(context.Context) ([]*apiv1.Finding, error) {
+	run := func(context.Context) ([]finding.Finding, error) {
 		return faultFindings(latest(), ownContainerd), nil
 	}
-	return observe.Check{Name: "the runtime and the disks", Changed: changed, Run: run}
+	check := observe.NewCheck("the runtime and the disks", 0, run)
+	check.Changed = changed
+	return check
 }
 
 // faultFindings describes faults. ownContainerd says that the peer runs containerd itself.
-func faultFindings(found Faults, ownContainerd bool) (out []*apiv1.Finding) {
-	critical := finding.Critical.String()
+func faultFindings(found Faults, ownContainerd bool) (out []finding.Finding) {
 	if found.Runtime != "" {
 		restart := "systemctl restart containerd"
 		if ownContainerd {
 			restart = "systemctl restart starling"
 		}
-		out = append(out, &apiv1.Finding{
-			What: "container runtime", Code: api.RuntimeUnavailable, Severity: critical, Rule: found.Runtime,
-			Remedy: "run `" + restart + "`, which leaves the containers running", Command: restart,
+		out = append(out, finding.Finding{
+			Topic: "container runtime", Code: api.RuntimeUnavailable, Severity: finding.Critical, Sentence: found.Runtime,
+			Remedy: finding.Run("Run %s, which leaves the containers running.", restart),
 		})
 	}
 	if found.Disk != "" {
-		out = append(out, &apiv1.Finding{
-			What: "disk", Code: api.DiskFull, Severity: critical, Rule: found.Disk, Remedy: "free some space",
-			Figures: map[string]string{finding.FigureExplains: finding.ExplainsSpace},
+		out = append(out, finding.Finding{
+			Topic: "disk", Code: api.DiskFull, Severity: finding.Critical, Sentence: found.Disk, Remedy: finding.Advise("Free some space."),
+			Explains: finding.Failing,
 		})
 	}
 	return out

@@ -6,12 +6,11 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/gossip"
 	"starling.dev/starling/identity"
-	"starling.dev/starling/internal/diagnose/checks"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/rules/machine"
 	"starling.dev/starling/netstack/wireguard"
 )
 
@@ -34,23 +33,23 @@ type Links struct {
 }
 
 // checkLinks reports the machines that this one does not reach in the usual way.
-func (l *Links) checkLinks(context.Context) ([]*apiv1.Finding, error) {
+func (l *Links) checkLinks(context.Context) ([]finding.Finding, error) {
 	trust, paths := l.Trust(), l.Paths
 	nameOf := func(id crdt.MachineID) string {
 		m, _ := trust.ByID(id) // gossip can forge names
 		return m.Name
 	}
 
-	links := checks.Links{Self: nameOf(l.Self), GossipPort: l.GossipPort, StreamPort: l.StreamPort}
+	links := machine.Links{Self: nameOf(l.Self), GossipPort: l.GossipPort, StreamPort: l.StreamPort, Loss: l.loss()}
 	links.StallRemedy = gossip.StallRemedy
 	for _, id := range l.Transport.Connected() {
 		switch link := paths.Link(id); {
 		case !link.Carrier.IsZero():
-			links.Carried = append(links.Carried, checks.Carried{To: nameOf(id), By: nameOf(link.Carrier)})
+			links.Carried = append(links.Carried, machine.Carried{To: nameOf(id), By: nameOf(link.Carrier)})
 		case link.Undialable:
 			links.Undialable = append(links.Undialable, nameOf(id))
 		case link.PacketsTo.IsValid() && link.Addr.IsValid() && link.Addr != link.PacketsTo:
-			links.Misdirected = append(links.Misdirected, checks.Misdirected{To: nameOf(id), Advertised: link.PacketsTo, Found: link.Addr})
+			links.Misdirected = append(links.Misdirected, machine.Misdirected{To: nameOf(id), Advertised: link.PacketsTo, Found: link.Addr})
 		case link.NoUDP:
 			links.NoUDP = append(links.NoUDP, nameOf(id))
 		}
@@ -62,7 +61,7 @@ func (l *Links) checkLinks(context.Context) ([]*apiv1.Finding, error) {
 
 	var err error
 	links.NoTunnel, err = l.lackingTunnels()
-	return links.Check(), err
+	return machine.LinksRules.Judge(links), err
 }
 
 // lackingTunnels returns the live machines that are behind the NAT of another place, and to which there is no tunnel. A carrier alone
@@ -93,8 +92,8 @@ func (l *Links) lackingTunnels() (names []string, err error) {
 	return names, nil
 }
 
-// checkLoss reports the probes of gossip that get no answer. It adds probes only on paths that have lost some.
-func (l *Links) checkLoss(context.Context) ([]*apiv1.Finding, error) {
+// loss returns the percentage of gossip's probes that get no answer, by machine. It adds probes only on paths that have lost some.
+func (l *Links) loss() map[string]int {
 	const mostPaths = 8 // that get more probes in one round
 	percent, probed := map[string]int{}, 0
 	for _, m := range l.Membership.Members() {
@@ -106,15 +105,15 @@ func (l *Links) checkLoss(context.Context) ([]*apiv1.Finding, error) {
 			probed++
 		}
 		if loss, known := l.Membership.Loss(m.ID); known {
-			machine, _ := l.Trust().ByID(m.ID) // gossip can forge names
-			percent[machine.Name] = loss
+			member, _ := l.Trust().ByID(m.ID) // gossip can forge names
+			percent[member.Name] = loss
 		}
 	}
-	return checks.Loss(percent), nil
+	return percent
 }
 
 // cloneFindings names the clones that this machine has met.
-func (l *Links) cloneFindings() (found []*apiv1.Finding) {
+func (l *Links) cloneFindings() (found []finding.Finding) {
 	for _, c := range l.Transport.Clones() {
 		m, _ := l.Trust().ByID(c.Machine)
 		kept := "this one"
@@ -122,11 +121,12 @@ func (l *Links) cloneFindings() (found []*apiv1.Finding) {
 			kept = "the one at " + c.Kept.String()
 		}
 
-		found = append(found, &apiv1.Finding{
-			What: "clone",
-			Rule: fmt.Sprintf("two computers have the key of %s: %s stays in the cluster, and the one at %s was refused at %s",
+		found = append(found, finding.Finding{
+			Details: finding.Details{Check: "clone"}, Severity: finding.Warning,
+			Sentence: fmt.Sprintf("two computers have the key of %s: %s stays in the cluster, and the one at %s was refused at %s",
 				m.Name, kept, c.Refused, c.Seen.UTC().Format("15:04:05 MST")),
-			Remedy: fmt.Sprintf("change nothing; turn off the clone at %s, or run `peer leave --purge` on the clone and join it again", c.Refused),
+			Remedy: finding.Advise("Change nothing; turn off the clone at %s, or run `peer leave --purge` on the clone and join it again.",
+				c.Refused),
 		})
 	}
 
@@ -134,18 +134,18 @@ func (l *Links) cloneFindings() (found []*apiv1.Finding) {
 }
 
 // withdrawalFindings names the machines that have withdrawn, which may include this one.
-func (l *Links) withdrawalFindings() (found []*apiv1.Finding) {
+func (l *Links) withdrawalFindings() (found []finding.Finding) {
 	for _, m := range l.Trust().Members() {
 		reason := l.Transport.Withdrawn(m.ID)
 		if reason == "" {
 			continue
 		}
 
-		found = append(found, &apiv1.Finding{
-			What: "machine/" + m.Name, Object: &apiv1.Key{Kind: "Machine", Name: m.Name},
-			Code: api.DiskFailed, Severity: finding.Critical.String(),
-			Rule: "it can't write, so it has given up its leases and withdrawn from the cluster: " + reason,
-			Remedy: fmt.Sprintf("free %s if its disk is full; otherwise check the disk with `dmesg`, then reboot or replace the machine",
+		found = append(found, finding.Finding{
+			Object: api.Key{Kind: "Machine", Name: m.Name},
+			Code:   api.DiskFailed, Severity: finding.Critical,
+			Sentence: "it can't write, so it has given up its leases and withdrawn from the cluster: " + reason,
+			Remedy: finding.Advise("Free %s if its disk is full; otherwise check the disk with `dmesg`, then reboot or replace the machine.",
 				api.FormatBytes(l.ReturnRoom)),
 		})
 	}

@@ -2,17 +2,13 @@ package facts
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/api"
-	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/diagnose/checks"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/rules/network"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/policy"
@@ -22,6 +18,7 @@ import (
 // Network looks at the ports and connections of this machine's pods.
 type Network struct {
 	Kernel    *linux.Network
+	Proxy     Proxy
 	Holder    *linux.Holder
 	Directory *service.Directory
 	Cluster   netip.Prefix
@@ -34,67 +31,53 @@ type Network struct {
 	Awake func(podID string) bool
 }
 
-var errAsleep = errors.New("the pod is asleep")
-
-// timeToListen is how long a program may take to open its ports, in a pod that has no probe to tell.
-const timeToListen = 5 * time.Second
-
-func (n *Network) checkPorts(ctx context.Context) ([]*apiv1.Finding, error) {
-	return checks.Pods{
-		Directory: n.Directory, Self: n.Self(),
-		Listening: func(id string, withUDP bool) ([]linux.Listener, error) {
-			if !n.Awake(id) {
-				return nil, errAsleep
-			}
-			fd, err := linux.OpenNamespace(n.Kernel.NamespacePath(id))
-			if err != nil {
-				return nil, err
-			}
-			defer unix.Close(fd)
-			if withUDP {
-				return linux.Listening(fd)
-			}
-			return linux.ListeningTCP(fd)
-		},
-		Settled: func(id string) bool {
-			_, fields, ok := n.Pod(ctx, id)
-			return ok && !slices.ContainsFunc(fields.Keys("status.containers"), func(name string) bool {
-				return time.Since(fields.Time(api.Child("status.containers", name)+".started")) < timeToListen
-			})
-		},
-	}.Ports(), nil
+func (n *Network) checkPaths(context.Context) ([]finding.Finding, error) {
+	list, err := n.Kernel.CheckPaths(n.machinesAlive())
+	return networkFindings(list), err
 }
 
-// checkConnections reports the connections of pods that the kernel has seen fail.
-func (n *Network) checkConnections(context.Context) ([]*apiv1.Finding, error) {
-	refused, reset, allows, err := n.FailedConnections()
-	c := checks.Connections{Directory: n.Directory, Self: n.Self(), Allows: allows}
-	return c.Check(refused, reset), err
+// machinesAlive returns the names of the machines that answer this one.
+func (n *Network) machinesAlive() (names []string) {
+	for _, m := range n.Directory.Machines() {
+		if !m.Doubtful && !m.Silent {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // checkPools reports the services whose addresses from pools this machine should answer for, and clients may not reach.
-func (n *Network) checkPools(context.Context) ([]*apiv1.Finding, error) {
+func (n *Network) checkPools(context.Context) (list []finding.Finding, err error) {
 	off, subnets, err := n.Holder.OffLink()
-	pools := checks.Pools{Self: n.Self(), InUse: n.Holder.InUse(), OffLink: off, Subnets: subnets}
-	return pools.Check(n.Directory.Services()), err
-}
-
-// checkEstablished reports the servers from which pods await an answer, and their clients.
-func (n *Network) checkEstablished(context.Context) ([]*apiv1.Finding, error) {
-	return checks.Established(n.Directory, n.Self(), func(id string) checks.Sockets {
-		fd, err := linux.OpenNamespace(n.Kernel.NamespacePath(id))
-		if err != nil {
-			return linux.TCPConnections{} // the pod is being removed
+	inUse := n.Holder.InUse()
+	told := map[[2]string]bool{} // by pool and code; a pool names only its first address
+	for _, s := range n.Directory.Services() {
+		for _, a := range s.External {
+			facts := network.PoolAddress{
+				Machine: n.Self(), Object: s.Key, Pool: api.Key{Kind: "Pool", Name: s.Pool},
+				Address: a, UsedBy: inUse[a], OffLink: slices.Contains(off, a), Subnets: subnets,
+			}
+			for _, f := range network.PoolAddressRules.Judge(facts) {
+				list = append(list, f)
+				if id := [2]string{s.Pool, f.Code}; !told[id] {
+					told[id], f.Object = true, facts.Pool
+					list = append(list, f)
+				}
+			}
 		}
-		defer unix.Close(fd)
-
-		connections, _ := linux.ConnectionsIn(fd) // a kernel may lack the module tcp_diag
-		return connections
-	}), nil
+	}
+	return list, err
 }
 
-// subnets implements [checks.Unanswered.Subnets]. After an error it returns fewer, and the finding only lacks a detail.
-func (n *Network) subnets() (list []checks.Subnet) {
+// subnet is an address of one of the machine's links, with the length of its prefix.
+type subnet struct {
+	Address netip.Prefix
+	Link    string
+	Uplink  bool
+}
+
+// subnets returns those of the machine, without the cluster's. After an error it returns fewer.
+func (n *Network) subnets() (list []subnet) {
 	uplink, err := n.Kernel.Uplink()
 	if err != nil {
 		return nil
@@ -110,24 +93,9 @@ func (n *Network) subnets() (list []checks.Subnet) {
 		for _, a := range addresses {
 			p, err := netip.ParsePrefix(a.String())
 			if err == nil && p.Addr().IsGlobalUnicast() && !n.Cluster.Contains(p.Addr()) {
-				list = append(list, checks.Subnet{Address: p, Link: l.Name, Uplink: l.Name == uplink})
+				list = append(list, subnet{Address: p, Link: l.Name, Uplink: l.Name == uplink})
 			}
 		}
 	}
 	return list
-}
-
-func (n *Network) checkPaths(context.Context) ([]*apiv1.Finding, error) {
-	list, err := n.Kernel.CheckPaths(n.machinesAlive())
-	return networkFindings(list), err
-}
-
-// machinesAlive returns the names of the machines that answer this one.
-func (n *Network) machinesAlive() (names []string) {
-	for _, m := range n.Directory.Machines() {
-		if !m.Doubtful && !m.Silent {
-			names = append(names, m.Name)
-		}
-	}
-	return names
 }

@@ -18,10 +18,6 @@ const (
 	VotersInOneZone   = "VotersInOneZone"
 )
 
-// FigureAffected is a figure of a machine's finding: the number of pods that have a finding of their own about it. The other
-// objects on the machine don't inherit such a finding.
-const FigureAffected = "affected"
-
 // FigureOtherEnd is a figure of a machine's finding about a path: the machine at its other end, which has the problem too.
 const FigureOtherEnd = "otherEnd"
 

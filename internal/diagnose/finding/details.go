@@ -31,7 +31,15 @@ type Details struct {
 	OtherEnd string
 	// Unreached lists the machines that the failing connections go to.
 	Unreached []string
+	// Machines lists the other ends of a machine's links, and Carrier is the machine that carries those.
+	Machines CommaList
+	Carrier  string
+	// Repeated says that the Allows have refused a connection more than once.
+	Repeated bool
 }
+
+// CommaList is a list whose figure has commas in place of spaces.
+type CommaList []string
 
 // figureFields returns the typed fields of a finding by the names that they have among the figures of the API.
 func (f *Finding) figureFields() map[string]any {
@@ -44,6 +52,7 @@ func (f *Finding) figureFields() map[string]any {
 		"pod": &f.Pod, "behind": &f.Backends,
 
 		"from": &f.From, "to": &f.To, "otherEnd": &f.OtherEnd, "unreached": &f.Unreached,
+		"machines": &f.Machines, "carrier": &f.Carrier, "repeated": &f.Repeated,
 	}
 }
 
@@ -94,6 +103,8 @@ func formatField(field any) string {
 		return *v
 	case *[]string:
 		return strings.Join(*v, " ")
+	case *CommaList:
+		return strings.Join(*v, ",")
 	case *Symptoms:
 		return v.String()
 	case *bool:
@@ -110,6 +121,8 @@ func parseField(field any, text string) {
 		*v = text
 	case *[]string:
 		*v = strings.Fields(text)
+	case *CommaList:
+		*v = strings.Split(text, ",")
 	case *bool:
 		*v = text == "true"
 	case *Symptoms:

@@ -31,7 +31,7 @@ func (n Inspector) Doctor(ctx context.Context, self string, alone bool) (found [
 	own := n.Board.Own(self)
 	err = n.Read(ctx, func(c *peer.Core) *api.Error {
 		found = slices.DeleteFunc(own, func(f *apiv1.Finding) bool { return !concernsDoctor(c.Catalog(), f) })
-		found = append(found, zones...)
+		found = append(found, observe.Report(zones)...)
 		if n.Present != nil && !n.Present() {
 			return nil // this machine has cut itself off, so it can't judge the quorum
 		}

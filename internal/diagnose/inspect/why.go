@@ -13,7 +13,7 @@ import (
 // Investigate has the machines that work for an object run their checks. It returns the findings that the board does not keep: those
 // about tunnels and silent machines.
 func (n Inspector) Investigate(ctx context.Context, key api.Key) ([]finding.Finding, error) {
-	var scope observe.Scope
+	scope := observe.Scope{About: key}
 	var silent []peer.MemberInfo
 	isMachine := false
 	err := n.Read(ctx, func(c *peer.Core) *api.Error {

@@ -8,11 +8,13 @@ import (
 	"sync"
 	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/fanout"
 	"starling.dev/starling/internal/base/rpc"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/wire"
 )
 
 // Config connects a board to its peer. All fields but Untrusted are required.
@@ -115,8 +117,8 @@ func (b *Board) Round(ctx context.Context) {
 	if err != nil {
 		return // the core does not answer; the next round tries again
 	}
-	b.runChecks(ctx, self, false)
-	b.exchange(ctx, b.due(others), false)
+	b.runChecks(ctx, self, nil)
+	b.exchange(ctx, b.due(others), nil)
 }
 
 // machines is like Config.Machines, and forgets the machines that are not connected, except for their stop notices. Their
@@ -185,7 +187,12 @@ func (b *Board) due(others []string) (list []string) {
 type Scope struct {
 	Machines []string
 	All      bool
+	// About is the object of `peer why`, or zero. See [Check.Probe].
+	About api.Key
 }
+
+// demand asks a machine to run all its checks at once. Without one, it runs those that are due.
+type demand struct{ about api.Key }
 
 func (s Scope) has(machine string) bool { return s.All || slices.Contains(s.Machines, machine) }
 
@@ -209,10 +216,10 @@ func (b *Board) Refresh(ctx context.Context, scope Scope) error {
 	b.mu.Unlock()
 
 	var all sync.WaitGroup
-	all.Go(func() { b.exchange(ctx, fresh, true) })
-	all.Go(func() { b.exchange(ctx, unknown, false) })
+	all.Go(func() { b.exchange(ctx, fresh, &demand{scope.About}) })
+	all.Go(func() { b.exchange(ctx, unknown, nil) })
 	if scope.has(self) {
-		b.runChecks(ctx, self, true)
+		b.runChecks(ctx, self, &demand{scope.About})
 	}
 	all.Wait()
 	return nil
@@ -220,7 +227,7 @@ func (b *Board) Refresh(ctx context.Context, scope Scope) error {
 
 // runChecks runs the due checks, or with fresh all of them, and waits for a while. Checks that take longer go on, and their earlier
 // findings stand meanwhile.
-func (b *Board) runChecks(ctx context.Context, self string, fresh bool) {
+func (b *Board) runChecks(ctx context.Context, self string, fresh *demand) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -237,18 +244,22 @@ func (b *Board) runChecks(ctx context.Context, self string, fresh bool) {
 // Synchronize exchanges findings with all connected machines, without new checks. That shows whose clock is wrong.
 func (b *Board) Synchronize(ctx context.Context) error {
 	_, others, err := b.machines(ctx)
-	b.exchange(ctx, others, false)
+	b.exchange(ctx, others, nil)
 	return err
 }
 
 // exchange sends this machine's findings to other machines, and stores theirs.
-func (b *Board) exchange(ctx context.Context, machines []string, fresh bool) {
+func (b *Board) exchange(ctx context.Context, machines []string, fresh *demand) {
 	fanout.Each(machines, atOnce, func(name string) {
 		limited, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 
 		mine := b.report(name)
-		theirs, err := b.cfg.Call(limited, name, &apiv1.ObserveRequest{Mine: mine, Fresh: fresh})
+		req := &apiv1.ObserveRequest{Mine: mine, Fresh: fresh != nil}
+		if fresh != nil && fresh.about.Name != "" {
+			req.About = wire.KeyTo(fresh.about)
+		}
+		theirs, err := b.cfg.Call(limited, name, req)
 		if ctx.Err() == nil {
 			b.record(name, mine.Version, theirs, err)
 		}
@@ -300,7 +311,7 @@ func (b *Board) Serve(ctx context.Context, from string, req *apiv1.ObserveReques
 		return nil, err
 	}
 	if req.GetFresh() && !b.cfg.Untrusted(from) { // it could keep the checks running
-		b.runChecks(ctx, self, true)
+		b.runChecks(ctx, self, &demand{wire.KeyOf(req.GetAbout())})
 	}
 	r := b.report(from)
 	r.Findings, r.Connected = append(b.local.stuck(self, b.cfg.Now()), r.Findings...), others

@@ -306,7 +306,7 @@ func TestNoticesDoNotDisplaceWorseFindings(t *testing.T) {
 		return append(found, &apiv1.Finding{What: "disk", Severity: finding.Critical.String()}), nil
 	}
 	b := New(Config{Checks: []Check{{Name: "all", Run: many}}, Now: time.Now})
-	b.runChecks(t.Context(), "m1", true)
+	b.runChecks(t.Context(), "m1", &demand{})
 	if first := b.report("m2").Findings[0]; first.What != "disk" {
 		t.Errorf("the report begins with %v", first)
 	}

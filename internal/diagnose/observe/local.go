@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/finding"
 )
@@ -24,6 +25,9 @@ type Check struct {
 	// Run returns the findings in the words of `peer doctor`. One without an object is about this machine, and one without a
 	// severity is a warning. Findings count even if it also returns an error.
 	Run func(context.Context) ([]*apiv1.Finding, error)
+	// Probe precedes Run when a person asks `peer why` about an object. Only it may send anything to pods, and only to those of that
+	// object. Optional.
+	Probe func(ctx context.Context, about api.Key)
 }
 
 // local holds the findings of this machine's checks.
@@ -59,7 +63,7 @@ func newLocal(checks []Check) *local {
 }
 
 // look runs the checks that are due. If fresh is set, those are due that have not begun since the call.
-func (l *local) look(ctx context.Context, self string, now func() time.Time, fresh bool) {
+func (l *local) look(ctx context.Context, self string, now func() time.Time, fresh *demand) {
 	asked := now()
 	select {
 	case l.running <- struct{}{}:
@@ -71,12 +75,16 @@ func (l *local) look(ctx context.Context, self string, now func() time.Time, fre
 	for i, c := range l.checks {
 		last := l.results[i] // only the holder of running writes it
 		age := asked.Sub(last.at)
-		if !last.at.IsZero() && (age < 0 || (!fresh && age < last.lifetime(c))) {
+		probes := c.Probe != nil && fresh != nil && fresh.about.Name != ""
+		if !probes && !last.at.IsZero() && (age < 0 || (fresh == nil && age < last.lifetime(c))) {
 			continue
 		}
 
 		began := now()
 		l.setActive(c.Name, began)
+		if probes {
+			c.Probe(ctx, fresh.about)
+		}
 		found, err := c.Run(ctx)
 		l.setActive("", time.Time{})
 		if ctx.Err() != nil {
@@ -117,7 +125,7 @@ func completed(found, before []*apiv1.Finding, self string, now time.Time) []*ap
 			f.Object = &apiv1.Key{Kind: "Machine", Name: self}
 		}
 		if f.Code == "" {
-			f.Code, f.Figures = finding.MachineCheck, map[string]string{finding.FigureCheck: f.What}
+			f.Code, f.Figures = finding.MachineCheck, finding.Finding{Details: finding.Details{Check: f.What}}.EncodeFigures()
 		}
 		f.Severity = cmp.Or(f.Severity, finding.Warning.String())
 		f.Machine, f.ObservedMs = self, now.UnixMilli()

@@ -2,12 +2,16 @@ package observe
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/diagnose/finding"
 )
 
 func TestARareCheckRunsAgainSoonAfterAWarning(t *testing.T) {
@@ -19,7 +23,7 @@ func TestARareCheckRunsAgainSoonAfterAWarning(t *testing.T) {
 		}}})
 
 		for range 3 {
-			l.look(t.Context(), "m1", func() time.Time { return now }, false)
+			l.look(t.Context(), "m1", func() time.Time { return now }, nil)
 			now = now.Add(30 * time.Second)
 		}
 		if runs != want {
@@ -47,4 +51,23 @@ func TestAChangeOfAnyCheckBeginsARound(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyWhyProbesAndNamesItsObject(t *testing.T) {
+	var probed []api.Key
+	check := NewCheck("sites", 0, func(context.Context) ([]finding.Finding, error) { return nil, nil })
+	check.Probe = func(_ context.Context, about api.Key) { probed = append(probed, about) }
+	other := New(Config{
+		Checks: []Check{check}, Now: time.Now, Machines: func(context.Context) (string, []string, error) { return "m2", nil, nil },
+	})
+	asked := New(Config{
+		Now: time.Now, Call: other.Serve, Machines: func(context.Context) (string, []string, error) { return "m1", []string{"m2"}, nil },
+	})
+
+	shop := api.Key{Kind: "Site", Namespace: "default", Name: "shop"}
+	other.Round(t.Context())
+	err := errors.Join(asked.Refresh(t.Context(), Scope{All: true}), asked.Refresh(t.Context(), Scope{All: true, About: shop}))
+	if err != nil || !slices.Equal(probed, []api.Key{shop}) {
+		t.Errorf("probed %v: %v", probed, err)
+	}
 }

@@ -37,7 +37,7 @@ func (b *Board) BrokenPath(self, silent string, since time.Time) []finding.Findi
 	names := strings.Join(witnesses[:min(len(witnesses), 3)], " and ")
 	return []finding.Finding{{
 		Object: api.Key{Kind: "Machine", Name: silent}, Code: finding.PathBroken, Severity: finding.Critical, Machine: self, Since: since,
-		Figures:  map[string]string{"from": self, "to": silent},
+		Details:  finding.Details{From: self, To: silent},
 		Sentence: fmt.Sprintf("%s can't reach %s, but %s can, so the machine runs and the path between the two is broken", self, silent, names),
 		Remedy:   finding.Run("Check the firewalls and routes between "+self+" and "+silent+", and run %s on both.", "peer doctor"),
 	}}

@@ -18,8 +18,8 @@ import (
 // confine removes the parts of an untrusted machine's finding that would reach beyond that machine.
 func confine(f *apiv1.Finding) {
 	printable.Message(f.ProtoReflect())
-	f.Fix, f.Command = "", "" // a program would run them
-	delete(f.Figures, finding.FigureOtherEnd)
+	f.Fix, f.Command = "", ""     // a program would run them
+	delete(f.Figures, "otherEnd") // the encoded form of [finding.Details.OtherEnd]
 
 	isShared := !kinds.Catalog().Table(f.GetObject().GetKind()).OnMachine
 	if isShared && finding.ParseSeverity(f.GetSeverity()) > finding.Warning {
@@ -59,15 +59,15 @@ func (b *Board) Credible(list []finding.Finding, machineOf func(api.Key) string)
 
 // namesOthersPod reports whether a finding blames a pod on another machine, as one about a service's closed port could.
 func namesOthersPod(f finding.Finding, machineOf func(api.Key) string) bool {
-	if f.Figures["pod"] == "" {
+	if f.Pod == "" {
 		return false
 	}
-	key, err := kinds.Catalog().KeyFromString(f.Figures["pod"])
+	key, err := kinds.Catalog().KeyFromString(f.Pod)
 	return err != nil || machineOf(key) != f.Machine
 }
 
 // namesOthersConnection reports whether a finding is about a connection between two pods, of which its object is neither.
 func namesOthersConnection(f finding.Finding) bool {
-	from, to, own := f.Figures["from"], f.Figures["to"], f.Object.String()
+	from, to, own := f.From, f.To, f.Object.String()
 	return strings.Contains(from, "/") && strings.Contains(to, "/") && from != own && to != own
 }

@@ -34,7 +34,7 @@ func (b *Board) AnnounceStop(ctx context.Context, shutdown bool) {
 	b.local.stopNotice = completed([]*apiv1.Finding{f}, nil, self, b.cfg.Now())
 	b.local.version++
 	b.local.mu.Unlock()
-	b.exchange(ctx, others, false)
+	b.exchange(ctx, others, nil)
 }
 
 // stopNotice returns the finding with which a machine has announced its end, or nil.

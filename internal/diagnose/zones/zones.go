@@ -35,7 +35,7 @@ type located struct {
 
 // Findings suggests zone labels if some machines are far from this one, and some lack the label. Only then does it ask
 // the others for their round trips.
-func (a Advisor) Findings(ctx context.Context) ([]*apiv1.Finding, error) {
+func (a Advisor) Findings(ctx context.Context) ([]finding.Finding, error) {
 	if a.IsFar == nil {
 		return nil, nil
 	}
@@ -107,7 +107,7 @@ func groupByPlace(machines []located, trips []*apiv1.RoundTrip) (places [][]loca
 }
 
 // suggestZones returns the commands that label the machines without a zone. A place keeps a zone that one of its machines has.
-func suggestZones(places [][]located) []*apiv1.Finding {
+func suggestZones(places [][]located) []finding.Finding {
 	var groups, commands []string
 	for _, place := range places {
 		zone := "near-" + place[0].name
@@ -128,10 +128,10 @@ func suggestZones(places [][]located) []*apiv1.Finding {
 		return nil
 	}
 
-	return []*apiv1.Finding{{
-		What: "zones", Severity: finding.Notice.String(), Figures: map[string]string{finding.FigureAdvice: "true"},
-		Rule: fmt.Sprintf("the machines are in %d places that are far apart (%s), and not all have the label zone",
+	return []finding.Finding{{
+		Details: finding.Details{Check: "zones", Advice: true}, Severity: finding.Notice,
+		Sentence: fmt.Sprintf("the machines are in %d places that are far apart (%s), and not all have the label zone",
 			len(places), strings.Join(groups, "; ")),
-		Remedy: "label them, so that voters and new copies of volumes spread over the places: " + strings.Join(commands, ", "),
+		Remedy: finding.Advise("Label them, so that voters and new copies of volumes spread over the places: %s.", strings.Join(commands, ", ")),
 	}}
 }

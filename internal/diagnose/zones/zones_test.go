@@ -33,7 +33,8 @@ func TestDoctorSuggestsAZoneForEachPlace(t *testing.T) {
 	found := suggestZones(groupByPlace(machines, trips))
 	want := "`peer machine label a1 zone=near-a1`, `peer machine label b1 zone=office`, `peer machine label c1 zone=near-c1`, " +
 		"`peer machine label d1 zone=near-d1`"
-	if len(found) != 1 || !strings.Contains(found[0].Rule, "(a1; b1, b2; c1; d1)") || !strings.HasSuffix(found[0].Remedy, ": "+want) {
+	if len(found) != 1 || !strings.Contains(found[0].Sentence, "(a1; b1, b2; c1; d1)") ||
+		!strings.HasSuffix(found[0].Remedy.Text, ": "+want+".") {
 		t.Errorf("got %v", found)
 	}
 }

@@ -49,8 +49,8 @@ func (c *compiled) addRefusals(cfg Config, beyond bool) {
 	c.addRecord(refusals, refusals, familyIPv6, loadKey(nft.Source6, nft.Destination6, nft.Port))
 }
 
-// addResets adds the record of the TCP connections that the machine's pods open within the cluster, and that get a reset in place
-// of an answer. It looks at the reset after NAT, so it has the address and the port that the pod asked for.
+// addResets adds the record of the TCP connections that the machine's pods open or get within the cluster, and that get a reset in
+// place of an answer. It looks at the reset after NAT, so it has the address and the port that the pod asked for.
 func (c *compiled) addResets(cfg Config, beyond bool) {
 	const (
 		afterNAT                    = 110
@@ -66,12 +66,17 @@ func (c *compiled) addResets(cfg Config, beyond bool) {
 
 	c.addChain(resets)
 	c.addRule(resets, "from outside of the cluster", ipv6(), outside(nft.Source6, cfg.Cluster, beyond), verdict(expr.VerdictReturn, ""))
+	c.addRule(resets, "to outside of the cluster", ipv6(), outside(nft.Destination6, cfg.Cluster, beyond), verdict(expr.VerdictReturn, ""))
 	c.addRecord(resets, resets, familyIPv6, loadKey(nft.Destination6, nft.Source6, sourcePort))
 
 	c.addBase("postrouting", nftables.ChainHookPostrouting, afterNAT)
 	c.addRule("postrouting", "a reset that answers a pod's first packet",
 		nft.Protocol(unix.IPPROTO_TCP), is(flags, resetAndAck), is(sequence, 0, 0, 0, 0),
 		nft.Meta(expr.MetaKeyOIFNAME, expr.CmpOpEq, []byte(netstack.PodLinkPrefix)...), verdict(expr.VerdictJump, resets))
+	c.addRule("postrouting", "a pod's reset that answers another machine's first packet",
+		nft.Protocol(unix.IPPROTO_TCP), is(flags, resetAndAck), is(sequence, 0, 0, 0, 0),
+		nft.Meta(expr.MetaKeyOIFNAME, expr.CmpOpNeq, []byte(netstack.PodLinkPrefix)...),
+		nft.Meta(expr.MetaKeyIIFNAME, expr.CmpOpEq, []byte(netstack.PodLinkPrefix)...), verdict(expr.VerdictJump, resets))
 }
 
 // addRecord adds the sets of a record, and the rules that fill them to a chain.
@@ -112,7 +117,8 @@ func loadKey4() []expr.Any {
 // in no order. A new plan starts with none.
 func (t *Table) Refused() ([]policy.Attempt, error) { return t.attempts(refusals) }
 
-// Reset is like Refused, for the TCP connections of this machine's pods that anything in the cluster has refused.
+// Reset is like Refused, for the TCP connections of this machine's pods that anything in the cluster has refused, and those that its
+// pods have refused.
 func (t *Table) Reset() ([]policy.Attempt, error) { return t.attempts(resets) }
 
 // RefusedOutside is like Refused, for the connections of limited pods to the outside. The source of an IPv4 connection is the

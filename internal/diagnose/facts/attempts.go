@@ -1,0 +1,96 @@
+package facts
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/rules/network"
+	"starling.dev/starling/kinds/allow"
+	"starling.dev/starling/netstack/policy"
+	"starling.dev/starling/netstack/service"
+)
+
+// These limit the findings about connections, so that a port scan can't displace the other findings of a machine.
+const (
+	failuresPerClient  = 3
+	failuresPerMachine = 48
+)
+
+// checkConnections reports the connections of pods that the kernel has seen fail.
+func (n *Network) checkConnections(context.Context) (list []finding.Finding, err error) {
+	refused, reset, allows, err := n.FailedConnections()
+	attempts := slices.Concat(refused, slices.DeleteFunc(slices.Clone(reset), func(a policy.Attempt) bool { return !a.Repeated }))
+	if len(attempts) == 0 {
+		return nil, err
+	}
+	slices.SortFunc(attempts, compareAttempts)
+
+	type failure struct {
+		from api.Key
+		to   string // an object, or else an address
+		port policy.Port
+	}
+	owner, told, count := owners(n.Directory), map[failure]bool{}, map[api.Key]int{}
+	for _, a := range attempts {
+		from := owner(a.From).Pod
+		if from == nil || count[from.Key] == failuresPerClient || len(list) == failuresPerMachine {
+			continue
+		}
+
+		wasReset := from.Machine == n.Self() && slices.Contains(reset, a) // the client's machine reports that
+		for _, f := range network.AttemptRules.Judge(n.attemptOf(a, *from, owner(a.To), allows, wasReset)) {
+			if id := (failure{from.Key, cmp.Or(f.To, a.To.String()), a.Port}); !told[id] {
+				told[id] = true
+				count[from.Key]++
+				list = append(list, f)
+			}
+		}
+	}
+	return list, err
+}
+
+// compareAttempts puts repeated attempts first.
+func compareAttempts(a, b policy.Attempt) int {
+	switch {
+	case a.Repeated == b.Repeated:
+		return cmp.Or(a.From.Compare(b.From), a.Port.Compare(b.Port), a.To.Compare(b.To))
+	case a.Repeated:
+		return -1
+	}
+	return 1
+}
+
+// attemptOf returns the facts of a failed connection. They have no refusal if the Allows permit it by now.
+func (n *Network) attemptOf(a policy.Attempt, from service.Pod, to service.Owner, allows []policy.Allow, wasReset bool) network.Attempt {
+	facts := network.Attempt{Machine: n.Self()}
+	resetBy := func(key api.Key, ports []uint16) *network.Reset {
+		slices.Sort(ports)
+		return &network.Reset{From: from.Key, To: key, Port: a.Port.Port, Declared: slices.Compact(ports)}
+	}
+
+	switch {
+	case a.Outside:
+		if limiting := policy.Limiting(allows, from, a.To, a.Port); len(limiting) > 0 {
+			facts.Outside = &allow.OutsideRefusal{From: from, To: a.To, Port: a.Port, Limiting: limiting, Repeated: a.Repeated}
+		}
+
+	case to.Pod != nil:
+		if namespaces := policy.Refusing(allows, from, *to.Pod, a.Port); len(namespaces) > 0 && from.Key != to.Pod.Key {
+			facts.Refusal = &allow.Refusal{From: from, To: *to.Pod, Port: a.Port, Namespaces: namespaces, Repeated: a.Repeated}
+		} else if wasReset && to.Pod.Serving {
+			facts.Reset = resetBy(to.Pod.Key, slices.Collect(maps.Values(to.Pod.Ports)))
+		}
+
+	case to.Service != nil && wasReset:
+		var ports []uint16
+		for _, p := range to.Service.Ports {
+			ports = append(ports, p.Port)
+		}
+		facts.Reset = resetBy(to.Service.Key, ports)
+	}
+	return facts
+}

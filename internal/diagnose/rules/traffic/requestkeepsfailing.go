@@ -1,0 +1,30 @@
+package traffic
+
+import (
+	"fmt"
+
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/rules"
+	"starling.dev/starling/internal/telemetry/traffic"
+	"starling.dev/starling/kinds/site"
+)
+
+var requestKeepsFailing = rules.Rule[Route]{
+	Kind: "Site", Code: site.RequestKeepsFailing,
+	Means: "One method and path has lately got the same error 5 times, or no answer. Only `why` shows that.",
+	Judge: func(r Route) (list []finding.Finding) {
+		frequent := r.frequent(traffic.ServerError, traffic.Closed, traffic.Abandoned, traffic.Loop)
+		if r.served() > 0 { // see requestsRejected
+			frequent = append(frequent, r.frequent(traffic.Rejected)...)
+		}
+
+		for _, o := range frequent {
+			answer := "no answer"
+			if o.Status != 0 {
+				answer = fmt.Sprint("status ", o.Status)
+			}
+			list = append(list, r.evidence(o, "%q got %s %d times", o.Request, answer, o.Count))
+		}
+		return list
+	},
+}
