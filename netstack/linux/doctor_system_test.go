@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/nftables"
+	"github.com/mdlayher/netlink"
+
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/firewall"
 )
@@ -230,5 +233,31 @@ func TestDoctorKnowsWhichMachinesARuleAccepts(t *testing.T) {
 		if found, err := m.Doctor(t.Context(), []firewall.Port{port}); err != nil || open != (len(found) == 0) {
 			t.Errorf("from %s: %v, %v", from, found, err)
 		}
+	}
+}
+
+// Each ruleset lets pods through, but the policy of the first with the rules of the second would not.
+func TestDoctorIsNotMisledByAFirewallThatChanges(t *testing.T) {
+	m := newCluster(t, 1).machines[0]
+	m.sh(t, "nft 'table inet site { chain fw { type filter hook forward priority 0; policy drop; accept; }; }'")
+
+	dumps := 0 // each has a socket of its own
+	changeAfterChains := nftables.WithSockOptions(func(*netlink.Conn) error {
+		dumps++
+		if dumps == 2 {
+			m.sh(t, "nft 'chain inet site fw { policy accept; }; flush chain inet site fw'")
+		}
+		return nil
+	})
+	conn, err := nftables.New(changeAfterChains)
+	check(t, err)
+
+	var found []firewall.Finding
+	check(t, in(t, m.node.Namespace, func() (err error) {
+		found, err = firewall.Check(conn, nil, nil)
+		return err
+	}))
+	if len(found) > 0 || dumps < 2 {
+		t.Errorf("after %d dumps: %v", dumps, found)
 	}
 }

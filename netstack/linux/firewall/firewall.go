@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/netstack"
+	"starling.dev/starling/netstack/linux/internal/dump"
 )
 
 // fate is the result of a packet's way through a chain.
@@ -57,6 +58,10 @@ type Finding struct {
 //
 // The calling thread must be in conn's network namespace, since netlink doesn't show the tables of iptables-legacy.
 func Check(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
+	return dump.Faults(func() ([]Finding, error) { return search(conn, links, peer) })
+}
+
+func search(conn *nftables.Conn, links []Link, peer []Port) ([]Finding, error) {
 	sets, err := foreignTables(conn)
 	if err != nil {
 		return nil, err
