@@ -57,7 +57,7 @@ func objectCauses() []cause {
 			},
 		}, {
 			name: "required object failing", pod: on("dependsOn: [pod/why-broken]"),
-			says: `: it requires pod/why-broken, which is failed; pod/why-broken: image on m\d: image localhost/nosuch:1 is not on this machine`,
+			says: `: it requires pod/why-broken, which is failed; pod/why-broken: image on m\d: image localhost/nosuch:1 was not found`,
 			todo: "peer image load", step: "image is retrying on m",
 		}, {
 			name: "requirement cycle", key: "why-one",

@@ -20,7 +20,7 @@ func podCauses() []cause {
 		{
 			name: "image missing",
 			pod:  podSpec{image: "localhost/nosuch:1"},
-			says: `: image on m\d: image localhost/nosuch:1 is not on this machine; load it with .*peer image load`,
+			says: `: image on m\d: image localhost/nosuch:1 was not found; load it with .*peer image load`,
 			todo: "peer image load", step: "image is retrying on m",
 		}, {
 			name: "registry with no address",
@@ -62,7 +62,7 @@ func podCauses() []cause {
 		}, {
 			name: "container that exits well but should run",
 			pod:  podSpec{args: `[--listen=, --exit-after, 0s]`},
-			says: `: container on m\d: container app exited with code 0 \(.* foreground.*\); its last lines:\s*hello: exiting with code 0`,
+			says: `: container on m\d: container app exited with code 0; .* foreground.*; its last lines:\s*hello: exiting with code 0`,
 			todo: "peer logs", step: "container is retrying on m",
 		}, {
 			name: "out of memory",

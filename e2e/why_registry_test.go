@@ -102,7 +102,7 @@ func registryCauses() []cause {
 		{
 			name: "image that its registry does not have",
 			pod:  podSpec{image: registryImage(portOpen, "nosuch:1")},
-			says: `: image on m\d: registry 127\.0\.0\.1:5000 has no image 127\.0\.0\.1:5000/nosuch:1; check the name and the tag; it will be retried`,
+			says: `: image on m\d: image 127\.0\.0\.1:5000/nosuch:1 was not found; registry \S+ has no image .* tag; it will be retried`,
 			todo: "Check the reference", step: "image is retrying on m",
 		}, {
 			name: "image for another architecture",

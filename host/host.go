@@ -169,25 +169,7 @@ type ContainerStatus struct {
 	Exited   bool
 	ExitCode uint32
 	OverDisk bool // see [Exit]
-}
-
-// Exit reports that a container exited by itself.
-type Exit struct {
-	PodID, Container string
-	Code             uint32
-	// Lost is true if nothing saw it end, because its machine went down or its containerd shim was
-	// killed. Code means nothing then.
-	Lost bool
-	OOM  bool
-	// Memory is its memory limit in bytes, or 0.
-	Memory int64
-	// OverDisk is true if it was killed because its files outside of mounts exceeded their limit.
-	OverDisk bool
-	// Unleased is true if the guard killed the container because the pod's lease had ended.
-	Unleased bool
-	At       time.Time
-	// LastLines are the last lines of its output, at most 20.
-	LastLines []string
+	OOM      bool
 }
 
 // Network connects a pod to the cluster's network.

@@ -115,7 +115,7 @@ func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec ho
 	}
 	if d.exited != nil {
 		status := statusOf(*next)
-		status.Exited, status.ExitCode, status.OverDisk = true, d.exited.Code, d.exited.Disk
+		status.Exited, status.ExitCode, status.OverDisk, status.OOM = true, d.exited.Code, d.exited.Disk, d.exited.OOM
 		return status, nil
 	}
 	next.Stop = pod.Stop

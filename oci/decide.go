@@ -66,10 +66,13 @@ func judge(r record, restart string) decision {
 	if exit == nil {
 		exit = &exitLabel{Code: lostCode, Lost: true, At: r.Started}
 	}
-	if startsAgain(restart, exit.Code) {
-		return decision{restarts: r.Restarts + 1}
+	switch {
+	case !startsAgain(restart, exit.Code):
+		return decision{keep: &r, exited: exit}
+	case host.Worked(exit.Code, r.Started, exit.At):
+		return decision{restarts: r.Restarts}
 	}
-	return decision{keep: &r, exited: exit}
+	return decision{restarts: r.Restarts + 1}
 }
 
 // startsAgain applies the restart policy. An empty policy means "always".

@@ -103,8 +103,8 @@ func TestWhyAnImageIsNotToBeHad(t *testing.T) {
 	gone := strings.TrimPrefix(down.URL, "http://")
 	down.Close()
 	for _, c := range []struct{ ref, code, sentence string }{
-		{"localhost/x:1", api.ImageNotFound, "image localhost/x:1 is not on this machine; load it with peer image load -f FILE"},
-		{running + "/missing:1", api.ImageNotFound, "registry " + running + " has no image " + running + "/missing:1"},
+		{"localhost/x:1", api.ImageNotFound, "image localhost/x:1 was not found; load it with peer image load -f FILE"},
+		{running + "/missing:1", api.ImageNotFound, "image " + running + "/missing:1 was not found; registry " + running},
 		{running + "/foreign:1", api.ImagePlatform, "image " + running + "/foreign:1 is built for linux/s390x, but this machine is linux/" + thisArchitecture},
 		{refusing + "/private:1", api.Unauthorized, "registry " + refusing + " refuses image"},
 		{failing + "/any:1", api.RegistryUnreachable, "can't reach registry " + failing},

@@ -67,6 +67,7 @@ type container struct {
 	alias    string
 	status   host.ContainerStatus
 	restarts uint32
+	worked   bool // it has exited; see [host.Worked]
 }
 
 func newHost(m *machine) *simHost {
@@ -166,7 +167,9 @@ func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec
 	case same && (s.Restart == host.RestartNever || s.Restart == host.RestartOnFailure && old.status.ExitCode == 0):
 		return old.status
 	case same:
-		old.restarts++
+		if !old.worked {
+			old.restarts++
+		}
 		h.run(in, old)
 		return old.status
 	}
@@ -182,6 +185,7 @@ func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec
 // run starts a container, which may exit soon.
 func (h *simHost) run(in *instance, c *container) {
 	h.pids++
+	c.worked = false
 	w := h.m.w
 	c.status = host.ContainerStatus{
 		Name: c.spec.Name, ID: fmt.Sprintf("%s-%s-%d", in.id, c.spec.Name, h.pids), PID: h.pids,
@@ -212,6 +216,7 @@ func (h *simHost) exit(in *instance, c *container, code uint32) {
 		return
 	}
 	c.status.Exited, c.status.ExitCode = true, code
+	c.worked = host.Worked(code, c.status.StartedAt, h.m.clock())
 	h.exited = append(h.exited, c.status.ID)
 	h.m.w.sometimes("a container ends by itself")
 	if h.m.core == nil {
@@ -221,7 +226,7 @@ func (h *simHost) exit(in *instance, c *container, code uint32) {
 	if !ok {
 		return
 	}
-	e := host.Exit{PodID: in.id, Container: c.spec.Name, Code: code, At: h.m.clock()}
+	e := host.Exit{PodID: in.id, Container: c.spec.Name, Code: code, OOM: c.status.OOM, Memory: c.spec.Memory, Worked: c.worked, At: h.m.clock()}
 	failed, why, message := pod.AfterExit(seen.Fields.String("spec.restart"), e)
 	if !failed {
 		h.m.post(engine.Again{Key: seen.Key, ID: in.id, Step: "container"})

@@ -85,13 +85,14 @@ func New(cfg Config) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	tables, err := openTables(cfg)
+	directory := service.NewDirectory()
+	tables, err := openTables(cfg, directory)
 	if err != nil {
 		return nil, err
 	}
 	cfg.Log = cfg.Log.With("part", "services")
 	f := &Follower{
-		cfg: cfg, graph: kinds["Pod"].Graph, directory: service.NewDirectory(), tables: tables, sites: sites,
+		cfg: cfg, graph: kinds["Pod"].Graph, directory: directory, tables: tables, sites: sites,
 		nudged: make(chan struct{}, 1), loaded: make(chan struct{}), begun: newBeginning(), leftovers: leftovers,
 		left: map[netip.Addr]time.Time{}, draining: map[string]time.Time{},
 		host: hostPorts{pods: map[api.Key]*lifecycle.Object{}},

@@ -2,11 +2,13 @@ package follower
 
 import (
 	"errors"
+	"strings"
 
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux/hostports"
 	"starling.dev/starling/netstack/linux/policies"
 	"starling.dev/starling/netstack/linux/services"
+	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/netstack/site"
 )
 
@@ -17,7 +19,7 @@ type tables struct {
 	ports    *hostports.Table
 }
 
-func openTables(cfg Config) (t tables, err error) {
+func openTables(cfg Config, directory *service.Directory) (t tables, err error) {
 	source := netstack.MachineAddress(cfg.Own)
 	t.table, err = services.New(services.Config{Prefix: netstack.ServicePrefix(cfg.Cluster), Source: source})
 	if err != nil {
@@ -27,11 +29,21 @@ func openTables(cfg Config) (t tables, err error) {
 	if err != nil {
 		return t, errors.Join(err, t.table.Close())
 	}
-	t.ports, err = hostports.New(hostports.Config{Cluster: cfg.Cluster, Source: source})
+	podOf := func(cgroup string) string { return podWithCgroup(directory, cgroup) }
+	t.ports, err = hostports.New(hostports.Config{Cluster: cfg.Cluster, Source: source, PodOf: podOf})
 	if err != nil {
 		return t, errors.Join(err, t.table.Close(), t.policies.Close())
 	}
 	return t, nil
+}
+
+// podWithCgroup returns the pod whose ID is a part of a cgroup's path, or "".
+func podWithCgroup(directory *service.Directory, cgroup string) string {
+	pods := directory.PodsIf(func(p service.Pod) bool { return strings.Contains(cgroup, "/"+p.ID+"/") })
+	if len(pods) == 0 {
+		return ""
+	}
+	return pods[0].Key.String()
 }
 
 func (t tables) close() error {
@@ -42,7 +54,7 @@ func (t tables) close() error {
 // may run.
 func Purge(cfg Config) error {
 	site.Stop(cfg.SitesSocket)
-	t, err := openTables(cfg)
+	t, err := openTables(cfg, service.NewDirectory())
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -41,7 +40,7 @@ func container() lifecycle.Loop {
 			},
 			Outputs: []string{
 				"status.containers", "status.running", "status.fence", "status.mounted", "status.setting", "status.confidential", fieldApplied,
-				fieldExposed, fieldHalted.Path,
+				fieldExposed, fieldOutOfMemory, fieldHalted.Path,
 			},
 			Portable: []string{"status.containers", "status.running", "status.mounted", "status.setting", "status.confidential"},
 			Timeout:  2 * time.Minute,
@@ -123,6 +122,9 @@ func report(ctx context.Context, h host.Host, in lifecycle.Inputs, statuses []ho
 			out[at+"exit"] = api.Int(s.ExitCode)
 			if s.OverDisk {
 				out[at+"overDisk"] = "true"
+			}
+			if s.OOM {
+				out[api.Child(fieldOutOfMemory, s.Name)] = api.Int(in.Fields.Bytes(api.Child("spec.containers", s.Name) + ".resources.memory"))
 			}
 			running = running && roleOf(in.Fields, s.Name) == host.RoleInit
 			continue
@@ -233,37 +235,4 @@ func containerSpec(f api.Fields, name string) host.ContainerSpec {
 
 func sortMounts(list []host.Mount) {
 	slices.SortFunc(list, func(a, b host.Mount) int { return strings.Compare(a.Target, b.Target) })
-}
-
-// LastLines separates the message of [AfterExit] from the output that it quotes.
-const LastLines = "; its last lines:"
-
-// AfterExit decides whether a container that exited by itself makes its step fail, and returns the
-// error's code and message. If the exit is no failure, the step runs again to record it.
-func AfterExit(restart string, e host.Exit) (failed bool, code, message string) {
-	if restart == host.RestartNever || (restart == host.RestartOnFailure && e.Code == 0 && !e.OOM) {
-		return false, "", ""
-	}
-	code = api.ContainerExited
-	message = fmt.Sprintf("container %s exited with code %d%s", e.Container, e.Code, ExitMeaning(int64(e.Code)))
-	switch {
-	case e.Unleased:
-		code = api.NoMajority
-		message = fmt.Sprintf("container %s was killed: the pod's lease ended, because this machine did not reach a majority of the voters in time to renew it", e.Container)
-	case e.Lost:
-		message = fmt.Sprintf("container %s ended when its machine went down, or when its containerd shim was killed", e.Container)
-	case e.OverDisk:
-		code = api.OverDiskLimit
-		message = fmt.Sprintf("container %s was killed: its files outside of mounts took more space than resources.disk", e.Container)
-	case e.OOM && e.Memory == 0:
-		code = api.OutOfMemory
-		message = fmt.Sprintf("container %s was killed: it has no memory limit, and the machine's pods used all memory that they can have", e.Container)
-	case e.OOM:
-		code = api.OutOfMemory
-		message = fmt.Sprintf("container %s was killed: it used more memory than its limit", e.Container)
-	}
-	if len(e.LastLines) > 0 {
-		message += LastLines + "\n" + strings.Join(e.LastLines, "\n")
-	}
-	return true, code, message
 }

@@ -325,16 +325,20 @@ func TestAfterExit(t *testing.T) {
 		exit    host.Exit
 		want    string
 	}{
-		{host.RestartAlways, clean, "ContainerExited container app exited with code 0" + ExitMeaning(0)},
+		{host.RestartAlways, clean, "ContainerExited container app exited with code 0; " +
+			"a server must stay in the foreground, and a task that ends belongs in a Job"},
+		{host.RestartAlways, host.Exit{Container: "app", Worked: true}, "fine"},
 		{host.RestartAlways, host.Exit{Container: "app", Code: 139}, "ContainerExited container app exited with code 139 (SIGSEGV: it crashed)"},
 		{host.RestartAlways, exit, "ContainerExited container app exited with code 2; its last lines:\none\ntwo"},
 		{host.RestartOnFailure, exit, "ContainerExited container app exited with code 2; its last lines:\none\ntwo"},
 		{host.RestartOnFailure, clean, "fine"},
 		{host.RestartOnFailure, host.Exit{Container: "app", OOM: true, Memory: 1}, "OutOfMemory container app was killed: it used more memory than its limit"},
 		{host.RestartNever, oom, "fine"},
-		{host.RestartAlways, host.Exit{Container: "app", OOM: true}, "OutOfMemory container app was killed: it has no memory limit, and the machine's pods used all memory that they can have"},
+		{host.RestartAlways, host.Exit{Container: "app", OOM: true},
+			"OutOfMemory container app was killed: the machine's pods used all their memory; it has no memory limit"},
 		{host.RestartAlways, host.Exit{Container: "app", Code: 255, Lost: true}, "ContainerExited container app ended when its machine went down, or when its containerd shim was killed"},
-		{host.RestartAlways, unleased, "NoMajority container app was killed: the pod's lease ended, because this machine did not reach a majority of the voters in time to renew it"},
+		{host.RestartAlways, unleased, "NoMajority container app was killed: the pod's lease ended; " +
+			"this machine did not reach a majority of the voters in time to renew it"},
 		{host.RestartAlways, oom, "OutOfMemory container app was killed: it used more memory than its limit; its last lines:\none\ntwo"},
 	} {
 		got := "fine"

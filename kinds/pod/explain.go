@@ -39,7 +39,8 @@ func phase(of lifecycle.Subject) string {
 		return ""
 	}
 
-	if trouble := of.Eval.Trouble(); trouble.State == lifecycle.StateBlocked && trouble.Code == api.ContainerExited {
+	trouble := of.Eval.Trouble()
+	if trouble.State == lifecycle.StateBlocked && (trouble.Code == api.ContainerExited || trouble.Code == api.OutOfMemory) {
 		_, code := FailedExit(of.Object.Status())
 		return fmt.Sprintf("ended with %d", code)
 	}

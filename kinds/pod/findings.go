@@ -155,7 +155,8 @@ func restarts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 			f.Remedy = finding.ForCode(code)
 		}
 	}
-	if count >= manyRestarts && s.Now.Sub(f.Since) < stableAfter {
+	failedLately := o.Results["container"].Failures > 0 // a worker also starts again after a clean exit
+	if count >= manyRestarts && failedLately && s.Now.Sub(f.Since) < stableAfter {
 		f.Severity, f.Continues = finding.Warning, cmp.Or(code, api.ContainerExited)
 	}
 	return []finding.Finding{f}

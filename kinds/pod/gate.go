@@ -2,6 +2,7 @@ package pod
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -105,13 +106,6 @@ func FailedExit(status api.Fields) (container string, code int64) {
 	return "", 0
 }
 
-// exitReason returns the error code and the message for the container that [FailedExit] returns.
-func exitReason(status api.Fields, container string) (code, message string) {
-	at := api.Child("status.containers", container)
-	_, code, message = AfterExit(host.RestartAlways, host.Exit{Container: container, Code: uint32(status.Int(at + ".exit")), OverDisk: status.Bool(at + ".overDisk")})
-	return code, message
-}
-
 // ready decides whether a pod is ready: it runs, and the startup and readiness probes of every
 // container pass. Reports about an older run are ignored.
 func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
@@ -119,7 +113,7 @@ func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		return lifecycle.Outputs{"status.ready": "false"}, &lifecycle.Pending{Message: in.Machine + " is shutting down"}
 	}
 	if container, code := FailedExit(in.Fields); code != 0 && !in.Fields.Has(FieldTicket) { // otherwise its job reports that
-		reason, message := exitReason(in.Fields, container)
+		reason, message := exitReason(withKill(v, in, container), container)
 		return nil, &lifecycle.Error{Code: reason, Message: message + ", and won't be restarted", Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
 	}
 	if !in.Fields.Bool("status.running") {
@@ -139,6 +133,16 @@ func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 		return lifecycle.Outputs{"status.ready": "false"}, nil
 	}
 	return passed(v, in, in.Fields.Keys("probed"))
+}
+
+// withKill returns the reads of the step ready with [fieldOutOfMemory], which is written together with the exit. As a read, that field
+// would make the step look outdated to earlier releases.
+func withKill(v lifecycle.View, in lifecycle.Inputs, container string) api.Fields {
+	fields := in.Fields.Clone()
+	if o, known := peek(v, in.Key); known {
+		maps.Copy(fields, o.Select(api.Child(fieldOutOfMemory, container)))
+	}
+	return fields
 }
 
 // passed decides by the probes of some containers.

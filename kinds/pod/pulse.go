@@ -24,7 +24,13 @@ func probeText(p Probe) string {
 	case p.GRPC != 0:
 		return fmt.Sprintf("gRPC :%d", p.GRPC)
 	}
-	return strings.Join(p.Exec, " ")
+
+	const most = 40 // a script would push the probe's answer out of a headline
+	command := []rune(strings.Join(strings.Fields(strings.Join(p.Exec, " ")), " "))
+	if len(command) > most {
+		return string(command[:most]) + "..."
+	}
+	return string(command)
 }
 
 // Pulse evaluates the answers of one run of a container to its probes. It reads no clock and does

@@ -34,7 +34,7 @@ var sleepDocs = []finding.Doc{
 	{Code: Asleep, Means: "The pod's containers are stopped for lack of traffic. The next TCP connection starts them."},
 	{Code: KeptAwake, Means: "The pod has had no new connection for the time of spec.sleep, but one is open, or it listens on no port."},
 	{Code: SleepFailed, Means: "The pod's machine can't put it to sleep, or can't wake it."},
-	{Code: WakeSlow, Means: "Connections wait for a pod that began to wake more than 10 seconds ago."},
+	{Code: WakeSlow, Means: "Connections wait for a pod that began to wake more than 10 seconds ago. Only `why` shows that."},
 }
 
 // SleepsAfter returns how long a pod may be without traffic, or 0 if it never sleeps. A pod that shares a leased volume doesn't,

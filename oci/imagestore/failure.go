@@ -26,18 +26,18 @@ import (
 // resolveError explains why a registry did not resolve the image.
 func (e *endpoint) resolveError(ref imageRef, err error) error {
 	if errdefs.IsNotFound(err) {
-		return fault.New(api.ImageNotFound, err, "registry %s has no image %s; check the name and the tag", e.name, ref.given)
+		return fault.New(api.ImageNotFound, err, "image %s was not found; registry %s has no image with that name and tag", ref.given, e.name)
 	}
 
 	// Registries with tokens give the same answer for a repository that doesn't exist and for a private one.
 	anonymous := e.login() == login{}
 	switch {
 	case refused(err) && anonymous && e.tokens.Load():
-		return fault.New(api.ImageNotFound, err, "registry %s has no public image %s; check the name, or if the image is private, %s",
-			e.name, ref.given, loginCommand(e.address.Host))
+		return fault.New(api.ImageNotFound, err, "image %s was not found; registry %s has no such public image; "+
+			"check the name, or if the image is private, %s", ref.given, e.name, loginCommand(e.address.Host))
 	case refused(err) && e.tokenRefused.Load():
-		return fault.New(api.ImageNotFound, err, "registry %s has no image %s that user %s may pull; check the name, and the user's rights",
-			e.name, ref.given, e.login().user)
+		return fault.New(api.ImageNotFound, err, "image %s was not found; registry %s has no such image that user %s may pull; "+
+			"check the name, and the user's rights", ref.given, e.name, e.login().user)
 	}
 
 	return e.pullError(ref, err)

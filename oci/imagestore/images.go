@@ -127,7 +127,7 @@ func (s *Store) ensure(ctx context.Context, ref imageRef, mayPull bool) (contain
 	case failed != nil:
 		return nil, failed
 	case errdefs.IsNotFound(err):
-		return nil, fault.New(api.ImageNotFound, err, "image %s is not on this machine; load it with peer image load -f FILE", ref.given)
+		return nil, fault.New(api.ImageNotFound, err, "image %s was not found; load it with peer image load -f FILE", ref.given)
 	}
 	return image, err
 }

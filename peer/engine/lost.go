@@ -28,6 +28,7 @@ func (e *recorder) lost(l Lost) {
 	if _, busy := t.running[l.Step]; busy {
 		return // the running attempt will notice
 	}
+	t.lostAt = e.turn.Now.UnixMilli()
 	failures := r.Failures
 	if l.At.Sub(r.Finished) > calm {
 		failures = 0
@@ -38,6 +39,16 @@ func (e *recorder) lost(l Lost) {
 	}
 	reg.RetryAt = e.turn.Now.Add(backoff(step.Retry, int(reg.Failures), e.turn.Random.Uint64())).UnixMilli()
 	e.write(t, &step, reg)
+}
+
+// failuresAfter returns how many failures a step keeps after a success. A step that renews its effect without failing, as for a worker
+// that exits after its work, has no result that lasts long enough to be calm.
+func (e *recorder) failuresAfter(t *tracked, old lifecycle.Result, reads [32]byte) uint32 {
+	renewed := old.Phase == lifecycle.PhaseDone && old.Reads == reads
+	if renewed && e.turn.Now.Sub(time.UnixMilli(t.lostAt)) > calm {
+		return 0
+	}
+	return uint32(old.Failures)
 }
 
 // calm is how long a step must last before its failures are forgotten.

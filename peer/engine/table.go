@@ -83,6 +83,7 @@ type tracked struct {
 	running  map[string]*action
 	tries    map[string]*try
 	wake     time.Duration        // its last entry in the wakeQueue, or 0
+	lostAt   int64                // when the effect of a step was last lost here, in Unix milliseconds
 	looked   map[string]time.Time // when periodic steps last ran here
 	adopted  map[string]result    // results of acting steps that were checked since the start
 	queued   map[string]time.Time

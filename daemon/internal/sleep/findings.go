@@ -17,7 +17,7 @@ func (s *Sleeper) Check() observe.Check {
 	return observe.Check{Name: "the sleep of pods", Changed: s.changed, Run: s.findings}
 }
 
-func (s *Sleeper) findings(context.Context) (found []*apiv1.Finding, _ error) {
+func (s *Sleeper) findings(context.Context) ([]*apiv1.Finding, error) {
 	var list []finding.Finding
 	s.mu.Lock()
 	for _, t := range s.pods {
@@ -28,10 +28,7 @@ func (s *Sleeper) findings(context.Context) (found []*apiv1.Finding, _ error) {
 	s.mu.Unlock()
 
 	slices.SortFunc(list, func(a, b finding.Finding) int { return a.Object.Compare(b.Object) })
-	for _, f := range list {
-		found = append(found, observe.ForDoctor(f))
-	}
-	return found, nil
+	return observe.Report(list), nil
 }
 
 // findingOf returns the finding about a pod. It has no code if there is nothing to say.
@@ -40,17 +37,18 @@ func findingOf(p plan, r report) finding.Finding {
 	switch {
 	case r.failure != "" && r.Phase != Awake:
 		f.Code, f.Severity, f.Sentence = pod.SleepFailed, finding.Critical, "it can't wake: "+r.failure
+		f.Explains = finding.Slow | finding.Refused | finding.Unreachable
 		f.Remedy = finding.Run("Its machine keeps trying. Run %s there.", "peer doctor")
 	case r.failure != "":
 		f.Code, f.Severity, f.Sentence = pod.SleepFailed, finding.Warning, "it can't sleep: "+r.failure
 		f.Remedy = finding.Run("Correct that on its machine, or remove spec.sleep with %s.", "peer edit "+pod.Owner(p.object))
 	case r.awaits != "":
-		f.Code, f.Severity = pod.WakeSlow, finding.Warning
-		f.Sentence = fmt.Sprintf("it began to wake over %d seconds ago, and connections still wait: %s", slowWake/time.Second, r.awaits)
+		f.Code, f.Layer, f.Explains = pod.WakeSlow, finding.Cause, finding.Slow
+		f.Sentence = fmt.Sprintf("it began to wake over %d seconds ago; connections still wait: %s", slowWake/time.Second, r.awaits)
 		f.Remedy = finding.Run("Read its output with %s. If it always starts this slowly, remove spec.sleep.", "peer logs "+f.Object.String())
 	case r.Phase == Asleep:
 		f.Code, f.Sentence, f.Since = pod.Asleep, "it is asleep; the next connection wakes it", r.since
-		f.Figures = map[string]string{apiv1.FigurePhase: "asleep"}
+		f.Phase = "asleep"
 	case r.keptBy != "":
 		f.Code, f.Sentence = pod.KeptAwake, "it stays awake, because "+r.keptBy
 	}

@@ -27,6 +27,8 @@ type Config struct {
 	// Source is the machine's address in the cluster. It answers pods that connect to themselves.
 	// Required.
 	Source netip.Addr
+	// PodOf returns the pod that has the cgroup with a path, as in pod/web, or "". Optional.
+	PodOf func(cgroup string) string
 }
 
 // Table is the machine's table of host ports. Its methods may be called concurrently.
