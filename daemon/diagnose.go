@@ -58,6 +58,8 @@ func (d *Daemon) newCollectors() facts.Collectors {
 		},
 		Usage: &facts.Usage{Meter: d.meter, HistoryDir: filepath.Join(d.cfg.Data, history.Dir)},
 
+		Deadlines: &facts.Deadlines{Core: d.core, Volumes: d.volumes, LastUse: d.mesh.TokenUses.Last},
+
 		Faults:   facts.FaultCheck(faults, d.pressure.Changed(), d.containerd != nil),
 		Sleep:    d.sleeper.Check(),
 		Advice:   d.advisor.Findings,

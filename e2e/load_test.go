@@ -187,7 +187,7 @@ func TestSinglePodGoesBackAfterAnOutage(t *testing.T) {
 
 	v.ticker.Reset(time.Second / 2)
 	c.apply(t, 1, "alice", webDeployment(fields, `[--fail-ready]`))
-	c.awaitText(t, 2, key, whyOnly(`revision 2 is not judged by its requests, because it has had \d+ of the 200 .* can still go back`))
+	c.awaitText(t, 2, key, whyOnly(`revision 2 is not judged by its requests; it has had \d+ of the 200 .* can still go back`))
 
 	v.ticker.Reset(time.Second / 90)
 	c.awaitText(t, 2, key, whyOnly(`revision 2 failed, so the pods are back at revision 1: its pods failed \d+ of \d+ requests \(100.0%\)`))

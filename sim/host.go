@@ -226,7 +226,9 @@ func (h *simHost) exit(in *instance, c *container, code uint32) {
 	if !ok {
 		return
 	}
-	e := host.Exit{PodID: in.id, Container: c.spec.Name, Code: code, OOM: c.status.OOM, Memory: c.spec.Memory, Worked: c.worked, At: h.m.clock()}
+	e := host.Exit{
+		PodID: in.id, Container: c.spec.Name, Code: code, OOM: c.status.OOM, Memory: c.spec.Memory, Worked: c.worked, At: h.m.clock(),
+	}
 	failed, why, message := pod.AfterExit(seen.Fields.String("spec.restart"), e)
 	if !failed {
 		h.m.post(engine.Again{Key: seen.Key, ID: in.id, Step: "container"})

@@ -137,7 +137,7 @@ func TestWhyOfSpecsThatDoNotServe(t *testing.T) {
 				`containers: {app: {image: "localhost/hello:1", mounts: {d: {path: /d}}}}}}`, "volume/db-d",
 			[]string{"no schedule that would make one", "!Wait for its schedule"}},
 		"a schedule that is ignored": {`{kind: Job, name: j, spec: {manual: true, schedule: "* * * * *", ` + plain + "}}", "job/j",
-			[]string{"warning ScheduleIgnored"}},
+			[]string{"notice ScheduleIgnored"}},
 		"a scaling loop that never reports": {replace("labels:", "scaling: auto, labels:").Replace(web), "deployment/web",
 			[]string{"notice ReplicasUnused", "the loop auto of its spec.scaling has set no number"}},
 		"volumes of pods that fit nowhere": {`{kind: Deployment, name: db, spec: {volumes: {d: {type: directory}}, containers: {app: ` +
@@ -211,7 +211,7 @@ func TestWhatAMachineObservesCountsForTheObjectsAbove(t *testing.T) {
 func TestWhyNamesASkippedRun(t *testing.T) {
 	s := newScenario(t, 3, `{kind: Job, name: j, spec: {schedule: "* * * * *", containers: {app: {image: "localhost/missing:1"}}}}`)
 	s.runFor(3 * time.Minute)
-	says(t, s.why(s.machines[0], "job/j"), "warning RunSkipped", "has not ended", "peer job cancel job/j")
+	says(t, s.why(s.machines[0], "job/j"), "notice RunSkipped", "has not ended")
 }
 
 func TestWhyNamesTheConditionThatAFailoverWaitsFor(t *testing.T) {

@@ -70,6 +70,7 @@ type volumeDir struct {
 	loan      int64        // the most that the snapshots can take, in bytes
 	cloning   atomic.Int32 // the number of snapshots that are being made
 	progress  atomic.Pointer[Progress]
+	copied    sync.Map // of copyTime, by machine
 }
 
 // semaphore is a lock whose wait ends with a context. Its capacity is 1.

@@ -53,7 +53,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		list = append(list, finding.Finding{
 			Code: receiverDown, Severity: finding.Critical, Machine: status.Sender, Since: f.Since,
 			Figures:  map[string]string{"waiting": fmt.Sprint(status.Waiting)},
-			Sentence: fmt.Sprintf("%s has delivered no message for %s: %s", o.Key, s.Ago(f.Since), f.Reason),
+			Sentence: fmt.Sprintf("%s has delivered no message for %s; %s", o.Key, s.Ago(f.Since), f.Reason),
 			Remedy: finding.Run("Check the receiver, its address and login, and that "+status.Sender+" reaches it. "+
 				"Then run %s. The messages are kept, and retried.", test),
 		})
@@ -64,14 +64,14 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	if f := status.Recipient; f.Reason != "" && SpecOf(o.Key, o.Fields).Form == FormMail {
 		list = append(list, finding.Finding{
 			Code: recipientRefused, Severity: finding.Warning, Machine: status.Sender, Since: f.Since,
-			Sentence: fmt.Sprintf("the last mail of %s has reached only some recipients: %s", o.Key, f.Reason),
+			Sentence: fmt.Sprintf("the last mail of %s has reached only some recipients; %s", o.Key, f.Reason),
 			Remedy:   finding.Run("Correct spec.mail.to, or look for the reason in the mail server's log. Then run %s.", test),
 		})
 	}
 	if f := status.Heartbeat; f.Reason != "" {
 		list = append(list, finding.Finding{
 			Code: heartbeatFails, Severity: finding.Warning, Machine: status.Sender, Since: f.Since,
-			Sentence: fmt.Sprintf("the heartbeat of %s has failed for %s: %s", o.Key, s.Ago(f.Since), f.Reason),
+			Sentence: fmt.Sprintf("the heartbeat of %s has failed for %s; %s", o.Key, s.Ago(f.Since), f.Reason),
 			Remedy:   finding.Run("Check its URL, and that "+status.Sender+" reaches it. Then run %s.", test),
 		})
 	}

@@ -21,7 +21,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	}
 	return []finding.Finding{{
 		Code: finding.LogShippingFailed, Severity: finding.Warning, Machine: old,
-		Sentence: fmt.Sprintf("no machine starts to send logs while %s runs an older release, which does not protect %s", old, of.Object.Key),
+		Sentence: fmt.Sprintf("no machine starts to send logs while %s runs an older release; that does not protect %s", old, of.Object.Key),
 		Remedy:   finding.Run("Run %s. The lines wait meanwhile.", "peer upgrade"),
 	}}
 }

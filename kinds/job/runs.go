@@ -55,6 +55,7 @@ func (r *run) open() bool { return r.state == Queued || r.state == Running }
 
 // decision is the state of one decision about a job.
 type decision struct {
+	view     lifecycle.View
 	in       lifecycle.Inputs
 	now      time.Time
 	runs     []*run              // oldest first
@@ -67,7 +68,7 @@ func manage(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecyc
 	if in.Fields.Has("isolated") {
 		return nil, nil, &lifecycle.Error{Code: api.NoMajority, Wait: true, Message: "no run starts without a majority of the voters"}
 	}
-	d := &decision{in: in, now: v.Now().Truncate(time.Second), pods: map[string][]string{}, out: lifecycle.Outputs{}}
+	d := &decision{view: v, in: in, now: v.Now().Truncate(time.Second), pods: map[string][]string{}, out: lifecycle.Outputs{}}
 	d.load()
 	for _, r := range d.runs {
 		d.judge(r)
@@ -242,14 +243,8 @@ func (d *decision) judge(r *run) {
 		case p["exit"] == "0":
 			done++
 		case p.Has("exit") && attempt >= f.Int("spec.retries"):
-			key := d.key(ticket(r, i, attempt))
-			r.state, r.exit, r.message = Failed, p.Int("exit"), fmt.Sprintf("%s exited with code %d%s; see `peer logs %[1]s`",
-				key, p.Int("exit"), pod.ExitMeaning(p.Int("exit")))
-			if r.exit == pod.ExitUnknown {
-				r.message = key.String() + " lost its machine, or its volume changed, so its result is unknown"
-			} else if r.exit == 255 {
-				r.message += "; a power cut of its machine gives that code too"
-			}
+			r.state, r.exit = Failed, p.Int("exit")
+			r.message = d.describeFailure(d.key(ticket(r, i, attempt)), r.exit)
 			return
 		}
 	}
@@ -259,6 +254,24 @@ func (d *decision) judge(r *run) {
 	} else if f.Has("spec.deadline") && d.reached(r.started.Add(f.Duration("spec.deadline"))) {
 		r.state, r.message = Failed, "it did not finish within its deadline of "+f.String("spec.deadline")
 	}
+}
+
+// describeFailure returns the message of a run whose pod has failed.
+func (d *decision) describeFailure(key api.Key, exit int64) string {
+	if exit == pod.ExitUnknown {
+		return key.String() + " lost its machine, or its volume changed, so its result is unknown"
+	}
+	if o, known := d.view.Cluster().Object(key); known {
+		if _, kill := pod.Killed(o.Status()); kill != "" {
+			return fmt.Sprintf("%s; %s exited with code %d", kill, key, exit)
+		}
+	}
+
+	message := fmt.Sprintf("%s exited with code %d%s; see `peer logs %[1]s`", key, exit, pod.ExitMeaning(exit))
+	if exit == 255 {
+		message += "; a power cut of its machine gives that code too"
+	}
+	return message
 }
 
 // proceed works on the runs in their order, one at a time, and drops old ones.

@@ -26,8 +26,6 @@ const (
 	LinkWithoutTunnel = "LinkWithoutTunnel"
 )
 
-const upgradePaused = "UpgradePaused"
-
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
@@ -36,9 +34,10 @@ func explainer() lifecycle.Explainer {
 			{Code: api.DiskFull, Means: "A disk of the machine is nearly full, so it takes no new pods."},
 			{Code: api.NoMajority, Means: "The machine reaches too few voters to start leased pods, or to replace pods of silent machines."},
 			{Code: api.RuntimeUnavailable, Means: "containerd does not answer. Containers go on running, but none can start or stop."},
-			{Code: upgradePaused, Means: "An upgrade of the machine was begun and paused."},
+			{Code: upgradePaused, Means: "An upgrade is unfinished: it was paused, has failed, or stands still an hour after its start. " +
+				"It is a warning for the first of the machines that still run the old version."},
 		}),
-		Findings: findings, Cause: cause, Describe: describe,
+		Findings: unfinishedUpgrade, Cause: cause, Describe: describe,
 		Phase: func(of lifecycle.Subject) string {
 			if of.Eval.Goal == api.TargetDrained && of.Eval.Verdict != lifecycle.Converged {
 				return "draining"
@@ -46,19 +45,6 @@ func explainer() lifecycle.Explainer {
 			return ""
 		},
 	}
-}
-
-func findings(_ *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-	o := of.Object
-	to := o.Fields.String("lifecycle.upgrade.to")
-	if !o.Fields.Bool("lifecycle.upgrade.paused") || o.Status().String("status.version") == to {
-		return nil
-	}
-	return []finding.Finding{{
-		Code: upgradePaused, Severity: finding.Warning, Machine: o.Key.Name, Figures: map[string]string{"to": to},
-		Sentence: fmt.Sprintf("the upgrade of %s to %s is paused", o.Key, to),
-		Remedy:   finding.Run("Continue it with %s.", "peer upgrade finish"),
-	}}
 }
 
 // cause explains a drain that waits for an object whose own steps are done, and the silence of a drained machine.

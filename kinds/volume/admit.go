@@ -15,9 +15,9 @@ func admission() lifecycle.Admission {
 	return lifecycle.Admission{
 		Warn: func(d *lifecycle.Draft, r lifecycle.Edited) []string {
 			if r.Before == nil {
-				return emptyVolumes(d, r)
+				return slices.Concat(emptyVolumes(d, r), warnUnmounted(d, r))
 			}
-			return slices.Concat(emptyVolumes(d, r), shrunkVolumes(d, r), changedBackups(r), rotatedBackups(d, r))
+			return slices.Concat(emptyVolumes(d, r), warnUnmounted(d, r), shrunkVolumes(d, r), changedBackups(r), rotatedBackups(d, r))
 		},
 		Passwords: backupPasswords,
 		Privilege: backupToDirectory,

@@ -131,9 +131,12 @@ func noteCopies(out lifecycle.Outputs, in lifecycle.Inputs, copied []string) {
 // firstPause is the time between the first copies. It doubles up to spec.every, since a program sets up its data after its start.
 const firstPause = 5 * time.Second
 
+// Every returns the time between two updates of the copies of a volume with these fields.
+func Every(f api.Fields) time.Duration { return cmp.Or(f.Duration("spec.every"), defaultEvery) }
+
 // nextCopy implements [lifecycle.Step.Next].
 func nextCopy(f api.Fields, last time.Time) time.Time {
-	pause := cmp.Or(f.Duration("spec.every"), defaultEvery)
+	pause := Every(f)
 	if f.Has(fieldFirst) {
 		pause = min(pause, max(last.Sub(f.Time(fieldFirst)).Abs(), firstPause))
 	}

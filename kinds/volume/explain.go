@@ -25,10 +25,12 @@ const (
 func explainer(pods Pods) lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: slices.Concat(finding.OfRules(table.Name), []finding.Doc{
+			{Code: volumeUnmounted, Means: "A workload declares a volume in spec.volumes that no container mounts, so it keeps nothing."},
 			{Code: copiesInOneZone, Means: "The volume and all its copies are in one zone. Copies don't move to another zone by themselves."},
 			{Code: dataLeft, Means: "A volume or its owner was renamed, so the pods use a new one. A renamed volume is a warning for 24 hours."},
 			{Code: dataReplaced, Means: "The volume continues from a copy or a backup, and lacks the writes since."},
 			{Code: backupOfUnused, Means: "The volume has scheduled backups, and no pod mounts it. Only `why` shows that."},
+			{Code: api.BackupFailed, Means: "The last backup has failed, or has not finished an hour after its time."},
 			{Code: noBackupYet, Means: "The volume has settings for backups, but no backup has been made."},
 			{Code: api.VolumeFailed, Means: "The file system of a volume that the object uses has stopped."},
 			{Code: volumeKept, Means: "The volume has outlived its pod, as after a scale-down. Only `why` shows that."},
@@ -45,14 +47,14 @@ func explainer(pods Pods) lifecycle.Explainer {
 func serves(of lifecycle.Subject) bool {
 	hold, _ := of.Eval.Step(StepHold)
 	return hold.State == lifecycle.StateDone && !slices.ContainsFunc(of.Eval.Steps, func(s lifecycle.StepState) bool {
-		fails := s.State == lifecycle.StateBlocked || s.State == lifecycle.StateRetrying || s.Result.Failures > 0
-		return fails && !slices.Contains([]string{"spread", "copy", "backup", "timely"}, s.Step)
+		return fails(s) && !slices.Contains([]string{"spread", "copy", "backup", "timely"}, s.Step)
 	})
 }
 
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o, v := of.Object, Of(of.Object)
 	list := slices.Concat(replaced(o), oneZone(s.Cluster, v), contentsIfFull(s, of))
+	list = slices.Concat(list, staleCopies(s, of), failingBackup(s, of))
 	if v.Target() != v.Home() {
 		for _, key := range Unsent(o, s.In(table.Name, o.Key.Namespace)) {
 			if key != o.Key {
@@ -112,7 +114,7 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 		keys = append(keys, need.Key)
 	}
 	slices.SortFunc(keys, api.Key.Compare)
-	list = append(leftBehind(s, user.Object, keys), orphaned(s, user.Object, keys)...)
+	list = slices.Concat(leftBehind(s, user.Object, keys), orphaned(s, user.Object, keys), keepsNothing(s, user))
 
 	for _, key := range slices.Compact(keys) {
 		v, ok := s.See(key)
@@ -125,6 +127,9 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 		case Failed(v.Object):
 			f.Object, f.Code, f.Severity, f.Blocks = user.Object.Key, api.VolumeFailed, finding.Critical, true
 			f.Sentence = fmt.Sprintf("%s can't read or write %s", user.Object.Key, key)
+			f.Effect, f.Explains = fmt.Sprintf("%s can't use its data", user.Object.Key), finding.Failing
+		case v.Object.Results["limit"].Code == api.VolumeFull:
+			f.Explains = finding.Failing
 		case v.Eval.Verdict == lifecycle.Progressing:
 			f.Severity = finding.Notice
 		}
@@ -132,9 +137,9 @@ func OfUser(s *lifecycle.Scene, user lifecycle.Subject) (list []finding.Finding)
 			list = append(list, f)
 		}
 
+		list = append(list, staleCopies(s, v)...)
 		for _, observed := range s.Observed(key) {
-			isProblem := observed.Figures[finding.FigureEvidence] == ""
-			if isProblem && observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
+			if observed.Layer == finding.Harm && observed.Machine == v.Kind.MachineOf(v.Object) && v.Eval.Verdict == lifecycle.Converged {
 				observed.Severity = min(observed.Severity, finding.Warning)
 				list = append(list, observed)
 			}
@@ -175,7 +180,7 @@ func leftBehind(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []f
 			}
 			f := finding.Finding{
 				Code: dataLeft, Severity: finding.Notice, Since: created,
-				Sentence: fmt.Sprintf("%s began empty, and the earlier data of %s is in %s, which nothing uses", key, user.Key, old.Key),
+				Sentence: fmt.Sprintf("%s began empty; the earlier data of %s is in %s, which nothing uses", key, user.Key, old.Key),
 				Remedy: finding.Run("To continue with that data, give the volume its old name in the spec. Otherwise delete it with %s.",
 					"peer delete "+old.Key.String()),
 			}

@@ -43,7 +43,7 @@ func orphaned(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []fin
 			if created, _ := s.Edited(key); created.After(old.created) && s.Now.Sub(created) < Kept {
 				return []finding.Finding{{
 					Code: dataLeft, Severity: finding.Notice, Since: created,
-					Sentence: fmt.Sprintf("%s began empty, and the data of the deleted %s is in %s, which nothing uses", key, old.owner, old.key),
+					Sentence: fmt.Sprintf("%s began empty; the data of the deleted %s is in %s, which nothing uses", key, old.owner, old.key),
 					Remedy:   finding.Advise("If %s should continue with that data, give it the old name, or mount that volume by its name.", user.Key),
 				}}
 			}

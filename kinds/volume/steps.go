@@ -191,7 +191,7 @@ func Lease(reads api.Fields) (needed bool, known uint64) {
 
 // MaxLoss returns how old the copy of a volume with these fields may be for a failover.
 func MaxLoss(f api.Fields) time.Duration {
-	return 2*cmp.Or(f.Duration("spec.every"), defaultEvery) + 15*time.Minute
+	return 2*Every(f) + 15*time.Minute
 }
 
 func hold(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {

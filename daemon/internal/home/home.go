@@ -203,3 +203,8 @@ func (h *Home) CurrentStore(ctx context.Context, core *peer.Driver) (s *store.St
 	err = core.Query(ctx, func(*peer.Core) { s = h.Store })
 	return s, err
 }
+
+const tokenUsesFile = "token-uses.json"
+
+// TokenUsesFile returns the path of the file that says when tokens were last used.
+func (h *Home) TokenUsesFile() string { return filepath.Join(h.cfg.Data, tokenUsesFile) }

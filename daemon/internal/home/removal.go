@@ -62,6 +62,7 @@ func (h *Home) Erase() error {
 	newWitness(witnessDir, h.ID()).forget()
 	for _, name := range []string{
 		"store", "machine.key", "root.key", "peers.json", "pods", volumes.Dir, "containerd", upgrade.Dir, vault.Dir, cloneMark, history.Dir,
+		tokenUsesFile,
 	} {
 		if err := os.RemoveAll(filepath.Join(h.cfg.Data, name)); err != nil {
 			return fmt.Errorf("remove the peer's data: %w", err)

@@ -46,6 +46,7 @@ type Mesh struct {
 	Transport  *gossip.Transport
 	Membership *gossip.Membership
 	Door       *login.Door // at which users connect
+	TokenUses  *login.TokenUses
 	Calls      *admission.Calls
 
 	cfg  Config
@@ -70,8 +71,9 @@ func (g *Mesh) Build(cfg Config) (err error) {
 		Where: func(id crdt.MachineID) []string { return g.Membership.StreamAddrs(id) },
 		Refer: newcomers.Refer,
 	}
+	g.TokenUses = login.OpenTokenUses(g.cfg.Home.TokenUsesFile(), g.cfg.Logger)
 	g.Door = login.NewDoor(login.DoorConfig{
-		Self: g.cfg.Home.ID(), Trust: g.cfg.Verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.cfg.Refused,
+		Self: g.cfg.Home.ID(), Trust: g.cfg.Verifier.Snapshot, Proof: g.proof, Now: time.Now, Refused: g.cfg.Refused, Uses: g.TokenUses,
 	})
 	g.Transport, err = gossip.NewTransport(gossip.TransportConfig{
 		Key: g.cfg.Home.Key, Trust: g.cfg.Verifier, Bind: netip.AddrPortFrom(g.cfg.Bind, g.cfg.StreamPort),

@@ -21,7 +21,7 @@ const (
 	recheckEvery = time.Second
 )
 
-// DoorConfig configures a [Door]. All fields are required, and are called concurrently.
+// DoorConfig configures a [Door]. All fields but Uses are required, and are called concurrently.
 type DoorConfig struct {
 	// Self is this machine. The door admits nobody unless it is a manager.
 	Self crdt.MachineID
@@ -32,6 +32,8 @@ type DoorConfig struct {
 	Now   func() time.Time
 	// Refused is told about each client that was turned away.
 	Refused func(from string, err error)
+	// Uses is told about each login.
+	Uses *TokenUses
 }
 
 // Proof shows a client that a machine belongs to a cluster.
@@ -163,6 +165,10 @@ func (d *Door) greet(ctx context.Context, conn *Conn, state tls.ConnectionState,
 	if d.count(user.Name, 1) > maxOpen {
 		d.count(user.Name, -1)
 		return answer, user, api.Errorf(api.LoginRefused, "%s has %d connections to this machine already; end some commands", user.Name, maxOpen)
+	}
+
+	if d.cfg.Uses != nil && user.IsToken() {
+		d.cfg.Uses.Note(user, trust.Users().List(), now)
 	}
 
 	answer.User, answer.Genesis, answer.Records, answer.Addresses = user.Name, proof.Genesis.Bytes(), proof.Records, proof.Addresses

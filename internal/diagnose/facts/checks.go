@@ -16,6 +16,7 @@ type Collectors struct {
 	Network    *Network
 	Links      *Links
 	Usage      *Usage
+	Deadlines  *Deadlines
 
 	// These parts report their own findings.
 	Faults, Sleep             observe.Check
@@ -41,6 +42,7 @@ func (c Collectors) Checks() []observe.Check {
 		observe.NewCheck("the paths to other machines", 30*time.Minute, c.Network.checkPaths),
 		observe.NewCheck("the meaning of tags", time.Hour, c.Containers.checkTags),
 		c.Sleep,
+		c.Deadlines.check(),
 		{Name: "the shipping of logs", Every: 10 * time.Second, Run: c.Shipping},
 		c.Usage.historyCheck(),
 		{Name: "the port for metrics", Every: 10 * time.Second, Run: c.Metrics},

@@ -56,6 +56,9 @@ func General() []Doc {
 	}, retired...)
 }
 
+// TokenEnding is the code of a finding that each manager has at which the token is used. Its check is the token's name.
+const TokenEnding = "TokenEnding"
+
 // Retired documents codes that no finding has any more. They stay valid in specs. instead says where their faults show now.
 func Retired(instead string, codes ...string) (docs []Doc) {
 	for _, code := range codes {

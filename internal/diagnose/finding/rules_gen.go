@@ -23,6 +23,8 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"TmpfsFull", "A tmpfs of a container, or its /dev/shm, has used 95 % of its space or inodes. A cause of failures."}},
 	{"Pod", Doc{"FileNotOpened", "No program has opened a mounted file of a config or secret. Only `why` shows that, from 10 seconds to a day after the " + "start."}},
 	{"Pod", Doc{"ValueSuspect", "A variable from a config or secret is empty, or is one line that ends in a newline. Only `why` shows that, for 3 at " + "most."}},
+	{"Volume", Doc{"CopyStale", "The last complete update of a copy began more than twice spec.every and 30 seconds ago. An update without changes counts."}},
+	{"Machine", Doc{"TokenEnding", "A token that was used in the last 35 days ends within a quarter of its life, at most 7 days, or has ended that recently."}},
 	{"Pod", Doc{"CPUBound", "A pod of a machine's busiest workload takes two thirds of a core or more. Only `why` shows that."}},
 	{"Machine", Doc{"LinkCarried", "The machine and another can't dial each other, so a third one carries their connections."}},
 	{"Machine", Doc{"LinkOneWay", "The machine can't dial another, which calls back instead."}},

@@ -120,7 +120,7 @@ func (b *Board) All(self string) (list []finding.Finding) {
 			list = append(list, Decode(f))
 		}
 	}
-	return list
+	return oncePerToken(list, b.cfg.Untrusted)
 }
 
 // unavailable describes a connected machine that gave no findings. A machine behind a firewall connects to the others,

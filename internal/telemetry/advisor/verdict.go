@@ -179,6 +179,6 @@ func (e *evidence) problems(s subject) []problem {
 			p.remedy = fmt.Sprintf("to go back now, run `peer rollback %s`", s.key)
 		}
 	}
-	p.why = fmt.Sprintf("revision %d is not judged by its requests, because %s", s.trial.Revision, p.why)
+	p.why = fmt.Sprintf("revision %d is not judged by its requests; %s", s.trial.Revision, p.why)
 	return []problem{p}
 }

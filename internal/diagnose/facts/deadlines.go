@@ -1,0 +1,66 @@
+package facts
+
+import (
+	"context"
+	"time"
+
+	"starling.dev/starling/identity"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/diagnose/rules/deadlines"
+	"starling.dev/starling/kinds/volume"
+	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes"
+)
+
+// Deadlines looks at the copies that this machine sends, and at the tokens that log in here.
+type Deadlines struct {
+	Core    *peer.Driver
+	Volumes *volumes.Store
+	// LastUse returns when a token last logged in, or the zero time.
+	LastUse func(identity.User) time.Time
+}
+
+func (d *Deadlines) check() observe.Check {
+	return observe.NewCheck("copies and tokens", 30*time.Second, func(ctx context.Context) ([]finding.Finding, error) {
+		var copies []deadlines.Copy
+		var users *identity.Users
+		now := time.Now()
+		if err := d.Core.Query(ctx, func(c *peer.Core) { copies, users = d.copies(c, now), c.Trust().Users() }); err != nil {
+			return nil, err
+		}
+		return append(deadlines.CopyRules.Judge(copies...), deadlines.TokenRules.Judge(d.tokens(users, now)...)...), nil
+	})
+}
+
+// copies returns the copies of this machine's volumes. It leaves out one that is still being made for the first time.
+func (d *Deadlines) copies(c *peer.Core, now time.Time) (list []deadlines.Copy) {
+	cluster := c.Cluster(nil)
+	for _, o := range cluster.Objects("Volume") {
+		v := volume.In(cluster, o)
+		if o.Deleted || v.Fields.Int("spec.copies") == 0 || v.Claim.Machine != c.Self().Name {
+			continue
+		}
+
+		for _, machine := range v.Status.Strings("status.copied") {
+			if at := d.Volumes.CopiedAt(v.Volume, machine); !at.IsZero() && v.Receives(machine) {
+				list = append(list, deadlines.Copy{Now: now, Volume: v.Key, Machine: machine, Every: volume.Every(v.Fields), Current: at})
+			}
+		}
+	}
+	return list
+}
+
+// tokens returns the tokens that were used here. users is nil for a cluster without any.
+func (d *Deadlines) tokens(users *identity.Users, now time.Time) (list []deadlines.Token) {
+	if users == nil {
+		return nil
+	}
+
+	for _, user := range users.List() {
+		if used := d.LastUse(user); !used.IsZero() {
+			list = append(list, deadlines.Token{Now: now, Name: user.Name, Created: user.Created, Used: used, Expires: user.Expires})
+		}
+	}
+	return list
+}

@@ -1,0 +1,26 @@
+package deadlines
+
+import (
+	"time"
+
+	"starling.dev/starling/api"
+)
+
+// Copy is another machine's copy of a volume whose home is this machine.
+type Copy struct {
+	Now     time.Time
+	Volume  api.Key
+	Machine string
+	// Every is the time between two updates that the spec asks for.
+	Every time.Duration
+	// Current is when the copy last had all data.
+	Current time.Time
+}
+
+// Token is a token with which a client has logged in at this machine.
+type Token struct {
+	Now  time.Time
+	Name string
+	// Used is its last login here. It may be an hour too early.
+	Created, Used, Expires time.Time
+}

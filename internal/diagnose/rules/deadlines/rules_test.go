@@ -1,0 +1,12 @@
+package deadlines
+
+import (
+	"testing"
+
+	"starling.dev/starling/internal/diagnose/rules/rulestest"
+)
+
+func TestRules(t *testing.T) {
+	rulestest.Run(t, CopyRules)
+	rulestest.Run(t, TokenRules)
+}

@@ -1,0 +1,79 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file watches the promise that runs succeed. It is broken from a failed run until the next successful one.
+
+// latestFailures returns the runs that have failed since the last success, the newest first.
+func latestFailures(o *lifecycle.Object) (failed []*run) {
+	for _, r := range slices.Backward(runsIn(o.Results["runs"].Outputs)) {
+		if r.state == Succeeded {
+			break
+		}
+		if r.state == Failed {
+			failed = append(failed, r)
+		}
+	}
+	return failed
+}
+
+func isCanceled(o *lifecycle.Object, r *run) bool {
+	return slices.Contains(o.Fields.Strings(FieldCancel), r.name)
+}
+
+// failedBefore reports the failure of a job's last run while the next one lasts. Between runs, the step reports it.
+func failedBefore(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	status, failed := o.Results["runs"].Outputs, latestFailures(o)
+	if len(failed) == 0 || len(Open(status)) == 0 || isCanceled(o, failed[0]) {
+		return nil
+	}
+
+	last := failed[0]
+	f := finding.Finding{
+		Code: runFailed, Continues: api.JobFailed, Severity: finding.Warning, Since: last.started,
+		Symptom: finding.Failing, Effect: fmt.Sprintf("runs of %s fail", o.Key),
+		Sentence: fmt.Sprintf("%s: its previous run has failed: %s", o.Key, last.message),
+		Remedy:   afterFailure(s, o, last),
+	}
+	if len(failed) > 1 {
+		f.Severity = finding.Critical
+	}
+	return []finding.Finding{f}
+}
+
+// afterFailure returns the remedy for a failed run.
+func afterFailure(s *lifecycle.Scene, o *lifecycle.Object, r *run) finding.Remedy {
+	for _, child := range s.Cluster.Children(o, loop) {
+		status := child.Object.Status()
+		_, exit := pod.FailedExit(status)
+		isCause := exit == r.exit && strings.HasPrefix(child.Object.Fields.String(pod.FieldTicket), r.name+"-")
+		if code, _ := pod.Killed(status); code != "" && isCause {
+			return finding.ForCode(code)
+		}
+	}
+
+	text := "Fix the cause; %s shows the output."
+	if r.exit == 0 && o.Fields.Has("spec.deadline") {
+		text = "If it only needs more time, raise spec.deadline; %s shows the output."
+	}
+	return finding.Run(text, "peer logs "+o.Key.String())
+}
+
+// failedAt returns when a job's last run failed. If an earlier release has judged that run, only its start is known.
+func failedAt(status api.Fields) time.Time {
+	started, _ := Latest(status)
+	if at := status.Time(fieldFailed); at.After(started) {
+		return at
+	}
+	return started
+}

@@ -1,0 +1,130 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/schedule"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file watches the promise that a schedule gets its runs.
+
+// minHang is how long a run may always hold up its schedule.
+const minHang = 10 * time.Minute
+
+// unkeptSchedule reports a job that has not run at its last scheduled time. That is a notice if the spec asks for it.
+func unkeptSchedule(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	o := of.Object
+	if !o.Fields.Has("spec.schedule") || o.Deleted {
+		return nil
+	}
+
+	status, hanging := o.Results["runs"].Outputs, hangingRun(s, o)
+	next, skipped := status.Time("status.next"), status.Time("status.skipped")
+	f := finding.Finding{Severity: finding.Warning, Effect: fmt.Sprintf("%s misses its schedule", o.Key)}
+	switch {
+	case o.Fields.Bool("spec.manual"):
+		f.Code, f.Severity, f.Intended = scheduleIgnored, finding.Notice, true
+		f.Sentence = fmt.Sprintf("%s does not follow its schedule, because spec.manual is set", o.Key)
+		f.Remedy = finding.Run("Remove spec.manual, or start each run with %s.", "peer job run "+o.Key.String())
+	case !next.IsZero() && s.Now.Sub(next) > punctual:
+		f.Code, f.Since = runLate, next
+		f.Sentence = fmt.Sprintf("%s has missed its run of %s, which has not begun yet", o.Key, stamp(next))
+		if of.Eval.Trouble().Code == api.NoMajority {
+			f.Continues = api.NoMajority
+		}
+	case hanging != nil:
+		f.Code, f.Since = runSkipped, schedule.Of(o.Fields, "spec").Next(hanging.started)
+		f.Sentence = fmt.Sprintf("%s: its run %s has not ended after %s, so no other begins", o.Key, hanging.name, s.Ago(hanging.started))
+		f.Remedy = finding.Run("End it with %s. spec.deadline says how long a run may take.", "peer job cancel "+o.Key.String())
+	case !skipped.IsZero() && schedule.Of(o.Fields, "spec").Next(skipped).Equal(next):
+		f.Code, f.Severity, f.Intended, f.Since = runSkipped, finding.Notice, true, skipped
+		f.Sentence = fmt.Sprintf("%s skipped its run of %s; %s", o.Key, stamp(skipped), whySkipped(o, status))
+	default:
+		return lateRun(o, status)
+	}
+	return []finding.Finding{f}
+}
+
+// hangingRun returns the run that has held up a job's schedule for far longer than earlier ones, or nil. It leaves out a run with a
+// deadline, which fails in the end, and one whose pod can't start, which is a problem of its own.
+func hangingRun(s *lifecycle.Scene, o *lifecycle.Object) *run {
+	runs := runsIn(o.Results["runs"].Outputs)
+	i := slices.IndexFunc(runs, func(r *run) bool { return r.state == Running })
+	if i < 0 || o.Fields.Has("spec.deadline") {
+		return nil
+	}
+
+	times, started := schedule.Of(o.Fields, "spec"), runs[i].started
+	if s.Now.Before(times.Next(times.Next(started))) || s.Now.Sub(started) < max(minHang, 2*usualPeriod(runs)) {
+		return nil
+	}
+	if slices.ContainsFunc(s.Cluster.Children(o, loop), func(c lifecycle.ChildState) bool { return c.Trouble.Code != "" }) {
+		return nil
+	}
+	return runs[i]
+}
+
+// usualPeriod returns the shortest time from the start of a successful run to that of the next run, or 0 if none is known.
+func usualPeriod(runs []*run) (shortest time.Duration) {
+	for i := 1; i < len(runs); i++ {
+		period := runs[i].started.Sub(runs[i-1].started)
+		if runs[i-1].state == Succeeded && period > 0 && (shortest == 0 || period < shortest) {
+			shortest = period
+		}
+	}
+	return shortest
+}
+
+func whySkipped(o *lifecycle.Object, status api.Fields) string {
+	if open := Open(status); len(open) > 0 {
+		return fmt.Sprintf("the run %s has not ended", open[0])
+	}
+	if o.Fields.String("spec.missed") == "skip" {
+		return "the cluster missed that time, or an earlier run still lasted"
+	}
+	return "an earlier run still lasted"
+}
+
+// neverFinished reports a job whose runs last longer than the time between two of them, and replace each other.
+func neverFinished(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
+	const enough = 2
+	closed := slices.DeleteFunc(runsIn(o.Results["runs"].Outputs), (*run).open)
+	if len(closed) < enough || o.Fields.String("spec.overlap") != "replace" || !o.Fields.Has("spec.schedule") {
+		return nil
+	}
+	latest := closed[len(closed)-enough:]
+	_, edited := s.Edited(o.Key, "spec")
+	if slices.ContainsFunc(latest, func(r *run) bool { return r.state != Replaced || !r.started.After(edited) }) {
+		return nil
+	}
+
+	return []finding.Finding{{
+		Code: runsReplaced, Severity: finding.Warning, Since: latest[0].started,
+		Symptom: finding.Slow, Effect: fmt.Sprintf("runs of %s don't finish", o.Key),
+		Sentence: fmt.Sprintf("the runs of %s don't finish; each lasts until the next is due, and spec.overlap: replace then ends it", o.Key),
+		Remedy:   finding.Run("Choose a longer period or another spec.overlap with %s, or make the runs faster.", "peer edit "+o.Key.String()),
+	}}
+}
+
+// lateRun reports that the last scheduled run made up for a missed time.
+func lateRun(o *lifecycle.Object, status api.Fields) []finding.Finding {
+	for _, r := range slices.Backward(runsIn(status)) {
+		due, err := time.Parse(scheduledName, r.name)
+		if err != nil {
+			continue // a person asked for it
+		}
+		if r.started.Sub(due) <= punctual {
+			return nil
+		}
+		return []finding.Finding{{
+			Code: runLate, Severity: finding.Notice, Since: due,
+			Sentence: fmt.Sprintf("%s missed its time %s, and made up for it %s later", o.Key, stamp(due), r.started.Sub(due)),
+		}}
+	}
+	return nil
+}
