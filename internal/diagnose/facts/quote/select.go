@@ -82,6 +82,7 @@ var errorWords = []string{
 	"error", "err ", "fail", "fatal", "panic", "exception", "crit]", "critical", "emerg", "severe", "segmentation fault",
 	"cannot", "can't", "could not", "couldn't", "unable to", "denied", "refused", "not permitted", "not found", "not known", "no such",
 	"no space", "no route", "unreachable", "timed out", "i/o timeout", "too many", "out of memory", "exceeded", "read-only file", "in use",
+	"invalid", "missing", "not defined", "not set", "corrupt", "deadlock", "exhausted", "is full",
 }
 
 // routine matches the frames of stack traces, the records of access logs, low log levels, and counts of no errors.

@@ -21,6 +21,7 @@ func written(text string) (lines []Line) {
 
 func TestTheLatestErrorsAreQuoted(t *testing.T) {
 	for output, want := range map[string]string{
+		"invalid value|Usage:|  -n count":         "1 invalid value",
 		"started|done":                            "",
 		"ERROR a|ERROR b|ERROR c|done":            "1 ERROR c|1 ERROR b",
 		"try 1 failed|try 2 failed":               "2 try 2 failed",
