@@ -49,6 +49,8 @@ var retiredContainerDocs = slices.Concat(
 )
 
 // Figures that no finding has any more.
+//
+// Deprecated: no decision reads figures.
 const (
 	FigureOngoing = "ongoing"
 	FigureBriefly = "briefly"
@@ -56,14 +58,20 @@ const (
 )
 
 // Awaited returns the finding that names the servers from which a pod awaits an answer.
+//
+// Deprecated: the findings of the call Why include it.
 func Awaited(s *lifecycle.Scene, key api.Key) []finding.Finding {
 	return freshlyObserved(s, key, AwaitsAnswer)
 }
 
 // AwaitedNow is the same as [Awaited].
+//
+// Deprecated: the findings of the call Why include it.
 func AwaitedNow(s *lifecycle.Scene, key api.Key) []finding.Finding { return Awaited(s, key) }
 
 // Bottleneck returns the finding that says that a pod's workload keeps a processor busy.
+//
+// Deprecated: the findings of the call Why include it.
 func Bottleneck(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	owner, _ := s.Parse(Owner(o))
 	return freshlyObserved(s, owner, CPUBound)
