@@ -203,7 +203,8 @@ func TestWhyNamesTheHelperThatKeepsAJobFromEnding(t *testing.T) {
   app: {image: "` + helloImage + `", args: [--listen=, --exit-after, 0s]}}}}`
 	says(t, c.ask(t, 1, job, "apply", "-f", "-").String(), "created")
 
-	says(t, c.awaitSaid(t, 2, "container app has ended, but the pod lasts while proxy runs", "why", "job/lingers").out, "role: sidecar")
+	why := c.awaitSaid(t, 2, "container app has ended, but the pod lasts while proxy runs", "why", "job/lingers", "--details")
+	says(t, why.out, "role: sidecar")
 }
 
 func TestWhyNamesATagThatHasMoved(t *testing.T) {
