@@ -137,6 +137,12 @@ func (c *cluster) prove(t *testing.T, w cause) {
 			says(t, said, "to do: ", w.todo)
 		}
 	}
+	short := c.ask(t, at[0], "", "why", key).out
+	if first, _, _ := strings.Cut(short, "\n"); len(first) > 125 || strings.Contains(short, "└") {
+		t.Errorf("the answer is not short:\n%s", short)
+	}
+	t.Log(short)
+
 	if w.mend == nil {
 		return
 	}
