@@ -141,7 +141,6 @@ func (c *cluster) prove(t *testing.T, w cause) {
 	if first, _, _ := strings.Cut(short, "\n"); len(first) > 125 || strings.Contains(short, "└") {
 		t.Errorf("the answer is not short:\n%s", short)
 	}
-	t.Log(short)
 
 	if w.mend == nil {
 		return

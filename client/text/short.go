@@ -64,9 +64,16 @@ func labelled(label, text string) string {
 	return label + ": " + text + "\n"
 }
 
-func indented(text string) string {
-	if text == "" {
+// indented prints a detail below its headline. Of a long quote, it prints the beginning and the end.
+func indented(detail string) string {
+	const first, last = 2, 5
+	if detail == "" {
 		return ""
 	}
-	return "  " + strings.ReplaceAll(text, "\n", "\n  ") + "\n"
+
+	lines := strings.Split(detail, "\n")
+	if len(lines) > first+last+1 {
+		lines = slices.Replace(lines, first, len(lines)-last, "...")
+	}
+	return "  " + strings.Join(lines, "\n  ") + "\n"
 }

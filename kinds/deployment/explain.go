@@ -250,8 +250,8 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Remedy = finding.Run("The spec has worked before. Correct the config or secret that has changed, or undo its change with "+
 			"`peer rollback`. If the cause was elsewhere, run %s.", "peer roll "+key+" retry")
 	case step.Code == api.RolledBack:
-		f.Remedy = finding.Run("Fix the cause that the message names. The spec is still the failed one: to restore an earlier one, find it "+
-			"with %s, and pass it to `peer rollback "+key+" --to`. If the cause was elsewhere, run `peer roll "+key+" retry`.", "peer history "+key)
+		f.Remedy = finding.Run("Correct the spec, or find an earlier one with %s, and pass it to `peer rollback "+key+" --to`. "+
+			"If the cause was elsewhere, run `peer roll "+key+" retry`.", "peer history "+key)
 		if spec := of.Object.Fields; spec.Has("spec.apart") && boundsOf(spec, pod.HasVolumes(spec)).unavailable == 0 {
 			f.Remedy.Text += " With spec.apart, a rollout needs a spare machine, or else surge: 0 and unavailable: 1."
 		} else if len(pod.HostPorts(spec)) > 0 && boundsOf(spec, pod.HasVolumes(spec)).unavailable == 0 {

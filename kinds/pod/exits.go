@@ -184,12 +184,9 @@ func afterProbe(o *lifecycle.Object, probe, logs string) finding.Remedy {
 		if p.HTTP == "" && p.TCP == 0 && p.GRPC == 0 {
 			text += ", and try the probe's command with `peer exec`. The image must contain its program."
 		} else {
-			text += ", and try the probe's port with `peer forward`. If that is refused, the program is still starting or uses another port."
+			text += ", and try the probe's port with `peer forward`."
 		}
-		if p.HTTP != "" {
-			text += " If it answers with 404, correct the probe's path."
-		}
-		text += " If it answers slowly, raise the probe's timeout, or give it more workers or replicas."
+
 		hasStartup := slices.ContainsFunc(all, func(p Probe) bool { return p.Name == ProbeStartup })
 		if probe == ProbeLiveness && p.Period > 0 && !hasStartup {
 			limit := time.Duration(p.StartFailures()) * p.Period

@@ -39,6 +39,11 @@ func (e *Explainer) cause(last Link) finding.Finding {
 	}
 
 	at := OwnerOf(s)
+	f.Effect = at.String() + " waits for it"
+	if f.Symptom != 0 {
+		f.Effect = at.String() + " fails"
+	}
+
 	hasCode := func(other finding.Finding) bool { return other.Code == code }
 	if machine := awaitedMachine([]Link{last}); machine != "" {
 		at = machineKey(machine)
@@ -112,16 +117,21 @@ func (e steps) general(s engine.Seen, st lifecycle.StepState) (string, finding.R
 	return fmt.Sprintf("%s: step %s is about to run on %s", key, st.Step, st.Machine), finding.Remedy{}
 }
 
-// short returns the message of a step that fails, after the name of the workload. It is "" if the message needs the step's name.
+// short returns the message of a step that fails, after the name of the workload. For any other step, it returns "".
 func (e steps) short(s engine.Seen, st lifecycle.StepState) string {
 	code, message := st.Code, st.Message
 	if code == "" && st.Result.Failures > 0 { // a retry is running
 		code, message = e.scene.LastFailure(s.Object.Key, st.Step)
 	}
 
-	isGeneral := slices.Contains([]string{"", api.StepFailed, api.TimedOut, api.MachineSilent}, code) || strings.Contains(st.Step, ":")
-	if isGeneral || message == "" || s.Eval.Silent != "" || st.State == lifecycle.StateUndoing {
+	if code == "" || code == api.MachineSilent || message == "" || s.Eval.Silent != "" || st.State == lifecycle.StateUndoing {
 		return ""
+	}
+
+	message = strings.Replace(message, " of pod "+s.Object.Key.Name+" ", " ", 1)
+	isGeneral := code == api.TimedOut || code == api.BackupFailed || (code == api.StepFailed && st.Step != "container")
+	if isCustom := strings.Contains(st.Step, ":"); isGeneral || isCustom {
+		return fmt.Sprintf("%s: %s on %s: %s", OwnerOf(s), st.Step, st.Machine, message)
 	}
 	return fmt.Sprintf("%s: %s", OwnerOf(s), message)
 }

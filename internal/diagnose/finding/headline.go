@@ -58,7 +58,7 @@ func (f Finding) Headline() (line, detail string) {
 // lineEnd returns where to break a clause that is too long: after a colon or a comma if one is near the limit, or else after a word.
 func lineEnd(clause string) int {
 	head := clause[:maxHeadline]
-	if i := max(strings.LastIndex(head, ": "), strings.LastIndex(head, ", ")); i > maxHeadline/2 {
+	if i := max(strings.LastIndex(head, ": "), strings.LastIndex(head, ", ")); i > maxHeadline*2/3 {
 		return i + 1
 	}
 	if i := strings.LastIndex(head, " "); i > 0 {
