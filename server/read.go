@@ -126,6 +126,9 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 			out.Objects = append(out.Objects, state)
 		}
 		if key.Kind == "" && key.Name == "" && !s.forMachines {
+			if key.Namespace != "" { // the objects that wait for a silent machine belong to its problem
+				list = append(list, selected(c, "Machine", "", "", "")...)
+			}
 			isRemark := func(p explain.Problem) bool { return p.Severity < finding.Warning && !p.Intended }
 			out.Problems = present.Problems(c, slices.DeleteFunc(explain.Problems(e, list), isRemark))
 		}

@@ -184,3 +184,20 @@ func TestWhyQuotesOnlyTheLatestRun(t *testing.T) {
 	}
 	says(t, s.why(s.machines[1], "job/j", quotes...), "!error 0", "!error 1", "error 2")
 }
+
+func TestRoutesThatAreDownForTwoReasonsBelongToNeither(t *testing.T) {
+	twoRoutes := strings.Replace(webSite, "hosts:", `routes: {a: {path: /a, to: "api:http"}}, hosts:`, 1)
+	s := newScenario(t, 3, webNamed("web", "missing")+webNamed("api", "missing")+twoRoutes)
+	s.runFor(time.Minute)
+	says(t, fmt.Sprint(s.causes()), "[site/shop:RouteDown]")
+}
+
+func TestUnrelatedFaultsAreNotBlamed(t *testing.T) {
+	s := newScenario(t, 3, webWith("require: {node.hostname: m1}")+webSite+strings.ReplaceAll(webWith("replicas: 0"), "web", "old"))
+	s.runFor(time.Minute)
+	path := finding.Finding{
+		Object: machineKey("m1"), Machine: "m1", Code: finding.MachineCheck, Severity: finding.Warning, Explains: finding.Slow,
+		Details: finding.Details{OtherEnd: "m3"}, Sentence: "packets are lost",
+	}
+	says(t, fmt.Sprint(s.causes(path, s.lookup("web", "old"), failingRequests(t, finding.Slow))), "[site/shop:ServerErrors] it gets errors")
+}

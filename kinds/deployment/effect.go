@@ -24,14 +24,15 @@ func effect(s *lifecycle.Scene, of lifecycle.Subject, cause finding.Finding) fin
 
 	key, pods := of.Object.Key, backend.Of(s, Entry(of.Object))
 	serving := pods.Serving(s)
-	if len(serving) == 0 || cause.Code == "" || of.Eval.Goal == api.TargetStopped {
+	if len(serving) == 0 || of.Eval.Goal == api.TargetStopped {
 		return cause
 	}
 
-	newest := newestPods(pods)
+	newest := slices.Sorted(slices.Values(newestPods(pods)))
 	isUpdated := func(o *lifecycle.Object) bool {
 		seen, _ := s.See(o.Key)
-		return slices.Contains(newest, o.Key.String()) && !pod.Entry(seen.Object, seen.Graph).Outdated
+		_, isNewest := slices.BinarySearch(newest, o.Key.String())
+		return isNewest && !pod.Entry(seen.Object, seen.Graph).Outdated
 	}
 	if slices.ContainsFunc(serving, isUpdated) {
 		cause.Root.Effect = fmt.Sprintf("%d of %d pods serve", len(serving), len(pods))
@@ -42,7 +43,7 @@ func effect(s *lifecycle.Scene, of lifecycle.Subject, cause finding.Finding) fin
 	if len(serving) == 1 {
 		cause.Root.Effect = "the old pod still serves"
 	}
-	if _, edited := s.Edited(key, "spec"); s.Now.Sub(edited) < recentEdit {
+	if _, edited := s.Edited(key, "spec"); s.Now.Sub(edited) < recentEdit && cause.Code != api.MachineSilent {
 		undo := finding.Run("Undo the edit with %s, or fix the cause. ", "peer rollback "+key.String())
 		cause.Remedy = finding.Remedy{Text: undo.Text + cause.Remedy.Text, Command: undo.Command}
 	}

@@ -75,3 +75,15 @@ func TestASilenceCoversEffectsThatAreNoWorse(t *testing.T) {
 	r.show(10*time.Minute, crashBehind("api", "db"), mild)
 	r.wantOnly("api", "firing")
 }
+
+func TestAnOldFaultHidesNoNewOutageThatItMayExplain(t *testing.T) {
+	early, late := crashBehind("api", "mail"), crashBehind("shop", "mail")
+	early.Root.Likely, late.Root.Likely = true, true
+	r := newRig(t, webhook)
+	r.show(time.Hour, early, crash("mail"))
+	r.wantOnly("mail", "firing")
+
+	r.silence(time.Hour, "deployment/mail")
+	r.show(10*time.Minute, early, crash("mail"), late)
+	r.wantOnly("shop", "firing")
+}

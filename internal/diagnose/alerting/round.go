@@ -87,7 +87,8 @@ func (r *round) observe(rules decide.Rules, found survey) {
 		words[id] = p
 		look.Problems = append(look.Problems, decide.Problem{
 			ID: id, Severity: p.Severity, Witnesses: p.Witnesses, Hearsay: p.IsReported(), Untrusted: found.RestsOnMembers(p),
-			Reserved: r.isOverflow(p), Selected: r.selects(p), Silenced: silenced[p.ID()], Cause: storedID(p.CauseID()),
+			Reserved: r.isOverflow(p), Selected: r.selects(p), Silenced: silenced[p.ID()],
+			Cause: storedID(p.CauseID()), Likely: p.Root.Likely,
 		})
 	}
 
@@ -120,7 +121,7 @@ func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool
 	}
 
 	for _, group := range explain.ByCause(loud) {
-		for _, effect := range group.Effects {
+		for _, effect := range group.Effects[:min(len(group.Effects), maxAffected)] {
 			if effect.Object != group.Object && !slices.Contains(group.Affected, effect.Object) {
 				group.Affected = append(slices.Clip(group.Affected), effect.Object)
 			}

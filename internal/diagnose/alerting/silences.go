@@ -10,8 +10,8 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// silencedBy returns the IDs of the problems that an alert's silences hold back. The silence of a cause covers its effects, unless
-// those are worse.
+// silencedBy returns the IDs of the problems that an alert's silences hold back. The silence of a cause covers its certain effects,
+// unless those are worse.
 func silencedBy(spec alert.Spec, problems []explain.Problem, now time.Time) map[string]bool {
 	direct := map[string]finding.Severity{}
 	for _, p := range problems {
@@ -22,7 +22,7 @@ func silencedBy(spec alert.Spec, problems []explain.Problem, now time.Time) map[
 
 	silenced := map[string]bool{}
 	for _, p := range problems {
-		silenced[p.ID()] = max(direct[p.ID()], direct[p.CauseID()]) >= p.Severity
+		silenced[p.ID()] = direct[p.ID()] >= p.Severity || (!p.Root.Likely && direct[p.CauseID()] >= p.Severity)
 	}
 	return silenced
 }

@@ -47,6 +47,8 @@ func (e *Explainer) cause(last Link) finding.Finding {
 	hasCode := func(other finding.Finding) bool { return other.Code == code }
 	if machine := awaitedMachine([]Link{last}); machine != "" {
 		at = machineKey(machine)
+	} else if code == api.NoMajority && !words.hasQuorum() {
+		at = machineKey(e.scene.Self)
 	} else if slices.ContainsFunc(e.observed[machineKey(st.Machine)], hasCode) { // as with a full disk
 		at = machineKey(st.Machine)
 	}

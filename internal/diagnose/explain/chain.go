@@ -73,7 +73,7 @@ func (e *Explainer) causeOf(seen engine.Seen, chain []Link) finding.Finding {
 	if OwnerOf(last.Of) != OwnerOf(seen) {
 		f.Root.Effect = key.String() + " waits for it"
 	}
-	if effect := seen.Kind.Explainer.Effect; effect != nil {
+	if effect := seen.Kind.Explainer.Effect; effect != nil && e.codeOf(last) != finding.HeldUp {
 		f = effect(e.scene, subject(seen), f)
 	}
 	if last.Of.Object.Key == key {
@@ -115,7 +115,8 @@ func (e *Explainer) continued(f finding.Finding) (finding.Finding, bool) {
 
 	serverFails := next.ServerDown || next.Severity == finding.Critical || next.Explains&^finding.Slow != 0
 	f.ServerDown = (f.ServerDown || (f.Suspects && serverFails)) && !next.IsReported()
-	if f.Suspects && !f.ServerDown {
+	isUnneeded := next.Intended && f.Layer != finding.Harm // a person has stopped it, and the pod no longer asks for it
+	if f.Suspects && (!f.ServerDown || isUnneeded) {
 		f.Explains = 0
 	}
 	if next.Remedy.Text != "" || next.Code != "" {

@@ -18,6 +18,8 @@ import (
 const (
 	// recentChange is how long a change is worth mentioning.
 	recentChange = 24 * time.Hour
+	// maxPods bounds the pods whose history is read.
+	maxPods = 200
 	// fieldRestart is the counter that `peer restart` raises.
 	fieldRestart = "lifecycle.restart"
 )
@@ -55,7 +57,10 @@ func isPerson(author string) bool { return api.Authors{By: []string{"user:*"}}.H
 func lastEdit(scene *lifecycle.Scene, objects []engine.Seen) string {
 	var last change
 	var of engine.Seen
-	for _, s := range objects {
+	for i, s := range objects {
+		if i >= maxPods && s.Kind.Table.HasContainers {
+			continue
+		}
 		if c, ok := lastChange(s); ok && !c.creates && c.at.After(last.at) {
 			last, of = c, s
 		}

@@ -100,8 +100,10 @@ func applies(f finding.Finding, s engine.Seen) bool {
 
 // rooted returns a finding as its own deepest cause.
 func (e *Explainer) rooted(f finding.Finding) finding.Finding {
-	if from, err := e.scene.Parse(f.From); err == nil && f.To == f.Object.String() { // both ends of a connection have the finding
-		f.Root.ID = idOf(e.ownerOf(from), f.Code, f.Check)
+	if f.From != "" && f.To != "" { // both ends of a connection have the finding
+		from, _ := e.scene.Parse(f.From)
+		to, _ := e.scene.Parse(f.To)
+		f.Root.ID = idOf(cmp.Or(e.ownerOf(from), f.Object), f.Code, "to "+e.ownerOf(to).String())
 	}
 	if reason, known := e.scene.Silence(f.Object.Name); known && reason.Object == f.Object && reason.Code == f.Code {
 		f.Root.ID = idOf(f.Object, api.MachineSilent, "")

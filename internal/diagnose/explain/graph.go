@@ -11,9 +11,6 @@ import (
 	"starling.dev/starling/peer/engine"
 )
 
-// maxNodes bounds the objects that are searched for causes, evidence and changes.
-const maxNodes = 200
-
 // edges returns some of the objects on which one depends.
 type edges func(engine.Seen) []api.Key
 

@@ -83,7 +83,7 @@ func blameMajority(e *Explainer, list []Problem) {
 	for _, cause := range e.NoQuorum() {
 		for i, p := range list {
 			if p.Code == api.NoMajority && p.Object != cause.Object {
-				list[i] = Problem{Finding: cause, Affected: []api.Key{p.Object}}
+				list[i] = Problem{Finding: e.rooted(cause), Affected: []api.Key{p.Object}}
 				list[i].Severity = p.Severity
 			}
 		}
@@ -216,6 +216,9 @@ func fold(list []Problem) (folded []Problem) {
 		}
 
 		first := &folded[i]
+		if p.Severity >= finding.Warning && p.Root.ID != first.Root.ID { // no single cause may stand for it
+			first.Root.ID = p.ID()
+		}
 		first.Affected = append(first.Affected, p.Affected...)
 		if !slices.Contains(first.Witnesses, witnessOf(p)) {
 			first.Witnesses = append(first.Witnesses, witnessOf(p))

@@ -20,8 +20,8 @@ const referenceHead = `# Codes of findings
 A finding says that something is wrong although the steps are done, or soon will be; see [why](../guide/why.md).
 Codes are for programs and don't change. An object also inherits the findings of the objects that do its work.
 
-An object has at most 20 harms and 20 remarks, and a machine sends at most 256 findings. A question waits 5 seconds for fresh checks, and
-searches 200 objects. The last edit is one of the last 24 hours. Earlier failures of a step are known from the cluster's last 4,096 results.
+An object has at most 20 harms and 20 remarks, and a machine sends at most 256 findings. A question waits 5 seconds for fresh checks.
+The last edit is one of the last 24 hours. Earlier failures of a step are known from the cluster's last 4,096 results.
 
 | code | declared by | meaning |
 |---|---|---|

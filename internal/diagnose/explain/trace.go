@@ -30,7 +30,7 @@ func (e *Explainer) traced(harm finding.Finding) finding.Finding {
 
 	own := harm.Root.Text
 	harm.Sentence += "; the likely cause: " + cause.Sentence
-	harm.Root = finding.Root{ID: cause.Root.ID, Text: cause.Root.Text + "\n" + own, Effect: harm.Effect}
+	harm.Root = finding.Root{ID: cause.Root.ID, Text: cause.Root.Text + "\n" + own, Effect: harm.Effect, Likely: true}
 	harm.Remedy = cmp.Or(cause.Remedy, harm.Remedy)
 	if !isCertain(cause) {
 		harm.Root.Text += e.quoteFor(harm, workers)
@@ -58,10 +58,10 @@ func isCertain(cause finding.Finding) bool {
 // deepestCause searches some objects and their machines for a finding that explains a symptom. A certain one wins, and otherwise that
 // of the last object. Reports that only members make of a shared object are no cause.
 func (e *Explainer) deepestCause(harm finding.Finding, symptom finding.Symptoms, nodes []engine.Seen) (best finding.Finding, found bool) {
-	nodes = nodes[:min(len(nodes), maxNodes)]
 	machines := e.machinesOf(nodes)
+	path := slices.Concat([]string{harm.Machine}, machines, harm.Unreached)
 	if symptom&finding.Unreachable != 0 {
-		machines = slices.Concat([]string{harm.Machine}, machines, harm.Unreached)
+		machines = path
 	}
 
 	consider := func(f finding.Finding, isDeeper bool) {
@@ -73,6 +73,9 @@ func (e *Explainer) deepestCause(harm finding.Finding, symptom finding.Symptoms,
 
 	for _, s := range nodes {
 		for _, f := range e.own(s) {
+			if f.Explains&symptom == 0 {
+				continue
+			}
 			if whole, ok := e.continued(f); ok {
 				consider(whole, e.ownerOf(f.Object) != e.ownerOf(best.Object))
 			}
@@ -80,7 +83,9 @@ func (e *Explainer) deepestCause(harm finding.Finding, symptom finding.Symptoms,
 	}
 	for _, machine := range machines {
 		for _, f := range e.observed[machineKey(machine)] {
-			consider(e.rooted(f), isCertain(f) && !best.ServerDown) // a machine has many pods, so its load says less than a pod's own state
+			if f.OtherEnd == "" || (slices.Contains(path, f.OtherEnd) && slices.Contains(path, f.Machine)) {
+				consider(e.rooted(f), false) // a machine has many pods, so its state says less than a pod's own
+			}
 		}
 	}
 	return best, found

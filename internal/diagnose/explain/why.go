@@ -34,7 +34,6 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 
 	e.scene.Asked = true
 	nodes := e.graphOf(key)
-	nodes = nodes[:min(len(nodes), maxNodes)]
 	harms := e.Findings(key)
 	a := Answer{
 		Verdict: s.Eval.Verdict, Chain: e.chainOf(s), LastEdit: lastEdit(e.scene, nodes),

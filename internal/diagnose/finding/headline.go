@@ -31,6 +31,8 @@ type Root struct {
 	Text string
 	// Effect says in a few words what follows for the finding's object. It may be "".
 	Effect string
+	// Likely says that the cause only fits the symptom. Otherwise the object needs it by its spec, or it is the finding itself.
+	Likely bool
 }
 
 // maxHeadline is the length from which a headline continues in the detail.

@@ -12,7 +12,7 @@ const maxProblems = 200
 
 // Overview summarizes the cluster, as far as an examination has got.
 func Overview(c *peer.Core, x *explain.Examination) *apiv1.OverviewResponse {
-	problems := Problems(c, explain.Problems(x.Explainer, x.Seen))
+	problems := withEffects(Problems(c, explain.Problems(x.Explainer, x.Seen)))
 	shown := min(len(problems), maxProblems)
 	out := &apiv1.OverviewResponse{
 		View: sources.View(c), Objects: summaries(x.Explainer, x.Seen), MoreProblems: uint32(len(problems) - shown), Partial: !x.Done(),

@@ -1,12 +1,15 @@
 package present
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/diagnose/alerting"
 	"starling.dev/starling/internal/diagnose/explain"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 )
 
@@ -26,8 +29,35 @@ func Problems(c *peer.Core, list []explain.Problem) (out []*apiv1.Problem) {
 			for _, effect := range group.Effects[:min(len(group.Effects), maxProblems)] {
 				lead.Effects = append(lead.Effects, convert(effect))
 			}
+			lead.Effects = append(lead.Effects, waiting(c, group.Problem, quiet)...)
 			out = append(out, lead)
 		}
 	}
 	return out
+}
+
+// waiting returns an effect without an ID for each object that waits for a machine.
+func waiting(c *peer.Core, p explain.Problem, silenced bool) (effects []*apiv1.Problem) {
+	if !c.Catalog().Table(p.Object.Kind).IsMachine {
+		return nil
+	}
+	for _, key := range p.Affected[:min(len(p.Affected), maxProblems)] {
+		f := &apiv1.Finding{Object: wire.KeyTo(key), Code: p.Code, Severity: p.Severity.String(), CauseId: p.CauseID()}
+		effects = append(effects, &apiv1.Problem{Finding: f, Silenced: silenced})
+	}
+	return effects
+}
+
+// withEffects returns the causes and also their effects, the worst first, for clients that look for the problem of one object.
+func withEffects(causes []*apiv1.Problem) []*apiv1.Problem {
+	all := slices.Clone(causes)
+	for _, p := range causes {
+		all = append(all, p.GetEffects()...)
+	}
+
+	all = slices.DeleteFunc(all, func(p *apiv1.Problem) bool { return p.GetId() == "" })
+	slices.SortStableFunc(all, func(a, b *apiv1.Problem) int {
+		return cmp.Compare(finding.ParseSeverity(b.GetFinding().GetSeverity()), finding.ParseSeverity(a.GetFinding().GetSeverity()))
+	})
+	return all
 }

@@ -5,16 +5,21 @@ import (
 	"time"
 )
 
+// lateEffect is how long after its alert a cause stands for new problems that are only likely its effects. A fault that has been
+// there for days must not hide a new outage.
+const lateEffect = 10 * time.Minute
+
 // isCovered reports whether a problem needs no message, because an entry that is as severe tells of its cause, or of another effect of
 // that. A cause is never covered by its effects: the link between them may be wrong.
-func isCovered(p Problem, entries []Entry, shown map[string]Problem) bool {
+func (t *Tracker) isCovered(r Rules, p Problem, entries []Entry, shown map[string]Problem) bool {
 	if p.Cause == "" || p.Cause == p.ID {
 		return false
 	}
 
 	return slices.ContainsFunc(entries, func(e Entry) bool {
 		isRelated := e.ID == p.Cause || (shown[e.ID].Cause == p.Cause && !shown[e.ID].Silenced)
-		return isRelated && e.Ended == 0 && !e.Silenced && e.Severity >= p.Severity
+		inTime := !p.Likely || t.watched[p.ID].covered || t.looked.Sub(e.Began()) < r.For+lateEffect
+		return isRelated && inTime && e.Ended == 0 && !e.Silenced && e.Severity >= p.Severity
 	})
 }
 

@@ -21,6 +21,8 @@ type Problem struct {
 	Severity finding.Severity
 	// Cause is the ID of its deepest cause, which may be its own, or "". Problems with one cause get one entry.
 	Cause string
+	// Likely says that the problem may have another cause.
+	Likely bool
 	// Witnesses lists the machines that observe the problem. It has "" or is empty if that follows from the replicated state.
 	Witnesses []string
 	// Hearsay says that only untrusted machines claim the problem, and that the object is not theirs. They are the witnesses.
@@ -81,6 +83,8 @@ type watch struct {
 	entered bool
 	// confirmed says that a later look than the first has shown the problem, or that the ledger has a wait for it.
 	confirmed bool
+	// covered says that the entry of another problem with the same cause has stood for this one.
+	covered bool
 	// silenced says that a silence covered the problem's entry in the last look.
 	silenced bool
 	// seen says that the last look showed the problem, and absent that it certainly did not.
@@ -119,8 +123,8 @@ func (t *Tracker) Observe(r Rules, entries []Entry, look Look) (after []Entry, o
 	for _, p := range pending {
 		lasted := max(t.watched[p.ID].lasted, waits[p.ID])
 		switch {
-		case isCovered(p, after, shown):
-			delete(t.watched, p.ID) // if it outlasts its cause, its wait begins then
+		case t.isCovered(r, p, after, shown):
+			t.watched[p.ID] = &watch{began: look.At, covered: true} // if it outlasts its cause, its wait begins then
 		case crowded(after, p):
 		case !hasRoom(after, p):
 			if !p.Silenced {

@@ -66,7 +66,8 @@ for (const [intended, tone] of [[true, "idle"], [false, "critical"]]) {
 test("the first page has one problem for a cause, and folds a silenced one", async (t) => {
   const [object, site, job] = ["Deployment", "Site", "Job"].map((kind) => item(kind));
   const problem = (of, more) => ({ id: of.key.kind, finding: finding(of, "critical"), affected: 0, ...more });
-  const { page } = await show(t, object, { problems: [problem(object, { effects: [problem(site)] }), problem(job, { silenced: true })] });
+  const problems = [problem(object, { effects: [problem(site)] }), problem(site), problem(job, { silenced: true })];
+  const { page } = await show(t, object, { problems });
   await page.goto("http://localhost/#/");
 
   await page.getByText("1 silenced problem").waitFor();

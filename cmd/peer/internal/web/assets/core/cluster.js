@@ -22,8 +22,10 @@ function index(overview) {
 
   /** @param {Problem} p */
   const isOld = ({ finding }) => events.includes(finding.code) && Number(finding.sinceMs) > 0 && now - Number(finding.sinceMs) > dayMs;
-  const troubles = overview.problems.filter((p) => p.finding.severity !== "notice" && !p.silenced && !withEffects(p).every(isOld));
-  const all = overview.problems.flatMap(withEffects);
+  const effects = new Set(overview.problems.flatMap((p) => p.effects ?? []).map((p) => p.id));
+  const causes = overview.problems.filter((p) => !effects.has(p.id));
+  const troubles = causes.filter((p) => p.finding.severity !== "notice" && !p.silenced && !withEffects(p).every(isOld));
+  const all = causes.flatMap(withEffects);
   const old = new Set(all.filter(isOld).map((p) => keyText(p.finding.object)));
   const intended = new Set(all.filter((p) => p.intended).map((p) => keyText(p.finding.object)));
   const silenced = new Set(all.filter((p) => p.silenced && p.finding.severity !== "notice").map((p) => keyText(p.finding.object)));
@@ -35,8 +37,8 @@ function index(overview) {
     now,
     /** The problems that need a person, and the others. */
     troubles,
-    remarks: overview.problems.filter((p) => !troubles.includes(p) && !p.silenced),
-    silenced: overview.problems.filter((p) => p.silenced),
+    remarks: causes.filter((p) => !troubles.includes(p) && !p.silenced),
+    silenced: causes.filter((p) => p.silenced),
 
     /** @param {Key} key */
     find: (key) => byKey.get(keyText(key)),

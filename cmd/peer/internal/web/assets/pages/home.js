@@ -73,8 +73,7 @@ export function Home() {
   const { troubles, moreProblems } = cluster;
   const apps = rowsOf(cluster, lists[0]).filter((s) => s.object.key.name);
 
-  const last = cluster.problems.at(-1);
-  const unlisted = last?.silenced || last?.finding.severity === "notice" ? 0 : moreProblems; // they may be worse than notices
+  const unlisted = cluster.problems.at(-1)?.finding.severity === "notice" ? 0 : moreProblems; // they may be worse than notices
   const tone = troubles.length > 0 ? toneOfFinding(troubles[0].finding) : "warning";
   let verdict = html`<${Badge} tone="good">No problems<//>`;
   if (cluster.partial) verdict = html`<${Badge} tone="busy">Checking…<//>`;
