@@ -154,7 +154,6 @@ func afterEarlierAttempts(s *lifecycle.Scene, o *lifecycle.Object, f finding.Fin
 	code, message := s.LastFailure(o.Key, "container")
 	if code == api.LivenessFailed || code == api.ContainerExited {
 		f.Sentence, f.Remedy = f.Sentence+"; an earlier attempt has failed: "+message, afterCrash(o, code)
-		f = withHidingMount(o, message, f)
 	}
 	return f
 }

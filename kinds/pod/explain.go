@@ -68,7 +68,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Sentence = fmt.Sprintf("%s: %s", o.Key, step.Message)
 		f.Remedy = finding.Run("%s shows its output, and `peer restart "+o.Key.String()+"` runs it again.",
 			fmt.Sprintf("peer logs %s -c %s", o.Key, name))
-		return withHidingMount(o, step.Message, f)
+		return f
 	}
 	return causeByCode(s, o, step, f)
 }
@@ -86,7 +86,6 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 		f.Remedy = allowMachines(s.Cluster, o)
 	case api.ContainerExited, api.LivenessFailed:
 		f.Remedy = afterCrash(o, step.Code)
-		f = withHidingMount(o, step.Message, f)
 	case api.OutOfMemory:
 		f.Remedy.Text += memoryLimits(o.Fields)
 	case api.StepFailed:
@@ -96,7 +95,6 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 		f.Remedy = finding.Run("If the message names a user, a program or a path, correct it in the image, or in the spec with %s. "+
 			"A mounted script must be listed in the mount's executable. Otherwise run `peer doctor` on the pod's machine.",
 			"peer edit "+Owner(o))
-		f = withHidingMount(o, step.Message, f)
 	case api.ReadinessFailed:
 		f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
 	case api.VolumesElsewhere:

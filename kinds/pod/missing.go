@@ -12,48 +12,7 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// This file explains files, values and volumes that a pod needs, and that are not there.
-
-// missingFile has the words with which runtimes, shells and interpreters report a missing file, in lower case.
-var missingFile = []string{"no such file", "cannot find module", "unable to access jarfile"}
-
-// withHidingMount completes the finding of a container that has failed, if its message names a missing file below a mount.
-func withHidingMount(o *lifecycle.Object, message string, f finding.Finding) finding.Finding {
-	for line := range strings.Lines(message) {
-		if m, ok := mountAbove(o, missingFilesIn(o, line)); ok {
-			f.Remedy.Text = fmt.Sprintf("If the image has the missing file, %s may hide it. %s", m.Field, f.Remedy.Text)
-			break
-		}
-	}
-	return f
-}
-
-// missingFilesIn returns the possible paths of a file that a line reports as missing. "not found" counts only right after a path,
-// since a shell also says it of commands.
-func missingFilesIn(o *lifecycle.Object, line string) []string {
-	if strings.Contains(line, "executable file not found in $PATH") && len(o.Fields.Keys("spec.containers")) == 1 {
-		return []string{"/usr/local/bin/*", "/usr/local/sbin/*", "/usr/bin/*", "/usr/sbin/*", "/bin/*", "/sbin/*"}
-	}
-
-	file, lower := finding.FileIn(line), strings.ToLower(line)
-	contains := func(words string) bool { return strings.Contains(lower, words) }
-	if strings.Contains(line, file+": not found") || slices.ContainsFunc(missingFile, contains) {
-		return []string{file}
-	}
-	return nil
-}
-
-// mountAbove returns a mount of a pod's containers that is above one of some files.
-func mountAbove(o *lifecycle.Object, files []string) (m Mount, ok bool) {
-	for _, file := range files {
-		for _, container := range o.Fields.Keys("spec.containers") {
-			if m, ok := SetupOf(o, container).MountOf(file); ok && m.Path != file {
-				return m, true
-			}
-		}
-	}
-	return Mount{}, false
-}
+// This file explains values and volumes that a pod needs, and that are not there.
 
 // withPresentValues completes the finding of a pod that uses a value which its config or secret lacks.
 func withPresentValues(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) finding.Finding {

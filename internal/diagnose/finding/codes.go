@@ -18,15 +18,6 @@ const (
 	VotersInOneZone   = "VotersInOneZone"
 )
 
-// FigureOtherEnd is a figure of a machine's finding about a path: the machine at its other end, which has the problem too.
-const FigureOtherEnd = "otherEnd"
-
-// FigureUnreached is a figure of a finding about connections that get no answer: the machines that they go to, separated by spaces.
-const FigureUnreached = "unreached"
-
-// FigureCheck is the figure of a [MachineCheck] that names the check.
-const FigureCheck = "check"
-
 // Reported is the [Details.Check] that a survey for alerts gives to the observations of members about a shared object. It ends their ID.
 const Reported = "reported"
 

@@ -88,3 +88,6 @@ func (f credentialForm) mask(text string) string {
 	}
 	return masked.String() + text[copied:]
 }
+
+// MayShowCredential reports whether a text may have a password or a token. The masks know only the cluster's secrets.
+func MayShowCredential(text string) bool { return secretname.MayOccurIn(text) }

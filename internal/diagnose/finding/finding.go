@@ -127,65 +127,10 @@ func Worst(list []Finding) (worst Severity) {
 	return worst
 }
 
-// The figures that link an error in a program's output to the finding that gives its reason.
-const (
-	// FigureCause is the kind of an error that a program reports, such as "refused".
-	FigureCause = "cause"
-	// FigureExplains lists the kinds of errors that a finding leads to, separated by commas.
-	FigureExplains = "explains"
-)
-
-// FigureEvidence marks an observation that need not be a problem. Kinds derive findings from it. No answer shows it, except that
-// `why` shows one whose value is [ForWhy].
-const (
-	FigureEvidence = "evidence"
-	ForWhy         = "why"
-)
-
 // Hint returns a notice that only `why` shows. It suits a setting that is valid, and may not have the intended effect.
 func Hint(code, sentence string, remedy Remedy) Finding {
-	return Finding{Code: code, Severity: Notice, Layer: Evidence, Figures: map[string]string{}, Sentence: sentence, Remedy: remedy}
+	return Finding{Code: code, Severity: Notice, Layer: Evidence, Sentence: sentence, Remedy: remedy}
 }
-
-// FigureVague marks a finding whose remedy only says where to look. That remedy is dropped if a warning has a precise one.
-const FigureVague = "vague"
-
-// FigureBehind is a figure of a vague finding: the names of the objects that do the failing work, separated by spaces. Without it, the
-// cause may lie with any object that works for the finding's object.
-const FigureBehind = "behind"
-
-// FigureInvolved marks a client's finding about a server that is down or has lost data, or if the client has errors or awaits an answer.
-// `why` then shows the server's edits and hints.
-const FigureInvolved = "involved"
-
-// FigureOngoing marks an error in a container's output that has outlasted its start, and goes on.
-const FigureOngoing = "ongoing"
-
-// FigureFailure marks a single quoted line that tells of a failure, and is more than a warning.
-const FigureFailure = "failure"
-
-// FigureDoubt marks a notice that may mean that its object does not serve. `why` then doesn't call that just ready.
-const FigureDoubt = "doubt"
-
-// FigureAside is "true" for a finding that is the cause of no other one. It follows those that are equally bad.
-const FigureAside = "aside"
-
-// FigureAdvice is "true" for a finding that names no problem. It does not count for the exit code of `doctor`, and `why` may leave it out.
-const FigureAdvice = "advice"
-
-// The values of [FigureExplains].
-const (
-	ExplainsLookups     = "name"
-	ExplainsCrowding    = "connections" // a server has too many
-	ExplainsWaits       = "wait"        // a server owes an answer
-	ExplainsSpace       = "space"
-	ExplainsHangs       = "timeout,abandoned,unreachable" // also those of a site's requests
-	ExplainsWorkers     = "worker"                        // a program kills its workers at a timeout
-	ExplainsSettings    = "name,credentials,certificate,roots,protocol,address," + ExplainsConnections
-	ExplainsUnanswered  = "unanswered" // not even the first packet of a connection gets an answer
-	ExplainsTimeouts    = "timeout"
-	ExplainsConnections = "refused,unreachable,timeout,permission" // the kernel reports a prohibited packet as "permission denied"
-)
 
 // Rank sorts the worst findings first, and among equally bad ones the harms, the causes, and then the quotes. Otherwise it keeps the
 // order. Of findings that would print the same, as when several machines observe one thing, only the first stays.

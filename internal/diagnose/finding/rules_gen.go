@@ -48,7 +48,7 @@ var ruleDocs = []ruleDoc{
 	{"Pod", Doc{"VolumeEmptied", "In the last hour, a volume lost the data directory of PostgreSQL, MySQL or MongoDB. That is a warning if the server had " + "run for 5 minutes, or has crashed. Otherwise only `why` shows it."}},
 	{"Volume", Doc{"VolumeAlmostFull", "The data takes 90 % of the volume's size, or less for a volume below 500Mi."}},
 	{"Pod", Doc{"InodesExhausted", "The file system of a volume that a container writes to has used 95 % of its inodes."}},
-	{"Pod", Doc{"DatabaseShared", "Several pods of a deployment can write to one data directory of PostgreSQL, MySQL or MongoDB. A cause of failures."}},
+	{"Pod", Doc{"DatabaseShared", "Several pods of a deployment can write to one data directory of PostgreSQL, MySQL or MongoDB. It is a warning."}},
 	{"Pod", Doc{"ShareDown", "The server of a mounted NFS or SMB share has not answered for 5 seconds, or refuses the mount now."}},
 	{"Pod", Doc{"VolumeUnused", "A volume is empty, while its container has written 4Mi outside of its mounts. Only `why` shows that."}},
 	{"Pod", Doc{"VolumeNotWritable", "Owners and modes keep a container's user from writing to a volume, or to half of the files at its top. A cause of " + "failures if it can write to none, and is the only writer."}},

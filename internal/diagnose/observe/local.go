@@ -58,6 +58,11 @@ func (r result) lifetime(c Check) time.Duration {
 	return c.Every
 }
 
+// remarkLifetime is how long the causes and the evidence of a rare check count. Later, they could be blamed for another harm.
+const remarkLifetime = 2 * time.Minute
+
+func isRemark(f *apiv1.Finding) bool { return Decode(f).Layer != finding.Harm }
+
 func newLocal(checks []Check) *local {
 	return &local{checks: checks, running: make(chan struct{}, 1), results: make([]result, len(checks))}
 }
@@ -77,6 +82,9 @@ func (l *local) look(ctx context.Context, self string, now func() time.Time, fre
 		age := asked.Sub(last.at)
 		probes := c.Probe != nil && fresh != nil && fresh.about.Name != ""
 		if !probes && !last.at.IsZero() && (age < 0 || (fresh == nil && age < last.lifetime(c))) {
+			if age > remarkLifetime {
+				l.store(i, result{last.at, slices.DeleteFunc(slices.Clone(last.found), isRemark)})
+			}
 			continue
 		}
 

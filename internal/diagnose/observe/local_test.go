@@ -71,3 +71,18 @@ func TestOnlyWhyProbesAndNamesItsObject(t *testing.T) {
 		t.Errorf("probed %v: %v", probed, err)
 	}
 }
+
+func TestTheCausesOfARareCheckExpire(t *testing.T) {
+	l := newLocal([]Check{NewCheck("the load", time.Hour, func(context.Context) ([]finding.Finding, error) {
+		return []finding.Finding{{Severity: finding.Notice, Layer: finding.Cause}, {Severity: finding.Notice}}, nil
+	})})
+
+	now := time.Unix(1e9, 0)
+	for _, want := range []int{2, 2, 1} {
+		l.look(t.Context(), "m1", func() time.Time { return now }, nil)
+		if found, _ := l.current(); len(found) != want {
+			t.Errorf("got %v, want %d findings", found, want)
+		}
+		now = now.Add(90 * time.Second)
+	}
+}

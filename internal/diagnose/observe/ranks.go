@@ -34,6 +34,7 @@ func attributed(f *apiv1.Finding) finding.Finding {
 	if !isOwn || f.GetWhat() != out.Object.String() {
 		out.Sentence = fmt.Sprintf("%s reports: %s", f.GetMachine(), out.Sentence)
 	}
+	out.Effect = f.GetMachine() + " reports a problem of " + out.Object.String() // its own words would follow those of another machine
 	return out
 }
 

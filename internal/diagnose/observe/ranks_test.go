@@ -26,7 +26,7 @@ func TestAMemberIsBelievedOnlyAboutItsOwnWork(t *testing.T) {
 	self := &apiv1.Key{Kind: "Machine", Name: "m2"}
 	report := &apiv1.Observations{TimeMs: c.now.UnixMilli(), Findings: []*apiv1.Finding{
 		{Object: key("Pod", "own"), What: "pod/own", Rule: "it is\x1b[2J\nslow\u202e", Figures: map[string]string{"a\x1b": "", "b": "\r"}},
-		{Object: self, What: "disk on m1: full; disk", Rule: "fine", Figures: map[string]string{finding.FigureOtherEnd: "m1"}},
+		{Object: self, What: "disk on m1: full; disk", Rule: "fine", Figures: map[string]string{"otherEnd": "m1"}},
 		{Object: key("Service", "db"), What: "service/db", Rule: "closed", Severity: "critical", Figures: map[string]string{"pod": "pod/own"}},
 
 		{Object: key("Service", "m3"), Code: finding.PathBroken},
@@ -43,7 +43,7 @@ func TestAMemberIsBelievedOnlyAboutItsOwnWork(t *testing.T) {
 	for _, f := range m1.Credible(m1.All("m1"), func(key api.Key) string { return map[string]string{"own": "m2", "other": "m1"}[key.Name] }) {
 		got = append(got, f.Sentence)
 		for name, value := range f.Figures {
-			if name == finding.FigureOtherEnd || strings.ContainsAny(name+value, "\x1b\r") {
+			if name == "otherEnd" || strings.ContainsAny(name+value, "\x1b\r") {
 				t.Errorf("%s has the figure %q: %q", f.Object, name, value)
 			}
 		}

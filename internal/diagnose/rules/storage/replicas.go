@@ -11,7 +11,7 @@ import (
 
 var databaseShared = rules.Rule[Volume]{
 	Kind: "Pod", Code: pod.DatabaseShared,
-	Means: "Several pods of a deployment can write to one data directory of PostgreSQL, MySQL or MongoDB. A cause of failures.",
+	Means: "Several pods of a deployment can write to one data directory of PostgreSQL, MySQL or MongoDB. It is a warning.",
 	Judge: func(v Volume) []finding.Finding {
 		if v.Databases != 1 { // several may be one for each pod
 			return nil
@@ -23,7 +23,7 @@ var databaseShared = rules.Rule[Volume]{
 			}
 			if !m.Batch && slices.ContainsFunc(v.Mounts, isReplica) {
 				return m.Of.Report(finding.Finding{
-					Layer: finding.Cause, Explains: finding.Failing, Figures: map[string]string{"volume": v.Key.String()},
+					Severity: finding.Warning, Explains: finding.Failing, Figures: map[string]string{"volume": v.Key.String()},
 					Sentence: fmt.Sprintf("shares the database in %s with another replica; two servers on the same files corrupt them", v.Key),
 					Remedy:   finding.Run("If they are its servers, run %s at once, and check the data.", "peer scale "+m.Of.Owner+" 1"),
 				})

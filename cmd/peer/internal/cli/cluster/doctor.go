@@ -58,7 +58,11 @@ func DoctorCommand(c *command.Parts) *cobra.Command {
 	return cmd
 }
 
-func isProblem(f *apiv1.Finding) bool { return f.GetFigures()[finding.FigureAdvice] != "true" }
+func isProblem(f *apiv1.Finding) bool {
+	typed := finding.Finding{Figures: f.GetFigures()}
+	typed.DecodeFigures()
+	return !typed.Advice
+}
 
 // examine returns the findings of the peer, or those about this machine if no peer runs here.
 func examine(ctx context.Context, c *command.Parts) (*apiv1.DoctorResponse, error) {
