@@ -81,7 +81,7 @@ function Remedy({ command }) {
 function Effects({ object, effects }) {
   const others = new Map(effects.map(({ finding }) => [keyText(finding.object), finding.object]));
   others.delete(keyText(object));
-  return others.size > 0 && html`<p class="muted">
+  return others.size > 0 && html`<p class="muted effects">
     Also affected: ${[...others].map(([text, key], i) => html`${i > 0 && ", "}<${Link} to=${key}>${text}<//>`)}
   </p>`;
 }
