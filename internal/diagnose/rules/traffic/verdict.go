@@ -66,7 +66,7 @@ func (r Route) counts(p Pod, o traffic.Outcome) bool {
 
 	stalled, front := isStalled(p.Served.Last, o.Last), r.isFrontPage(o)
 	switch {
-	case o.Result.IsOfConnection(), stalled && (front || p.failingPages() >= manyPages):
+	case o.Result.IsOfConnection(), stalled && (front || p.failingPages(o.Result) >= manyPages):
 		return true
 	case o.Result == traffic.Abandoned: // as with a long poll
 		return false
@@ -84,11 +84,11 @@ func (r Route) isFrontPage(o traffic.Outcome) bool {
 	return o.Request == "GET /" || strings.TrimSuffix(o.Request, "/") == "GET "+strings.TrimSuffix(r.Path, "/")
 }
 
-// failingPages counts the different paths that have failed since the pod's last success.
-func (p Pod) failingPages() int {
+// failingPages counts the different paths that have failed in one way since the pod's last success.
+func (p Pod) failingPages(result traffic.Result) int {
 	paths := map[string]bool{}
 	for _, o := range p.Outcomes {
-		if _, path, _ := strings.Cut(o.Request, " "); o.Result.IsFailure() && o.Streak > 0 {
+		if _, path, _ := strings.Cut(o.Request, " "); o.Result == result && o.Streak > 0 {
 			paths[path] = true
 		}
 	}
