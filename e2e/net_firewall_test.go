@@ -87,12 +87,13 @@ func TestHostFirewallIsNamed(t *testing.T) {
 	}
 }
 
-// A program that accepts no IPv6 from outside its pod looks ready, but can't be reached. `peer why` says so.
+// A program that accepts no IPv6 from outside its pod looks ready, but can't be reached. `peer why` says so, and does not warn
+// while nothing calls the port.
 func TestUnheardProgramIsNamed(t *testing.T) {
 	c := need(t)
 	c.remove(t, "pod/unheard")
 	image := helloImage + "\n      ports: {http: 8080}"
 	c.apply(t, 1, "alice", podSpec{name: "unheard", image: image, args: `[--listen, "127.0.0.1:8080"]`}.String())
 	c.awaitReady(t, 1, "unheard")
-	c.awaitText(t, 2, "pod/unheard", whyOnly(`^critical: pod/unheard: port http \(8080\) listens on 127\.0\.0\.1 only`))
+	c.awaitText(t, 2, "pod/unheard", whyOnly(`^converged: .*also: pod/unheard: port http \(8080\) listens on 127\.0\.0\.1 only`))
 }

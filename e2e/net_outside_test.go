@@ -39,9 +39,9 @@ func TestAllowLimitsConnectionsToTheOutside(t *testing.T) {
 	c.awaitFetch(t, "masked", translated.url(t), "hello from translated")
 	until(t, "names resolve", func() bool { return translated.resolve(t, c.nameserver(t, translated), onlyName+" AAAA") == onlyIPv4As })
 	for _, name := range []string{"masked", "translated"} {
-		sentence := whyOnly(fmt.Sprintf("TCP port %d of %s are refused: .* limited by allow/nothing", server.tcp, onlyIPv4))
+		sentence := whyOnly(fmt.Sprintf("TCP port %d of %s are refused by the limits of allow/nothing", server.tcp, onlyIPv4))
 		until(t, "why names the refusal of "+name, func() bool {
-			return all(syscall.ECONNREFUSED) && sentence.MatchString(c.ask(t, 1, "", "why", "pod/"+name).out)
+			return all(syscall.ECONNREFUSED) && sentence.MatchString(c.ask(t, 1, "", "why", "pod/"+name, "-o", "json").out)
 		})
 	}
 

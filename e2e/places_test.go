@@ -230,5 +230,5 @@ func TestClusterCallsNewcomerThatCanDialNobody(t *testing.T) {
 	c.apply(t, 1, "alice", podSpec{name: "far", args: serve, require: "node.hostname: m3"}.String())
 	c.awaitReady(t, 1, "far")
 	until(t, "the newcomer reads the logs of another machine", func() bool { return strings.Contains(g.ask(t, "logs", "far").out, "hello") })
-	c.awaitSaid(t, 1, "so it asks to be called back", "why", "machine/"+g.name)
+	c.awaitSaid(t, 1, "so it asks to be called back", "why", "--details", "machine/"+g.name)
 }

@@ -115,7 +115,7 @@ func (s *Scene) Fresh(f finding.Finding) bool { return s.Now.Sub(f.Observed) < t
 // Silence returns the finding that says why a machine is silent, if there is one.
 func (s *Scene) Silence(machine string) (finding.Finding, bool) {
 	for _, f := range s.Observed(api.Key{Kind: "Machine", Name: machine}) {
-		if slices.Contains([]string{finding.PeerDead, finding.PeerMute, finding.PeerStopped, finding.PathBroken}, f.Code) {
+		if slices.Contains([]string{finding.PeerDead, finding.PeerMute, finding.PeerStopped, finding.PathBroken, api.DiskFailed}, f.Code) {
 			return f, true
 		}
 	}

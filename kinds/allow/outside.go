@@ -137,7 +137,7 @@ func (r OutsideRefusal) Finding() finding.Finding {
 		Figures: map[string]string{
 			"address": r.To.String(), "protocol": r.Port.Protocol, "port": strconv.Itoa(int(r.Port.Port)),
 		},
-		Sentence: fmt.Sprintf("its connections to %s port %d of %s are refused: its connections to the outside are limited by %s",
+		Sentence: fmt.Sprintf("its connections to %s port %d of %s are refused by the limits of %s",
 			strings.ToUpper(r.Port.Protocol), r.Port.Port, r.To, firstKeys(keys)),
 		Remedy: finding.Advise("If it should connect, add or correct an Allow in namespace %s, with to: {outside: [%q]} and %s port %d.",
 			r.From.Namespace, r.To, r.Port.Protocol, r.Port.Port),

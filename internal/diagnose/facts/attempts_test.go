@@ -85,7 +85,7 @@ func TestWordsForRefusedConnectionsToTheOutside(t *testing.T) {
 		{From: client, To: netip.MustParseAddr("2001:db8::7"), Port: https, Outside: true},
 		{From: client, To: other, Port: https}, // a limit is never the cause of this one
 	}
-	const cause = " are refused: its connections to the outside are limited by allow/a/out"
+	const cause = " are refused by the limits of allow/a/out"
 	const ipv4, ipv6 = "warning: its connections to TCP port 443 of 192.0.2.7", "notice: its connections to TCP port 443 of 2001:db8::7"
 
 	for permitted, want := range map[string][]string{"198.51.100.0/24": {ipv4 + cause, ipv6 + cause}, "192.0.2.0/24": {ipv6 + cause}} {
