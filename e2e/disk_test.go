@@ -29,7 +29,7 @@ func withDisks(t *testing.T, size int64) (c *cluster, dir string) {
 	return c, dir
 }
 
-var reportedLoss = regexp.MustCompile(`to the copy of (\S+); up to (\d+) seconds`)
+var reportedLoss = regexp.MustCompile(`to the copy of ([^\s;]+);?\s+up to (\d+) seconds`)
 
 // lostAtMostAsReported checks that the missing rows above a number were all acknowledged in the time that why reports as lost.
 func (w *writer) lostAtMostAsReported(t *testing.T, above int64, why string) {
