@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/internal/diagnose/alerting"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/facts"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/kinds/machine"
 	"starling.dev/starling/peer"
@@ -64,7 +65,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 		Sleep:    d.sleeper.Check(),
 		Advice:   d.advisor.Findings,
 		Shipping: d.shipper.Findings,
-		Metrics:  func(ctx context.Context) ([]*apiv1.Finding, error) { return d.metrics.Findings(ctx) }, // the port is built later
+		Metrics:  func(ctx context.Context) ([]finding.Finding, error) { return d.metrics.Findings(ctx) }, // the port is built later
 	}
 }
 

@@ -45,7 +45,7 @@ func TestEachBrokenPromiseIsOneAlertAndOneEnd(t *testing.T) {
 	}
 	// An alert's pause doubles with each message, so the late problems have their own. The checks of machines depend on the computer.
 	c.apply(t, 1, "alice", alertSpec("default", "early", "except: [CopyStale, TokenEnding, MachineCheck]")+
-		alertSpec("default", "late", "only: [CopyStale, TokenEnding]"))
+		alertSpec("default", "late", "only: [CopyStale, TokenEnding], severity: notice")) // the end of a short token is a notice
 
 	for _, p := range promises {
 		p.harm()

@@ -29,6 +29,7 @@ func TestWhyNamesKillsAndThePodOnAPort(t *testing.T) {
 	for _, object := range []string{"job/run", "job/init", "pod/once", "pod/init", "pod/sidecar"} {
 		c.awaitSaid(t, 1, "container greedy was killed: it used more memory than its limit", "why", object)
 	}
+	c.awaitSaid(t, 1, "resources.memory", "why", "pod/once")
 
 	c.awaitSaid(t, 1, "18082", "logs", "pod/holder")
 	c.apply(t, 1, "alice", hostPod("second", 18082, ""))

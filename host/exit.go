@@ -16,17 +16,10 @@ type Exit struct {
 	OverDisk bool
 	// Unleased is true if the guard killed the container because the pod's lease had ended.
 	Unleased bool
-	// Worked is true if [Worked] holds for this run.
+	// Worked is true if it has exited with 0 after real work, which is no failure.
 	Worked bool
-	At     time.Time
+	// Started and At are the start and the end of its run. Started is zero if it is unknown.
+	Started, At time.Time
 	// LastLines are the last lines of its output, at most 20.
 	LastLines []string
-}
-
-// minWork is how long a run must last to count as work. A server that moves to the background exits sooner.
-const minWork = 5 * time.Second
-
-// Worked reports whether a run of a container has ended with 0 after real work. Its restart is no failure, and is not counted.
-func Worked(code uint32, started, ended time.Time) bool {
-	return code == 0 && !started.IsZero() && ended.Sub(started) >= minWork
 }

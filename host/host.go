@@ -86,6 +86,8 @@ type PodSandbox struct {
 	Access string
 	// Awaits reports whether a sidecar keeps the containers after it from starting. Optional.
 	Awaits func(ContainerStatus) bool
+	// Worked reports whether a container has exited after its work, so that its restart is not counted. Optional.
+	Worked func(Exit) bool
 }
 
 // APIDir is the directory in which the containers of a pod with access find their socket.
@@ -165,6 +167,8 @@ type ContainerStatus struct {
 	Digest    string
 	StartedAt time.Time
 	Restarts  uint32
+	// Recycled is true if this call of Ensure has started it again after its work; see [PodSandbox.Worked].
+	Recycled bool
 	// Exited is true if the container has exited and must not be started again.
 	Exited   bool
 	ExitCode uint32

@@ -98,7 +98,7 @@ func compact(statuses []*host.ContainerStatus) []host.ContainerStatus {
 func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, have []record) (*host.ContainerStatus, error) {
 	var err error
 	pod.Stop.Last = spec.Role == host.RoleSidecar
-	d := decide(specHash(pod, spec), spec.Restart, have)
+	d := decide(specHash(pod, spec), spec.Restart, have).excusing(pod.Worked)
 	next := d.keep
 	if next == nil {
 		next, err = c.create(ctx, pod, spec, c.nextGeneration(pod.ID, spec.Name, have), d.restarts)
@@ -108,7 +108,11 @@ func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec ho
 		d.start = true
 	}
 	if d.start {
-		return c.switchTo(ctx, *next, d.retire)
+		status, err := c.switchTo(ctx, *next, d.retire)
+		if status != nil {
+			status.Recycled = d.recycled
+		}
+		return status, err
 	}
 	if err := c.retire(ctx, d.retire); err != nil {
 		return nil, err

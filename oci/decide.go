@@ -22,6 +22,9 @@ type decision struct {
 	exited *exitLabel
 	// restarts is the restart count for a new generation.
 	restarts uint32
+	// follows is the exit that makes a new generation necessary, or nil. recycled means that it came after the container's work.
+	follows  *host.Exit
+	recycled bool
 	// retire lists the generations to stop and remove, newest first. They stop only once
 	// the successor is ready to start.
 	retire []record
@@ -66,13 +69,18 @@ func judge(r record, restart string) decision {
 	if exit == nil {
 		exit = &exitLabel{Code: lostCode, Lost: true, At: r.Started}
 	}
-	switch {
-	case !startsAgain(restart, exit.Code):
+	if !startsAgain(restart, exit.Code) {
 		return decision{keep: &r, exited: exit}
-	case host.Worked(exit.Code, r.Started, exit.At):
-		return decision{restarts: r.Restarts}
 	}
-	return decision{restarts: r.Restarts + 1}
+	return decision{restarts: r.Restarts + 1, follows: &host.Exit{Container: r.Container, Code: exit.Code, Started: r.Started, At: exit.At}}
+}
+
+// excusing returns the decision without counting a restart that follows a container's work. worked may be nil.
+func (d decision) excusing(worked func(host.Exit) bool) decision {
+	if d.follows != nil && worked != nil && worked(*d.follows) {
+		d.restarts, d.recycled = d.restarts-1, true
+	}
+	return d
 }
 
 // startsAgain applies the restart policy. An empty policy means "always".

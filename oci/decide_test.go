@@ -3,8 +3,9 @@ package oci
 import (
 	"testing"
 
-	"starling.dev/starling/host"
 	"time"
+
+	"starling.dev/starling/host"
 )
 
 func TestDecide(t *testing.T) {
@@ -76,5 +77,16 @@ func TestDecideKeepsTheNewestOfOneSpec(t *testing.T) {
 	d := decide("want", host.RestartAlways, []record{old, next})
 	if d.keep == nil || d.keep.ID != "next" || !d.start || len(d.retire) != 1 || d.retire[0].ID != "old" {
 		t.Errorf("decided %+v", d)
+	}
+}
+
+func TestThePodDecidesWhetherARestartCounts(t *testing.T) {
+	started := time.Unix(1000, 0)
+	ended := record{SpecHash: "want", Restarts: 4, Started: started, Exit: &exitLabel{At: started.Add(time.Minute)}}
+	for least, want := range map[time.Duration]uint32{time.Minute: 4, time.Hour: 5} {
+		d := decide("want", host.RestartAlways, []record{ended}).excusing(func(e host.Exit) bool { return e.At.Sub(e.Started) >= least })
+		if d.restarts != want || d.recycled != (want == 4) {
+			t.Errorf("work takes %s: decided %+v", least, d)
+		}
 	}
 }

@@ -61,7 +61,7 @@ func TestSpecHashIsStable(t *testing.T) {
 	unhashed := []string{
 		"pod.ID", "pod.Namespace", "pod.Name", "spec.Name", // they identify the container, whose hashes are then compared
 		"spec.Image", // the digest stands for it
-		"pod.Resolv", "pod.Hosts", "pod.MachineNames", "pod.Stop.Signal", "pod.Stop.Grace", "pod.Stop.Last", "pod.Awaits",
+		"pod.Resolv", "pod.Hosts", "pod.MachineNames", "pod.Stop.Signal", "pod.Stop.Grace", "pod.Stop.Last", "pod.Awaits", "pod.Worked",
 		"spec.Role", "spec.Restart", "spec.Ports",
 		"spec.Mounts.FromImage", "spec.Mounts.File", "spec.Mounts.Exact", // released hashes lack them
 		"spec.Mounts.Foreign", "spec.Mounts.NoExec", // a share with other options has another source

@@ -94,7 +94,7 @@ func (r *Runtime) tell(rec record) {
 		OOM:       rec.Exit.OOM,
 		OverDisk:  rec.Exit.Disk,
 		Memory:    rec.Given.Memory,
-		Worked:    host.Worked(rec.Exit.Code, rec.Started, rec.Exit.At),
+		Started:   rec.Started,
 		At:        rec.Exit.At,
 		LastLines: withFlaw(lines, rec),
 	})

@@ -67,7 +67,7 @@ type container struct {
 	alias    string
 	status   host.ContainerStatus
 	restarts uint32
-	worked   bool // it has exited; see [host.Worked]
+	exit     host.Exit // its last one
 }
 
 func newHost(m *machine) *simHost {
@@ -167,11 +167,15 @@ func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec
 	case same && (s.Restart == host.RestartNever || s.Restart == host.RestartOnFailure && old.status.ExitCode == 0):
 		return old.status
 	case same:
-		if !old.worked {
+		worked := pod.Worked(old.exit)
+		if !worked {
 			old.restarts++
 		}
 		h.run(in, old)
-		return old.status
+
+		status := old.status
+		status.Recycled = worked
+		return status
 	}
 	if old != nil && !old.status.Exited {
 		h.m.w.check.replaced(h.m, in, old)
@@ -185,7 +189,6 @@ func (h *simHost) ensure(in *instance, pod host.PodSandbox, s host.ContainerSpec
 // run starts a container, which may exit soon.
 func (h *simHost) run(in *instance, c *container) {
 	h.pids++
-	c.worked = false
 	w := h.m.w
 	c.status = host.ContainerStatus{
 		Name: c.spec.Name, ID: fmt.Sprintf("%s-%s-%d", in.id, c.spec.Name, h.pids), PID: h.pids,
@@ -216,7 +219,9 @@ func (h *simHost) exit(in *instance, c *container, code uint32) {
 		return
 	}
 	c.status.Exited, c.status.ExitCode = true, code
-	c.worked = host.Worked(code, c.status.StartedAt, h.m.clock())
+	c.exit = host.Exit{
+		PodID: in.id, Container: c.spec.Name, Code: code, OOM: c.status.OOM, Memory: c.spec.Memory, Started: c.status.StartedAt, At: h.m.clock(),
+	}
 	h.exited = append(h.exited, c.status.ID)
 	h.m.w.sometimes("a container ends by itself")
 	if h.m.core == nil {
@@ -226,9 +231,10 @@ func (h *simHost) exit(in *instance, c *container, code uint32) {
 	if !ok {
 		return
 	}
-	e := host.Exit{
-		PodID: in.id, Container: c.spec.Name, Code: code, OOM: c.status.OOM, Memory: c.spec.Memory, Worked: c.worked, At: h.m.clock(),
-	}
+
+	e, fields := c.exit, seen.Fields.Clone()
+	maps.Copy(fields, seen.Status())
+	e.Worked = pod.Worked(fields, e)
 	failed, why, message := pod.AfterExit(seen.Fields.String("spec.restart"), e)
 	if !failed {
 		h.m.post(engine.Again{Key: seen.Key, ID: in.id, Step: "container"})

@@ -11,6 +11,7 @@ import (
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/peer"
 )
 
@@ -24,6 +25,8 @@ type pager struct {
 	code uint32
 	// warned holds the IDs of all problems that were ever more than a notice.
 	warned map[string]bool
+	// observed holds the findings of the machines.
+	observed []finding.Finding
 }
 
 func newPager(t *testing.T, machines int, specs string) *pager {
@@ -56,14 +59,17 @@ func (p *pager) endRuns() {
 }
 
 func (p *pager) look() (news []string) {
-	x := explain.NewExamination(p.machines[0].explainer())
+	m := p.machines[0]
+	x := explain.NewExamination(explain.New(m.core, explain.Input{Now: m.clock(), Observed: p.observed}))
 	for !x.Done() {
 		x.Next()
 	}
 
-	look := decide.Look{At: p.machines[0].clock(), Unknown: func(string, string) bool { return false }}
+	look := decide.Look{At: m.clock(), Unknown: func(string, string) bool { return false }}
 	for _, problem := range explain.Problems(x.Explainer, x.Seen) {
-		look.Problems = append(look.Problems, decide.Problem{ID: problem.ID(), Severity: problem.Severity, Selected: true})
+		look.Problems = append(look.Problems, decide.Problem{
+			ID: problem.ID(), Cause: problem.CauseID(), Severity: problem.Severity, Selected: true,
+		})
 		if problem.Severity > finding.Notice {
 			p.warned[problem.ID()] = true
 		}
@@ -92,6 +98,11 @@ func (p *pager) neverWarned() {
 	}
 }
 
+func (p *pager) cancel() {
+	o := p.machines[0].core.Objects("Job")[0]
+	p.write(p.machines[0], patch(o.Key, job.FieldCancel, api.List(job.Open(o.Status())...)))
+}
+
 func everyMinute(more string) string {
 	return `{kind: Job, name: j, spec: {schedule: "* * * * *", ` + more + plain + "}}"
 }
@@ -118,10 +129,74 @@ func TestSkippedOverlapsAreQuietUntilARunHangs(t *testing.T) {
 		p.life = 0
 		p.expect(20*time.Minute, "+job/j:RunSkipped")
 
-		o := p.machines[0].core.Objects("Job")[0]
-		p.write(p.machines[0], patch(o.Key, job.FieldCancel, api.List(job.Open(o.Status())...)))
+		p.cancel()
 		p.life = 200 * time.Second
 		p.expect(10*time.Minute, "-job/j:RunSkipped")
+	}
+}
+
+func TestAFirstRunMayTakeLong(t *testing.T) {
+	p := newPager(t, 1, strings.Replace(everyMinute(""), "*", "*/5", 1))
+	p.life = 30 * time.Minute
+	p.expect(75 * time.Minute)
+	p.neverWarned()
+}
+
+func TestARareRunThatHangsAlertsAtTheFirstSkippedTime(t *testing.T) {
+	p := newPager(t, 1, strings.Replace(everyMinute(""), "*", "0", 1))
+	p.life = time.Minute
+	p.expect(p.machines[0].core.Objects("Job")[0].Status().Time("status.next").Sub(p.machines[0].clock()) + 5*time.Minute)
+
+	p.life = 0
+	p.expect(110 * time.Minute)
+	p.expect(10*time.Minute, "+job/j:RunSkipped")
+}
+
+func TestACancelNeitherBeginsNorEndsAnAlert(t *testing.T) {
+	p := newPager(t, 1, everyMinute(""))
+	cancelTwice := func() {
+		p.life = 0
+		for range 2 {
+			p.expect(90 * time.Second)
+			p.cancel()
+		}
+		p.expect(2 * time.Minute)
+	}
+	cancelTwice()
+	p.neverWarned()
+
+	p.life, p.code = 10*time.Second, 1
+	p.expect(3*time.Minute, "+job/j:JobFailed")
+	cancelTwice()
+
+	p.life, p.code = 10*time.Second, 0
+	p.expect(2*time.Minute, "-job/j:JobFailed")
+}
+
+func TestACopyThatStallsAndFailsIsOneAlert(t *testing.T) {
+	for _, first := range []string{"CopyStale", api.StepFailed} {
+		p := newPager(t, 2, `{kind: Pod, name: db, spec: {volumes: {data: {copies: 1, every: 10s}},
+  containers: {app: {image: "localhost/hello:1", mounts: {data: {path: /data}}}}}}`)
+		p.expect(time.Minute)
+
+		v := volumeOn(p.machines[0])
+		disk := &p.machines[v.Home()[1]-'1'].host.volumes
+		stale := []finding.Finding{{Object: v.Key, Code: "CopyStale", Layer: finding.Fact, Machine: v.Home()}}
+		reach := disk.Reach
+		if first == api.StepFailed {
+			disk.Reach = nil
+		} else {
+			p.observed = stale
+		}
+		p.expect(2*time.Minute, "+volume/db-data:"+first)
+
+		p.observed, disk.Reach = stale, nil
+		p.expect(5 * time.Minute)
+
+		disk.Reach = reach
+		p.runFor(5 * time.Minute)
+		p.observed = nil
+		p.expect(2*time.Minute, "-volume/db-data:"+first)
 	}
 }
 
@@ -183,6 +258,36 @@ func TestAWorkerThatExitsAfterItsWorkRestartsAtOnce(t *testing.T) {
 	p.wantImage(3, "hello:2")
 }
 
+func TestARolloutRejectsAServerThatSoonExitsWithZero(t *testing.T) {
+	const server = `{kind: Deployment, name: web, spec: {containers: {app: {image: "localhost/hello:1", ports: {http: 80}}}}}`
+	p := newPager(t, 1, server)
+	p.life = 70 * time.Second
+	p.expect(3 * time.Minute)
+	p.neverWarned()
+
+	p.apply(p.machines[0], strings.Replace(server, "hello:1", "hello:2", 1))
+	p.life = 10 * time.Second
+	p.expect(57 * time.Second)
+	p.runFor(time.Minute)
+	p.wantImage(1, "hello:1")
+}
+
+func TestAnExitWithZeroCountsAsARestartIfThePodWasNotReady(t *testing.T) {
+	for restarts, probes := range []string{"", ", probes: {readiness: {exec: [check]}}"} {
+		p := newPager(t, 1, `{kind: Pod, name: w, spec: {containers: {app: {image: "localhost/hello:1"`+probes+`}}}}`)
+		m := p.machines[0]
+		p.write(m, patch(m.core.Objects("Pod")[0].Key, "lifecycle.target", api.Str(api.TargetRunning)))
+		p.runFor(time.Minute)
+		p.life = time.Minute
+		p.expect(9 * time.Second)
+
+		status := m.core.Objects("Pod")[0].Status()
+		if status.Int("status.containers.app.restarts") != int64(restarts) || status.Has(pod.FieldRecycled+".app") != (restarts == 0) {
+			t.Errorf("with %q, the status is %v", probes, status)
+		}
+	}
+}
+
 func TestTheCrashesOfAWorkerEndAlthoughItKeepsRestarting(t *testing.T) {
 	for code, life := range []time.Duration{time.Millisecond, 12 * time.Second} {
 		p := newPager(t, 1, queueWorkers)
@@ -208,5 +313,8 @@ func TestAKillForMemoryIsNamedForEachWorkload(t *testing.T) {
 		}
 		s.runFor(time.Minute)
 		says(t, s.why(m, object), "container app was killed: it used more memory than its limit", "resources.memory")
+		if code := m.core.Objects("Pod")[0].Results["ready"].Code; object != "job/x" && code != api.ContainerExited {
+			t.Errorf("%s: the step has the code %q", object, code)
+		}
 	}
 }

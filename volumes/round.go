@@ -33,22 +33,6 @@ type Progress struct {
 	Done, Total int64 // bytes
 }
 
-// copyTime dates a copy of one version of the data.
-type copyTime struct {
-	version string
-	at      time.Time
-}
-
-// CopiedAt returns when the last complete round to a machine began. If this run of the peer has completed none, it returns when the
-// first one began, since the copy is at least that old, or else the zero time.
-func (s *Store) CopiedAt(v host.Volume, machine string) time.Time {
-	last, known := s.name(v.Key).copied.Load(machine)
-	if !known || last.(copyTime).version != v.Claim.Version(v.ID) {
-		return time.Time{}
-	}
-	return last.(copyTime).at
-}
-
 // Send implements host.Volumes.
 func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host.Claim, err error) {
 	n, round := s.name(v.Key), round{Volume: v, Send: send}
@@ -57,10 +41,7 @@ func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host
 	}
 	defer n.sending.release()
 
-	began := copyTime{v.Claim.Version(v.ID), time.Now()}
-	if s.CopiedAt(v, send.To).IsZero() {
-		n.copied.Store(send.To, began)
-	}
+	completed := n.dateRound(v, send.To, time.Now())
 
 	var d *record.Data
 	err = n.update(0, func(r *record.Record) (err error) {
@@ -77,7 +58,7 @@ func (s *Store) Send(ctx context.Context, v host.Volume, send host.Send) (c host
 	if err != nil {
 		return c, fmt.Errorf("send the data to %s: %w", send.To, err)
 	}
-	n.copied.Store(send.To, began)
+	completed(time.Now())
 	if send.Purpose != host.SendLast {
 		return c, nil
 	}

@@ -22,11 +22,11 @@ const (
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: append([]finding.Doc{
-			{Code: runFailed, Means: "A run is in progress, and the one before it has failed. It alerts as `JobFailed`, " +
+			{Code: runFailed, Means: "A run is in progress or was canceled, and the one before it has failed. It alerts as `JobFailed`, " +
 				"and is critical after two failures in a row."},
 			{Code: runLate, Means: "A scheduled time is more than two minutes past and has no run, or its run began that late."},
-			{Code: runSkipped, Means: "The last scheduled time got no run. It is a warning if a run without a deadline has held up two times, " +
-				"and has lasted 10 minutes, and twice the shortest time from the start of a recent successful run to the next start."},
+			{Code: runSkipped, Means: "The last scheduled time got no run. It is a warning if a run without a deadline has held up a time, " +
+				"and has lasted 10 minutes and three times as long as the longest recent successful run, or 2 hours if there is none."},
 			{Code: runsReplaced, Means: "The last two runs did not finish, because the next run replaced each of them."},
 			{Code: scheduleIgnored, Means: "The job has a schedule, but manual is set."},
 		}, finding.Retired("`peer logs` shows what a run has done.", "WorkInBackground")...),
@@ -85,7 +85,7 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 	if step.Code == api.JobFailed {
 		f.Since = failedAt(o.Results["runs"].Outputs)
 		if failed := latestFailures(o); len(failed) > 0 {
-			f.Remedy, f.Intended = afterFailure(s, o, failed[0]), isCanceled(o, failed[0])
+			f.Remedy, f.Intended = afterFailure(s, o, failed[0]), failed[0].isCanceled()
 			f.Remedy.Text += " Then `peer job run " + key + "` starts it again."
 		}
 		return f

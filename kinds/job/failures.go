@@ -14,7 +14,7 @@ import (
 
 // This file watches the promise that runs succeed. It is broken from a failed run until the next successful one.
 
-// latestFailures returns the runs that have failed since the last success, the newest first.
+// latestFailures returns the runs that have failed since the last success, the newest first. They include the canceled ones.
 func latestFailures(o *lifecycle.Object) (failed []*run) {
 	for _, r := range slices.Backward(runsIn(o.Results["runs"].Outputs)) {
 		if r.state == Succeeded {
@@ -27,14 +27,19 @@ func latestFailures(o *lifecycle.Object) (failed []*run) {
 	return failed
 }
 
-func isCanceled(o *lifecycle.Object, r *run) bool {
-	return slices.Contains(o.Fields.Strings(FieldCancel), r.name)
+// isCanceled reports whether a person has ended a failed run. One that was still queued has no message.
+func (r *run) isCanceled() bool { return r.message == canceled || r.started.IsZero() }
+
+// owns reports whether a pod of the job belongs to the run.
+func (r *run) owns(p *lifecycle.Object) bool {
+	return strings.HasPrefix(p.Fields.String(pod.FieldTicket), r.name+"-")
 }
 
-// failedBefore reports the failure of a job's last run while the next one lasts. Between runs, the step reports it.
+// failedBefore reports the failure of a job's run while the next one lasts, or after that was canceled. Otherwise the step reports it.
 func failedBefore(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
-	status, failed := o.Results["runs"].Outputs, latestFailures(o)
-	if len(failed) == 0 || len(Open(status)) == 0 || isCanceled(o, failed[0]) {
+	all := latestFailures(o)
+	failed := slices.DeleteFunc(slices.Clone(all), (*run).isCanceled)
+	if len(failed) == 0 || (len(Open(o.Results["runs"].Outputs)) == 0 && !all[0].isCanceled()) {
 		return nil
 	}
 
@@ -56,7 +61,7 @@ func afterFailure(s *lifecycle.Scene, o *lifecycle.Object, r *run) finding.Remed
 	for _, child := range s.Cluster.Children(o, loop) {
 		status := child.Object.Status()
 		_, exit := pod.FailedExit(status)
-		isCause := exit == r.exit && strings.HasPrefix(child.Object.Fields.String(pod.FieldTicket), r.name+"-")
+		isCause := exit == r.exit && r.owns(child.Object)
 		if code, _ := pod.Killed(status); code != "" && isCause {
 			return finding.ForCode(code)
 		}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,8 +14,12 @@ import (
 
 // This file watches the promise that a schedule gets its runs.
 
-// minHang is how long a run may always hold up its schedule.
-const minHang = 10 * time.Minute
+const (
+	// minHang is how long a run may always hold up its schedule.
+	minHang = 10 * time.Minute
+	// firstHang replaces minHang if no recent run has succeeded.
+	firstHang = 2 * time.Hour
+)
 
 // unkeptSchedule reports a job that has not run at its last scheduled time. That is a notice if the spec asks for it.
 func unkeptSchedule(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
@@ -59,25 +64,38 @@ func hangingRun(s *lifecycle.Scene, o *lifecycle.Object) *run {
 		return nil
 	}
 
-	times, started := schedule.Of(o.Fields, "spec"), runs[i].started
-	if s.Now.Before(times.Next(times.Next(started))) || s.Now.Sub(started) < max(minHang, 2*usualPeriod(runs)) {
+	started, pods := runs[i].started, s.Cluster.Children(o, loop)
+	if s.Now.Sub(schedule.Of(o.Fields, "spec").Next(started)) <= punctual || s.Now.Sub(started) < hangsAfter(runs[:i+1], pods) {
 		return nil
 	}
-	if slices.ContainsFunc(s.Cluster.Children(o, loop), func(c lifecycle.ChildState) bool { return c.Trouble.Code != "" }) {
+	if slices.ContainsFunc(pods, func(c lifecycle.ChildState) bool { return c.Trouble.Code != "" }) {
 		return nil
 	}
 	return runs[i]
 }
 
-// usualPeriod returns the shortest time from the start of a successful run to that of the next run, or 0 if none is known.
-func usualPeriod(runs []*run) (shortest time.Duration) {
-	for i := 1; i < len(runs); i++ {
-		period := runs[i].started.Sub(runs[i-1].started)
-		if runs[i-1].state == Succeeded && period > 0 && (shortest == 0 || period < shortest) {
-			shortest = period
+// hangsAfter returns how long the last of some runs may take, judged by the successful ones before it.
+func hangsAfter(runs []*run, pods []lifecycle.ChildState) time.Duration {
+	var limit time.Duration
+	for i, r := range runs[:len(runs)-1] {
+		if r.state == Succeeded {
+			limit = max(limit, minHang, 3*endOf(r, runs[i+1], pods).Sub(r.started))
 		}
 	}
-	return shortest
+	return cmp.Or(limit, firstHang)
+}
+
+// endOf returns when the last pod of a run ended. If the pods are gone, it returns the start of the next run.
+func endOf(r, next *run, pods []lifecycle.ChildState) (end time.Time) {
+	for _, p := range pods {
+		if at := p.Object.Results["container"].Finished; r.owns(p.Object) && at.After(end) {
+			end = at
+		}
+	}
+	if end.IsZero() {
+		return next.started
+	}
+	return end
 }
 
 func whySkipped(o *lifecycle.Object, status api.Fields) string {

@@ -33,6 +33,8 @@ const (
 	// punctual is how late a run may begin without having been missed.
 	punctual   = 2 * time.Minute
 	firstPause = 5 * time.Second
+	// canceled is the message of a canceled run, and its only lasting mark in the status of every release.
+	canceled = "the run was canceled"
 	// scheduledName is the layout of the name of a scheduled run.
 	scheduledName = "20060102t1504"
 )
@@ -73,7 +75,7 @@ func manage(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lifecyc
 	for _, r := range d.runs {
 		d.judge(r)
 		if r.open() && slices.Contains(in.Fields.Strings(FieldCancel), r.name) {
-			r.state, r.message = Failed, "the run was canceled"
+			r.state, r.message = Failed, canceled
 		}
 	}
 	d.addRequested()

@@ -11,7 +11,7 @@ import (
 
 const upgradePaused = "UpgradePaused"
 
-// upgradePatience is how long after its start an upgrade may be without a machine on trial.
+// upgradePatience is how long an upgrade may be without a machine on trial.
 const upgradePatience = time.Hour
 
 // upgradeState summarizes the cluster's upgrade.
@@ -20,8 +20,8 @@ type upgradeState struct {
 	behind []string
 	// failed is a machine that has gone back to the old version, or "". reason says why.
 	failed, reason string
-	// checking says that a machine runs the new version on trial.
-	checking bool
+	// moving says that a machine is on trial, or that the next one has not waited too long.
+	moving bool
 }
 
 // isBehind reports whether a machine still runs the version that it was asked to leave.
@@ -35,24 +35,33 @@ func isBehind(o *lifecycle.Object) bool {
 	return version != to && (from == "" || version == from)
 }
 
-func upgradeOf(s *lifecycle.Scene) (u upgradeState) {
-	for _, o := range s.In(table.Name, "") {
-		if !s.Cluster.Member(o.Key.Name).Alive {
-			continue
-		}
-
+// upgradeOf summarizes the upgrade of the live machines.
+func upgradeOf(machines []*lifecycle.Object, now time.Time) (u upgradeState) {
+	isRecent := func(t time.Time) bool { return now.Sub(t) <= upgradePatience }
+	var checking, waiting, advanced bool
+	for _, o := range machines {
 		tried := o.Status().Sub("status.upgrade")
-		u.checking = u.checking || tried.String("phase") == "checking"
+		checking = checking || tried.String("phase") == "checking"
 		if !isBehind(o) {
+			advanced = advanced || (tried.String("phase") == "done" && isRecent(o.Results["inventory"].Finished))
 			continue
 		}
 
+		request := o.Fields.Int("lifecycle.upgrade.request")
+		advanced = advanced || isRecent(time.UnixMilli(request)) // the number follows the clock
+		waiting = waiting || !o.Fields.Bool("lifecycle.upgrade.paused")
 		u.behind = append(u.behind, o.Key.Name)
-		if tried.String("phase") == "failed" && tried.Int("request") == o.Fields.Int("lifecycle.upgrade.request") {
+		if tried.String("phase") == "failed" && tried.Int("request") == request {
 			u.failed, u.reason = o.Key.Name, tried.String("reason")
 		}
 	}
+
+	u.moving = u.failed == "" && (checking || (waiting && advanced))
 	return u
+}
+
+func liveMachines(s *lifecycle.Scene) []*lifecycle.Object {
+	return slices.DeleteFunc(slices.Clone(s.In(table.Name, "")), func(o *lifecycle.Object) bool { return !s.Cluster.Member(o.Key.Name).Alive })
 }
 
 // unfinishedUpgrade reports a machine whose upgrade needs a person. Only the first such machine warns, so that it is one problem.
@@ -63,9 +72,8 @@ func unfinishedUpgrade(s *lifecycle.Scene, of lifecycle.Subject) []finding.Findi
 		return nil
 	}
 
-	u := s.Memo(memoKey{}, func() any { return upgradeOf(s) }).(upgradeState)
+	u := s.Memo(memoKey{}, func() any { return upgradeOf(liveMachines(s), s.Now) }).(upgradeState)
 	to := o.Fields.String("lifecycle.upgrade.to")
-	asked := time.UnixMilli(o.Fields.Int("lifecycle.upgrade.request")) // the number follows the clock
 	f := finding.Finding{
 		Code: upgradePaused, Severity: finding.Notice, Machine: o.Key.Name, Figures: map[string]string{"to": to},
 		Remedy: finding.Run("Continue it with %s.", "peer upgrade finish"),
@@ -76,14 +84,14 @@ func unfinishedUpgrade(s *lifecycle.Scene, of lifecycle.Subject) []finding.Findi
 		f.Remedy = finding.Run("Try again with %s, or upgrade to another release.", "peer upgrade finish")
 	case o.Fields.Bool("lifecycle.upgrade.paused"):
 		f.Sentence = fmt.Sprintf("the upgrade of %s to %s is paused", o.Key, to)
-	case !u.checking && s.Now.Sub(asked) > upgradePatience:
+	case !u.moving:
 		f.Sentence = fmt.Sprintf("the upgrade of %s to %s makes no progress", o.Key, to)
 		f.Remedy = finding.Run("%s shows what it waits for.", "peer upgrade status")
 	default:
 		return nil
 	}
 
-	if slices.Index(u.behind, o.Key.Name) == 0 {
+	if !u.moving && slices.Index(u.behind, o.Key.Name) == 0 {
 		f.Severity = finding.Warning
 		f.Sentence += "; not upgraded yet: " + finding.List(u.behind)
 	}

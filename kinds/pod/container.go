@@ -40,7 +40,7 @@ func container() lifecycle.Loop {
 			},
 			Outputs: []string{
 				"status.containers", "status.running", "status.fence", "status.mounted", "status.setting", "status.confidential", fieldApplied,
-				fieldExposed, fieldOutOfMemory, fieldHalted.Path,
+				fieldExposed, fieldOutOfMemory, FieldRecycled, fieldHalted.Path,
 			},
 			Portable: []string{"status.containers", "status.running", "status.mounted", "status.setting", "status.confidential"},
 			Timeout:  2 * time.Minute,
@@ -85,6 +85,7 @@ func start(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	used := addData(h, in, specs)
 	box := sandbox(h, in)
 	box.Awaits = func(s host.ContainerStatus) bool { return awaits(ctx, h, in, s) }
+	box.Worked = func(e host.Exit) bool { return workedInStep(in, e) }
 	stopUnblocking := unblockShares(h, in, shared)
 	statuses, err := h.Containers().Ensure(ctx, box, specs)
 	stopUnblocking()
@@ -118,6 +119,7 @@ func report(ctx context.Context, h host.Host, in lifecycle.Inputs, statuses []ho
 		at := "status.containers." + s.Name + "."
 		out[at+"id"] = api.Str(s.ID)
 		out[at+"restarts"] = api.Int(s.Restarts)
+		noteRecycled(out, in.Previous, s)
 		if s.Exited {
 			out[at+"exit"] = api.Int(s.ExitCode)
 			if s.OverDisk {

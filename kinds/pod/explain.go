@@ -40,7 +40,7 @@ func phase(of lifecycle.Subject) string {
 	}
 
 	trouble := of.Eval.Trouble()
-	if trouble.State == lifecycle.StateBlocked && (trouble.Code == api.ContainerExited || trouble.Code == api.OutOfMemory) {
+	if trouble.State == lifecycle.StateBlocked && trouble.Code == api.ContainerExited {
 		_, code := FailedExit(of.Object.Status())
 		return fmt.Sprintf("ended with %d", code)
 	}
@@ -68,6 +68,10 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 		f.Sentence = fmt.Sprintf("%s: %s", o.Key, step.Message)
 		f.Remedy = finding.Run("%s shows its output, and `peer restart "+o.Key.String()+"` runs it again.",
 			fmt.Sprintf("peer logs %s -c %s", o.Key, name))
+		if code, _ := Killed(o.Status()); code == api.OutOfMemory {
+			f.Remedy, f.Symptom = finding.ForCode(code), 0 // the cause is known
+			f.Remedy.Text += memoryLimits(o.Fields)
+		}
 		return f
 	}
 	return causeByCode(s, o, step, f)

@@ -213,7 +213,7 @@ var podFields = []api.Field{
 		Doc: "When the container was last started."},
 	{Path: "status.containers.*.restarts", Type: api.TypeInt, Owner: LoopContainer,
 		Doc: "How many times the container was restarted because it exited, failed a probe, or filled the disk. " +
-			"An exit with 0 after at least 5 seconds does not count."},
+			"An exit with 0 that is no failure does not count."},
 	{Path: "status.containers.*.exit", Type: api.TypeInt, Owner: LoopContainer,
 		Doc: "The exit code of a container that exited and won't be restarted."},
 	{Path: "status.containers.*.overDisk", Type: api.TypeBool, Owner: LoopContainer,

@@ -114,6 +114,9 @@ func ready(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	}
 	if container, code := FailedExit(in.Fields); code != 0 && !in.Fields.Has(FieldTicket) { // otherwise its job reports that
 		reason, message := exitReason(withKill(v, in, container), container)
+		if reason == api.OutOfMemory { // that code is for a container that restarts
+			reason = api.ContainerExited
+		}
 		return nil, &lifecycle.Error{Code: reason, Message: message + ", and won't be restarted", Wait: true, Outputs: lifecycle.Outputs{"status.ready": "false"}}
 	}
 	if !in.Fields.Bool("status.running") {

@@ -195,6 +195,10 @@ func leftBehind(s *lifecycle.Scene, user *lifecycle.Object, needs []api.Key) []f
 
 func cause(s *lifecycle.Scene, pods Pods, of lifecycle.Subject, step lifecycle.StepState, f finding.Finding) finding.Finding {
 	o := of.Object
+	if step.Step == StepCopy || step.Step == "spread" {
+		f.Root = copiesRoot(o.Key)
+	}
+
 	switch {
 	case of.Eval.Silent != "":
 		more, remedy := whileSilent(s, pods, of)

@@ -21,7 +21,11 @@ func fails(s lifecycle.StepState) bool {
 	return isRetry || s.State == lifecycle.StateBlocked || s.State == lifecycle.StateRetrying
 }
 
-// staleCopies reports the copies that a volume's home finds too old. If they can't be sent at all, that failure is the problem.
+// copiesRoot returns the cause that a stale copy shares with a step that fails to make copies. It is the ID of neither, so the alert
+// about the first of them stands for both.
+func copiesRoot(key api.Key) finding.Root { return finding.Root{ID: key.String() + ":copies"} }
+
+// staleCopies reports the copies that a volume's home finds too old.
 func staleCopies(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 	o := of.Object
 	for _, f := range s.Observed(o.Key) {
@@ -31,11 +35,14 @@ func staleCopies(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Findi
 
 		stale := finding.Finding{
 			Object: o.Key, Code: copyStale, Severity: finding.Warning, Machine: f.Machine, Since: f.Since, Observed: f.Observed,
-			Details: finding.Details{To: f.To}, Effect: fmt.Sprintf("the copy of %s is old", o.Key), Remedy: f.Remedy,
+			Details: finding.Details{To: f.To}, Effect: fmt.Sprintf("the copy of %s is old", o.Key), Remedy: f.Remedy, Root: copiesRoot(o.Key),
 			Sentence: fmt.Sprintf("%s: its copy on %s is %s old; it is due every %s",
 				o.Key, f.To, s.Ago(f.Since), api.FormatDuration(Every(o.Fields))),
 		}
-		if step, _ := of.Eval.Step(StepCopy); fails(step) || !serves(of) {
+		if !slices.Contains(Of(o).Status.Strings("status.copied"), f.To) {
+			stale.Sentence = fmt.Sprintf("%s: no copy to %s has finished for %s", o.Key, f.To, s.Ago(f.Since))
+		}
+		if !serves(of) {
 			stale.Severity, stale.Remedy = finding.Notice, finding.Remedy{}
 		}
 		list = append(list, stale)

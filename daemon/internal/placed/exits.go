@@ -2,7 +2,6 @@ package placed
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -35,7 +34,7 @@ func (w *ExitWatcher) Run(ctx context.Context) error {
 		}
 		w.Meter.Exited(key, fields, e)
 		e.Unleased = w.Leases.Ended(e.PodID, e.At)
-		e.Worked = e.Worked && !failsProbes(fields, e.Container)
+		e.Worked = pod.Worked(fields, e)
 		if pod.Confidential(fields, fields) {
 			e.LastLines = w.masked(ctx, key, e)
 		}
@@ -50,12 +49,6 @@ func (w *ExitWatcher) Run(ctx context.Context) error {
 		}
 		w.Core.Post(ctx, engine.Lost{Key: key, ID: e.PodID, Step: "container", At: e.At, Code: code, Message: message})
 	})
-}
-
-// failsProbes reports whether a container has a probe that decides on readiness, and its pod is not ready.
-func failsProbes(f api.Fields, container string) bool {
-	decides := func(p pod.Probe) bool { return p.Name != pod.ProbeLiveness }
-	return !f.Bool("status.ready") && slices.ContainsFunc(pod.Probes(f, container), decides)
 }
 
 // masked returns the last lines of a container without the values of its pod's secrets, or nil if they must be withheld.

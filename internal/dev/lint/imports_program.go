@@ -8,6 +8,7 @@ func daemonRules() []Rule {
 			"acme", "api", "api/v1", "backup", "crdt", "daemon/follower", "daemon/internal/...", "gossip", "gossip/join", "host",
 			"identity", "internal/auth/keyproof", "internal/auth/podsocket", "internal/compat/format1", "internal/data/shares",
 			"internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/facts", "internal/diagnose/mask",
+			"internal/diagnose/finding",
 			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/memory",
 			"internal/machine/standby", "internal/telemetry/advisor", "internal/telemetry/history", "internal/telemetry/measure",
 			"internal/telemetry/metrics", "internal/telemetry/usage", "kinds/alert", "kinds/config", "kinds/machine", "lifecycle",
@@ -101,7 +102,7 @@ func serverRules() []Rule {
 		{Of: "server/internal/loops", Own: []string{"api", "api/v1", "host", "internal/spec/wire", "lifecycle", "peer"}},
 		{Of: "server/internal/present", Own: []string{
 			"api", "api/v1", "crdt", "internal/diagnose/alerting", "internal/diagnose/explain", "internal/diagnose/finding",
-			"internal/diagnose/observe",
+			"internal/diagnose/observe", "kinds/pod",
 			"internal/machine/sources", "internal/spec/revisions", "internal/spec/wire", "lifecycle", "peer", "peer/engine",
 			"peer/replica",
 		}},

@@ -59,7 +59,7 @@ func telemetryRules() []Rule {
 			"api", "api/v1", "internal/logs", "internal/spec/wire", "internal/telemetry/history", "internal/telemetry/traffic",
 		}},
 		{Of: "internal/telemetry/metrics", Libraries: []string{"github.com/prometheus"}, Own: []string{
-			"api", "api/v1", "internal/diagnose/explain", "internal/diagnose/finding", "internal/spec/routing",
+			"api", "internal/diagnose/explain", "internal/diagnose/finding", "internal/spec/routing",
 			"internal/telemetry/traffic", "internal/telemetry/usage", "kinds/...", "lifecycle", "netstack", "netstack/service",
 			"netstack/site", "peer",
 		}},
@@ -86,7 +86,7 @@ func logRules() []Rule {
 				"google.golang.org/protobuf/encoding/protowire", "golang.org/x/net/http/httpguts", "golang.org/x/sys/unix",
 			},
 			Own: []string{
-				"api", "api/v1", "internal/diagnose/finding", "internal/logs", "internal/logs/podlogs", "kinds/config", "kinds/features",
+				"api", "internal/diagnose/finding", "internal/logs", "internal/logs/podlogs", "kinds/config", "kinds/features",
 				"kinds/secret", "kinds/selector", "lifecycle", "oci", "peer",
 			},
 		},

@@ -44,15 +44,16 @@ func (e *Explainer) cause(last Link) finding.Finding {
 		f.Effect = at.String() + " fails"
 	}
 
+	id := cmp.Or(f.Root.ID, idOf(at, code, "")) // a kind may name a cause that its findings share
 	hasCode := func(other finding.Finding) bool { return other.Code == code }
 	if machine := awaitedMachine([]Link{last}); machine != "" {
-		at = machineKey(machine)
+		id = idOf(machineKey(machine), code, "")
 	} else if code == api.NoMajority && !words.hasQuorum() {
-		at = machineKey(e.scene.Self)
+		id = idOf(machineKey(e.scene.Self), code, "")
 	} else if slices.ContainsFunc(e.observed[machineKey(st.Machine)], hasCode) { // as with a full disk
-		at = machineKey(st.Machine)
+		id = idOf(machineKey(st.Machine), code, "")
 	}
-	f.Root = finding.Root{ID: idOf(at, code, ""), Text: short.Sentence}
+	f.Root = finding.Root{ID: id, Text: short.Sentence}
 	return f
 }
 

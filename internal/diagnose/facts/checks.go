@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/observe"
 )
 
@@ -20,7 +20,7 @@ type Collectors struct {
 
 	// These parts report their own findings.
 	Faults, Sleep             observe.Check
-	Advice, Shipping, Metrics func(context.Context) ([]*apiv1.Finding, error)
+	Advice, Shipping, Metrics func(context.Context) ([]finding.Finding, error)
 }
 
 // Checks returns what this machine observes beside the findings of [Doctor.Findings].
@@ -37,15 +37,15 @@ func (c Collectors) Checks() []observe.Check {
 		observe.NewCheck("the resolvers", 10*time.Second, c.Traffic.checkResolvers),
 		observe.NewCheck("the connections of pods", 10*time.Second, c.Network.checkConnections),
 		observe.NewCheck("the addresses of pools", 10*time.Second, c.Network.checkPools),
-		{Name: "the load of deployments", Every: 5 * time.Second, Run: c.Advice},
+		observe.NewCheck("the load of deployments", 5*time.Second, c.Advice),
 		observe.NewCheck("the links to other machines", 10*time.Second, c.Links.checkLinks),
 		observe.NewCheck("the paths to other machines", 30*time.Minute, c.Network.checkPaths),
 		observe.NewCheck("the meaning of tags", time.Hour, c.Containers.checkTags),
 		c.Sleep,
 		c.Deadlines.check(),
-		{Name: "the shipping of logs", Every: 10 * time.Second, Run: c.Shipping},
+		observe.NewCheck("the shipping of logs", 10*time.Second, c.Shipping),
 		c.Usage.historyCheck(),
-		{Name: "the port for metrics", Every: 10 * time.Second, Run: c.Metrics},
+		observe.NewCheck("the port for metrics", 10*time.Second, c.Metrics),
 		// These come last, so that a long report loses its evidence first.
 		observe.NewCheck("the details of requests", time.Hour, c.Traffic.describeRequests),
 		c.Traffic.probeCheck(),

@@ -2,6 +2,7 @@ package facts
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"starling.dev/starling/identity"
@@ -33,7 +34,7 @@ func (d *Deadlines) check() observe.Check {
 	})
 }
 
-// copies returns the copies of this machine's volumes. It leaves out one that is still being made for the first time.
+// copies returns the copies of this machine's volumes.
 func (d *Deadlines) copies(c *peer.Core, now time.Time) (list []deadlines.Copy) {
 	cluster := c.Cluster(nil)
 	for _, o := range cluster.Objects("Volume") {
@@ -42,9 +43,13 @@ func (d *Deadlines) copies(c *peer.Core, now time.Time) (list []deadlines.Copy) 
 			continue
 		}
 
-		for _, machine := range v.Status.Strings("status.copied") {
-			if at := d.Volumes.CopiedAt(v.Volume, machine); !at.IsZero() && v.Receives(machine) {
-				list = append(list, deadlines.Copy{Now: now, Volume: v.Key, Machine: machine, Every: volume.Every(v.Fields), Current: at})
+		for _, machine := range v.Status.Strings("status.copies") {
+			if at := d.Volumes.CopiedAt(v.Volume, machine); !at.IsZero() {
+				list = append(list, deadlines.Copy{
+					Now: now, Volume: v.Key, Machine: machine, Every: volume.Every(v.Fields), Current: at,
+					First:  !slices.Contains(v.Status.Strings("status.copied"), machine) && o.Results[volume.StepCopy].Failures == 0,
+					Placed: o.Results["spread"].Finished, Bytes: d.Volumes.Sending(v.Volume),
+				})
 			}
 		}
 	}

@@ -1,19 +1,21 @@
 package observe
 
 import (
-	"cmp"
-	"slices"
-
 	"starling.dev/starling/internal/diagnose/finding"
 )
 
-// oncePerToken keeps one finding about each token, that of the first manager by name, so that a token is one problem.
+// oncePerToken makes each token one problem, and drops the word of untrusted machines on it. The warnings of all managers stay, with a
+// common cause, so that an alert keeps its ID when another manager sees the token. Of the notices, the first stays.
 func oncePerToken(list []finding.Finding, isUntrusted func(machine string) bool) []finding.Finding {
-	first := map[string]string{} // the machine, by token
+	kept, seen := list[:0], map[string]bool{}
 	for _, f := range list {
-		if f.Code == finding.TokenEnding && !isUntrusted(f.Machine) {
-			first[f.Check] = min(cmp.Or(first[f.Check], f.Machine), f.Machine)
+		if f.Code == finding.TokenEnding {
+			if isUntrusted(f.Machine) || (seen[f.Check] && f.Severity == finding.Notice) {
+				continue
+			}
+			f.Root.ID, seen[f.Check] = "token/"+f.Check, true
 		}
+		kept = append(kept, f)
 	}
-	return slices.DeleteFunc(list, func(f finding.Finding) bool { return f.Code == finding.TokenEnding && f.Machine != first[f.Check] })
+	return kept
 }

@@ -1,20 +1,30 @@
 package observe
 
 import (
-	"reflect"
+	"slices"
 	"testing"
 
 	"starling.dev/starling/internal/diagnose/finding"
 )
 
-func TestATokenThatSeveralMachinesReportIsOneFinding(t *testing.T) {
-	ending := func(machine, token string) finding.Finding {
-		return finding.Finding{Code: finding.TokenEnding, Machine: machine, Details: finding.Details{Check: token}}
-	}
+func TestATokenThatSeveralMachinesReportHasOneCause(t *testing.T) {
+	for severity, want := range map[finding.Severity][]string{
+		finding.Warning: {"m2 token/ci", "m3 token/ci"},
+		finding.Notice:  {"m2 token/ci"},
+	} {
+		var all []finding.Finding
+		for _, machine := range []string{"m1", "m2", "m3"} {
+			all = append(all, finding.Finding{
+				Code: finding.TokenEnding, Severity: severity, Machine: machine, Details: finding.Details{Check: "ci"},
+			})
+		}
 
-	all := []finding.Finding{ending("m3", "ci"), ending("m1", "ci"), ending("m2", "ci"), ending("m3", "bot")}
-	got := oncePerToken(all, func(machine string) bool { return machine == "m1" })
-	if want := []finding.Finding{ending("m2", "ci"), ending("m3", "bot")}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
+		var got []string
+		for _, f := range oncePerToken(all, func(machine string) bool { return machine == "m1" }) {
+			got = append(got, f.Machine+" "+f.Root.ID)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", severity, got, want)
+		}
 	}
 }

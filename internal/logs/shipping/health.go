@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/printable"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs"
@@ -68,14 +68,15 @@ func (h *health) lost(what, remedy string) {
 	h.lastLoss, h.loss, h.lossRemedy = time.Now(), what, remedy
 }
 
-func (h *health) findings(entry string) (list []*apiv1.Finding) {
+func (h *health) findings(entry string) (list []finding.Finding) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	add := func(code string, since time.Time, rule, remedy string) {
-		list = append(list, &apiv1.Finding{
-			What: "shipping to " + entry, Object: &apiv1.Key{Kind: "Config", Namespace: "default", Name: logs.Shipping}, Code: code,
-			SinceMs: since.UnixMilli(), Rule: rule, Remedy: remedy, Figures: map[string]string{"receiver": entry},
+	add := func(code string, since time.Time, sentence, remedy string) {
+		list = append(list, finding.Finding{
+			Object: api.Key{Kind: "Config", Namespace: api.DefaultNamespace, Name: logs.Shipping}, Topic: "shipping to " + entry,
+			Code: code, Severity: finding.Warning, Since: since, Figures: map[string]string{"receiver": entry},
+			Sentence: sentence, Remedy: finding.Remedy{Text: remedy},
 		})
 	}
 	if h.failures >= failuresToReport && !h.quiet {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs/podlogs"
 )
 
@@ -88,7 +88,7 @@ func (s *Shipper) senders() (list []*sender) {
 }
 
 // Findings reports the receivers that fail, and the lines that were lost.
-func (s *Shipper) Findings(context.Context) (list []*apiv1.Finding, _ error) {
+func (s *Shipper) Findings(context.Context) (list []finding.Finding, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 

@@ -20,7 +20,6 @@ import (
 	collector "go.opentelemetry.io/proto/otlp/collector/logs/v1"
 	"google.golang.org/protobuf/proto"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/logs"
@@ -69,19 +68,19 @@ func ship(t *testing.T, m *logtest.Machine, entries map[string]string) (s *Shipp
 	return s, stop
 }
 
-func findingOf(t *testing.T, s *Shipper, code string) *apiv1.Finding {
+func findingOf(t *testing.T, s *Shipper, code string) finding.Finding {
 	list, _ := s.Findings(t.Context())
 	for _, f := range list {
-		if f.GetCode() == code {
+		if f.Code == code {
 			return f
 		}
 	}
-	return nil
+	return finding.Finding{}
 }
 
 func awaitFinding(t *testing.T, s *Shipper, code, text string) {
 	t.Helper()
-	until(t, code+" says "+text, func() bool { return strings.Contains(findingOf(t, s, code).GetRule(), text) })
+	until(t, code+" says "+text, func() bool { return strings.Contains(findingOf(t, s, code).Sentence, text) })
 }
 
 // otlpReceiver decodes requests with the protocol's own types.
@@ -168,7 +167,7 @@ func TestAnOutageAndARestartLoseAndRepeatNothing(t *testing.T) {
 	r.status.Store(http.StatusUnauthorized)
 	m.Say("web-0", "two")
 	awaitFinding(t, s, finding.LogShippingFailed, "401 Unauthorized; set its credentials")
-	if f := findingOf(t, s, finding.LogShippingFailed); strings.Contains(f.String(), token) {
+	if f := findingOf(t, s, finding.LogShippingFailed); strings.Contains(fmt.Sprint(f), token) {
 		t.Errorf("the finding shows the credentials: %v", f)
 	}
 
@@ -196,7 +195,7 @@ func TestLostLinesAreAFinding(t *testing.T) {
 	r.status.Store(0)
 	r.expect(t, "one", "[lines of output may be missing: the log was rotated before they were read]", "later")
 	awaitFinding(t, s, finding.LogLinesLost, "pod/shop/web-0 was rotated")
-	if f := findingOf(t, s, finding.LogShippingFailed); f != nil {
+	if f := findingOf(t, s, finding.LogShippingFailed); f.Code != "" {
 		t.Errorf("%v remains", f)
 	}
 
@@ -255,7 +254,7 @@ func TestTheReceiverIsNotBlamedForOtherCauses(t *testing.T) {
 	for range failuresToReport {
 		h.attempted(fmt.Errorf("read the secret: %w", Blocked{Cause: "it is ruled out", Remedy: "allow it"}))
 	}
-	if got := h.findings(entryOTLP)[0].GetRemedy(); got != "allow it; the lines wait meanwhile" {
+	if got := h.findings(entryOTLP)[0].Remedy.Text; got != "allow it; the lines wait meanwhile" {
 		t.Errorf("the remedy is %q", got)
 	}
 }

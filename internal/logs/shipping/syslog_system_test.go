@@ -99,7 +99,7 @@ func TestRsyslogGetsTheLinesThatWaitedForIt(t *testing.T) {
 			if len(texts) != 5 || texts[0] != "12 [first] <line>" || strings.Join(texts[1:4], "") != long || texts[4] != "second" {
 				t.Errorf("got %d messages: %.200q", len(texts), texts)
 			}
-			until(t, "the finding has ended", func() bool { return findingOf(t, s, finding.LogShippingFailed) == nil })
+			until(t, "the finding has ended", func() bool { return findingOf(t, s, finding.LogShippingFailed).Code == "" })
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/internal/telemetry/measure"
 	"starling.dev/starling/internal/telemetry/traffic"
@@ -184,13 +185,13 @@ func (a *Advisor) setFound(found []problem) {
 }
 
 // Findings returns the problems of the last round.
-func (a *Advisor) Findings(context.Context) (list []*apiv1.Finding, err error) {
+func (a *Advisor) Findings(context.Context) (list []finding.Finding, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
 	for _, p := range a.found {
-		list = append(list, &apiv1.Finding{
-			Object: wire.KeyTo(p.key), What: p.key.String(), Code: p.code, Severity: p.severity.String(), Rule: p.why, Remedy: p.remedy,
+		list = append(list, finding.Finding{
+			Object: p.key, Code: p.code, Severity: p.severity, Sentence: p.why, Remedy: finding.Remedy{Text: p.remedy},
 		})
 	}
 	return list, nil

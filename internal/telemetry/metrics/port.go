@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/machine"
@@ -68,15 +67,16 @@ func failedPorts(observed []finding.Finding) map[string]bool {
 }
 
 // Findings reports that the port can't be opened.
-func (p *Port) Findings(context.Context) ([]*apiv1.Finding, error) {
+func (p *Port) Findings(context.Context) ([]finding.Finding, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.fault == nil {
 		return nil, nil
 	}
-	return []*apiv1.Finding{{
-		What: portCheck, Rule: fmt.Sprintf("the port for metrics can't be opened: %v", p.fault),
-		Remedy: fmt.Sprintf("stop the program that has port %d, or write another spec.metrics.port with `peer edit machine/%s`",
+	return []finding.Finding{{
+		Severity: finding.Warning, Details: finding.Details{Check: portCheck},
+		Sentence: fmt.Sprintf("the port for metrics can't be opened: %v", p.fault),
+		Remedy: finding.Advise("stop the program that has port %d, or write another spec.metrics.port with `peer edit machine/%s`",
 			p.readers.Port, p.self),
 	}}, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
@@ -55,7 +56,7 @@ func checkOf(s engine.Seen) *apiv1.Check {
 	return out
 }
 
-// checkDigest changes when an object has a good reason for other processes: it was edited, or a main container has finished its work.
+// checkDigest changes when an object has a good reason for other processes: it was edited, or a container has finished its work.
 // The previous release judges an upgrade by comparing this digest with its own, so it must stay the same otherwise.
 func checkDigest(o *apiv1.Object) string {
 	text := fmt.Append(nil, o.GetId(), o.GetFields())
@@ -65,6 +66,7 @@ func checkDigest(o *apiv1.Object) string {
 		if isMain && status[api.Child("status.containers", name)+".exit"] == api.Int(0) {
 			text = fmt.Append(text, " ", name)
 		}
+		text = append(text, status[api.Child(pod.FieldRecycled, name)]...)
 	}
 	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }

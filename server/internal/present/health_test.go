@@ -5,6 +5,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds/pod"
 )
 
 // A trial compares the processes of a pod only while the spec of its check stays the same.
@@ -22,6 +23,7 @@ func TestOnlyASuccessfulEndExcusesAPodFromATrial(t *testing.T) {
 		"it runs":                 {api.Fields{"status.containers.app.pid": "7"}, false},
 		"after an init container": {api.Fields{"status.containers.app.pid": "7", "status.containers.setup.exit": "0"}, false},
 		"it was killed":           {api.Fields{"status.containers.app.exit": "137"}, false},
+		"it was recycled":         {api.Fields{"status.containers.app.pid": "8", pod.FieldRecycled + ".app": `"app-2"`}, true},
 		"it succeeded":            {api.Fields{"status.containers.app.exit": "0"}, true},
 	} {
 		if got := digest(tt.status); (got != released) != tt.excused {

@@ -7,12 +7,18 @@ import (
 	"starling.dev/starling/internal/diagnose/rules"
 )
 
-// copyStale gives a fact, since only the volume's kind knows whether a failing step already reports the problem.
+// copyStale gives a fact, since only the volume's kind knows whether the volume has a worse problem.
 var copyStale = rules.Rule[Copy]{
 	Kind: "Volume", Code: "CopyStale",
-	Means: "The last complete update of a copy began more than twice spec.every and 30 seconds ago. An update without changes counts.",
+	Means: "The last complete update of a copy began more than twice spec.every and 30 seconds ago. An update without changes counts. " +
+		"A first or replacement copy may take an hour, and a second for each MiB.",
 	Judge: func(c Copy) []finding.Finding {
-		if c.Now.Sub(c.Current) <= 2*c.Every+30*time.Second {
+		age, limit := c.Now.Sub(c.Current), 2*c.Every+30*time.Second
+		if c.First {
+			age = min(age, c.Now.Sub(c.Placed)) // the machine may have had a copy long ago
+			limit = time.Hour + time.Duration(c.Bytes>>20)*time.Second
+		}
+		if age <= limit {
 			return nil
 		}
 		return []finding.Finding{{

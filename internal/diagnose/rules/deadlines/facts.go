@@ -13,8 +13,14 @@ type Copy struct {
 	Machine string
 	// Every is the time between two updates that the spec asks for.
 	Every time.Duration
-	// Current is when the copy last had all data.
+	// Current is when the copy last had all data, or else when its first transfer began.
 	Current time.Time
+	// First says that the copy is being made for the first time, without a failure so far.
+	First bool
+	// Placed is when the machines for the copies were chosen.
+	Placed time.Time
+	// Bytes is the size of the volume's transfer in progress, or 0.
+	Bytes int64
 }
 
 // Token is a token with which a client has logged in at this machine.

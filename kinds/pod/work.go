@@ -1,0 +1,51 @@
+package pod
+
+import (
+	"slices"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/lifecycle"
+)
+
+// This file tells a worker that exits after its work from a program that has died with 0.
+
+// FieldRecycled has, for each container that was started again after its work, the ID that it last got then.
+const FieldRecycled = "status.loops." + LoopContainer + ".recycled"
+
+const (
+	// minWork is how long a run must last to count as work. A server that moves to the background exits sooner.
+	minWork = 5 * time.Second
+	// minService replaces minWork for a container with ports, whose clients notice each exit.
+	minService = time.Minute
+)
+
+// Worked reports whether a container has exited with 0 after real work. f holds the spec and the status of its pod.
+func Worked(f api.Fields, e host.Exit) bool {
+	decides := func(p Probe) bool { return p.Name != ProbeLiveness }
+	failsProbes := !f.Bool("status.ready") && slices.ContainsFunc(Probes(f, e.Container), decides)
+	return isFullRun(f, e) && !failsProbes
+}
+
+// isFullRun reports whether a container has exited with 0, and not too soon.
+func isFullRun(spec api.Fields, e host.Exit) bool {
+	at, least := api.Child("spec.containers", e.Container), minWork
+	if len(spec.Keys(at+".ports")) > 0 || spec.Has(at+".imagePort") {
+		least = minService
+	}
+	return e.Code == 0 && !e.Started.IsZero() && e.At.Sub(e.Started) >= least
+}
+
+// workedInStep is [Worked] for the step container, which does not read readiness. An exit that was no work has made that step fail.
+func workedInStep(in lifecycle.Inputs, e host.Exit) bool { return in.Done && isFullRun(in.Fields, e) }
+
+// noteRecycled sets a container's entry in [FieldRecycled], or keeps the previous one.
+func noteRecycled(out, previous lifecycle.Outputs, s host.ContainerStatus) {
+	at := api.Child(FieldRecycled, s.Name)
+	if s.Recycled {
+		out[at] = api.Str(s.ID)
+	} else if previous.Has(at) {
+		out[at] = previous[at]
+	}
+}
