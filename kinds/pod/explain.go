@@ -102,7 +102,11 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 	case api.ReadinessFailed:
 		f.Remedy = afterProbe(o, ProbeReadiness, "peer logs "+o.Key.String())
 	case api.VolumesElsewhere:
-		f.Remedy = besideVolumes(s, o, f.Remedy)
+		if home := o.Derived.String("home.machine"); home != "" && s.Cluster.Member(home).Alive {
+			f.Remedy = besideVolumes(s, o)
+		} else {
+			f.Because = firstHeldUp(s, volumeKeys(o))
+		}
 	case api.ObjectMissing, api.ObjectNotUp:
 		f.Because, _ = s.Parse(WaitsFor(o.Status()))
 		if meant, ok := sibling(o.Key, WaitsFor(o.Status()), f.Because); ok && firstMissing(s, []api.Key{meant}) != meant {
@@ -186,11 +190,8 @@ func whileSilent(s *lifecycle.Scene, of lifecycle.Subject, f finding.Finding) fi
 	return f
 }
 
-// besideVolumes returns the remedy for a pod that does not fit the machine of its volumes. The general one is for a lost machine.
-func besideVolumes(s *lifecycle.Scene, o *lifecycle.Object, general finding.Remedy) finding.Remedy {
-	if home := o.Derived.String("home.machine"); home == "" || !s.Cluster.Member(home).Alive {
-		return general
-	}
+// besideVolumes returns the remedy for a pod that does not fit the machine of its volumes.
+func besideVolumes(s *lifecycle.Scene, o *lifecycle.Object) finding.Remedy {
 	switch refusals, fits := refusalsOf(s.Cluster, o); {
 	case onlyBarred(refusals):
 		return allowMachines(s.Cluster, o)

@@ -25,7 +25,8 @@ const (
 const ValueCA = "ca"
 
 var needDocs = []finding.Doc{
-	{Code: authDown, Means: "The secret or the service that authenticates a route's visitors is missing or not ready, so all get 503."},
+	{Code: authDown, Means: "The secret or the service that authenticates a route's visitors is missing or not ready, so all get 503. " +
+		"Or it has failed 5 requests with 500 or more, and the route has served none for 30 seconds."},
 	{Code: trustMissing, Means: "The certificate that verifies a route's pods is missing, so all requests get 502."},
 }
 

@@ -156,8 +156,16 @@ const (
 // fillDeprecated fills those of the earlier lists that are mere selections of the outcomes.
 func (r *Report) fillDeprecated() {
 	const often = 5
+	listed, served := map[FrequentFailure]bool{}, map[target]bool{}
+	for _, o := range r.Outcomes {
+		if o.Result == traffic.Served && o.Count > 0 {
+			served[target{site: o.Site, path: o.Path}] = true
+		}
+	}
+
 	for _, o := range r.Outcomes {
 		frequent := FrequentFailure{Site: o.Site, Path: o.Path, Request: o.Request, Status: o.Status}
+		isShut := !served[target{site: o.Site, path: o.Path}]
 		switch {
 		case o.Result == traffic.UnknownHost:
 			r.UnknownHosts = append(r.UnknownHosts, o.Request)
@@ -166,9 +174,44 @@ func (r *Report) fillDeprecated() {
 			r.Limited = append(r.Limited, LimitedRoute{o.Site, o.Path, o.Status, o.Limit})
 		case o.Result == traffic.Truncated || o.Result == traffic.Overlong:
 			r.Defective = append(r.Defective, DefectiveRoute{o.Site, o.Path, Defect(o.Result), o.Pod})
-		case (o.Result == traffic.ServerError || o.Result == traffic.Rejected) && !slices.Contains(r.Frequent, frequent):
-			r.Frequent = append(r.Frequent, frequent)
+		case (o.Result == traffic.ServerError || o.Result == traffic.Rejected) && !listed[frequent]:
+			r.Frequent, listed[frequent] = append(r.Frequent, frequent), true
+		case o.Result == traffic.Forbidden && isShut:
+			r.Refusing = append(r.Refusing, RefusingRoute{o.Site, o.Path, o.Visitor})
+		case o.Result == traffic.Denied && isShut:
+			r.Denying = append(r.Denying, DenyingRoute{Site: o.Site, Path: o.Path, Status: o.Status})
 		}
 	}
 	slices.Sort(r.UnknownHosts)
+	r.Failing = failingRoutes(r.Outcomes, often)
+}
+
+// failingRoutes returns the routes whose pods have failed some requests in a row.
+func failingRoutes(outcomes []traffic.Outcome, least int) (list []FailingRoute) {
+	streaks, index := map[target]int{}, map[target]int{} // by pod, and by route
+	for _, o := range outcomes {
+		pod, route := target{site: o.Site, path: o.Path, pod: o.Pod}, target{site: o.Site, path: o.Path}
+		if o.Result.IsFailure() {
+			streaks[pod] += o.Streak
+		}
+		if _, listed := index[route]; !listed && streaks[pod] >= least {
+			index[route], list = len(list), append(list, FailingRoute{Site: o.Site, Path: o.Path, Cause: Cause(o.Result)})
+		}
+	}
+
+	for _, o := range outcomes {
+		i, listed := index[target{site: o.Site, path: o.Path}]
+		if !listed {
+			continue
+		}
+
+		f, streak := &list[i], streaks[target{site: o.Site, path: o.Path, pod: o.Pod}]
+		if streak >= least && !slices.Contains(f.Pods, o.Pod) {
+			f.Pods, f.Ready = append(f.Pods, o.Pod), f.Ready+1
+			f.Failed, f.Requests = f.Failed+streak, f.Requests+streak
+		} else if streak < least && o.Result == traffic.Served {
+			f.Partial, f.Ready, f.Requests = true, f.Ready+1, f.Requests+o.Count
+		}
+	}
+	return list
 }

@@ -109,6 +109,9 @@ func (h *history) add(key rowKey, hash uint64, visitor netip.Addr, now time.Time
 	r.streak++
 	r.visitor, r.hash, r.successes = visitor, hash, h.successes
 	r.alsoServed = r.alsoServed || h.urls.has(hash)
+	if visitor.Is6() && !visitor.IsPrivate() { // one host has a whole prefix, while each pod has one private address
+		visitor = netip.PrefixFrom(visitor, 64).Masked().Addr()
+	}
 	if len(r.visitors) < traffic.ManyVisitors && !slices.Contains(r.visitors, visitor) {
 		r.visitors = append(r.visitors, visitor)
 	}
@@ -122,7 +125,7 @@ func touch(rows *[]row, key rowKey) *row {
 		list = slices.Delete(list, i, i+1)
 	} else if len(list) == keptRows {
 		older := list[:keptRows/2] // a new row gets time to grow
-		i = max(0, slices.IndexFunc(older, func(r row) bool { return r.count() < minRepeats }))
+		i = max(0, slices.IndexFunc(older, func(r row) bool { return r.count() < minRepeats && !r.alsoServed }))
 		list = slices.Delete(list, i, i+1)
 	}
 

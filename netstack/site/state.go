@@ -84,7 +84,7 @@ type Report struct {
 	Failures map[string]string
 	// Requests counts the requests for pods since the process started, and Errors those with a status of 500 or more.
 	Requests, Errors int64
-	// Deprecated: Use Outcomes. This is always empty.
+	// Deprecated: Use Outcomes.
 	Failing []FailingRoute `json:",omitempty"`
 	// Deprecated: Use Outcomes. This is always empty.
 	Rejecting []RejectingRoute `json:",omitempty"`
@@ -96,9 +96,9 @@ type Report struct {
 	Frequent []FrequentFailure `json:",omitempty"`
 	// Deprecated: Use Outcomes. This is always empty.
 	Disagreeing []DisagreeingRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes. This is always empty.
+	// Deprecated: Use Outcomes.
 	Refusing []RefusingRoute `json:",omitempty"`
-	// Deprecated: Use Outcomes. This is always empty.
+	// Deprecated: Use Outcomes.
 	Denying []DenyingRoute `json:",omitempty"`
 	// Deprecated: Use Outcomes.
 	Limited []LimitedRoute `json:",omitempty"`

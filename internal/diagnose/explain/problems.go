@@ -216,7 +216,8 @@ func fold(list []Problem) (folded []Problem) {
 		}
 
 		first := &folded[i]
-		if p.Severity >= finding.Warning && p.Root.ID != first.Root.ID { // no single cause may stand for it
+		hasOtherCause := p.Root.ID != first.Root.ID && (p.Symptom != 0 || p.Root.ID != p.ID())
+		if p.Severity >= finding.Warning && hasOtherCause { // no single cause may stand for it
 			first.Root.ID = p.ID()
 		}
 		first.Affected = append(first.Affected, p.Affected...)

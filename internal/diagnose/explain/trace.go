@@ -16,11 +16,10 @@ func (e *Explainer) traced(harm finding.Finding) finding.Finding {
 		return harm
 	}
 
-	from := e.origins(harm)
-	workers := e.walk(e.workers, from...)
+	workers := e.walk(e.narrowed(e.workers, harm), harm.Object)
 	cause, found := e.deepestCause(harm, harm.Symptom, workers)
 	if harm.Symptom == finding.Slow && !isCertain(cause) { // only slowness passes from a server that has no harm itself
-		cause, found = e.deepestCause(harm, finding.Slow, e.walk(e.dependencies, from...))
+		cause, found = e.deepestCause(harm, finding.Slow, e.walk(e.narrowed(e.dependencies, harm), harm.Object))
 	}
 
 	if !found {
@@ -38,16 +37,19 @@ func (e *Explainer) traced(harm finding.Finding) finding.Finding {
 	return harm
 }
 
-// origins returns the objects at which the search for a harm's cause begins.
-func (e *Explainer) origins(harm finding.Finding) []api.Key {
-	s, ok := e.see(harm.Object)
-	if !ok || (harm.Pod == "" && len(harm.Backends) == 0) {
-		return []api.Key{harm.Object}
+// narrowed leaves out the edges to the backends and pods that have no part in a harm.
+func (e *Explainer) narrowed(next edges, harm finding.Finding) edges {
+	pod, _ := e.scene.Parse(harm.Pod)
+	return func(s engine.Seen) []api.Key {
+		keys := next(s)
+		switch {
+		case slices.Contains(keys, pod):
+			return []api.Key{pod}
+		case s.Object.Key == harm.Object && len(harm.Backends) > 0:
+			return slices.DeleteFunc(keys, func(key api.Key) bool { return !slices.Contains(harm.Backends, key.Name) })
+		}
+		return keys
 	}
-	if pod, err := e.scene.Parse(harm.Pod); err == nil && pod.Namespace == harm.Object.Namespace {
-		return []api.Key{pod}
-	}
-	return slices.DeleteFunc(e.workers(s), func(key api.Key) bool { return !slices.Contains(harm.Backends, key.Name) })
 }
 
 // isCertain reports whether a cause is a fault in itself. Any other may be present without doing harm.
@@ -73,7 +75,8 @@ func (e *Explainer) deepestCause(harm finding.Finding, symptom finding.Symptoms,
 
 	for _, s := range nodes {
 		for _, f := range e.own(s) {
-			if f.Explains&symptom == 0 {
+			isElsewhere := f.Pod != "" && harm.Pod != "" && f.Pod != harm.Pod
+			if f.Explains&symptom == 0 || isElsewhere {
 				continue
 			}
 			if whole, ok := e.continued(f); ok {

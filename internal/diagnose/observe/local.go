@@ -156,7 +156,7 @@ func (l *local) store(i int, r result) {
 	defer l.mu.Unlock()
 
 	unchanged := slices.EqualFunc(l.results[i].found, r.found, func(a, b *apiv1.Finding) bool {
-		return sameProblem(a, b) && a.Rule == b.Rule && a.Severity == b.Severity
+		return sameProblem(a, b) && a.Rule == b.Rule && a.Severity == b.Severity && Decode(a).Layer == Decode(b).Layer
 	})
 	if !unchanged {
 		l.version++

@@ -40,7 +40,11 @@ func Select(lines []Line, mask Mask, now time.Time) (out container.Output) {
 
 	for _, e := range errorsAfter(lines, last.At.Add(-Window), now) {
 		if len(out.Errors) < mostErrors && (e.Count >= persistent || !mentionsCredential(e.Text)) {
+			mentions := mentionsCredential(e.Text)
 			e.Text = mask.Line(e.Text)
+			if mentions {
+				e.Text = tokenLike().ReplaceAllStringFunc(e.Text, hideIfMixed)
+			}
 			out.Errors = append(out.Errors, e)
 		}
 	}
@@ -100,6 +104,17 @@ var errorNames = lazy.Regexp(`KeyError: '?[A-Za-z_]+'?$|duplicate key value|fore
 
 func mentionsCredential(line string) bool {
 	return finding.MayShowCredential(errorNames().ReplaceAllString(line, ""))
+}
+
+// tokenLike matches a word that is long enough to be a credential.
+var tokenLike = lazy.Regexp(`[\w+=-]{8,}`)
+
+// hideIfMixed masks a word that has both digits and letters.
+func hideIfMixed(word string) string {
+	if strings.ContainsFunc(word, unicode.IsDigit) && strings.ContainsFunc(word, unicode.IsLetter) {
+		return "***"
+	}
+	return word
 }
 
 // shapeOf returns the same text for lines that differ only in times, numbers and IDs.

@@ -21,19 +21,20 @@ func written(text string) (lines []Line) {
 
 func TestTheLatestErrorsAreQuoted(t *testing.T) {
 	for output, want := range map[string]string{
-		"invalid value|Usage:|  -n count":         "1 invalid value",
-		"started|done":                            "",
-		"ERROR a|ERROR b|ERROR c|done":            "1 ERROR c|1 ERROR b",
-		"try 1 failed|try 2 failed":               "2 try 2 failed",
-		"ERROR old|1|2|3|4|5|6":                   "",
-		"\x1b[31mERROR\x1b[0m for hunter22":       "1 ERROR for ***",
-		"ERROR at /x?t=s":                         "1 ERROR at /x?...",
-		"ERROR \xff":                              "1 ERROR \ufffd",
-		"ERROR bad token abc":                     "",
-		`::1 "GET /error HTTP/1.1" 404 7`:         "",
-		"INFO retry failed|copied, 0 errors":      "",
-		"Traceback:|    fail()|KeyError: 'price'": "1 KeyError: 'price'",
-		strings.Repeat("ERROR pg://u:pw@db|", 3):  "3 ERROR pg://u:***@db",
+		"invalid value|Usage:|  -n count":          "1 invalid value",
+		"started|done":                             "",
+		"ERROR a|ERROR b|ERROR c|done":             "1 ERROR c|1 ERROR b",
+		"try 1 failed|try 2 failed":                "2 try 2 failed",
+		"ERROR old|1|2|3|4|5|6":                    "",
+		"\x1b[31mERROR\x1b[0m for hunter22":        "1 ERROR for ***",
+		"ERROR at /x?t=s":                          "1 ERROR at /x?...",
+		"ERROR \xff":                               "1 ERROR \ufffd",
+		"ERROR bad token abc":                      "",
+		`::1 "GET /error HTTP/1.1" 404 7`:          "",
+		"INFO retry failed|copied, 0 errors":       "",
+		"Traceback:|    fail()|KeyError: 'price'":  "1 KeyError: 'price'",
+		strings.Repeat("ERROR token 9f3a77c1|", 3): "3 ERROR token ***",
+		strings.Repeat("ERROR pg://u:pw@db|", 3):   "3 ERROR pg://u:***@db",
 	} {
 		var got []string
 		for _, e := range Select(written(output), withoutSecret, time.Time{}).Errors {

@@ -12,7 +12,8 @@ import (
 var requestsTimeOut = rules.Rule[Site]{
 	Kind: "Site", Code: site.RequestsTimeOut,
 	Means: "Ready pods of a route miss its timeout for half of their requests, or as often as in ServerErrors. Visitors who give up " +
-		"after a second count only after 30 seconds without a success, and for the front page or 3 paths.",
+		"after a second count only after 30 seconds without a success, for the front page, 3 paths, or a request other than GET that " +
+		"once succeeded.",
 	Judge: func(s Site) []finding.Finding {
 		return s.failing(func(r Route, v Verdict) (string, finding.Remedy) {
 			if v.Result == traffic.Abandoned {

@@ -39,6 +39,7 @@ var SetupRules = rules.Set[Setup]{
 
 // SiteRules holds the rules over [Site].
 var SiteRules = rules.Set[Site]{
+	authDown,
 	connectionsFail,
 	protocolWrong,
 	redirectLoop,

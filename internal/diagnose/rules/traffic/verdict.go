@@ -68,8 +68,8 @@ func (r Route) counts(p Pod, o traffic.Outcome) bool {
 	switch {
 	case o.Result.IsOfConnection(), stalled && (front || p.failingPages(o.Result) >= manyPages):
 		return true
-	case o.Result == traffic.Abandoned: // as with a long poll
-		return false
+	case o.Result == traffic.Abandoned:
+		return stalled && o.AlsoServed && !strings.HasPrefix(o.Request, "GET ") // a GET may be a long poll
 	case o.Visitors >= traffic.ManyVisitors, front && !o.Query:
 		return true
 	}

@@ -1,0 +1,30 @@
+package traffic
+
+import (
+	"fmt"
+
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/diagnose/rules"
+	"starling.dev/starling/internal/telemetry/traffic"
+)
+
+var authDown = rules.Rule[Site]{
+	Kind: "Site", Code: "AuthDown",
+	Judge: func(s Site) (list []finding.Finding) {
+		for _, r := range s.Routes {
+			for _, o := range r.Own {
+				fails := o.Result == traffic.Denied && o.Status >= 500 && o.Count >= minFailures
+				if !fails || !isStalled(r.tally(r.Pods...).lastServed, o.Last) {
+					continue
+				}
+
+				list = append(list, finding.Finding{
+					Object: r.Site, Severity: finding.Warning, Figures: map[string]string{"path": r.Path},
+					Sentence: fmt.Sprintf("the authentication for %s fails with status %d", r.Path, o.Status),
+					Remedy:   finding.Advise("Ask `peer why` about the service or the secret in the route's auth."),
+				})
+			}
+		}
+		return list
+	},
+}
