@@ -195,7 +195,7 @@ spec:
 `)
 	var why string
 	until(t, "the container has failed", func() bool {
-		why = c.must(t, 1, "why", "pod/masked")
+		why = c.must(t, 1, "why", "pod/masked", "--details")
 		return strings.Contains(why, "exited with code")
 	})
 	says(t, why, "bytes of memory ***")

@@ -201,3 +201,14 @@ func TestUnrelatedFaultsAreNotBlamed(t *testing.T) {
 	}
 	says(t, fmt.Sprint(s.causes(path, s.lookup("web", "old"), failingRequests(t, finding.Slow))), "[site/shop:ServerErrors] it gets errors")
 }
+
+func TestASiteAndItsBackendNameEachOthersTrouble(t *testing.T) {
+	s := newScenario(t, 3, webWith("surge: 0, unavailable: 1")+webSite)
+	s.runFor(time.Minute)
+	says(t, s.why(s.machines[1], "deployment/web", failingRequests(t, finding.Failing)), "notice ServerErrors", "peer why site/shop")
+
+	s.apply(s.machines[0], strings.Replace(webWith("surge: 0, unavailable: 1"), "hello", "missing", 1))
+	s.runFor(15 * time.Second)
+	says(t, s.why(s.machines[1], "site/shop"), "notice ImageNotFound")
+	says(t, s.onlyCause(), "warning [deployment/web:ImageNotFound]", "the old pod still serves")
+}

@@ -66,7 +66,7 @@ func labelled(label, text string) string {
 
 // indented prints a detail below its headline. Of a long quote, it prints the beginning and the end.
 func indented(detail string) string {
-	const first, last = 2, 5
+	const first, last = 4, 7
 	if detail == "" {
 		return ""
 	}

@@ -28,6 +28,7 @@ func effect(s *lifecycle.Scene, of lifecycle.Subject, cause finding.Finding) fin
 		return cause
 	}
 
+	cause.Severity = finding.Warning
 	newest := slices.Sorted(slices.Values(newestPods(pods)))
 	isUpdated := func(o *lifecycle.Object) bool {
 		seen, _ := s.See(o.Key)

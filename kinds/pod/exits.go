@@ -191,6 +191,9 @@ func afterProbe(o *lifecycle.Object, probe, logs string) finding.Remedy {
 			limit := time.Duration(p.StartFailures()) * p.Period
 			text += fmt.Sprintf(" If %s needs more than %s to start, add a startup probe or a startPeriod.", name, limit)
 		}
+		if probe == ProbeReadiness && !hasStartup {
+			text += " If it only starts slowly, add a startup probe."
+		}
 		return finding.Run(text, logs)
 	}
 	return finding.Run(text+".", logs)

@@ -46,7 +46,7 @@ func explainer() lifecycle.Explainer {
 			{Code: routeDown, Means: "No pod behind a route is ready. It is critical if that holds for all routes."},
 			{Code: routeShadowed, Means: "A route has the path of an earlier one, or of the site itself, so it gets no requests."},
 		}, retiredDocs, needDocs, nameDocs, unusedDocs),
-		Findings: findings, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
+		Findings: findings, Affects: failingInFront, Supports: backends, Cause: cause, Describe: describe, Observed: true, Everywhere: true,
 	}
 }
 

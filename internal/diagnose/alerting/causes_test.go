@@ -87,3 +87,25 @@ func TestAnOldFaultHidesNoNewOutageThatItMayExplain(t *testing.T) {
 	r.show(10*time.Minute, early, crash("mail"), late)
 	r.wantOnly("shop", "firing")
 }
+
+func TestASilenceCoversALikelyEffectThatBeginsWithItsCause(t *testing.T) {
+	r, effect := newRig(t, webhook), crashBehind("api", "db")
+	effect.Root.Likely = true
+	r.silence(time.Hour, "deployment/db")
+	r.show(30*time.Minute, effect, crash("db"))
+	r.wantNone()
+}
+
+func TestTheEffectsOfADeletionShareOneIDAndOneSilence(t *testing.T) {
+	first, worse := crash("shop"), crash("dump")
+	first.Root.ID, worse.Root.ID, first.Severity = "deployment/db:", "deployment/db:", finding.Warning
+	r := newRig(t, webhook)
+	r.silence(time.Hour, "deployment/db")
+	r.show(50*time.Minute, first)
+	r.wantNone()
+
+	r.show(20*time.Minute, first)
+	r.wantOnly("shop", "firing")
+	r.show(10*time.Minute, worse, first)
+	r.wantOnly("shop", "firing") // now as critical
+}

@@ -77,7 +77,7 @@ func (r *round) observe(rules decide.Rules, found survey) {
 
 	words, now := map[string]explain.Problem{}, r.cfg.Now()
 	problems := slices.Concat(found.Problems, r.overflow())
-	silenced := silencedBy(r.spec, problems, now)
+	silenced := silencedBy(r.catalog, r.spec, problems, now)
 	for _, p := range r.causesFirst(problems, silenced) {
 		id := storedID(p.ID())
 		if _, repeated := words[id]; repeated {
@@ -107,29 +107,6 @@ func (r *round) observe(rules decide.Rules, found survey) {
 		kept[e.ID] = p
 	}
 	r.memory.words = kept
-}
-
-// causesFirst moves each cause that the alert may announce before its effects. It gets their severity, and names their objects.
-func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool) (list []explain.Problem) {
-	var loud, quiet []explain.Problem
-	for _, p := range problems {
-		if r.selects(p) && !silenced[p.ID()] {
-			loud = append(loud, p)
-		} else {
-			quiet = append(quiet, p)
-		}
-	}
-
-	for _, group := range explain.ByCause(loud) {
-		for _, effect := range group.Effects[:min(len(group.Effects), maxAffected)] {
-			if effect.Object != group.Object && !slices.Contains(group.Affected, effect.Object) {
-				group.Affected = append(slices.Clip(group.Affected), effect.Object)
-			}
-			group.Root.Effect = cmp.Or(group.Root.Effect, effect.Root.Effect)
-		}
-		list = append(append(list, group.Problem), group.Effects...)
-	}
-	return append(list, quiet...)
 }
 
 func (r *round) isOverflow(p explain.Problem) bool {

@@ -1,6 +1,7 @@
 package alerting
 
 import (
+	"slices"
 	"time"
 
 	"starling.dev/starling/api"
@@ -11,8 +12,8 @@ import (
 )
 
 // silencedBy returns the IDs of the problems that an alert's silences hold back. The silence of a cause covers its certain effects,
-// unless those are worse.
-func silencedBy(spec alert.Spec, problems []explain.Problem, now time.Time) map[string]bool {
+// unless those are worse. A cause that is an object, such as a deleted one, is silenced by its name.
+func silencedBy(catalog *api.Catalog, spec alert.Spec, problems []explain.Problem, now time.Time) map[string]bool {
 	direct := map[string]finding.Severity{}
 	for _, p := range problems {
 		if spec.SilencedThrough(p.Object, p.Code, now, p.Affected) {
@@ -23,12 +24,16 @@ func silencedBy(spec alert.Spec, problems []explain.Problem, now time.Time) map[
 	silenced := map[string]bool{}
 	for _, p := range problems {
 		silenced[p.ID()] = direct[p.ID()] >= p.Severity || (!p.Root.Likely && direct[p.CauseID()] >= p.Severity)
+		if object, code := partsOf(p.CauseID()); code == "" {
+			key, err := catalog.KeyFromString(object)
+			silenced[p.ID()] = silenced[p.ID()] || (err == nil && spec.Silenced(key, p.Code, now))
+		}
 	}
 	return silenced
 }
 
 // Silenced returns the IDs of the problems that a person has silenced, and that no other alert announces.
-func Silenced(cluster lifecycle.Cluster, problems []explain.Problem, now time.Time) map[string]bool {
+func Silenced(catalog *api.Catalog, cluster lifecycle.Cluster, problems []explain.Problem, now time.Time) map[string]bool {
 	silenced, announced := map[string]bool{}, map[string]bool{}
 	for _, o := range cluster.Objects("Alert") {
 		if o.Deleted || o.Fields.String("lifecycle.target") == api.TargetStopped {
@@ -36,12 +41,12 @@ func Silenced(cluster lifecycle.Cluster, problems []explain.Problem, now time.Ti
 		}
 
 		spec := alert.SpecOf(o.Key, o.Fields)
-		held := silencedBy(spec, problems, now)
+		held, firing := silencedBy(catalog, spec, problems, now), alert.StatusOf(o.Results["send"].Outputs).Firing
 		for _, p := range problems {
 			inScope := spec.Scope() == "" || spec.Scope() == p.Object.Namespace
 			switch {
 			case !inScope || spec.Form == "" || !spec.SelectsThrough(p.Object, p.Code, p.Affected):
-			case held[p.ID()]:
+			case held[p.ID()], held[p.CauseID()] && !slices.Contains(firing, storedID(p.ID())): // the sender decides about likely effects
 				silenced[p.ID()] = true
 			case p.Severity >= spec.Severity:
 				announced[p.ID()] = true

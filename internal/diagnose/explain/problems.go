@@ -137,7 +137,7 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 	}
 
 	p := Problem{Finding: e.causeOf(s, chain)}
-	p.Object, p.Code, p.Severity = s.Object.Key, e.codeOf(last), finding.Critical
+	p.Object, p.Code, p.Severity = s.Object.Key, e.codeOf(last), cmp.Or(p.Severity, finding.Critical)
 	p.Observed = time.Time{} // an observation may word the cause, but the steps show the problem
 	if last.Of.Eval.Silent != "" {
 		p.Since = last.Of.Eval.SilentSince

@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
@@ -99,9 +100,13 @@ func (e *Explainer) quoteFor(harm finding.Finding, nodes []engine.Seen) string {
 	for _, s := range nodes {
 		for _, f := range e.own(s) {
 			isCurrent := e.scene.Fresh(f) || (!harm.Since.IsZero() && f.Observed.After(harm.Since))
-			if f.Layer == finding.Evidence && f.Quote != "" && isCurrent {
-				return "\n" + f.Sentence
+			if f.Layer != finding.Evidence || f.Quote == "" || !isCurrent {
+				continue
 			}
+			if strings.Contains(harm.Root.Text, f.Quote) { // as among the last lines of a crash
+				return ""
+			}
+			return "\n" + f.Sentence
 		}
 	}
 	return ""

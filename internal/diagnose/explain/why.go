@@ -65,19 +65,7 @@ func (e *Explainer) Why(key api.Key) (Answer, bool) {
 
 // remarks returns all else that is known about some objects and their machines, as notices. One pod speaks for its siblings.
 func (e *Explainer) remarks(nodes []engine.Seen, harms []finding.Finding) (list []finding.Finding) {
-	var known []finding.Finding
-	for _, s := range nodes {
-		known = append(known, e.own(s)...)
-	}
-	for _, name := range e.machinesOf(nodes) {
-		machine, _ := e.see(machineKey(name))
-		for _, f := range e.observed[machine.Object.Key] {
-			if applies(f, machine) && (!f.Advice || nodes[0].Eval.Silent != "") {
-				known = append(known, e.rooted(f))
-			}
-		}
-	}
-
+	known := e.knownAbout(nodes)
 	type source struct {
 		object  api.Key
 		machine string
@@ -85,6 +73,9 @@ func (e *Explainer) remarks(nodes []engine.Seen, harms []finding.Finding) (list 
 	speakers := map[string]source{} // by the ID of the problem
 	for _, f := range harms {
 		speakers[e.problemID(f)] = source{}
+		if !f.Root.Likely { // its sentence has the cause
+			speakers[f.Root.ID] = source{}
+		}
 	}
 
 	for _, f := range known {
@@ -97,4 +88,31 @@ func (e *Explainer) remarks(nodes []engine.Seen, harms []finding.Finding) (list 
 		}
 	}
 	return list[:min(len(list), maxFindings)]
+}
+
+// knownAbout returns the findings of some objects, and the causes that hold up all but the first. It adds the warnings of their
+// machines and, if an object has trouble, their notices.
+func (e *Explainer) knownAbout(nodes []engine.Seen) (known []finding.Finding) {
+	hasTrouble := false
+	for i, s := range nodes {
+		if key := s.Object.Key; i > 0 && OwnerOf(s) == key {
+			if p, ok := heldUp(e, s, e.chainOf(s)); ok {
+				p.Because = api.Key{} // the cause includes that object's fault
+				known = append(known, p.Finding)
+			}
+		}
+		known = append(known, e.own(s)...)
+		hasTrouble = hasTrouble || s.Eval.Verdict != lifecycle.Converged || finding.Worst(e.own(s)) >= finding.Warning
+	}
+
+	for _, name := range e.machinesOf(nodes) {
+		machine, _ := e.see(machineKey(name))
+		for _, f := range e.observed[machine.Object.Key] {
+			matters := (hasTrouble || f.Severity >= finding.Warning) && (!f.Advice || nodes[0].Eval.Silent != "")
+			if matters && applies(f, machine) {
+				known = append(known, e.rooted(f))
+			}
+		}
+	}
+	return known
 }

@@ -10,6 +10,7 @@ import (
 
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/rules/network"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/service"
 )
@@ -35,7 +36,9 @@ func (n *Network) checkEstablished(context.Context) (list []finding.Finding, _ e
 
 func serversAt(owner func(netip.Addr) service.Owner, servers []netip.AddrPort) (names []string) {
 	for _, at := range servers {
-		names = append(names, serverAt(owner, at))
+		if at.Addr().Unmap() != netstack.SelfIPv4 { // the pod's relay waits there for the pod itself
+			names = append(names, serverAt(owner, at))
+		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

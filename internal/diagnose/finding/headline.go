@@ -42,14 +42,15 @@ const maxHeadline = 110
 func (f Finding) Headline() (line, detail string) {
 	text := cmp.Or(f.Root.Text, f.Sentence)
 	line, detail = FirstClause(text)
-	if len(line) > maxHeadline {
-		line = line[:lineEnd(line)]
-		detail = strings.TrimPrefix(text[len(line):], " ")
+	isWhole := len(line) <= maxHeadline || f.Layer == Evidence // a quote is not cut
+	if !isWhole {
+		end, reason := shortened(line)
+		line, detail = line[:end]+reason, strings.TrimPrefix(text[end:], " ")
 	}
 
 	switch effect := f.Root.Effect; {
 	case effect == "":
-	case len(line)+len(effect) < maxHeadline && (len(line) == len(text) || text[len(line)] != ' '):
+	case len(line)+len(effect) < maxHeadline && isWhole:
 		line += "; " + effect
 	default:
 		detail = strings.TrimPrefix(detail+"\n"+effect, "\n")
@@ -57,14 +58,21 @@ func (f Finding) Headline() (line, detail string) {
 	return line, detail
 }
 
-// lineEnd returns where to break a clause that is too long: after a colon or a comma if one is near the limit, or else after a word.
-func lineEnd(clause string) int {
-	head := clause[:maxHeadline]
+// shortened returns where to break a clause that is too long: after a colon or a comma if one is near the limit, or else after a word.
+// Of a chain of errors, it also returns the last one after a space, if the line has room for that.
+func shortened(clause string) (end int, reason string) {
+	reason = clause[strings.LastIndex(clause, ": ")+1:]
+	head := clause[:max(maxHeadline-len(reason)+1, 0)]
+	if strings.Count(head, ": ") > 1 && !strings.Contains(reason, `"`) {
+		return strings.LastIndex(head, ": ") + 1, reason
+	}
+
+	head = clause[:maxHeadline]
 	if i := max(strings.LastIndex(head, ": "), strings.LastIndex(head, ", ")); i > maxHeadline*2/3 {
-		return i + 1
+		return i + 1, ""
 	}
 	if i := strings.LastIndex(head, " "); i > 0 {
-		return i
+		return i, ""
 	}
-	return len(clause)
+	return len(clause), ""
 }

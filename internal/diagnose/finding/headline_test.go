@@ -12,6 +12,7 @@ func TestAHeadlineIsShortAndLosesNoWords(t *testing.T) {
 		{"it fails; its last lines:\nboom", "it fails; so what", "its last lines:\nboom"},
 		{`it wrote "a; b" (c; d)`, `it wrote "a; b" (c; d); so what`, ""},
 		{long + ": " + long + "; more", long + ":", long + "; more\nso what"},
+		{"pod/a: its probe fails: " + long + ": refused", "pod/a: its probe fails: refused", long + ": refused\nso what"},
 	} {
 		line, detail := Finding{Root: Root{Text: c.text, Effect: "so what"}}.Headline()
 		if line != c.line || detail != c.detail {

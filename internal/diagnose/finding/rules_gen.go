@@ -64,7 +64,7 @@ var ruleDocs = []ruleDoc{
 	{"Site", Doc{"PasswordUnusable", "A user's password is a hash that sites can't check, so that user is never admitted."}},
 	{"Site", Doc{"ProtocolWrong", "Ready pods of a route accept 5 connections, and have never answered in the route's protocol. `why` of the site tries one" + " TLS handshake with a pod that does so, or that closes connections."}},
 	{"Site", Doc{"RedirectLoop", "Ready pods of a route redirect requests to the same URL, as often as in ServerErrors."}},
-	{"Site", Doc{"RequestKeepsFailing", "One method and path has lately got the same error 5 times, or no answer. Only `why` shows that."}},
+	{"Site", Doc{"RequestKeepsFailing", "One method and path has lately got the same error 5 times, or no answer. A 4xx counts if the request has also succeeded. " + "Only `why` shows that."}},
 	{"Site", Doc{"RequestOftenSlow", "5 recent requests with the same method and path have each taken a second or more. Only `why` shows that."}},
 	{"Site", Doc{"RequestsRejected", "A route has served nothing lately, and its pods have answered one request 5 times with the same 4xx. Only `why` shows " + "that."}},
 	{"Site", Doc{"RequestsTimeOut", "Ready pods of a route miss its timeout for half of their requests, or as often as in ServerErrors. Visitors who give up " + "after a second count only after 30 seconds without a success, for the front page, 3 paths, or a request other than GET that " + "once succeeded."}},
@@ -72,6 +72,6 @@ var ruleDocs = []ruleDoc{
 	{"Site", Doc{"RequestsTooSlow", "A route has lately ended one request 5 times at its `timeout`. Only `why` shows that."}},
 	{"Site", Doc{"ServerErrors", "Ready pods of a route answer with a status of 500 or more: 18 times in a row, 5 times with no success for 30 seconds, or" + " nine times in ten. It is critical after 18 in a row on every route. 4xx and 501 are neither failure nor success. A " + "failure counts for the front page, a GET that succeeds at other times, or a request from 3 addresses. After 30 seconds " + "without a success, so does any request that once succeeded, and all do if 3 paths fail. It ends after 5 successes, with " + "the pod, or 5 minutes after the last failure."}},
 	{"Site", Doc{"SitesNotServed", "A machine can't serve sites: a pod or another program has port 80 or 443, or a firewall drops the requests."}},
-	{"Site", Doc{"SomeRequestsFail", "A tenth of a route's requests fail between successes, and at least 5. It covers each pod's last 30 to 60 seconds, and at" + " least 20 requests. Failures count as in ServerErrors. It ends when the successes in a row are 8 times their usual " + "number."}},
+	{"Site", Doc{"SomeRequestsFail", "A tenth of a route's requests fail between successes, and at least 5. It covers each pod's last 30 to 60 seconds, and at" + " least 20 requests. Failures count as in ServerErrors. It ends when the successes in a row are 8 times their usual " + "number. A 503 between successes may be a rate limit, and counts only from 3 addresses."}},
 	{"Site", Doc{"VisitorsRefused", "The `allow` of a route has lately refused 5 requests, and the route has served none. Only `why` shows that."}},
 }

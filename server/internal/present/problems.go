@@ -15,7 +15,7 @@ import (
 
 // Problems converts problems, with one entry for each cause. The silenced ones come last.
 func Problems(c *peer.Core, list []explain.Problem) (out []*apiv1.Problem) {
-	silenced := alerting.Silenced(c.Cluster(nil), list, time.Now())
+	silenced := alerting.Silenced(c.Catalog(), c.Cluster(nil), list, time.Now())
 	convert := func(p explain.Problem) *apiv1.Problem {
 		return &apiv1.Problem{
 			Id: p.ID(), Finding: findingTo(p.Finding), Affected: uint32(len(p.Affected)), Intended: p.Intended, Silenced: silenced[p.ID()],

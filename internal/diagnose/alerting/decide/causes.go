@@ -17,9 +17,12 @@ func (t *Tracker) isCovered(r Rules, p Problem, entries []Entry, shown map[strin
 	}
 
 	return slices.ContainsFunc(entries, func(e Entry) bool {
-		isRelated := e.ID == p.Cause || (shown[e.ID].Cause == p.Cause && !shown[e.ID].Silenced)
+		if e.Silenced { // no receiver has heard of its worst severity
+			e.Severity = shown[e.ID].Severity
+		}
+		isRelated := e.ID == p.Cause || (shown[e.ID].Cause == p.Cause && !shown[e.ID].Silenced && !e.Silenced)
 		inTime := !p.Likely || t.watched[p.ID].covered || t.looked.Sub(e.Began()) < r.For+lateEffect
-		return isRelated && inTime && e.Ended == 0 && !e.Silenced && e.Severity >= p.Severity
+		return isRelated && inTime && e.Ended == 0 && e.Severity >= p.Severity
 	})
 }
 

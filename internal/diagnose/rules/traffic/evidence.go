@@ -10,8 +10,12 @@ import (
 )
 
 // frequent returns the two most frequent outcomes with some results, summed over the pods. Each has occurred minFailures times.
-func (r Route) frequent(results ...traffic.Result) (list []traffic.Outcome) {
-	for _, o := range r.outcomes(results...) {
+func (r Route) frequent(results ...traffic.Result) []traffic.Outcome {
+	return mostFrequent(r.outcomes(results...))
+}
+
+func mostFrequent(outcomes []traffic.Outcome) (list []traffic.Outcome) {
+	for _, o := range outcomes {
 		isSame := func(known traffic.Outcome) bool {
 			return known.Result == o.Result && known.Status == o.Status && known.Request == o.Request
 		}

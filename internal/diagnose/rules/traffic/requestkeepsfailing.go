@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"fmt"
+	"slices"
 
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/rules"
@@ -11,11 +12,13 @@ import (
 
 var requestKeepsFailing = rules.Rule[Route]{
 	Kind: "Site", Code: site.RequestKeepsFailing,
-	Means: "One method and path has lately got the same error 5 times, or no answer. Only `why` shows that.",
+	Means: "One method and path has lately got the same error 5 times, or no answer. A 4xx counts if the request has also succeeded. " +
+		"Only `why` shows that.",
 	Judge: func(r Route) (list []finding.Finding) {
 		frequent := r.frequent(traffic.ServerError, traffic.Closed, traffic.Abandoned, traffic.Loop)
 		if r.served() > 0 { // see requestsRejected
-			frequent = append(frequent, r.frequent(traffic.Rejected)...)
+			neverWorked := func(o traffic.Outcome) bool { return !o.AlsoServed }
+			frequent = append(frequent, mostFrequent(slices.DeleteFunc(r.outcomes(traffic.Rejected), neverWorked))...)
 		}
 
 		for _, o := range frequent {

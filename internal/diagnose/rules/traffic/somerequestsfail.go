@@ -12,7 +12,7 @@ var someRequestsFail = rules.Rule[Site]{
 	Kind: "Site", Code: site.SomeRequestsFail,
 	Means: "A tenth of a route's requests fail between successes, and at least 5. It covers each pod's last 30 to 60 seconds, and at" +
 		" least 20 requests. Failures count as in ServerErrors. It ends when the successes in a row are 8 times their usual " +
-		"number.",
+		"number. A 503 between successes may be a rate limit, and counts only from 3 addresses.",
 	Judge: func(s Site) (list []finding.Finding) {
 		for _, r := range s.Routes {
 			t := r.tally(r.Pods...)

@@ -17,6 +17,8 @@ const (
 	stallTime    = 30 * time.Second
 	// manyPages is the number of different failing requests from which no single page is to blame.
 	manyPages = 3
+
+	statusUnavailable = 503
 )
 
 // tally sums the successes of some pods, and those failures that count. Its fields are like those of [traffic.Outcome].
@@ -70,6 +72,8 @@ func (r Route) counts(p Pod, o traffic.Outcome) bool {
 		return true
 	case o.Result == traffic.Abandoned:
 		return stalled && o.AlsoServed && !strings.HasPrefix(o.Request, "GET ") // a GET may be a long poll
+	case o.Status == statusUnavailable && o.Relapses > 0 && !stalled: // as with a limit on one visitor's rate
+		return o.Visitors >= traffic.ManyVisitors
 	case o.Visitors >= traffic.ManyVisitors, front && !o.Query:
 		return true
 	}

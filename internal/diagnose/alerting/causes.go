@@ -1,0 +1,56 @@
+package alerting
+
+import (
+	"cmp"
+	"slices"
+
+	"starling.dev/starling/internal/diagnose/alerting/decide"
+	"starling.dev/starling/internal/diagnose/explain"
+)
+
+// causesFirst moves each cause that the alert may announce before its effects. It gets their severity, and names their objects.
+func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool) (list []explain.Problem) {
+	hasEffects := map[string]bool{}
+	for _, p := range problems {
+		if p.CauseID() != p.ID() {
+			hasEffects[p.CauseID()] = true
+		}
+	}
+
+	var silencedCauses, loud, quiet []explain.Problem
+	for _, p := range problems {
+		switch {
+		case silenced[p.ID()] && hasEffects[p.ID()]:
+			silencedCauses = append(silencedCauses, p)
+		case r.selects(p) && !silenced[p.ID()]:
+			loud = append(loud, p)
+		default:
+			quiet = append(quiet, p)
+		}
+	}
+
+	for _, group := range explain.ByCause(loud) {
+		r.keepLead(&group)
+		for _, effect := range group.Effects[:min(len(group.Effects), maxAffected)] {
+			if effect.Object != group.Object && !slices.Contains(group.Affected, effect.Object) {
+				group.Affected = append(slices.Clip(group.Affected), effect.Object)
+			}
+			group.Root.Effect = cmp.Or(group.Root.Effect, effect.Root.Effect)
+		}
+		list = append(append(list, group.Problem), group.Effects...)
+	}
+	return slices.Concat(silencedCauses, list, quiet)
+}
+
+// keepLead lets an effect that was announced go on standing for a group whose cause is no problem itself.
+func (r *round) keepLead(g *explain.Group) {
+	isOpen := func(p explain.Problem) bool {
+		id := storedID(p.ID())
+		return slices.ContainsFunc(r.entries, func(e decide.Entry) bool { return e.ID == id && e.Ended == 0 })
+	}
+
+	if i := slices.IndexFunc(g.Effects, isOpen); i >= 0 && g.ID() != g.CauseID() && !isOpen(g.Problem) {
+		g.Effects[i].Severity = g.Severity
+		g.Problem, g.Effects[i] = g.Effects[i], g.Problem
+	}
+}

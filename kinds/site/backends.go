@@ -1,0 +1,28 @@
+package site
+
+import (
+	"slices"
+
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/lifecycle"
+)
+
+// failingInFront implements [lifecycle.Explainer.Affects]. It tells `why` of a backend about the requests to it that fail. They
+// remain the site's problem.
+func failingInFront(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
+	key := of.Object.Key
+	if !s.Asked || (key.Kind != "Deployment" && key.Kind != "Service") {
+		return nil
+	}
+
+	for _, o := range s.In(table.Name, key.Namespace) {
+		for _, f := range s.Observed(o.Key) {
+			if f.Severity >= finding.Warning && slices.Contains(f.Backends, key.Name) {
+				f.Severity, f.Layer, f.Explains = finding.Notice, finding.Cause, 0
+				f.Remedy = finding.Run("Ask %s.", "peer why "+o.Key.String())
+				list = append(list, f)
+			}
+		}
+	}
+	return list
+}
