@@ -327,7 +327,7 @@ func TestAfterExit(t *testing.T) {
 	}{
 		{host.RestartAlways, clean, "ContainerExited container app exited with code 0; " +
 			"a server must stay in the foreground, and a task that ends belongs in a Job, " +
-			"unless it works for 5 seconds, or for a minute if it has ports"},
+			"unless it passes its probes and works for 5 seconds, or for a minute if it has ports"},
 		{host.RestartAlways, host.Exit{Container: "app", Worked: true}, "fine"},
 		{host.RestartAlways, host.Exit{Container: "app", Code: 139}, "ContainerExited container app exited with code 139 (SIGSEGV: it crashed)"},
 		{host.RestartAlways, exit, "ContainerExited container app exited with code 2; its last lines:\none\ntwo"},

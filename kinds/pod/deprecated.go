@@ -80,3 +80,11 @@ func Bottleneck(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 func freshlyObserved(s *lifecycle.Scene, key api.Key, code string) []finding.Finding {
 	return slices.DeleteFunc(slices.Clone(s.Observed(key)), func(f finding.Finding) bool { return f.Code != code || !s.Fresh(f) })
 }
+
+// The figures of [NamesUsed]. Each has names of the form NAME.NAMESPACE, separated by spaces.
+//
+// Deprecated: Use a finding's Names and RecentNames.
+const (
+	FigureNames  = "names"
+	FigureRecent = "recent" // those that the pod has looked up in the last minutes
+)

@@ -48,7 +48,7 @@ func describeExit(e host.Exit) (code, message string) {
 		return api.OutOfMemory, name + " was killed: it used more memory than its limit"
 	case e.Code == 0:
 		return api.ContainerExited, name + " exited with code 0; a server must stay in the foreground, and a task that ends belongs in a Job, " +
-			"unless it works for 5 seconds, or for a minute if it has ports"
+			"unless it passes its probes and works for 5 seconds, or for a minute if it has ports"
 	}
 	return api.ContainerExited, fmt.Sprintf("%s exited with code %d%s", name, e.Code, ExitMeaning(int64(e.Code)))
 }

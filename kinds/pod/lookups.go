@@ -16,12 +16,6 @@ const (
 // NamesUsed is the code of the evidence with which a machine lists the servers that a pod has looked up.
 const NamesUsed = "NamesUsed"
 
-// The figures of [NamesUsed]. Each has names of the form NAME.NAMESPACE, separated by spaces.
-const (
-	FigureNames  = "names"
-	FigureRecent = "recent" // those that the pod has looked up in the last minutes
-)
-
 // LookedUp returns the existing services and deployments that a pod has looked up.
 func LookedUp(s *lifecycle.Scene, key api.Key) (servers []*lifecycle.Object) {
 	for _, f := range s.Observed(key) {

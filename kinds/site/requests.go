@@ -31,7 +31,7 @@ const (
 )
 
 var retiredDocs = slices.Concat(
-	finding.Retired("`why` names frequent answers of 4xx as RequestKeepsFailing.", PodsDisagree, RequestsThrottled, UpgradesFail),
+	finding.Retired("`why` names a request that now gets 4xx as RequestKeepsFailing.", PodsDisagree, RequestsThrottled, UpgradesFail),
 	finding.Retired("Sites don't judge the headers of answers.", AnswersDiscarded, RedirectInternal),
 	finding.Retired("Refused requests are ConnectionsFail.", "ReadyTooSoon"),
 )

@@ -124,8 +124,13 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		h.serve(w, r, v)
 	}
 	h.filters.Serve(w, r, route.Options, filter.Visit{Site: s.Name, Client: from.client, Ask: ask}, pass)
-	if !passed {
-		h.outcomes.countRoute(v.key(), isServerError(w.entry.Status) && r.Context().Err() == nil, h.now().Sub(began))
+	if passed {
+		return
+	}
+
+	stayed := r.Context().Err() == nil // a visitor who leaves makes the authentication fail
+	h.outcomes.countRoute(v.key(), isServerError(w.entry.Status) && stayed, h.now().Sub(began))
+	if stayed {
 		h.recordFiltered(v, w.entry.Status)
 	}
 }

@@ -17,15 +17,22 @@ func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool
 		}
 	}
 
-	var silencedCauses, loud, quiet []explain.Problem
+	isOld := map[string]bool{}
+	for _, e := range r.entries {
+		isOld[e.ID] = e.Ended == 0 && e.IsOld(r.spec.For, r.cfg.Now())
+	}
+
+	var silencedCauses, loud, late, quiet []explain.Problem
 	for _, p := range problems {
 		switch {
 		case silenced[p.ID()] && hasEffects[p.ID()]:
 			silencedCauses = append(silencedCauses, p)
-		case r.selects(p) && !silenced[p.ID()]:
-			loud = append(loud, p)
-		default:
+		case !r.selects(p) || silenced[p.ID()]:
 			quiet = append(quiet, p)
+		case p.Root.Likely && p.CauseID() != p.ID() && isOld[storedID(p.CauseID())]: // it must not make that more severe
+			late = append(late, p)
+		default:
+			loud = append(loud, p)
 		}
 	}
 
@@ -39,7 +46,7 @@ func (r *round) causesFirst(problems []explain.Problem, silenced map[string]bool
 		}
 		list = append(append(list, group.Problem), group.Effects...)
 	}
-	return slices.Concat(silencedCauses, list, quiet)
+	return slices.Concat(silencedCauses, list, late, quiet)
 }
 
 // keepLead lets an effect that was announced go on standing for a group whose cause is no problem itself.

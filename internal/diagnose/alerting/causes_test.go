@@ -109,3 +109,14 @@ func TestTheEffectsOfADeletionShareOneIDAndOneSilence(t *testing.T) {
 	r.show(10*time.Minute, worse, first)
 	r.wantOnly("shop", "firing") // now as critical
 }
+
+func TestABriefOutageDoesNotRaiseAnOldWarning(t *testing.T) {
+	r, old, brief := newRig(t, webhook), crash("mail"), crashBehind("shop", "mail")
+	old.Severity, brief.Root.Likely = finding.Warning, true
+	r.show(time.Hour, old)
+	r.wantOnly("mail", "firing")
+
+	r.show(time.Minute, brief, old)
+	r.show(time.Hour, old)
+	r.wantNone()
+}

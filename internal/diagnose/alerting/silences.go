@@ -35,6 +35,11 @@ func silencedBy(catalog *api.Catalog, spec alert.Spec, problems []explain.Proble
 // Silenced returns the IDs of the problems that a person has silenced, and that no other alert announces.
 func Silenced(catalog *api.Catalog, cluster lifecycle.Cluster, problems []explain.Problem, now time.Time) map[string]bool {
 	silenced, announced := map[string]bool{}, map[string]bool{}
+	severities := map[string]finding.Severity{}
+	for _, p := range problems {
+		severities[p.ID()] = p.Severity
+	}
+
 	for _, o := range cluster.Objects("Alert") {
 		if o.Deleted || o.Fields.String("lifecycle.target") == api.TargetStopped {
 			continue
@@ -44,9 +49,11 @@ func Silenced(catalog *api.Catalog, cluster lifecycle.Cluster, problems []explai
 		held, firing := silencedBy(catalog, spec, problems, now), alert.StatusOf(o.Results["send"].Outputs).Firing
 		for _, p := range problems {
 			inScope := spec.Scope() == "" || spec.Scope() == p.Object.Namespace
+			// The sender decides whether a likely effect belongs to its cause.
+			isCovered := held[p.CauseID()] && severities[p.CauseID()] >= p.Severity && !slices.Contains(firing, storedID(p.ID()))
 			switch {
 			case !inScope || spec.Form == "" || !spec.SelectsThrough(p.Object, p.Code, p.Affected):
-			case held[p.ID()], held[p.CauseID()] && !slices.Contains(firing, storedID(p.ID())): // the sender decides about likely effects
+			case held[p.ID()] || isCovered:
 				silenced[p.ID()] = true
 			case p.Severity >= spec.Severity:
 				announced[p.ID()] = true

@@ -9,6 +9,11 @@ import (
 // there for days must not hide a new outage.
 const lateEffect = 10 * time.Minute
 
+// IsOld reports whether an entry no longer stands for new likely effects. wait is [Rules.For].
+func (e Entry) IsOld(wait time.Duration, now time.Time) bool {
+	return now.Sub(e.Began()) >= wait+lateEffect
+}
+
 // isCovered reports whether a problem needs no message, because an entry that is as severe tells of its cause, or of another effect of
 // that. A cause is never covered by its effects: the link between them may be wrong.
 func (t *Tracker) isCovered(r Rules, p Problem, entries []Entry, shown map[string]Problem) bool {
@@ -21,7 +26,7 @@ func (t *Tracker) isCovered(r Rules, p Problem, entries []Entry, shown map[strin
 			e.Severity = shown[e.ID].Severity
 		}
 		isRelated := e.ID == p.Cause || (shown[e.ID].Cause == p.Cause && !shown[e.ID].Silenced && !e.Silenced)
-		inTime := !p.Likely || t.watched[p.ID].covered || t.looked.Sub(e.Began()) < r.For+lateEffect
+		inTime := !p.Likely || t.watched[p.ID].covered || !e.IsOld(r.For, t.looked)
 		return isRelated && inTime && e.Ended == 0 && e.Severity >= p.Severity
 	})
 }

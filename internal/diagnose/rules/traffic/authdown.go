@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"fmt"
+	"slices"
 
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/rules"
@@ -13,8 +14,9 @@ var authDown = rules.Rule[Site]{
 	Judge: func(s Site) (list []finding.Finding) {
 		for _, r := range s.Routes {
 			for _, o := range r.Own {
-				fails := o.Result == traffic.Denied && o.Status >= 500 && o.Count >= minFailures
-				if !fails || !isStalled(r.tally(r.Pods...).lastServed, o.Last) {
+				fails := o.Result == traffic.Denied && o.Status >= 500 && o.Status != 501 && o.Count >= minFailures
+				isLater := func(other traffic.Outcome) bool { return other.Result == traffic.Denied && other.Last.After(o.Last) }
+				if !fails || slices.ContainsFunc(r.Own, isLater) || !isStalled(r.tally(r.Pods...).lastServed, o.Last) {
 					continue
 				}
 
