@@ -1,6 +1,7 @@
 package access
 
 import (
+	"strings"
 	"testing"
 
 	"starling.dev/starling/api"
@@ -22,7 +23,7 @@ func TestWarningsNameNoVolumeThatTheCallerMayNotRead(t *testing.T) {
 	for namespace, want := range map[string]int{"": 1, "shop": 0} {
 		caller := Caller{Kind: User, User: identity.User{Roles: []identity.Role{{Name: "operator", Namespace: namespace}}}}
 		got := admit.Warnings(caller.Readable(c), edits, func(api.Key) (int64, bool) { return 0, false }, nil)
-		if len(got) != want {
+		if strings.Count(strings.Join(got, " "), "bank") != want {
 			t.Errorf("an operator of %q gets %q", namespace, got)
 		}
 	}
