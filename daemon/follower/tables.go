@@ -29,11 +29,11 @@ func openTables(cfg Config, directory *service.Directory) (t tables, err error) 
 	if err != nil {
 		return t, errors.Join(err, t.table.Close())
 	}
-	podOf := func(cgroup string) string { return podWithCgroup(directory, cgroup) }
-	t.ports, err = hostports.New(hostports.Config{Cluster: cfg.Cluster, Source: source, PodOf: podOf})
+	t.ports, err = hostports.New(hostports.Config{Cluster: cfg.Cluster, Source: source})
 	if err != nil {
 		return t, errors.Join(err, t.table.Close(), t.policies.Close())
 	}
+	t.ports.PodOf = func(cgroup string) string { return podWithCgroup(directory, cgroup) }
 	return t, nil
 }
 

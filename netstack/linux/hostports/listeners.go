@@ -54,13 +54,13 @@ func (t *Table) holder(inode string) string {
 
 // podOf returns the pod that a process belongs to, or "".
 func (t *Table) podOf(p procfs.Proc) string {
-	if t.cfg.PodOf == nil {
+	if t.PodOf == nil {
 		return ""
 	}
 
 	groups, _ := p.Cgroups() // the process may have ended
 	for _, group := range groups {
-		if pod := t.cfg.PodOf(group.Path); pod != "" {
+		if pod := t.PodOf(group.Path); pod != "" {
 			return pod
 		}
 	}

@@ -27,13 +27,14 @@ type Config struct {
 	// Source is the machine's address in the cluster. It answers pods that connect to themselves.
 	// Required.
 	Source netip.Addr
-	// PodOf returns the pod that has the cgroup with a path, as in pod/web, or "". Optional.
-	PodOf func(cgroup string) string
 }
 
 // Table is the machine's table of host ports. Its methods may be called concurrently.
 type Table struct {
 	*nft.Mirror
+	// PodOf returns the pod that has the cgroup with a path, as in pod/web, or "". It may be set before the table is used.
+	PodOf func(cgroup string) string
+
 	cfg   Config
 	local loopback
 
