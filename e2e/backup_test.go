@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -56,7 +55,7 @@ func TestBackupIsRestoredOnNewMachines(t *testing.T) {
 		t.Errorf("cluster %s with history\n%v\nbecame %s with\n%v", id, history, gotID, got)
 	}
 	until(t, "the pods without a lease run", func() bool { return len(c.processes(t)) >= 3 })
-	until(t, "the pod waits for its data", func() bool { return strings.Contains(c.ask(t, 1, "", "why", "db").String(), "peer volume restore") })
+	c.awaitSaid(t, 1, "peer volume restore", "why", "db")
 	c.must(t, 1, "volume", "restore", "db-data")
 	says(t, string(readFile(t, c.data(t, 1, "db-data", "home").GetDir()+"/rows")), "kept")
 	c.must(t, 1, "wait", "leased", "--timeout=75s")

@@ -81,7 +81,7 @@ func (c *cluster) namesTheDeafSide(t *testing.T, one, two seen) {
 	for _, m := range []string{"m1", "m2"} {
 		said := ""
 		until(t, "why names the tunnel and its side", func() bool {
-			said = c.must(t, 3, "why", "machine/"+m)
+			said = c.must(t, 3, "why", "machine/"+m, "--details")
 			return strings.Contains(said, "fails on the side of m2: m2 has never received anything from m1, although m1 hears m2") &&
 				strings.Contains(said, "to do: Allow UDP to port 51820 of m2.")
 		})

@@ -96,6 +96,7 @@ func causeByCode(s *lifecycle.Scene, o *lifecycle.Object, step lifecycle.StepSta
 		if step.Step != "container" {
 			break
 		}
+		f.Because = firstHeldUp(s, volumeKeys(o))
 		f.Remedy = finding.Run("If the message names a user, a program or a path, correct it in the image, or in the spec with %s. "+
 			"A mounted script must be listed in the mount's executable. Otherwise run `peer doctor` on the pod's machine.",
 			"peer edit "+Owner(o))

@@ -21,7 +21,7 @@ const pages = {
     "Site/default/shop": "web:http", "Volume/default/db-0-data": "Restore", "Machine/-/m1": "Capacity",
   },
   broken: {
-    "": "peer rollback deployment/cache", apps: "0/2", "Deployment/default/blog": "Lifecycle of blog", "Site/default/blog": "no ready pod",
+    "": "peer rollback deployment/cache", apps: "0/2", "Deployment/default/blog": "Lifecycle of blog", "Site/default/blog": "was not found",
     "Pod/default/worker": "peer rollback deployment/cache",
   },
 }[state];
