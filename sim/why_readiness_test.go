@@ -48,3 +48,29 @@ func TestWhyNamesTheLockThatKeepsAPodFromListening(t *testing.T) {
 	}
 	says(t, s.why(at, "pod/p", lock), "the likely cause: it waits for a lock. Free it.")
 }
+
+func TestASlowStartIsNoProblemAtFirst(t *testing.T) {
+	for name, c := range map[string]struct {
+		probes []bool
+		wait   time.Duration
+		want   int
+	}{
+		"it starts":             {[]bool{false}, 5 * time.Second, 0},
+		"it never gets ready":   {[]bool{false}, 3 * time.Minute, 1},
+		"it lost its readiness": {[]bool{true, false}, 5 * time.Second, 1},
+	} {
+		s := newScenario(t, 3, `{kind: Pod, name: p, spec: {containers: {app: {image: "localhost/hello:1", probes: {readiness: {tcp: 80}}}}}}`)
+		at := s.hosts()[0]
+		for _, ready := range c.probes {
+			o := podAt(at)
+			health := pod.Health{Generation: pod.Generation(o.Status(), "app"), Report: pod.Report{Ready: ready, Code: api.ReadinessFailed}}
+			at.post(engine.Probed{Key: o.Key, ID: o.ID, Container: "app", Health: health})
+			s.runFor(c.wait)
+		}
+
+		s.problem(t, at, "pod/p:ReadinessFailed")
+		if got := at.problems(); len(got) != c.want {
+			t.Errorf("%s: the problems are %q", name, got)
+		}
+	}
+}

@@ -149,7 +149,20 @@ func heldUp(e *Explainer, s engine.Seen, chain []Link) (Problem, bool) {
 	if working > 0 || (serves != nil && s.Eval.Silent == "" && serves(subject(s))) {
 		p.Severity = finding.Warning
 	}
+	if p.Code == api.ReadinessFailed && isStarting(e, last.Of.Object) {
+		p.Severity = finding.Notice
+	}
 	return p, true
+}
+
+// isStarting reports whether a pod's containers have started lately, and have neither failed nor lost their readiness.
+func isStarting(e *Explainer, pod *lifecycle.Object) bool {
+	started := pod.Results["container"].Finished
+	failure, _ := e.scene.LastFailure(pod.Key, "container")
+	wasReady := slices.ContainsFunc(e.scene.Relapses(pod.Key, api.TargetReady), func(r lifecycle.Relapse) bool {
+		return !r.Done.Before(started)
+	})
+	return e.scene.Now.Sub(started) < unreadyFor && failure == "" && !wasReady
 }
 
 // besideSilence returns the cause that holds up a workload's pods on the machines that are not silent, if there is one.
