@@ -6,10 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/site"
+	"starling.dev/starling/peer"
 )
 
 // atPodOf returns a fresh finding about a pod of a workload.
@@ -211,4 +213,27 @@ func TestASiteAndItsBackendNameEachOthersTrouble(t *testing.T) {
 	s.runFor(15 * time.Second)
 	says(t, s.why(s.machines[1], "site/shop"), "notice ImageNotFound")
 	says(t, s.onlyCause(), "warning [deployment/web:ImageNotFound]", "the old pod still serves")
+}
+
+func TestAStuckDrainAdvisesNoRollback(t *testing.T) {
+	spec := webWith("surge: 0, unavailable: 1")
+	s := newScenario(t, 3, spec)
+	s.runFor(time.Minute)
+	s.apply(s.machines[0], strings.Replace(spec, "8080", "8081", 1))
+	s.runFor(time.Minute)
+
+	home := s.hosts()[0]
+	const step = "{kind: Step, name: s, spec: {kind: Pod, loop: audit, existing: now, requires: [schedule], requiredBy: [image]}}"
+	if refused := s.refusal(step); refused != "" {
+		t.Fatal(refused)
+	}
+	s.runFor(time.Minute)
+	for _, m := range s.machines {
+		m.host.detached = m != home // so the pod can't start elsewhere
+	}
+
+	drained := api.Fields{"lifecycle.target": api.Str(api.TargetDrained)}
+	s.write(home, peer.Edit{Kind: peer.EditPatch, Key: machineKey(home.name), Fields: drained})
+	s.runFor(20 * time.Second)
+	says(t, s.why(home, "deployment/web"), "not attached", "still serves, on "+home.name, "!peer rollback")
 }

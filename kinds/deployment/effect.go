@@ -33,7 +33,8 @@ func effect(s *lifecycle.Scene, of lifecycle.Subject, cause finding.Finding) fin
 	isUpdated := func(o *lifecycle.Object) bool {
 		seen, _ := s.See(o.Key)
 		_, isNewest := slices.BinarySearch(newest, o.Key.String())
-		return isNewest && !pod.Entry(seen.Object, seen.Graph).Outdated
+		isMoving := pod.Vacates(seen.Object) != "" // it serves from its old machine, with the same spec
+		return isNewest && (isMoving || !pod.Entry(seen.Object, seen.Graph).Outdated)
 	}
 	if slices.ContainsFunc(serving, isUpdated) {
 		cause.Root.Effect = fmt.Sprintf("%d of %d pods serve", len(serving), len(pods))
