@@ -29,7 +29,7 @@ func explainer() lifecycle.Explainer {
 				"and has lasted 10 minutes and three times as long as the longest recent successful run, or 2 hours if there is none."},
 			{Code: runsReplaced, Means: "The last two runs did not finish, because the next run replaced each of them."},
 			{Code: scheduleIgnored, Means: "The job has a schedule, but manual is set."},
-		}, finding.Retired("`peer logs` shows what a run has done.", "WorkInBackground")...),
+		}, finding.Retired("`peer logs` shows a run's output.", "WorkInBackground")...),
 		Findings: func(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 			o := of.Object
 			return slices.Concat(volume.OfUser(s, of), unkeptSchedule(s, of), neverFinished(s, o), failedBefore(s, o))

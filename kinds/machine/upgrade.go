@@ -86,7 +86,7 @@ func unfinishedUpgrade(s *lifecycle.Scene, of lifecycle.Subject) []finding.Findi
 		f.Sentence = fmt.Sprintf("the upgrade of %s to %s is paused", o.Key, to)
 	case !u.moving:
 		f.Sentence = fmt.Sprintf("the upgrade of %s to %s makes no progress", o.Key, to)
-		f.Remedy = finding.Run("%s shows what it waits for.", "peer upgrade status")
+		f.Remedy = finding.Run("%s shows the state of each machine.", "peer upgrade status")
 	default:
 		return nil
 	}

@@ -88,17 +88,6 @@ func (q Queries) Existing() []api.Key {
 	return keys
 }
 
-// Gone returns the keys of the deleted objects of a namespace, sorted. It leaves out pods, of which there may be very many.
-func Gone(q Queries, namespace string) (keys []api.Key) {
-	for ref, t := range q.e.table.objects {
-		if ref.Namespace == namespace && !t.kind.Table.HasContainers && (t.life == 0 || t.gone) {
-			keys = append(keys, api.Key(ref))
-		}
-	}
-	slices.SortFunc(keys, api.Key.Compare)
-	return keys
-}
-
 // Changed returns the time of an object's last change, by the clocks of its writers; zero if the
 // object does not exist. A step that has been due since then has not begun or not ended.
 func (q Queries) Changed(key api.Key) (at time.Time) {

@@ -1,2 +1,2 @@
-// Package quote selects lines of a program's output, and masks them. It knows what errors look like, and not what they mean.
+// Package quote selects lines of a program's output, and masks them. It recognizes errors, and does not interpret them.
 package quote

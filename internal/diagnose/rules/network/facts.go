@@ -48,7 +48,7 @@ type Target struct {
 	OtherProtocol string
 }
 
-// Lookups holds what the machine's DNS server knows about a pod.
+// Lookups holds a pod's queries to the machine's DNS server.
 type Lookups struct {
 	Pod   api.Key
 	Owner string

@@ -46,7 +46,7 @@ type Hosts struct {
 	Own, Unknown []string
 }
 
-// Setup holds what a machine needs to serve a site.
+// Setup holds the state of the port, the certificate and the users of a site at one machine.
 type Setup struct {
 	// Site has no name if the facts concern every site.
 	Site  api.Key
