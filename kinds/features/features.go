@@ -28,10 +28,12 @@ const (
 	Data = 9
 	// Maintenance adds turns for planned moves, pods that stay on a drained machine, and partial paths of routes.
 	Maintenance = 10
+	// Hosting adds CDI devices, subpaths, reservations, ports on the loopback, rate limits, updates, and imports from Docker.
+	Hosting = 11
 )
 
 // Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Maintenance }
+func Latest() int { return Hosting }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
