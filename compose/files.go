@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -83,17 +84,47 @@ func (s *service) read(source string) (files, error) {
 	} else if err != nil {
 		return files{}, err
 	}
-	project, _ := filepath.EvalSymlinks(s.source.WorkingDir)
-	written, _ := filepath.Rel(s.source.WorkingDir, source)
+	project, _ := filepath.EvalSymlinks(slashed(s.source.WorkingDir))
+	written := relativeTo(s.source.WorkingDir, source)
 	if filepath.Join(project, written) != real {
 		s.note("%s leads to %s, which is stored in the cluster", written, real)
 	}
 
 	f, err := readFiles(real)
+	if isWindowsPath(s.source.WorkingDir) {
+		f.assumeModes()
+	}
 	if len(f.setID) > 0 {
 		s.note("%s is mounted without the setuid and setgid bits of files such as %s; put these into the image", written, f.setID[0])
 	}
 	return f, err
+}
+
+// assumeModes gives files from Windows, which has no modes, the usual ones of Linux. Scripts and programs are executable.
+func (f *files) assumeModes() {
+	f.executable = nil
+	for _, name := range slices.SortedFunc(maps.Keys(f.attributes), inWalkOrder) {
+		a, content := f.attributes[name], f.content[name]
+		isProgram := strings.HasPrefix(content, "#!") || strings.HasPrefix(content, "\x7fELF")
+		if isProgram {
+			f.executable = append(f.executable, name)
+		}
+
+		switch {
+		case a.Link != "":
+			a.Mode, a.Link = fs.ModeSymlink|fs.ModePerm, strings.ReplaceAll(a.Link, `\`, "/")
+		case a.Mode.IsDir() || isProgram:
+			a.Mode = a.Mode.Type() | 0o755
+		default:
+			a.Mode = 0o644
+		}
+		f.attributes[name] = a
+	}
+}
+
+// inWalkOrder compares paths by the order in which [fs.WalkDir] visits them.
+func inWalkOrder(a, b string) int {
+	return slices.Compare(strings.Split(a, "/"), strings.Split(b, "/"))
 }
 
 // readFiles follows no link that leaves a directory. As in Docker, such a link leads to a file of the container.

@@ -40,7 +40,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 		options = l
 		l.Interpolate.Substitute = p.vars.substitute
 		l.Profiles, l.SkipResolveEnvironment, l.SkipResolveLabels = profiles, true, true
-		l.ResolvePaths = false // until markAbsolute has seen them
+		l.ResolvePaths = false // until markSources has seen them
 
 		if name := cmp.Or(o.Name, details.Environment[consts.ComposeProjectName]); name != "" {
 			l.SetProjectName(name, true)
@@ -56,7 +56,7 @@ func (p *conversion) load(ctx context.Context, o Options) error {
 	if len(services) > maxServices {
 		return fmt.Errorf("the project has %d services, and the limit is %d; split it", len(services), maxServices)
 	}
-	markAbsolute(services)
+	markSources(services)
 	if err := loaderpaths.ResolveRelativePaths(model, details.WorkingDir, nil); err != nil {
 		return err
 	}
@@ -83,6 +83,9 @@ func (p *conversion) details(o Options) (details types.ConfigDetails, err error)
 	}
 	details.WorkingDir, details.Environment = filepath.Dir(first), types.NewMapping(o.Environment)
 	p.dir = details.WorkingDir
+	if isWindowsPath(p.dir) && !isWindowsPath(details.Environment["PWD"]) { // its own shells don't set the variable
+		details.Environment["PWD"], _ = os.Getwd()
+	}
 
 	envFiles := o.EnvFiles
 	disabled, _ := strconv.ParseBool(os.Getenv(consts.ComposeDisableDefaultEnvFile))

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,7 +107,7 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 		s.refuse("volumes", "a subpath of %s can't be mounted; use a volume of its own", v.Source)
 	}
 	s.rest("volumes.volume", options)
-	switch d := s.source.Volumes[v.Source]; {
+	switch d := withoutIdleOptions(s.source.Volumes[v.Source]); {
 	case v.Source == "" && s.job:
 		s.out[at+"volume"] = s.declare(s.in.Name+v.Target, s.path)
 	case v.Source == "":
@@ -147,23 +146,29 @@ func (s *service) mountMachine(at, source string, readOnly bool) {
 
 // mountPath converts a bind mount. A relative path means files of the project, and an absolute one those of the machine.
 func (s *service) mountPath(v types.ServiceVolumeConfig) {
-	source := filepath.Clean(v.Source)
+	source := slashed(v.Source)
 	if path.Base(source) == "docker.sock" || path.Base(v.Target) == "docker.sock" {
 		s.refuseDocker("volumes")
 		return
 	}
-	if strings.Contains(source, `:\`) {
-		s.refuse("volumes", "%s is a path of Windows; write one that is relative to the file", v.Source)
+	name, onMachine := relativeTo(s.source.WorkingDir, source), s.onMachine(v)
+	if isWindowsPath(v.Source) && (onMachine || name == "") {
+		const problem = "%s is a path of Windows, which no machine has; write one that is relative to the file"
+		if isWindowsPath(s.source.WorkingDir) || strings.Contains(v.Source, `:\`) {
+			s.refuse("volumes", problem, v.Source)
+			return
+		}
+		s.omit("volumes", problem, v.Source) // earlier releases accept it, with an empty volume
+		onMachine = false
 	}
 	if b := v.Bind; b != nil && (b.Recursive != "" || !accept(&b.Propagation, "", "rprivate")) {
 		s.omit("volumes.bind", "the mount at %s is recursive and private", v.Target)
 	}
 	at := s.mount(v.Target, v.ReadOnly)
-	if s.onMachine(v) {
+	if onMachine {
 		s.mountMachine(at, source, v.ReadOnly)
 		return
 	}
-	name, _ := filepath.Rel(s.source.WorkingDir, source)
 	found, err := s.read(source)
 	if err != nil {
 		s.refuse("volumes", "%s can't be stored in the cluster: %v; %s", name, err, elsewhere)
@@ -177,7 +182,7 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	if written && found.private {
 		s.note("%s is writable, so its secrets lie in a volume in clear text; add :ro to its mounts", name)
 	}
-	if written && !filepath.IsLocal(name) {
+	if written && !fs.ValidPath(name) {
 		s.note("%s becomes a volume of this project; unlike in Docker, another project that mounts it gets a volume of its own", name)
 	}
 	if written || found.empty() {
@@ -192,34 +197,11 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	}
 }
 
-// absoluteMark is the extension by which the loader's model says that the source of a mount was written as an absolute path.
-const absoluteMark = "x-starling-absolute"
-
-// markAbsolute marks the mounts of the loader's model, before all their paths become absolute.
-func markAbsolute(services map[string]any) {
-	for _, service := range services {
-		settings, _ := service.(map[string]any)
-		volumes, _ := settings["volumes"].([]any)
-		for _, v := range volumes {
-			if mount, ok := v.(map[string]any); ok {
-				source, _ := mount["source"].(string)
-				mount[absoluteMark] = filepath.IsAbs(source) || strings.HasPrefix(source, "~")
-			}
-		}
-	}
-}
-
-// onMachine reports whether a bind mount means a path of the machine. One that only $PWD or an include makes absolute doesn't.
-func (p *conversion) onMachine(v types.ServiceVolumeConfig) bool {
-	source := filepath.Clean(v.Source)
-	return v.Extensions[absoluteMark] == true && p.vars.absolute[source] && source != p.source.WorkingDir
-}
-
 // written reports whether any service may write to a path of the project.
 func (s *service) written(source, name string) (written bool) {
 	for _, other := range s.source.Services {
 		for _, v := range other.Volumes {
-			theirs := filepath.Clean(v.Source)
+			theirs := slashed(v.Source)
 			if v.Type != types.VolumeTypeBind || v.ReadOnly || s.onMachine(v) {
 				continue
 			}

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"maps"
 	"net"
 	"net/url"
 	"path"
@@ -36,6 +37,16 @@ func driverOf(v types.VolumeConfig) driver {
 		}
 	}
 	return d
+}
+
+// withoutIdleOptions removes the arguments of mount(2) if they have neither a type nor a device, as with variables that are not set.
+// Docker mounts nothing then, and the volume is an ordinary one.
+func withoutIdleOptions(v types.VolumeConfig) types.VolumeConfig {
+	if v.DriverOpts["type"] == "" && v.DriverOpts["device"] == "" {
+		v.DriverOpts = maps.Clone(v.DriverOpts)
+		maps.DeleteFunc(v.DriverOpts, func(name, value string) bool { return name == "o" || value == "" })
+	}
+	return v
 }
 
 func (d driver) binds() bool {

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -113,12 +111,8 @@ func (v *variables) substitute(text string, lookUp template.Mapping) (string, er
 		value = v.supply(name)
 		return value, value != ""
 	})
-	source, _, _ := strings.Cut(out, ":")
-	if home, _ := os.UserHomeDir(); strings.HasPrefix(source, "~") {
-		source = home + source[1:]
-	}
-	if filepath.IsAbs(source) && !strings.Contains(text, "PWD") {
-		v.absolute[filepath.Clean(source)] = true
+	if source := absoluteSource(out); source != "" && !strings.Contains(text, "PWD") {
+		v.absolute[source] = true
 	}
 	return out, cmp.Or(v.failed, err)
 }

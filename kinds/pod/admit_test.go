@@ -25,3 +25,15 @@ func TestFailoverWithFewerThanThreeVotersIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+// From Windows, earlier releases turned the paths of a machine into a volume.
+func TestAPathOfTheMachineInPlaceOfAVolumeIsAWarning(t *testing.T) {
+	const at = "spec.containers.app.mounts.media."
+	got := changedMounts(lifecycle.Edited{
+		Before: api.Fields{at + "path": `"/media"`, at + "volume": `"e3b0c442"`},
+		After:  api.Fields{at + "path": `"/media"`, at + "machine": `"/srv/media"`},
+	})
+	if len(got) != 1 || !strings.Contains(got[0], "the volume e3b0c442 is no longer mounted at /media") {
+		t.Errorf("the warnings are %q", got)
+	}
+}
