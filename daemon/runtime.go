@@ -12,6 +12,7 @@ import (
 	"starling.dev/starling/daemon/internal/sleep"
 	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/internal/machine/apparmor"
+	"starling.dev/starling/internal/machine/devices"
 	"starling.dev/starling/internal/machine/memory"
 	"starling.dev/starling/internal/telemetry/history"
 	"starling.dev/starling/internal/telemetry/usage"
@@ -49,7 +50,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 			PlainHTTP: d.cfg.Registries, Login: d.secrets.Login, Settings: d.puller.RegistrySettings,
 			Loaded: d.puller.ImageLoaded, Members: d.mesh.ImageMembers, Untrusted: d.mesh.IsMember,
 		},
-		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check,
+		BeforeStop: d.follower.Drain, CheckMount: d.shares.Check, CDIDirs: devices.CDIDirs(d.cfg.Data),
 		Memory: podMemory, NoMemoryCgroup: !memory.HasCgroup(os.DirFS(memory.CgroupRoot)),
 	}
 	if d.names != nil { // a peer that only cleans up has neither names nor sites
@@ -59,7 +60,7 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.facts.RuntimeVersion = d.runtime.Version
+	d.facts.RuntimeVersion, d.facts.CDIDirs = d.runtime.Version, cfg.CDIDirs
 	d.leases, err = oci.NewLeases(oci.LeaseConfig{Logger: log, Namespace: d.cfg.Namespace, GuardPath: self})
 	return err
 }

@@ -107,6 +107,7 @@ func (d *Daemon) networkTasks() []Task {
 		named("view", d.mesh.RotateView),
 		named("addresses", d.inventory.WatchAddresses),
 		named("address", d.inventory.FollowAddress),
+		named("devices", d.inventory.FollowDevices),
 		d.follower,
 		d.tunnels,
 		named("carried tunnels", d.tunnelPaths.Serve),

@@ -138,6 +138,10 @@ type ContainerSpec struct {
 	Isolation Isolation
 	// SkipEntrypoint runs Args, or the image's arguments, without the image's entrypoint.
 	SkipEntrypoint bool
+	// ReservedCPU and ReservedMemory are reservations below the limits; 0: the whole limit.
+	ReservedCPU, ReservedMemory int64
+	// MaxRestarts limits the restarts after failures with RestartOnFailure; 0: no limit.
+	MaxRestarts uint32
 }
 
 // Mount binds a directory of the machine into a container.
@@ -156,6 +160,8 @@ type Mount struct {
 	Foreign bool
 	// NoExec keeps the files from being executed.
 	NoExec bool
+	// Subpath is the part of Source to mount, or "" for all. No link may lead it out of Source.
+	Subpath string
 }
 
 // ContainerStatus is the state of a container after Ensure. It has only facts that stay true while
@@ -309,6 +315,8 @@ type MachineFacts struct {
 	Delegated bool
 	// NoMemoryCgroup is true if the kernel can't limit the memory of containers.
 	NoMemoryCgroup bool
+	// CDI has the names of the machine's CDI devices. Devices has its paths below /dev, or none if they are unknown.
+	CDI, Devices []string
 	// Listening names the programs that listen on ports that pods want as host ports.
 	Listening map[uint16]string
 	Upgrade   Upgrade

@@ -27,6 +27,8 @@ type Isolation struct {
 	TmpfsOptions map[string][]string `json:",omitempty"`
 	// DockerDefaults raises the soft limit of open files, and keeps the image's volumes; see [ImageVolumes].
 	DockerDefaults bool `json:",omitempty"`
+	// CDI requests devices from the machine's CDI files, as in nvidia.com/gpu=0 or gpu:2.
+	CDI []string `json:",omitempty"`
 }
 
 // Values of Isolation.Stdin.

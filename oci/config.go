@@ -56,6 +56,8 @@ type Config struct {
 	// AppArmorProfile returns the name of a loaded AppArmor profile for a new container, or "" for none. Optional.
 	// The profile is no part of a container's spec, so running containers stay as they are.
 	AppArmorProfile func() string
+	// CDIDirs are the directories with the machine's CDI files. Later ones take precedence. Optional.
+	CDIDirs []string
 	// Log limits each container's log. The zero value means 4 segments of 1 MiB.
 	Log LogLimits
 }

@@ -98,10 +98,10 @@ func compact(statuses []*host.ContainerStatus) []host.ContainerStatus {
 func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, have []record) (*host.ContainerStatus, error) {
 	var err error
 	pod.Stop.Last = spec.Role == host.RoleSidecar
-	d := decide(specHash(pod, spec), spec.Restart, have).excusing(pod.Worked)
+	d := decide(specHash(pod, spec), policyOf(spec), have).excusing(pod.Worked)
 	next := d.keep
 	if next == nil {
-		next, err = c.create(ctx, pod, spec, c.nextGeneration(pod.ID, spec.Name, have), d.restarts)
+		next, err = c.create(ctx, pod, spec, c.nextGeneration(pod.ID, spec.Name, have), d)
 		if err != nil {
 			return nil, err
 		}
@@ -122,7 +122,7 @@ func (c *Containers) ensureOne(ctx context.Context, pod host.PodSandbox, spec ho
 		status.Exited, status.ExitCode, status.OverDisk, status.OOM = true, d.exited.Code, d.exited.Disk, d.exited.OOM
 		return status, nil
 	}
-	next.Stop = pod.Stop
+	next.Stop, next.Given = pod.Stop, givenTo(spec)
 	if next.Started.IsZero() {
 		next.Started = now()
 	}
@@ -231,7 +231,7 @@ func (c *Containers) Remove(ctx context.Context, podID string) error {
 	if err := c.retire(ctx, have); err != nil {
 		return c.explain(err)
 	}
-	if err := removeAPISockets(c.cfg.APISockets, podID); err != nil {
+	if err := errors.Join(removeAPISockets(c.cfg.APISockets, podID), removePins(c.cfg, podID)); err != nil {
 		return err // the pod's directory stays, so that a sweep finds the pod
 	}
 	if c.cfg.KeepLogs != nil {

@@ -11,6 +11,7 @@ import (
 	tasksapi "github.com/containerd/containerd/api/services/tasks/v1"
 	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/pkg/cio"
+	"github.com/containerd/containerd/v2/pkg/oci"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
 
@@ -36,7 +37,9 @@ func (r *Runtime) nextGeneration(podID, container string, have []record) uint64 
 
 // create prepares a generation with its snapshot, container and task, so that only its
 // program remains to be executed.
-func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, generation uint64, restarts uint32) (*record, error) {
+func (c *Containers) create(
+	ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, generation uint64, d decision,
+) (*record, error) {
 	if spec.Memory > 0 && c.cfg.NoMemoryCgroup {
 		return nil, fault.New(api.NoMemoryCgroup, nil, "container %s of pod %s has a memory limit, and the kernel's memory cgroup is off",
 			spec.Name, pod.Name)
@@ -59,9 +62,10 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 		Generation:   generation,
 		SpecHash:     specHash(pod, spec),
 		Digest:       image.Target().Digest.String(),
-		Restarts:     restarts,
+		Restarts:     d.restarts,
+		Failures:     d.failures,
 		Stop:         pod.Stop,
-		Given:        givenLabel{spec.CPU, spec.Memory, spec.Disk},
+		Given:        givenTo(spec),
 		Phase:        phaseCreated,
 	}
 	if err := os.MkdirAll(c.logDir(pod.ID, spec.Name), 0o755); err != nil {
@@ -76,14 +80,27 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 	}
 	spec.Mounts = append(volumes, spec.Mounts...)
 	pod.NetNS = networkOf(pod, spec)
+	return c.createTask(ctx, pod, spec, rec, image)
+}
 
+// createTask waits for its turn, and then creates the container and the task of a generation.
+func (c *Containers) createTask(
+	ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, rec record, image containerd.Image,
+) (*record, error) {
 	release, err := c.turns.take(ctx)
 	if err != nil {
 		return nil, startFailure(rec, err)
 	}
 	defer release()
 
-	container, err := c.define(ctx, withMachineNames(pod), spec, rec, image)
+	pins, mounts, err := pinSubpaths(c.cfg, pod.ID, spec)
+	defer unpin(c.cfg, pins)
+	if err != nil {
+		return nil, startFailure(rec, err)
+	}
+	spec.Mounts = mounts
+
+	container, err := c.define(ctx, withMachineNames(pod), spec, rec, image, withPins(pins))
 	if spec.Disk > 0 { // even after an error, since the container may exist
 		c.diskLimits.created.Add(1)
 	}
@@ -106,7 +123,9 @@ func (c *Containers) create(ctx context.Context, pod host.PodSandbox, spec host.
 
 // define creates the containerd container and its snapshot. If a snapshot of this name
 // exists, an interrupted attempt left it, and define replaces it.
-func (c *Containers) define(ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, rec record, image containerd.Image) (containerd.Container, error) {
+func (c *Containers) define(
+	ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, rec record, image containerd.Image, more ...oci.SpecOpts,
+) (containerd.Container, error) {
 	shim, shimOptions, err := runtimeFor(spec.Runtime)
 	if err != nil {
 		return nil, err
@@ -117,7 +136,7 @@ func (c *Containers) define(ctx context.Context, pod host.PodSandbox, spec host.
 		containerd.WithNewSnapshot(rec.ID, image),
 		containerd.WithContainerLabels(rec.labels()),
 		containerd.WithImageStopSignal(image, "SIGTERM"),
-		containerd.WithNewSpec(c.specOptions(pod, spec, rec, image)...),
+		containerd.WithNewSpec(append(c.specOptions(pod, spec, rec, image), more...)...),
 	}
 	if shimOptions != nil {
 		options = append(options, containerd.WithRuntime(shim, shimOptions))
@@ -158,10 +177,11 @@ func (c *Containers) start(ctx context.Context, rec *record) error {
 	return nil
 }
 
-// refresh records that a generation runs, and how to stop it.
+// refresh records that a generation runs, what it reserves, and how to stop it.
 func (r *Runtime) refresh(ctx context.Context, rec record) error {
 	labels := map[string]string{
 		labelStop:    rec.labels()[labelStop],
+		labelGiven:   rec.labels()[labelGiven],
 		labelStarted: rec.Started.UTC().Format(time.RFC3339Nano),
 	}
 	return r.setLabels(ctx, rec.ID, labels)

@@ -22,6 +22,8 @@ type decision struct {
 	exited *exitLabel
 	// restarts is the restart count for a new generation.
 	restarts uint32
+	// failures is the part of restarts that counts against the policy's limit.
+	failures uint32
 	// follows is the exit that makes a new generation necessary, or nil. recycled means that it came after the container's work.
 	follows  *host.Exit
 	recycled bool
@@ -30,11 +32,21 @@ type decision struct {
 	retire []record
 }
 
+// restartPolicy says when a container that has ended starts again.
+type restartPolicy struct {
+	when  string // see [host.ContainerSpec.Restart]
+	limit uint32 // of restarts after failures; 0: none
+}
+
+func policyOf(spec host.ContainerSpec) restartPolicy {
+	return restartPolicy{spec.Restart, spec.MaxRestarts}
+}
+
 // decide compares the hash of the desired spec with the existing generations. It is pure.
 //
 // Only the newest generation made from this spec can stay. If it ended by itself, the
 // restart policy decides whether another one follows.
-func decide(want, restart string, have []record) decision {
+func decide(want string, restart restartPolicy, have []record) decision {
 	have = slices.Clone(have)
 	slices.SortFunc(have, func(a, b record) int { return cmp.Compare(b.Generation, a.Generation) })
 	at := slices.IndexFunc(have, func(r record) bool { return r.SpecHash == want })
@@ -52,27 +64,33 @@ func decide(want, restart string, have []record) decision {
 }
 
 // judge decides about a single generation made from the desired spec.
-func judge(r record, restart string) decision {
+func judge(r record, restart restartPolicy) decision {
 	switch {
 	case r.Condemned:
-		return decision{restarts: r.Restarts + 1}
+		return decision{restarts: r.Restarts + 1, failures: r.Failures}
 	case r.Stopping || r.Stale:
-		return decision{restarts: r.Restarts}
+		return decision{restarts: r.Restarts, failures: r.Failures}
 	case r.Phase == phaseRunning || r.Suspended != nil:
 		return decision{keep: &r}
 	case r.Phase == phaseCreated:
 		return decision{keep: &r, start: true}
 	case r.Exit == nil && r.Started.IsZero():
-		return decision{restarts: r.Restarts}
+		return decision{restarts: r.Restarts, failures: r.Failures}
 	}
 	exit := r.Exit
 	if exit == nil {
 		exit = &exitLabel{Code: lostCode, Lost: true, At: r.Started}
 	}
-	if !startsAgain(restart, exit.Code) {
+
+	failures := r.Failures + 1
+	if exit.Lost || restart.limit == 0 || restart.when != host.RestartOnFailure { // a power cut is not the program's failure
+		failures = 0
+	}
+	if !startsAgain(restart.when, exit.Code) || failures > restart.limit {
 		return decision{keep: &r, exited: exit}
 	}
-	return decision{restarts: r.Restarts + 1, follows: &host.Exit{Container: r.Container, Code: exit.Code, Started: r.Started, At: exit.At}}
+	follows := &host.Exit{Container: r.Container, Code: exit.Code, Started: r.Started, At: exit.At}
+	return decision{restarts: r.Restarts + 1, failures: failures, follows: follows}
 }
 
 // excusing returns the decision without counting a restart that follows a container's work. worked may be nil.
@@ -98,7 +116,7 @@ func startsAgain(restart string, code uint32) bool {
 // starts in the future, or a clock that was set back would make init containers run again and again.
 func lostSince(have []record, t time.Time) bool {
 	return slices.ContainsFunc(have, func(r record) bool {
-		exit := judge(r, host.RestartNever).exited
+		exit := judge(r, restartPolicy{when: host.RestartNever}).exited
 		lost := (exit != nil && exit.Lost) || (r.Suspended != nil && r.Stale)
 		return lost && r.Started.After(t) && r.Started.Before(now())
 	})

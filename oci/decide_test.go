@@ -54,7 +54,7 @@ func TestDecide(t *testing.T) {
 		{"lost, never", host.RestartNever, []record{lost}, "running", false, lostCode, 0, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := decide("want", c.restart, c.have)
+			d := decide("want", restartPolicy{when: c.restart}, c.have)
 			keep, exited := "", -1
 			if d.keep != nil {
 				keep = d.keep.ID
@@ -74,7 +74,7 @@ func TestDecide(t *testing.T) {
 func TestDecideKeepsTheNewestOfOneSpec(t *testing.T) {
 	old := record{ID: "old", Generation: 1, SpecHash: "want", Phase: phaseRunning}
 	next := record{ID: "next", Generation: 2, SpecHash: "want", Phase: phaseCreated}
-	d := decide("want", host.RestartAlways, []record{old, next})
+	d := decide("want", restartPolicy{when: host.RestartAlways}, []record{old, next})
 	if d.keep == nil || d.keep.ID != "next" || !d.start || len(d.retire) != 1 || d.retire[0].ID != "old" {
 		t.Errorf("decided %+v", d)
 	}
@@ -84,9 +84,29 @@ func TestThePodDecidesWhetherARestartCounts(t *testing.T) {
 	started := time.Unix(1000, 0)
 	ended := record{SpecHash: "want", Restarts: 4, Started: started, Exit: &exitLabel{At: started.Add(time.Minute)}}
 	for least, want := range map[time.Duration]uint32{time.Minute: 4, time.Hour: 5} {
-		d := decide("want", host.RestartAlways, []record{ended}).excusing(func(e host.Exit) bool { return e.At.Sub(e.Started) >= least })
+		d := decide("want", restartPolicy{when: host.RestartAlways}, []record{ended}).
+			excusing(func(e host.Exit) bool { return e.At.Sub(e.Started) >= least })
 		if d.restarts != want || d.recycled != (want == 4) {
 			t.Errorf("work takes %s: decided %+v", least, d)
 		}
+	}
+}
+
+func TestRestartsAfterFailuresEndAtTheirLimit(t *testing.T) {
+	policy := restartPolicy{host.RestartOnFailure, 5}
+	r := record{PodID: "p", Container: "app", SpecHash: "want", Restarts: 100} // from before it had a limit
+	for run := 1; run <= 6; run++ {
+		r, _ = parseRecord("id", r.labels())
+		r.Exit = &exitLabel{Code: 1}
+		d := decide("want", policy, []record{r})
+		if (d.exited != nil) != (run == 6) {
+			t.Fatalf("after run %d: %+v", run, d)
+		}
+		r.Failures = max(r.Failures, d.failures)
+	}
+
+	r.Exit = &exitLabel{Code: lostCode, Lost: true}
+	if d := decide("want", policy, []record{r}); d.exited != nil {
+		t.Error("a power cut counts as its last failure")
 	}
 }

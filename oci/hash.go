@@ -9,7 +9,7 @@ import (
 )
 
 // hashed lists the properties that require a new container when they change. It leaves out
-// those that take effect without one: the restart policy, how to stop, the ports, and the
+// those that take effect without one: the restart policy, how to stop, the ports, reservations, and the
 // content of hosts and resolv.conf.
 //
 // Invariant: a field added later is omitted when empty, so that an upgraded peer finds the
@@ -45,7 +45,8 @@ type hashedMount struct {
 	ReadOnly bool   `json:"readonly,omitempty"`
 	Files    string `json:"files,omitempty"`
 
-	Root host.Attributes `json:"root,omitzero"`
+	Root    host.Attributes `json:"root,omitzero"`
+	Subpath string          `json:"subpath,omitempty"`
 }
 
 // specHash returns the hash that identifies a container's spec within its pod.
@@ -61,7 +62,7 @@ func specHash(pod host.PodSandbox, spec host.ContainerSpec) string {
 		h.Image = spec.Image
 	}
 	for _, m := range spec.Mounts {
-		h.Mounts = append(h.Mounts, hashedMount{m.Source, m.Target, m.ReadOnly, m.Files, m.Root})
+		h.Mounts = append(h.Mounts, hashedMount{m.Source, m.Target, m.ReadOnly, m.Files, m.Root, m.Subpath})
 	}
 	text, err := json.Marshal(h)
 	if err != nil {

@@ -23,14 +23,18 @@ const defaultProcesses = 2048
 
 // These values of oom_score_adj decide which processes the kernel kills first when memory
 // runs out. Containers without a memory limit go first, the largest of them before the
-// others. Then come those with a limit. The machine's own services, with 0 or less, go
-// last.
+// others. Then come those that reserve a part of their limit, and then those that reserve all
+// of it. The machine's own services, with 0 or less, go last.
 const (
 	oomScoreUnlimited = 1000
+	oomScoreBurstable = 750
 	oomScoreLimited   = 500
 )
 
 func oomScore(spec host.ContainerSpec) int {
+	if givenTo(spec).reservation().Memory < spec.Memory {
+		return oomScoreBurstable
+	}
 	if spec.Memory > 0 {
 		return oomScoreLimited
 	}

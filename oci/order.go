@@ -18,7 +18,7 @@ func (c *Containers) ensureInOrder(ctx context.Context, pod host.PodSandbox, spe
 		if have[s.Name], err = c.examine(ctx, networkOf(pod, s), have[s.Name]); err != nil {
 			return nil, err
 		}
-		d := decide(specHash(pod, s), s.Restart, have[s.Name])
+		d := decide(specHash(pod, s), policyOf(s), have[s.Name])
 		roles[s.Role], exits[s.Name] = append(roles[s.Role], s), d.exited
 		starts = starts || d.keep == nil || d.start
 	}
@@ -28,7 +28,7 @@ func (c *Containers) ensureInOrder(ctx context.Context, pod host.PodSandbox, spe
 		statuses, errs := make([]*host.ContainerStatus, len(specs)), make([]error, len(specs))
 		var group sync.WaitGroup
 		for n, s := range specs {
-			if d := decide(specHash(pod, s), s.Restart, have[s.Name]); !held || d.keep != nil && !d.start {
+			if d := decide(specHash(pod, s), policyOf(s), have[s.Name]); !held || d.keep != nil && !d.start {
 				group.Go(func() { statuses[n], errs[n] = c.ensureOne(ctx, pod, s, have[s.Name]) })
 			}
 		}

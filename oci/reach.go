@@ -25,15 +25,28 @@ func checkMount(ctx context.Context, cfg Config, source, target string) error {
 	return nil
 }
 
-// checkMountsAt checks the mounts of an existing container that are at, above or below a path.
-func checkMountsAt(ctx context.Context, cfg Config, container containerd.Container, name string) error {
+// mountSpec is the part of a container's OCI spec that describes its mounts.
+type mountSpec struct {
+	Mounts      []specs.Mount
+	Annotations map[string]string
+}
+
+func loadedSpec(ctx context.Context, container containerd.Container) (spec mountSpec, err error) {
 	info, err := container.Info(ctx, containerd.WithoutRefreshedMetadata) // no call, since a connection may wait for a wake
 	if err != nil {
-		return err
+		return spec, err
 	}
-	var spec struct{ Mounts []specs.Mount }
 	if err := json.Unmarshal(info.Spec.GetValue(), &spec); err != nil {
-		return fmt.Errorf("read the mounts of container %s: %w", info.ID, err)
+		return spec, fmt.Errorf("read the mounts of container %s: %w", info.ID, err)
+	}
+	return spec, nil
+}
+
+// checkMountsAt checks the mounts of an existing container that are at, above or below a path.
+func checkMountsAt(ctx context.Context, cfg Config, container containerd.Container, name string) error {
+	spec, err := loadedSpec(ctx, container)
+	if err != nil {
+		return err
 	}
 
 	dir := func(p string) string { return strings.TrimSuffix(path.Clean("/"+p), "/") + "/" }

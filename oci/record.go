@@ -1,6 +1,7 @@
 package oci
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -11,6 +12,7 @@ import (
 	containerd "github.com/containerd/containerd/v2/client"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/lifecycle"
 )
 
 // Labels on containerd containers. They are a stable format, because a newer peer adopts
@@ -24,6 +26,7 @@ const (
 	labelSpec       = "starling.dev/spec"       // specHash
 	labelDigest     = "starling.dev/digest"     // the image's digest
 	labelRestarts   = "starling.dev/restarts"   // decimal
+	labelFailures   = "starling.dev/failures"   // decimal
 	labelStop       = "starling.dev/stop"       // JSON of stopLabel
 	labelGiven      = "starling.dev/given"      // JSON of givenLabel
 	labelStarted    = "starling.dev/started"    // RFC 3339, set once it runs
@@ -57,6 +60,7 @@ type record struct {
 	SpecHash     string
 	Digest       string
 	Restarts     uint32
+	Failures     uint32 // the restarts that count against a limit
 	Stop         host.StopSpec
 	ImageSignal  string
 	Given        givenLabel
@@ -98,6 +102,17 @@ type givenLabel struct {
 	CPU    int64 `json:"cpu,omitempty"`    // thousandths of a core
 	Memory int64 `json:"memory,omitempty"` // bytes
 	Disk   int64 `json:"disk,omitempty"`   // bytes
+	// These are 0 if the whole limit is reserved.
+	ReservedCPU    int64 `json:"reservedCPU,omitempty"`
+	ReservedMemory int64 `json:"reservedMemory,omitempty"`
+}
+
+func givenTo(s host.ContainerSpec) givenLabel {
+	return givenLabel{CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, ReservedCPU: s.ReservedCPU, ReservedMemory: s.ReservedMemory}
+}
+
+func (g givenLabel) reservation() lifecycle.Reservation {
+	return lifecycle.Reservation{CPU: cmp.Or(g.ReservedCPU, g.CPU), Memory: cmp.Or(g.ReservedMemory, g.Memory)}
 }
 
 // labels returns everything that a later peer must know about the record. Marshalling these
@@ -114,6 +129,7 @@ func (r record) labels() map[string]string {
 		labelSpec:       r.SpecHash,
 		labelDigest:     r.Digest,
 		labelRestarts:   strconv.FormatUint(uint64(r.Restarts), 10),
+		labelFailures:   strconv.FormatUint(uint64(r.Failures), 10),
 		labelStop:       string(stop),
 		labelGiven:      string(given),
 	}
@@ -126,6 +142,7 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 		return record{}, false
 	}
 	restarts, _ := strconv.ParseUint(labels[labelRestarts], 10, 32)
+	failures, _ := strconv.ParseUint(labels[labelFailures], 10, 32)
 	r = record{
 		ID:           id,
 		PodID:        labels[labelPod],
@@ -136,6 +153,7 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 		SpecHash:     labels[labelSpec],
 		Digest:       labels[labelDigest],
 		Restarts:     uint32(restarts),
+		Failures:     uint32(failures),
 		ImageSignal:  labels[containerd.StopSignalLabel],
 		Stopping:     labels[labelStopping] != "",
 		Condemned:    labels[labelCondemned] != "",

@@ -14,7 +14,7 @@ func TestRecordIsReadBackFromItsLabels(t *testing.T) {
 	want := record{
 		ID: "abc-app-3", PodID: "abcdef", PodNamespace: "shop", PodName: "web", Container: "app",
 		Generation: 3, SpecHash: "5eed", Digest: "sha256:1", Restarts: 2,
-		Stop: host.StopSpec{Signal: "SIGINT", Grace: 90 * time.Second}, Given: givenLabel{500, 64 << 20, 1 << 30},
+		Stop: host.StopSpec{Signal: "SIGINT", Grace: 90 * time.Second}, Given: givenLabel{500, 64 << 20, 1 << 30, 100, 8 << 20},
 	}
 	got, ok := parseRecord(want.ID, want.labels())
 	if !ok || !reflect.DeepEqual(got, want) {
@@ -62,7 +62,7 @@ func TestSpecHashIsStable(t *testing.T) {
 		"pod.ID", "pod.Namespace", "pod.Name", "spec.Name", // they identify the container, whose hashes are then compared
 		"spec.Image", // the digest stands for it
 		"pod.Resolv", "pod.Hosts", "pod.MachineNames", "pod.Stop.Signal", "pod.Stop.Grace", "pod.Stop.Last", "pod.Awaits", "pod.Worked",
-		"spec.Role", "spec.Restart", "spec.Ports",
+		"spec.Role", "spec.Restart", "spec.MaxRestarts", "spec.Ports", "spec.ReservedCPU", "spec.ReservedMemory",
 		"spec.Mounts.FromImage", "spec.Mounts.File", "spec.Mounts.Exact", // released hashes lack them
 		"spec.Mounts.Foreign", "spec.Mounts.NoExec", // a share with other options has another source
 	}

@@ -18,6 +18,7 @@ import (
 	specs "github.com/opencontainers/runtime-spec/specs-go"
 
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/machine/devices"
 	"starling.dev/starling/oci/confine"
 	"starling.dev/starling/oci/datadir"
 	"starling.dev/starling/oci/reaper"
@@ -59,7 +60,18 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if pod.NetNS != "" || spec.Isolation.NoNetwork {
 		options = append(options, withNetwork(pod.NetNS))
 	}
-	return append(options, confine.With(spec.Isolation), confine.WithAppArmor(spec.Isolation, r.cfg.AppArmorProfile))
+
+	options = append(options, confine.With(spec.Isolation), confine.WithAppArmor(spec.Isolation, r.cfg.AppArmorProfile))
+	if len(spec.Isolation.CDI) > 0 { // last, since it replaces devices that the container also has by their paths
+		options = append(options, withCDI(r.cfg.CDIDirs, spec.Isolation.CDI))
+	}
+	return options
+}
+
+func withCDI(dirs, requests []string) oci.SpecOpts {
+	return func(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
+		return devices.Inject(s, dirs, requests)
+	}
 }
 
 // withVersion declares a version of the OCI specification that every runtime accepts. containerd would declare the newest,

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	containerd "github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/pkg/cio"
 	"github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
@@ -210,7 +211,14 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 	if err := checkMountsAt(ctx, s.r.cfg, container, "/"); err != nil {
 		return err
 	}
-	task, err := container.NewTask(ctx, cio.BinaryIO(s.r.cfg.LoggerPath, map[string]string{"logger": rec.Suspended.Logger}))
+
+	pins, err := pinAgain(ctx, container)
+	defer unpin(s.r.cfg, pins)
+
+	var task containerd.Task
+	if err == nil {
+		task, err = container.NewTask(ctx, cio.BinaryIO(s.r.cfg.LoggerPath, map[string]string{"logger": rec.Suspended.Logger}))
+	}
 	if err == nil {
 		err = task.Start(ctx)
 	}
@@ -227,7 +235,7 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 func (s Suspender) resumeKept(ctx context.Context, pod host.PodSandbox, specs []host.ContainerSpec, have map[string][]record) error {
 	for _, spec := range specs {
 		generations := have[spec.Name]
-		keep := decide(specHash(pod, spec), spec.Restart, generations).keep
+		keep := decide(specHash(pod, spec), policyOf(spec), generations).keep
 		if keep == nil || !keep.resumable() {
 			continue
 		}

@@ -16,22 +16,22 @@ import (
 	"starling.dev/starling/oci/datadir"
 )
 
-// Reservations returns the sum of the containers' limits for each pod on this machine, by pod ID. While a
-// successor replaces a container, only the higher limit of the two counts.
+// Reservations returns the sum of the containers' reservations for each pod on this machine, by pod ID. While a
+// successor replaces a container, only the higher of the two counts.
 func (r *Runtime) Reservations(ctx context.Context) (map[string]lifecycle.Reservation, error) {
 	all, err := r.allRecords(r.in(ctx))
 	if err != nil {
 		return nil, r.explain(err)
 	}
 	type container struct{ pod, name string }
-	limits := map[container]lifecycle.Reservation{}
+	reserved := map[container]lifecycle.Reservation{}
 	for _, rec := range all {
 		c := container{rec.PodID, rec.Container}
-		limits[c] = limits[c].Most(lifecycle.Reservation{CPU: rec.Given.CPU, Memory: rec.Given.Memory})
+		reserved[c] = reserved[c].Most(rec.Given.reservation())
 	}
 	pods := map[string]lifecycle.Reservation{}
-	for c, limit := range limits {
-		pods[c.pod] = pods[c.pod].Add(limit)
+	for c, amount := range reserved {
+		pods[c.pod] = pods[c.pod].Add(amount)
 	}
 	return pods, nil
 }

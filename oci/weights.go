@@ -26,7 +26,7 @@ type cpuWeights map[string]int64
 func weightsOfSpecs(specs []host.ContainerSpec) cpuWeights {
 	weights := cpuWeights{}
 	for _, spec := range specs {
-		weights[spec.Name] = spec.CPU
+		weights[spec.Name] = givenTo(spec).reservation().CPU
 	}
 	return weights
 }

@@ -33,3 +33,18 @@ func TestPodsAndContainersWeighAsMuchAsTheyReserve(t *testing.T) {
 	f.ensure(free)
 	f.wantWeights(map[string]int64{"/": 0})
 }
+
+func TestALowerReservationNeedsNoRestartAndOutlivesThePeer(t *testing.T) {
+	f, spec := newFixture(t), app()
+	spec.CPU, spec.Memory = 1000, 4<<30
+	before := f.ensure(spec)[0]
+
+	spec.ReservedCPU, spec.ReservedMemory = 100, 64<<20
+	if after := f.ensure(spec)[0]; after != before {
+		t.Errorf("%+v has become %+v", before, after)
+	}
+	all, err := f.again().Reservations(f.ctx)
+	if got := all[f.pod.ID]; err != nil || got.CPU != 100 || got.Memory != 64<<20 {
+		t.Errorf("the next peer finds %+v, %v", got, err)
+	}
+}

@@ -25,6 +25,8 @@ type Facts struct {
 	Cluster, Own netip.Prefix
 	// Delegated says that the cluster's network mode is cloud.
 	Delegated bool
+	// CDIDirs are the directories with the machine's CDI files.
+	CDIDirs []string
 
 	// LAN returns the LAN's prefix. It is nil unless the cluster's network mode is lan.
 	LAN func() (netip.Prefix, error)
@@ -41,6 +43,8 @@ type Facts struct {
 	Shutdown atomic.Pointer[host.Shutdown]
 	// lanKnown is the LAN's prefix in the last inventory.
 	lanKnown atomic.Pointer[netip.Prefix]
+	// devicesKnown has the devices in the last inventory.
+	devicesKnown atomic.Pointer[deviceList]
 	// listening names the programs on ports that pods want, by port.
 	listening atomic.Pointer[map[uint16]string]
 }
@@ -81,6 +85,11 @@ func (f *Facts) Probe(context.Context) (host.MachineFacts, error) {
 	if s := f.Shutdown.Load(); s != nil {
 		m.Shutdown = *s
 	}
+
+	found := f.listDevices()
+	f.devicesKnown.Store(found)
+	m.CDI, m.Devices = found.cdi, found.nodes
+
 	m.Delegated = f.Delegated
 	m.NoMemoryCgroup = !memory.HasCgroup(os.DirFS(memory.CgroupRoot))
 	if l := f.listening.Load(); l != nil {

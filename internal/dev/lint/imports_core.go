@@ -18,7 +18,7 @@ func userRules() []Rule {
 		{Of: "loop", Libraries: wire, Own: []string{"api", "api/v1/...", "client", "kinds/custom"}},
 		{Of: "compose", Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"}, Own: []string{
 			"api", "api/v1", "client", "compose/internal/proxy", "host", "internal/spec/envfile", "internal/spec/routing",
-			"internal/spec/textfile", "kinds/...", "sched",
+			"internal/spec/device", "internal/spec/textfile", "kinds/...", "lifecycle", "sched",
 		}},
 		{
 			Of: "compose/internal/proxy",
@@ -45,7 +45,7 @@ func decisionRules() []Rule {
 		{Of: "rules", Libraries: []string{"cel.dev/cel-go"}, Own: []string{"api", "kinds/custom"}},
 		{Of: "kinds/...", Own: []string{
 			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/base/retry", "internal/base/secretname",
-			"internal/diagnose/finding", "internal/spec/routing",
+			"internal/diagnose/finding", "internal/spec/device", "internal/spec/routing",
 			"kinds/...", "lifecycle", "netstack", "netstack/policy", "netstack/service", "sched",
 		}},
 		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},

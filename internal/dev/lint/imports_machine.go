@@ -7,6 +7,7 @@ func containerRules() []Rule {
 		{Of: "oci", Libraries: runtimes, Own: []string{
 			"api", "crdt", "host", "identity", "internal/machine/standby", "lifecycle", "netstack/relay", "oci/confine", "oci/datadir",
 			"oci/declared", "oci/fault", "oci/imagestore", "oci/internal/keeper", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
+			"internal/machine/devices", "oci/internal/subpath",
 		}},
 		{Of: "oci/confine", Libraries: runtimes, Own: []string{"host"}},
 		{Of: "oci/datadir", Libraries: runtimes, Own: []string{"host"}},
@@ -16,6 +17,7 @@ func containerRules() []Rule {
 			"api", "host", "lifecycle", "oci/fault",
 		}},
 		{Of: "oci/internal/keeper", Libraries: system},
+		{Of: "oci/internal/subpath", Libraries: system, Own: []string{"netstack/linux"}},
 		{Of: "oci/reaper", Libraries: system, Own: []string{"host"}},
 		{Of: "oci/seed", Libraries: system, Own: []string{"host", "oci/tree"}},
 		{Of: "oci/testimage", Libraries: registry},

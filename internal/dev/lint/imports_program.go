@@ -12,6 +12,7 @@ func daemonRules() []Rule {
 			"internal/logs/podlogs", "internal/logs/shipping", "internal/machine/apparmor", "internal/machine/memory",
 			"internal/machine/standby", "internal/telemetry/advisor", "internal/telemetry/history", "internal/telemetry/measure",
 			"internal/telemetry/metrics", "internal/telemetry/usage", "kinds/alert", "kinds/config", "kinds/machine", "lifecycle",
+			"internal/machine/devices",
 			"netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "server", "store", "upgrade", "vault",
 			"volumes",
 		}},
@@ -36,7 +37,8 @@ func daemonPartRules() []Rule {
 			"oci/imagestore", "peer", "peer/engine",
 		}},
 		{Of: "daemon/internal/inventory", Libraries: system, Own: []string{
-			"api", "daemon/internal/pressure", "gossip", "host", "internal/machine/memory", "netstack/linux", "oci", "peer",
+			"api", "daemon/internal/pressure", "gossip", "host", "internal/machine/devices", "internal/machine/memory", "netstack/linux",
+			"oci", "peer",
 			"peer/engine", "peer/replica",
 		}},
 		{Of: "daemon/internal/mesh", Own: []string{

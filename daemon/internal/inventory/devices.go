@@ -1,0 +1,45 @@
+package inventory
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/machine/devices"
+	"starling.dev/starling/peer/engine"
+)
+
+// deviceRecheck is how often FollowDevices looks for changes.
+const deviceRecheck = 10 * time.Second
+
+// deviceList holds the devices of the machine at one time.
+type deviceList struct {
+	cdi, nodes []string
+	invalid    error // of CDI files
+}
+
+func (f *Facts) listDevices() *deviceList {
+	names, invalid := devices.CDI(f.CDIDirs)
+	return &deviceList{cdi: names, nodes: devices.Nodes(os.DirFS("/dev")), invalid: invalid}
+}
+
+// FollowDevices runs the inventory step again when a device appears or disappears.
+func (w *Watcher) FollowDevices(ctx context.Context) error {
+	logged := ""
+	for wake.Tick(ctx, deviceRecheck) {
+		now, known := w.Facts.listDevices(), w.Facts.devicesKnown.Load()
+		if known == nil || !slices.Equal(now.cdi, known.cdi) || !slices.Equal(now.nodes, known.nodes) {
+			w.Core.Post(ctx, engine.Again{Key: w.Self(), Step: "inventory"})
+		}
+
+		problem := fmt.Sprint(now.invalid)
+		if now.invalid != nil && problem != logged {
+			w.Log.Warn("pods can't use some CDI devices", "error", now.invalid)
+		}
+		logged = problem
+	}
+	return nil
+}
