@@ -21,6 +21,8 @@ func drawValue(t *rapid.T, f api.Field) string {
 		return api.List("NET_ADMIN")
 	case "devices":
 		return api.List("/dev/kvm", "/dev/sdb:/dev/disk:r")
+	case "cdi":
+		return api.List("nvidia.com/gpu=0:1", "gpu:2")
 	case "spec.host":
 		return api.List("pid")
 	case "spec.network.nameservers":
@@ -114,6 +116,7 @@ func drawFields(t *rapid.T, k api.Table) api.Fields {
 		case n.Name == "mounts": // a mount needs an existing volume and its own path
 		case n.Path == "spec.volumes.*", n.Path == "spec" && k.Name == "Volume": // most fields need others
 			f[path+".size"] = drawValue(t, api.Field{Type: api.TypeBytes})
+		case n.Path == "spec.containers.*.resources.reserve": // a reservation needs a higher limit
 		case n.Name == "ulimits":
 			f[path+".nofile"] = api.Str("10:20")
 		case n.Name == "sysctls":
@@ -220,6 +223,9 @@ func fitOutside(f api.Fields) {
 // fitTogether makes the fields that were drawn for a pod's spec, or for a template, consistent.
 func fitTogether(t *rapid.T, f api.Fields, spec string) {
 	mountAll(f, spec)
+	if f.Has(spec + ".maxRestarts") {
+		f[spec+".restart"], f[spec+".maxRestarts"] = api.Str("on-failure"), "5"
+	}
 	if f.String(spec+".onLoss") == "replace" {
 		delete(f, spec+".onLoss")
 	}

@@ -56,7 +56,8 @@ func TestValidateMerges(t *testing.T) {
 		{"the last container removed", "spec.containers: a pod needs at least one container",
 			with(base, "spec.containers.app.image", "")},
 		{"a field of a later version", "spec.futures: unknown field; the fields are containers, require, spread, apart, dependsOn, " +
-			"whenStarted, bindsTo, restart, stop, onLoss, grace, network, runtime, " +
+			"whenStarted, bindsTo, restart, maxRestarts, " +
+			"stop, onLoss, grace, network, runtime, " +
 			"labels, host, sysctls, hostname, machineNames, extraHosts, exclude, access, sleep, volumes",
 			with(base, "spec.futures", "1")},
 		{"a path spelled in two ways", `spec.labels."a": write this path as spec.labels.a`,

@@ -167,3 +167,9 @@ func TestFirstLimitMustFitIntoTheWholeQuota(t *testing.T) {
 	says(t, s.refusal(inShop("Pod", "b", "", "memory: 513Mi")), "the quota for memory is 512Mi")
 	says(t, s.refusal(shopVolume("type: directory, size: 4Gi")), "the quota for disk is 3Gi")
 }
+
+func TestALowReservationDoesNotEvadeTheQuota(t *testing.T) {
+	s := newScenario(t, 1, shopLimits)
+	s.runFor(time.Minute)
+	says(t, s.refusal(inShop("Pod", "a", "", "memory: 4Gi, reserve: {memory: 64Mi}")), "this needs 4Gi more")
+}

@@ -191,12 +191,10 @@ func withoutSurgeRoom(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding
 	}}
 }
 
-// needsNoMore reports whether the containers of a pod have at most the processor and memory limits of another pod's.
+// needsNoMore reports whether a pod reserves at most the processor time and memory of another one.
 func needsNoMore(spec, other api.Fields) bool {
-	return !slices.ContainsFunc(spec.Keys("spec.containers"), func(name string) bool {
-		at := api.Child("spec.containers", name) + ".resources"
-		return spec.CPU(at+".cpu") > other.CPU(at+".cpu") || spec.Bytes(at+".memory") > other.Bytes(at+".memory")
-	})
+	own, theirs := pod.Reservation(spec), pod.Reservation(other)
+	return own.CPU <= theirs.CPU && own.Memory <= theirs.Memory
 }
 
 // overruled reports a scaling loop that keeps a deployment below the spec.replicas of an edit, or that has never reported. The

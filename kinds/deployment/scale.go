@@ -8,7 +8,6 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
-	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/podset"
 	"starling.dev/starling/lifecycle"
 )
@@ -94,10 +93,12 @@ func checkScale(f api.Fields, add api.Report) {
 // checkScaleCPU refuses a target that the pods would never exceed.
 func checkScaleCPU(f api.Fields, add api.Report) {
 	const likelyPercentage = 16_000 // thousandths of a core
-	target, limit := f.CPU(fieldCPU), pod.Reservation(f).CPU
-	unlimited := slices.ContainsFunc(f.Keys("spec.containers"), func(name string) bool {
-		return !f.Has(api.Child("spec.containers", name) + ".resources.cpu")
-	})
+	target, limit, unlimited := f.CPU(fieldCPU), int64(0), false
+	for _, name := range f.Keys("spec.containers") {
+		at := api.Child("spec.containers", name) + ".resources.cpu"
+		limit += f.CPU(at)
+		unlimited = unlimited || !f.Has(at)
+	}
 
 	switch {
 	case target <= 0:

@@ -81,7 +81,7 @@ func succeeded(o *lifecycle.Object, converged bool) bool {
 }
 
 // unused are the fields of pods that a job does not have.
-var unused = []string{"spec.restart", "spec.volumes", "spec.onLoss", "spec.bindsTo", pod.FieldSleep}
+var unused = []string{"spec.restart", "spec.maxRestarts", "spec.volumes", "spec.onLoss", "spec.bindsTo", pod.FieldSleep}
 
 var table = api.Table{
 	Name: "Job", Plural: "jobs", Namespaced: true, Aliases: []string{"cronjob", "cj"},
@@ -102,6 +102,7 @@ var table = api.Table{
 	Children: "Pod", Parent: loop, Rules: rules,
 	Moved: map[string]string{
 		"spec.restart":           "write spec.retries",
+		"spec.maxRestarts":       "write spec.retries",
 		"spec.backoffLimit":      "write spec.retries",
 		"spec.parallelism":       "write spec.parallel",
 		"spec.concurrencyPolicy": "write spec.overlap",

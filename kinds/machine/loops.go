@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/device"
 	"starling.dev/starling/kinds/alias"
 	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/internal/digests"
@@ -48,6 +49,7 @@ func inventory() lifecycle.Loop {
 				"status.capacity", "status.os", "status.kernel", "status.architecture",
 				"status.version", "status.level", "status.address", "status.listening", "status.lan", "status.delegated", "status.upgrade",
 				digests.FieldSupported, features.Field, alias.FieldOverlaps, pod.FieldNoMemoryCgroup, maintenance.FieldShutdown,
+				device.FieldCDI, device.FieldNodes,
 			},
 			Timeout: 10 * time.Second,
 			Do:      host.Do(probe),
@@ -86,6 +88,12 @@ func probe(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	}
 	if inv.NoMemoryCgroup {
 		out[pod.FieldNoMemoryCgroup] = api.Bool(true)
+	}
+	if len(inv.CDI) > 0 {
+		out[device.FieldCDI] = api.List(inv.CDI...)
+	}
+	if len(inv.Devices) > 0 {
+		out[device.FieldNodes] = api.List(inv.Devices...)
 	}
 	if overlaps := alias.Overlaps(inv.IPv4Networks); len(overlaps) > 0 {
 		out[alias.FieldOverlaps] = api.List(overlaps...)

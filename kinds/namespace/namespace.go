@@ -37,9 +37,9 @@ var table = api.Table{
 		"object names it. Deleting a Namespace removes only the limits.",
 	Fields: []api.Field{
 		{Path: "spec.quota.cpu", Type: api.TypeCPU, Since: features.Access,
-			Doc: "The cores that all pods together may reserve. Each container then needs resources.cpu."},
+			Doc: "The cores that all pods together may have as limits. Each container then needs resources.cpu."},
 		{Path: "spec.quota.memory", Type: api.TypeBytes, Since: features.Access,
-			Doc: "The memory that all pods together may reserve. Each container then needs resources.memory."},
+			Doc: "The memory that all pods together may have as limits. Each container then needs resources.memory."},
 		{Path: "spec.quota.disk", Type: api.TypeBytes, Since: features.Access,
 			Doc: "The total size of the volumes and their copies. Each volume then needs a size."},
 		{Path: "spec.quota.pods", Type: api.TypeInt, Since: features.Access,

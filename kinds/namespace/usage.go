@@ -115,10 +115,10 @@ func (l ledger) usage(key api.Key, f api.Fields) (u usage) {
 	}
 
 	each := onePod(f)
-	for _, child := range l.pods[key.String()] { // pods of an earlier revision keep their reservation until they are replaced
-		reserved := pod.Reservation(child.Fields)
-		each[cpu].amount = max(each[cpu].amount, float64(reserved.CPU))
-		each[memory].amount = max(each[memory].amount, float64(reserved.Memory))
+	for _, child := range l.pods[key.String()] { // pods of an earlier revision keep their limits until they are replaced
+		earlier := onePod(child.Fields)
+		each[cpu].amount = max(each[cpu].amount, earlier[cpu].amount)
+		each[memory].amount = max(each[memory].amount, earlier[memory].amount)
 	}
 	for _, spec := range l.earlierSpecs(key, f) {
 		each = each.max(onePod(spec))

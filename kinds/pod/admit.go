@@ -3,6 +3,7 @@ package pod
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -21,7 +22,7 @@ func warn(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 	if weak := Weakened(r.Given); len(weak) > 0 {
 		list = append(list, fmt.Sprintf("%s is less isolated from its machine: %s", r.Key, strings.Join(weak, ", ")))
 	}
-	list = slices.Concat(list, foreignRequirements(d, r), failoverWithoutMajority(d, r))
+	list = slices.Concat(list, foreignRequirements(d, r), failoverWithoutMajority(d, r), unavailableDevices(d, r))
 	if r.Before == nil {
 		return list
 	}
@@ -73,7 +74,7 @@ func foreignRequirements(d *lifecycle.Draft, r lifecycle.Edited) (list []string)
 	return list
 }
 
-// volumeMounts returns the volumes that the containers of a spec mount, by path.
+// volumeMounts returns the volumes that the containers of a spec mount, with their subpaths, by path.
 func volumeMounts(spec api.Fields) map[string]string {
 	mounts := map[string]string{}
 	for _, container := range spec.Keys("spec.containers") {
@@ -81,9 +82,9 @@ func volumeMounts(spec api.Fields) map[string]string {
 		for _, name := range spec.Keys(all) {
 			mount := spec.Sub(api.Child(all, name))
 			if mount.Has("volume") {
-				mounts[mount.String("path")] = mount.String("volume")
+				mounts[mount.String("path")] = path.Join(mount.String("volume"), mount.String("subpath"))
 			} else if slices.Contains(spec.Keys("spec.volumes"), name) {
-				mounts[mount.String("path")] = name
+				mounts[mount.String("path")] = path.Join(name, mount.String("subpath"))
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func container() lifecycle.Loop {
 				fieldDefaults, fieldImagePort, "spec.containers.*.skipEntrypoint", alias.Field, FieldMachineNames, FieldAccess,
 				"spec.restart", "spec.stop", "spec.runtime", "spec.onLoss", "lifecycle.restart",
 				"status.images", "status.network.namespace", "status.volumes", "status.leases", "spec.parent.id", FieldTicket, "status.data.*.fixed", derivedAwaited,
-				volume.DerivedRestore, fieldShares,
+				volume.DerivedRestore, fieldShares, fieldCDI, fieldMaxRestarts,
 			},
 			Outputs: []string{
 				"status.containers", "status.running", "status.fence", "status.mounted", "status.setting", "status.confidential", fieldApplied,
@@ -222,7 +222,8 @@ func containerSpec(f api.Fields, name string) host.ContainerSpec {
 		CPU: f.CPU(at + "resources.cpu"), Memory: f.Bytes(at + "resources.memory"), Processes: f.Int(at + "resources.processes"),
 		Role: roleOf(f, name), Restart: Restart(f, name), Runtime: f.String("spec.runtime"), Logs: f.Bytes(at + "resources.logs"), Isolation: isolation(f, name),
 		Disk: f.Bytes(at + "resources.disk"), Env: map[string]string{}, Ports: map[string]uint16{},
-		SkipEntrypoint: f.Bool(at + "skipEntrypoint"),
+		SkipEntrypoint: f.Bool(at + "skipEntrypoint"), MaxRestarts: uint32(f.Int(fieldMaxRestarts)),
+		ReservedCPU: f.CPU(at + "resources.reserve.cpu"), ReservedMemory: f.Bytes(at + "resources.reserve.memory"),
 	}
 	for _, k := range f.Keys(at + "env") {
 		if text := f.String(api.Child(at+"env", k)); len(references(text)) == 0 {

@@ -38,6 +38,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	deriveShares(o.Fields, fields)
 	volume.DeriveRestore(o, v, fields)
 	if !placed {
+		deriveDevices(o, nil, fields)
 		return fields
 	}
 	standing := StandingGood // for a pod that has finished, every machine is good
@@ -70,6 +71,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 			fields["machine.allocated"] = a
 		}
 	}
+	deriveDevices(o, m, fields)
 	deriveListening(o, m, fields)
 	capacity := m.Select("status.capacity.cpu", "status.capacity.memory")
 	fields["machine.capacity.cpu"] = api.CPU(capacity.CPU("status.capacity.cpu") - m.Fields.CPU("spec.reserve.cpu"))

@@ -9,6 +9,8 @@ import (
 // FieldAlias is true in the spec of a pod that has an IPv4 alias.
 const FieldAlias = "spec.network.alias"
 
+const fieldMaxRestarts = "spec.maxRestarts"
+
 var podFields = []api.Field{
 	{Path: "spec.containers.*.image", Type: api.TypeString, Required: true,
 		Doc: "The image, with a tag or digest. Images that begin with localhost/ are never pulled; load them with `peer image load`."},
@@ -34,9 +36,11 @@ var podFields = []api.Field{
 	{Path: "spec.containers.*.hostPorts.*", Type: api.TypePort,
 		Doc: "A port of the machine that is forwarded to the container's port of this name, for TCP and UDP, at all addresses of the machine. Only one pod on a machine can have it."},
 	{Path: "spec.containers.*.resources.cpu", Type: api.TypeCPU,
-		Doc: "The cores that are reserved for the container, which are also its limit. By default, it has no reservation and no limit."},
+		Doc: "The container's limit in cores, which is also reserved unless reserve.cpu is lower. " +
+			"By default, it has no reservation and no limit."},
 	{Path: "spec.containers.*.resources.memory", Type: api.TypeBytes,
-		Doc: "The memory that is reserved for the container, which is also its limit: a container that uses more is killed. By default, it has no reservation and no limit, and is among the first to be killed when the machine runs out of memory."},
+		Doc: "The container's memory limit, which is also reserved unless reserve.memory is lower. A container that uses more is killed. " +
+			"By default, it has no reservation and no limit, and is among the first to be killed when the machine runs out of memory."},
 	{Path: "spec.containers.*.resources.processes", Type: api.TypeInt, Computed: "2048",
 		Doc: "The maximum number of processes and threads in the container."},
 	{Path: "spec.containers.*.resources.disk", Type: api.TypeBytes,
@@ -100,6 +104,10 @@ var podFields = []api.Field{
 		Doc: "Objects that the pod starts and stops with. The pod requires them, and stops while one of them is stopped, being deleted or missing."},
 	{Path: "spec.restart", Type: api.TypeString, Default: `"always"`, Enum: []string{host.RestartAlways, host.RestartOnFailure, host.RestartNever},
 		Doc: "Whether a container that exited is started again."},
+	{Path: fieldMaxRestarts, Type: api.TypeInt, Computed: "no limit", Since: features.Hosting,
+		Doc: "With restart: on-failure, how often a container that has failed is started again. It then stays down. " +
+			"The count is reset when the container changes, the pod moves, its machine loses power, and after `peer restart`. " +
+			"Sidecars, and restarts by a probe, have no limit."},
 	{Path: "spec.stop.signal", Type: api.TypeString, Computed: "the image's STOPSIGNAL, or SIGTERM",
 		Doc: "The signal that asks a container to exit."},
 	{Path: "spec.stop.grace", Type: api.TypeDuration, Default: `"10s"`,

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -43,7 +42,9 @@ var isolationFields = []api.Field{
 	{Path: "spec.containers.*.groups", Type: api.TypeStrings,
 		Doc: "Further groups of the user, by name or number."},
 	{Path: "spec.containers.*.devices", Type: api.TypeStrings,
-		Doc: "Devices of the machine, or directories of them, as in [/dev/kvm, \"/dev/sdb:/dev/disk:r\"]. Choose the machine with spec.require."},
+		Doc: "Devices of the machine, or directories of them, as in [/dev/kvm, \"/dev/sdb:/dev/disk:r\"]. " +
+			"The pod runs on a machine that has them. Machines don't report paths outside of /dev, consoles, loop devices and the like, " +
+			"or any if their names exceed 12Ki; choose the machine with spec.require then."},
 	{Path: "spec.containers.*.ulimits.*", Type: api.TypeString,
 		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit. The default of nofile is 1024:524288."},
 	{Path: "spec.host", Type: api.TypeStrings,
@@ -75,12 +76,12 @@ var (
 	ulimitName = lazy.Regexp(`^(as|core|cpu|data|fsize|locks|memlock|msgqueue|nice|nofile|nproc|rss|rtprio|rttime|sigpending|stack)$`)
 	sysctlName = lazy.Regexp(`^(net\.|fs\.mqueue\.|kernel\.(msg|sem|shm))[\w.-]*$`)
 	hostKey    = matching("host name", lazy.Regexp(`^\w[\w.-]{0,252}$`), "write letters, digits, dots and hyphens")
-	deviceForm = lazy.Regexp(`^(/[^:]+)(?::(/[^:]+))?(?::([rwm]+))?$`)
 
 	capabilities = strings.Fields(`ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE
 		DAC_READ_SEARCH FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN
 		NET_BIND_SERVICE NET_BROADCAST NET_RAW PERFMON SETFCAP SETGID SETPCAP SETUID SYSLOG SYS_ADMIN SYS_BOOT SYS_CHROOT SYS_MODULE
 		SYS_NICE SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM`)
+	defaultCapabilities = strings.Fields(`CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID SYS_CHROOT`)
 )
 
 func matching(name string, pattern func() *regexp.Regexp, remedy string) api.KeyRule {
@@ -152,11 +153,7 @@ func isolationRules(f api.Fields, at string, add api.Report) {
 	if f.Bool(at+".security.noNetwork") && (shares(f, "network") || len(f.Keys(at+".ports")) > 0) {
 		add(at+".security.noNetwork", "a container without a network has no ports, and doesn't share the machine's network")
 	}
-	for _, d := range f.Strings(at + ".devices") {
-		if !deviceForm().MatchString(d) {
-			add(at+".devices", "%q is not a device; write it as in /dev/kvm or /dev/sdb:/dev/disk:r", d)
-		}
-	}
+	deviceRules(f, at, add)
 	for _, name := range f.Keys(at + ".ulimits") {
 		if _, ok := parseUlimit(f.String(at + ".ulimits." + name)); !ok {
 			add(at+".ulimits."+name, "write a number, or a soft and a higher hard limit, as in 1024:65536")
@@ -184,11 +181,7 @@ func isolation(f api.Fields, container string) host.Isolation {
 		HostNetwork: shares(f, "network"), HostPID: shares(f, "pid"), Groups: f.Strings(at + "groups"),
 		Reaper: f.Bool(at + "reaper"), Stdin: f.String(at + "stdin"),
 		NoNetwork: f.Bool(at + "security.noNetwork"), DockerDefaults: hasDockerDefaults(f, container),
-	}
-	for _, d := range f.Strings(at + "devices") {
-		if m := deviceForm().FindStringSubmatch(d); m != nil {
-			i.Devices = append(i.Devices, host.Device{Source: path.Clean(m[1]), Target: cmp.Or(m[2], m[1]), Access: cmp.Or(m[3], "rwm")})
-		}
+		Devices: devicesOf(f, container), CDI: f.Strings(at + "cdi"),
 	}
 	for _, name := range f.Keys("spec.sysctls") {
 		put(&i.Sysctls, name, f.String(api.Child("spec.sysctls", name)))
@@ -251,14 +244,24 @@ func ownNames(f api.Fields) string {
 func Weakened(f api.Fields) (list []string) {
 	patterns := []string{
 		"security.add", "security.setuid", "security.anySyscall", "security.privileged", "devices", "mounts.*.machine", "mounts.*.share",
-		"ulimits.rtprio",
+		"ulimits.rtprio", "cdi",
 	}
 	for _, at := range f.Paths() {
 		weak := at == "spec.host" || api.Match("spec.network.interfaces.*.attach", at) || (at == FieldAccess && hasClusterAccess(f)) ||
 			slices.ContainsFunc(patterns, func(p string) bool { return api.Match("spec.containers.*."+p, at) })
-		if weak && f[at] != "false" && f[at] != "[]" {
+		if weak && f[at] != "false" && f[at] != "[]" && !isHarmless(f, at) {
 			list = append(list, at+": "+f[at])
 		}
 	}
 	return list
+}
+
+// isHarmless reports whether a setting only adds default capabilities back, or only reads the machine's time zone.
+func isHarmless(f api.Fields, at string) bool {
+	if api.Match("spec.containers.*.security.add", at) {
+		return !slices.ContainsFunc(f.Strings(at), func(name string) bool { return !slices.Contains(defaultCapabilities, name) })
+	}
+
+	mount, ofMachine := strings.CutSuffix(at, ".machine")
+	return ofMachine && f.Bool(mount+".readonly") && (f.String(at) == "/etc/localtime" || f.String(at) == "/etc/timezone")
 }

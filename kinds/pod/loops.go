@@ -33,19 +33,3 @@ func Kind() lifecycle.Kind {
 		Admission: lifecycle.Admission{Warn: warn, Privilege: foreignPorts},
 	}
 }
-
-// Reservation returns the resources that a pod reserves on its machine: the sum over its
-// containers.
-func Reservation(f api.Fields) (sum lifecycle.Reservation) {
-	for _, name := range f.Keys("spec.containers") {
-		at := "spec.containers." + name + ".resources."
-		sum = sum.Add(lifecycle.Reservation{CPU: f.CPU(at + "cpu"), Memory: f.Bytes(at + "memory")})
-	}
-	for _, p := range HostPorts(f) {
-		if sum.Ports == nil {
-			sum.Ports = map[uint16]int{}
-		}
-		sum.Ports[p.Host]++
-	}
-	return sum
-}

@@ -13,3 +13,24 @@ func TestPortsOfAnInvalidSpecStayBounded(t *testing.T) {
 		t.Errorf("the spec has %d host ports", n)
 	}
 }
+
+func TestDefaultCapabilitiesAndTheTimeZoneWeakenNothing(t *testing.T) {
+	const at = "spec.containers.app."
+	mount := func(path string, readOnly bool) api.Fields {
+		return api.Fields{at + "mounts.m.machine": api.Str(path), at + "mounts.m.readonly": api.Bool(readOnly)}
+	}
+	for weak, specs := range map[bool][]api.Fields{
+		false: {{at + "security.add": api.List("CHOWN", "SETUID")}, mount("/etc/localtime", true), mount("/etc/timezone", true)},
+		true: {
+			{at + "security.add": api.List("CHOWN", "NET_RAW")}, {at + "security.add": api.List("ALL")},
+			{at + "cdi": api.List("gpu:1")}, {at + "devices": api.List("/dev/dri")},
+			mount("/etc/localtime", false), mount("/etc", true), mount("/etc/timezone/../hosts", true),
+		},
+	} {
+		for _, f := range specs {
+			if got := Weakened(f); (len(got) > 0) != weak {
+				t.Errorf("%v is weakened by %q", f, got)
+			}
+		}
+	}
+}

@@ -20,6 +20,7 @@ const (
 	refusedClusterPort  sched.Code = "cluster port"  // the cluster has a host port, as it would on a new machine
 	refusedApart        sched.Code = "apart"         // the machine runs a pod that this one must stay away from
 	refusedMemoryCgroup sched.Code = "memory cgroup" // the machine can't limit memory
+	refusedDevice       sched.Code = "device"        // the machine lacks a device
 )
 
 // placeAgain places a pod as if now, wherever its volumes are.
@@ -89,6 +90,8 @@ func makeRoom(refusals []sched.Refusal) (r finding.Remedy) {
 		{has(refusedProgram, refusedClusterPort, sched.RefusedPort), "choose another host port"},
 		{has(sched.RefusedCapacity, sched.RefusedBefore), "reduce the requirements"},
 		{has(sched.RefusedCapacity, sched.RefusedBefore), "free some capacity"},
+		{has(refusedDevice), "connect the device (a CDI device also needs its file in /etc/cdi)"},
+		{has(refusedDevice), "remove it from the spec"},
 		{has(refusedApart), "run fewer pods"},
 		{has(refusedMemoryCgroup), "remove the memory limit"},
 		{has(refusedMemoryCgroup), "turn the memory cgroup on as `peer doctor` on " + strings.Join(by[refusedMemoryCgroup], " or ") + " says"},

@@ -2,6 +2,7 @@ package pod
 
 import (
 	"fmt"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -51,6 +52,10 @@ func CheckSpec(f api.Fields, add api.Report) {
 	accessRules(f, add)
 	sleepRules(f, add)
 	roleRules(f, containers, add)
+	add.IntRange(f, fieldMaxRestarts, 1, math.MaxInt32)
+	if f.Has(fieldMaxRestarts) && f.String("spec.restart") != host.RestartOnFailure {
+		add(fieldMaxRestarts, "only restarts after failures have a limit; add restart: on-failure")
+	}
 	if s := f.String("spec.stop.signal"); s != "" && !signals[s] {
 		add("spec.stop.signal", "%q is not a signal; write its name, as in SIGTERM or SIGINT", s)
 	}
@@ -98,6 +103,7 @@ func containerRules(f api.Fields, at string, add api.Report) {
 		}
 	}
 	CheckResources(f, at+".resources", add)
+	reservationRules(f, at+".resources", add)
 	useRules(f, at, add)
 	isolationRules(f, at, add)
 	mountRules(f, at+".mounts", add)
@@ -188,6 +194,7 @@ func mountRules(f api.Fields, at string, add api.Report) {
 			add(mount, "the pod has no volume %q; add it to spec.volumes%s", name, api.DidYouMean(name, volumes))
 		}
 		attributeRules(f, mount, add)
+		subpathRules(f, mount, add)
 		shareRules(f, mount, add)
 		where := f.String(mount + ".path")
 		if where == "" && !f.Has(mount+".path") {

@@ -32,7 +32,7 @@ func scheduler() lifecycle.Loop {
 			Reads: []string{
 				"spec.containers.*.resources", "spec.containers.*.hostPorts", "spec.require", "spec.runtime", "home", "finished",
 				"spec.parent.object", "spec.parent.id", "spec.parent.slot", FieldMachine, FieldPrefer, "spec.spread", "status.refusals", "machine.standing",
-				fieldExclude, fieldApart, FieldPortRanges,
+				fieldExclude, fieldApart, FieldPortRanges, fieldCDI, derivedDevices,
 			},
 			Feedback: []string{"status.refusals"},
 			Consults: []string{"Machine", "Pod", "members", selector.NamespaceKind},
@@ -102,6 +102,7 @@ func prepare(v lifecycle.View, in lifecycle.Inputs, need *sched.Need) []sched.Ma
 		discountStandIns(o, v.Cluster(), machines)
 		keepTied(o, v.Cluster(), need, machines)
 		keepApart(v, o, need)
+		requireDevices(v, o, need)
 		avoidOldPeers(v, o.Fields, machines)
 	}
 	return machines

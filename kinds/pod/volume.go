@@ -206,6 +206,7 @@ func addVolumes(ctx context.Context, h host.Host, in lifecycle.Inputs, specs []h
 					return nil, fmt.Errorf("mount %s: %w", key, err)
 				}
 				dirs, m.FromImage = append(dirs, m.Source), f[at+".fromImage"] != "false"
+				m.Subpath = f.String(at + ".subpath")
 				ownVolumeRoot(f, specs[i].Name, at, &m)
 			}
 			specs[i].Mounts = append(specs[i].Mounts, m)
@@ -235,6 +236,9 @@ func asUser(o *lifecycle.Object) volume.User {
 	addExcluded(&u.Exclude, o.Fields)
 	if len(u.Exclude) > 0 {
 		u.Demand += fmt.Sprint(u.Exclude)
+	}
+	if _, requests := wantedDevices(o.Fields); len(requests) > 0 {
+		u.Demand += fmt.Sprint(requests)
 	}
 	if r := o.Results["schedule"]; r.Phase == lifecycle.PhaseFailed {
 		u.Demand += fmt.Sprintf("%x", r.Reads)
@@ -335,6 +339,7 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 	for _, o := range pods {
 		bar(v.Cluster(), o, machines)
 		keepApart(v, o, &need)
+		requireDevices(v, o, &need)
 		avoidOldPeers(v, o.Fields, machines)
 	}
 	if len(pods) > 0 && w.Only == "" {
