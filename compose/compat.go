@@ -16,6 +16,7 @@ import (
 // essential lists the patterns of new fields without which a service must not run, such as those that isolate it. They are
 // never left out, so a cluster with an older peer refuses the project.
 var essential = []string{
+	"spec.containers.*.mounts.*.subpath",
 	"spec.containers.*.security.noNetwork", "spec.require.*", "spec.exclude.*", "spec.apart", pod.FieldPortRanges, "spec.ports.*.lastPort",
 	"spec.routes.*.allow", "spec.routes.*.auth.basic", "spec.routes.*.auth.forward", "spec.routes.*.auth.copyHeaders",
 	"spec.routes.*.stripPath", "spec.routes.*.https.enabled", "spec.https.enabled", "spec.tls.passthrough", "spec.to.outside",

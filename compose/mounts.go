@@ -103,8 +103,8 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 	if take(&options.NoCopy) {
 		s.out[at+"fromImage"] = "false"
 	}
-	if take(&options.Subpath) != "" {
-		s.refuse("volumes", "a subpath of %s can't be mounted; use a volume of its own", v.Source)
+	if subpath := path.Clean(take(&options.Subpath)); subpath != "." {
+		s.out[at+"subpath"] = api.Str(subpath)
 	}
 	s.rest("volumes.volume", options)
 	switch d := withoutIdleOptions(s.source.Volumes[v.Source]); {

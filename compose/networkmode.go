@@ -162,11 +162,13 @@ func (p *conversion) joinPod(guest types.ServiceConfig, owner string, shared api
 	if own["spec.stop.signal"] != shared["spec.stop.signal"] {
 		at.omit("stop_signal", "it runs in the pod of %s, and stops as that does", owner)
 	}
-	if guest.Restart != "" && own["spec.restart"] != shared["spec.restart"] {
+	if guest.Restart != "" && (own["spec.restart"] != shared["spec.restart"] || own["spec.maxRestarts"] != shared["spec.maxRestarts"]) {
 		at.omit("restart", "it runs in the pod of %s, and restarts as that does", owner)
 	}
 
-	ofHost := []string{"spec.hostname", "spec.restart", "spec.stop.signal", "spec.surge", "spec.unavailable", "spec.labels." + serviceLabel}
+	ofHost := []string{
+		"spec.hostname", "spec.restart", "spec.maxRestarts", "spec.stop.signal", "spec.surge", "spec.unavailable", "spec.labels." + serviceLabel,
+	}
 	for path, value := range own {
 		switch {
 		case strings.HasPrefix(path, app) || slices.Contains(ofHost, path):

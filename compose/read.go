@@ -240,6 +240,10 @@ func (p place) refuse(field, format string, args ...any) {
 
 // reasons explains some of the settings that are omitted.
 var reasons = map[string]string{
+	"mem_reservation":                      "a reservation needs a limit",
+	"deploy.resources.reservations.cpus":   "a reservation needs a limit",
+	"deploy.resources.reservations.memory": "a reservation needs a limit",
+
 	"dns":         "the address would lead elsewhere, so the pod uses the name servers of its machine",
 	"platform":    "each machine runs the image for its own processor",
 	"pull_policy": "a pod keeps its image until `peer restart` looks for a newer one",

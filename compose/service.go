@@ -45,6 +45,7 @@ func (s *service) convert() {
 	s.program()
 	s.environment()
 	s.isolation()
+	s.devices()
 	s.networkMode()
 	s.resources()
 	s.logging()
@@ -120,8 +121,6 @@ func (s *service) program() {
 	accept(&in.Runtime, "io.containerd.runc.v2") // the default
 	if runtime := in.Runtime; accept(&in.Runtime, "crun", "kata", "runc", "runsc", "youki") {
 		s.set("spec.runtime", api.Str(runtime))
-	} else if accept(&in.Runtime, "nvidia") { // unlike others, it isolates nothing
-		s.omit("runtime", "it has no counterpart")
 	}
 	if accept(&in.PullPolicy, types.PullPolicyAlways) {
 		s.set(app+"refresh", api.Time(time.Now()))
@@ -174,10 +173,7 @@ func (s *service) isolation() {
 	accept(&in.Cgroup, "private")
 	accept(&in.UserNSMode, "host")
 	accept(&in.Isolation, "default")
-	var devices, shared []string
-	for _, d := range take(&in.Devices) {
-		devices = append(devices, d.Source+":"+cmp.Or(d.Target, d.Source)+":"+cmp.Or(d.Permissions, "rwm"))
-	}
+	var shared []string
 	if accept(&in.NetworkMode, "host") {
 		shared = append(shared, "network")
 		in.Ports, in.Expose = nil, nil // Compose ignores them, too
@@ -186,7 +182,6 @@ func (s *service) isolation() {
 	if accept(&in.Pid, "host") {
 		shared = append(shared, "pid")
 	}
-	s.set(app+"devices", api.List(devices...))
 	s.set("spec.host", api.List(shared...))
 	for name, value := range take(&in.Sysctls) {
 		if strings.HasSuffix(name, ".disable_ipv6") && value != "0" {
@@ -207,7 +202,7 @@ func (s *service) resources() {
 	if cpu == 0 && in.CPUQuota > 0 {
 		cpu = float32(take(&in.CPUQuota)) / float32(cmp.Or(take(&in.CPUPeriod), 100_000))
 	}
-	s.set(app+"resources.cpu", api.CPU(int64(math.Round(float64(cpu)*1000))))
+	s.set(app+"resources.cpu", api.CPU(thousandths(cpu)))
 	s.set(app+"resources.memory", api.Bytes(int64(memory)))
 	processes := cmp.Or(take(&limits.Pids), take(&in.PidsLimit))
 	if processes < 0 {
@@ -218,15 +213,24 @@ func (s *service) resources() {
 		s.set(app+"resources.disk", api.Bytes(int64(*disk)))
 		delete(in.StorageOpt, "size")
 	}
-	// A limit is reserved as a whole, which covers a reservation.
+	accept(&in.MemSwapLimit, memory)
+
+	// A reservation without a limit is left out. Docker starts such a service on a full machine, too.
+	const leastCPU, leastMemory = 10, 4 << 20
+	reserve := func(name string, wanted, least, limit int64, format func(int64) string) {
+		if wanted > 0 && max(wanted, least) < limit {
+			s.set(app+"resources.reserve."+name, format(max(wanted, least)))
+		}
+	}
 	if cpu > 0 {
-		reserved.NanoCPUs = 0
+		reserve("cpu", thousandths(float32(take(&reserved.NanoCPUs))), leastCPU, thousandths(cpu), api.CPU)
 	}
 	if memory > 0 {
-		reserved.MemoryBytes, in.MemReservation = 0, 0
+		reserve("memory", int64(cmp.Or(take(&reserved.MemoryBytes), take(&in.MemReservation))), leastMemory, int64(memory), api.Bytes)
 	}
-	accept(&in.MemSwapLimit, memory)
 }
+
+func thousandths(cores float32) int64 { return int64(math.Round(float64(cores) * 1000)) }
 
 func (s *service) logging() {
 	l := s.in.Logging
@@ -284,11 +288,14 @@ func (s *service) health() {
 
 func (s *service) restarts() {
 	in := &s.in
-	policy, times, limited := strings.Cut(take(&in.Restart), ":")
+	policy, times, _ := strings.Cut(take(&in.Restart), ":")
+	retries, _ := strconv.Atoi(times)
 	if p := in.Deploy.RestartPolicy; p != nil {
 		policy = cmp.Or(take(&p.Condition), policy)
+		if policy == types.RestartPolicyOnFailure && !s.job { // a job that changes would run again
+			retries = cmp.Or(int(value(take(&p.MaxAttempts))), retries)
+		}
 	}
-	retries, _ := strconv.Atoi(times)
 	switch never := policy == types.RestartPolicyNo || policy == "none"; {
 	case s.job && policy != "" && !never:
 		const most = 10
@@ -298,8 +305,10 @@ func (s *service) restarts() {
 		s.set("spec.restart", api.Str(host.RestartNever))
 	case policy == types.RestartPolicyOnFailure || policy == "" && !s.isServer(s.source.Services[in.Name]):
 		s.set("spec.restart", api.Str(host.RestartOnFailure))
-		if limited {
-			s.omit("restart", "the number of restarts has no limit")
+		if retries > 0 {
+			s.set("spec.maxRestarts", api.Int(min(retries, math.MaxInt32)))
+		} else if times != "" && times != "0" {
+			s.omit("restart", "%s is not a number of restarts, so they have no limit", times)
 		}
 	}
 	if signal := strings.ToUpper(take(&in.StopSignal)); signal != "" {

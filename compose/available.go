@@ -1,0 +1,109 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/spec/device"
+	"starling.dev/starling/kinds/namespace"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/selector"
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/sched"
+)
+
+// fitDevices leaves out the CDI devices with which a service would have no machine. Most such services can do without a GPU.
+func (p *Project) fitDevices(ctx context.Context, c Cluster) error {
+	for _, key := range p.Keys() {
+		f := p.Objects[key]
+		requests := cdiRequests(f)
+		if len(requests) == 0 {
+			continue
+		}
+
+		why, err := whyUnavailable(ctx, c, key, f)
+		if err != nil {
+			return err
+		}
+		if why != "" {
+			maps.DeleteFunc(f, func(path, _ string) bool { return api.Match("spec.containers.*.cdi", path) })
+			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s: it runs without %s, since %s", key.Name, strings.Join(requests, ", "), why))
+		}
+	}
+	return nil
+}
+
+func cdiRequests(f api.Fields) (list []string) {
+	for _, name := range f.Keys("spec.containers") {
+		list = append(list, f.Strings(api.Child("spec.containers", name)+".cdi")...)
+	}
+	return unique(list)
+}
+
+// whyUnavailable returns why a workload can't have its CDI devices, with the remedy, or "".
+func whyUnavailable(ctx context.Context, c Cluster, key api.Key, f api.Fields) (string, error) {
+	machines, err := allowedMachines(ctx, c, key.Namespace, f)
+	if err != nil {
+		return "", err
+	}
+	lacking := map[string]error{}
+	for name, status := range machines {
+		if _, err := device.Resolve(cdiRequests(f), status.Strings(device.FieldCDI)); err != nil {
+			lacking[name] = err
+		}
+	}
+	if len(lacking) == len(machines) {
+		return "no machine for it has that; put the vendor's CDI file into /etc/cdi, and apply again", nil
+	}
+
+	needed, err := fixedMachines(ctx, c, key, f)
+	for _, name := range slices.Sorted(maps.Keys(lacking)) {
+		if f.Bool("spec.perMachine") || slices.Contains(needed, name) {
+			return fmt.Sprintf("its machine %s %v; choose another one with a constraint", name, lacking[name]), err
+		}
+	}
+	return "", err
+}
+
+// allowedMachines returns the status of each machine whose labels suit a workload and its namespace, by name.
+func allowedMachines(ctx context.Context, c Cluster, project string, f api.Fields) (map[string]api.Fields, error) {
+	all, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	if err != nil {
+		return nil, err
+	}
+	limits, _ := get(ctx, c, namespace.Key(project)) // an older cluster lacks the kind
+	required := api.Fields(limits.GetFields()).Map(selector.FieldRequire)
+
+	machines := map[string]api.Fields{}
+	for _, m := range all.GetObjects() {
+		o := &lifecycle.Object{Key: api.Key{Name: m.GetKey().GetName()}, Fields: m.GetFields()}
+		labelled := sched.Machine{Name: o.Key.Name, Labels: o.Fields.Map("spec.labels")}
+		if !m.GetDeleting() && pod.Suits(o, f) && labelled.Mismatch(required, nil) == "" {
+			machines[o.Key.Name] = m.GetStatus()
+		}
+	}
+	return machines, nil
+}
+
+// fixedMachines returns the machines on which a workload runs without CDI devices, and which it should not leave just for these:
+// it has data there, or its replicas may need a machine each.
+func fixedMachines(ctx context.Context, c Cluster, key api.Key, f api.Fields) (names []string, err error) {
+	mountsMachine := slices.ContainsFunc(f.Paths(), func(path string) bool { return api.Match("spec.containers.*.mounts.*.machine", path) })
+	if !mountsMachine && !pod.HasVolumes(f) && f.Int("spec.replicas") <= 1 {
+		return nil, nil
+	}
+
+	pods, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Pod", Namespace: key.Namespace})
+	for _, o := range pods.GetObjects() {
+		spec := api.Fields(o.GetFields())
+		if !o.GetDeleting() && spec.String("spec.parent.object") == key.String() && len(cdiRequests(spec)) == 0 {
+			names = append(names, api.Fields(o.GetStatus()).String("status.machine"))
+		}
+	}
+	return names, err
+}
