@@ -143,7 +143,7 @@ func TestEveryObjectOfARequestNeedsTheRight(t *testing.T) {
 
 func TestARefusalNamesWhatWouldHelp(t *testing.T) {
 	for need, want := range map[Need]string{
-		{Right: Change, Namespace: api.DefaultNamespace}: "only in shop (choose one with -n). Root on a manager can grant",
+		{Right: Change, Namespace: api.DefaultNamespace}: "only in shop (name one, as in shop/NAME; a spec takes namespace:, and a list -n).",
 		{Right: Change, Namespace: "bank"}:               "only in shop. Root",
 		{Right: Grant, Namespace: AnyNamespace}:          "people and their keys, the role is needed without --namespace",
 	} {
