@@ -17,6 +17,7 @@ const TooManyProblems = "TooManyProblems"
 
 const (
 	receiverDown     = "ReceiverDown"
+	receiverDrops    = "ReceiverDrops"
 	recipientRefused = "RecipientRefused"
 	heartbeatFails   = "HeartbeatFails"
 	onlyUnmatched    = "OnlyUnmatched"
@@ -27,6 +28,7 @@ func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: []finding.Doc{
 			{Code: receiverDown, Means: "The alert's last message was not delivered. It is kept, and retried."},
+			{Code: receiverDrops, Means: "The alert's URL is that of a service that accepts its messages, but is known not to show them."},
 			{Code: recipientRefused, Means: "The mail server refused a recipient of the alert's last message. Only the others got it."},
 			{Code: heartbeatFails, Means: "The last request for the URL of the alert's heartbeat has failed."},
 			{Code: onlyUnmatched, Means: "An entry of the alert's only names an object that it does not cover. Only `why` shows that."},
@@ -60,6 +62,13 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 		if SpecOf(o.Key, o.Fields).Form == FormWebhook {
 			list[len(list)-1].Remedy.Text += " If a chat answers 400, use spec.slack in place of spec.webhook."
 		}
+	}
+	if f := status.Format; f.Reason != "" {
+		list = append(list, finding.Finding{
+			Code: receiverDrops, Severity: finding.Warning, Since: f.Since,
+			Sentence: fmt.Sprintf("the messages of %s may reach nobody; %s", o.Key, f.Reason),
+			Remedy:   finding.Run("Check that %s shows in the channel. If not, use spec.mail with the channel's address.", test),
+		})
 	}
 	if f := status.Recipient; f.Reason != "" && SpecOf(o.Key, o.Fields).Form == FormMail {
 		list = append(list, finding.Finding{

@@ -18,6 +18,8 @@ type Status struct {
 	Receiver, Heartbeat Failure
 	// Recipient says why the last mail has reached only some of its recipients.
 	Recipient Failure
+	// Format says why the receiver probably drops the messages that it accepts.
+	Format Failure
 
 	// Tested is the value of [FieldTest] that was last handled, and TestFailure is "" if that test succeeded.
 	Tested      int64
@@ -36,6 +38,7 @@ const (
 	fieldReceiverFailure  = groupFailures + ".receiver"
 	fieldHeartbeatFailure = groupFailures + ".heartbeat"
 	fieldRecipientFailure = groupFailures + ".recipient"
+	fieldFormatFailure    = groupFailures + ".format"
 )
 
 // StatusOf reads the status fields of an alert.
@@ -45,6 +48,7 @@ func StatusOf(f api.Fields) Status {
 		Sender: f.String(fieldSender), Firing: f.Strings(groupProblems + ".firing"), Silenced: f.Strings(groupProblems + ".silenced"),
 		Waiting: int(f.Int(fieldWaiting)), Sent: f.Time(fieldSent),
 		Receiver: failure(fieldReceiverFailure), Heartbeat: failure(fieldHeartbeatFailure), Recipient: failure(fieldRecipientFailure),
+		Format: failure(fieldFormatFailure),
 		Tested: f.Int(groupTest + ".number"), TestFailure: f.String(groupTest + ".failure"),
 	}
 }
@@ -66,6 +70,7 @@ func (s Status) Fields() api.Fields {
 	}
 	for path, failure := range map[string]Failure{
 		fieldReceiverFailure: s.Receiver, fieldHeartbeatFailure: s.Heartbeat, fieldRecipientFailure: s.Recipient,
+		fieldFormatFailure: s.Format,
 	} {
 		if failure.Reason != "" {
 			f[path+".reason"], f[path+".since"] = api.Str(failure.Reason), api.Time(failure.Since)

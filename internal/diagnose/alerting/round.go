@@ -153,6 +153,12 @@ func (r *round) overflow() []explain.Problem {
 	}}}
 }
 
+// checkFormat records whether the receiver is known to drop messages in silence.
+func (r *round) checkFormat(ctx context.Context) {
+	url, _ := r.value(ctx, r.spec.URL) // a delivery reports a missing value
+	r.status.Format = r.failure(r.status.Format, notify.Endpoint{URL: url}.Drops())
+}
+
 // test sends the test that a person has asked for. It is not retried.
 func (r *round) test(ctx context.Context) {
 	if r.spec.Test <= r.status.Tested {
@@ -215,6 +221,8 @@ func (r *round) deliver(ctx context.Context, m notify.Message) *notify.Error {
 	case fault != nil:
 	case r.spec.Form == alert.FormMail:
 		fault = client.Mail(ctx, r.spec.Mail, password, m)
+	case to.IsDiscord():
+		fault = client.Discord(ctx, to, m)
 	case r.spec.Form == alert.FormSlack:
 		fault = client.Slack(ctx, to, m)
 	case r.spec.Form == alert.FormNtfy:

@@ -155,3 +155,15 @@ func TestTheCauseFitsTheSeverityOfAProblemThatHasBecomeMilder(t *testing.T) {
 		r.wantOne(`"severity":"critical"`, `"cause":"`+cause+`"`)
 	}
 }
+
+func TestAReceiverThatDropsMessagesIsNamedBeforeTheFirstOne(t *testing.T) {
+	r := newRig(t, `webhook: "${secret/alerts:url}"`)
+	one := round{cfg: r.sender.cfg, spec: alert.SpecOf(r.object.Key, r.object.Fields)}
+	for url, warns := range map[string]bool{"https://example.logic.azure.com/workflows/1/triggers/manual": true, r.url: false} {
+		r.url = url
+		one.checkFormat(t.Context())
+		if reason := alert.StatusOf(one.summary().Fields()).Format.Reason; (reason != "") != warns {
+			t.Errorf("%s: %q", url, reason)
+		}
+	}
+}

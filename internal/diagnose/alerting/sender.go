@@ -105,6 +105,7 @@ func (s *Sender) run(ctx context.Context, in lifecycle.Inputs, unsaved bool) (li
 	}
 
 	if !unsaved {
+		r.checkFormat(ctx)
 		r.test(ctx)
 	}
 	if stored.Synced || s.cfg.Now().Sub(s.started) > catchUp {

@@ -84,6 +84,9 @@ func awaitAlertTest(ctx context.Context, c *command.Parts, key *apiv1.Key, numbe
 			return fmt.Errorf("%s: the test from %s has failed: %s", name, status.Sender, status.TestFailure)
 		case status.Tested >= number:
 			c.Term.Print(fmt.Sprintf("%s: %s has sent the test, and the receiver has accepted it\n", name, status.Sender))
+			if status.Format.Reason != "" {
+				c.Term.Say("warning: the test may reach nobody; %s", status.Format.Reason)
+			}
 			return nil
 		case polls == slow:
 			c.Term.Say("%s: waiting for the receiver", name)
