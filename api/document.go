@@ -17,6 +17,7 @@ type document struct {
 	fields   Fields
 	keys     map[string]Position // position of a path's last key
 	values   map[string]Position // position of a path's value
+	typed    map[string]string   // the text of each number and truth value, by path
 	problems []Problem
 	found    bool // the document is not empty
 	secret   bool // it looks like a Secret, so problems must not quote it
@@ -35,7 +36,10 @@ const maxDepth = 32
 const maxExpanded = 2 * maxDocument
 
 func newDocument(file string, line int, text string) *document {
-	return &document{file: file, line: line, text: text, fields: Fields{}, keys: map[string]Position{}, values: map[string]Position{}}
+	return &document{
+		file: file, line: line, text: text, fields: Fields{},
+		keys: map[string]Position{}, values: map[string]Position{}, typed: map[string]string{},
+	}
 }
 
 // parse flattens the document. It returns false if the document has only comments, can't be parsed,

@@ -71,6 +71,9 @@ func (d *document) flattenMember(path string, m member, depth int) {
 		if text, ok := d.value(path, n, depth+1); ok {
 			d.fields[path] = text
 		}
+		if sort := sortOf(d.fields[path]); sort == "a number" || sort == "a truth value" {
+			d.typed[path] = n.Value
+		}
 		return
 	}
 

@@ -52,7 +52,7 @@ In a path, ` + "`*`" + ` stands for a key of a map. Maps merge by key; a list is
 | name | 1 to 63 of a-z, 0-9 and -, without - at the beginning or end |
 | label | 1 to 63 letters and digits, with -, _ or . between them; a domain name and / may precede it |
 
-Fractions are not supported. Where a field takes a string, put quotes around a number.
+Only cpu takes a fraction, as in 0.5. Where a field takes a string, put quotes around a number; a value of env needs none.
 
 ## Every document
 

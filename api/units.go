@@ -10,13 +10,16 @@ import (
 	"time"
 )
 
-// ParseCPU parses an amount of CPU, such as "2" or "500m". It returns thousandths of a core.
+// ParseCPU parses an amount of CPU, such as "2", "0.5" or "500m". It returns thousandths of a core.
 func ParseCPU(s string) (int64, error) {
 	digits, milli := strings.CutSuffix(s, "m")
 	n, ok := parseDigits(digits)
 	switch {
 	case !ok && looksFractional(digits):
-		return 0, fraction(s, digits, unit{size: 1000}, "thousandths of a core, as in 500m or 1500m", FormatCPU)
+		if thousandths, whole := exact(digits, 1000); whole && !milli {
+			return thousandths, nil
+		}
+		return 0, fmt.Errorf("%q is not a whole number of thousandths of a core; write it as in 0.5 or 500m", s)
 	case !ok:
 		return 0, fmt.Errorf("%q is not an amount of cpu; write cores or thousandths of a core, as in 2 or 500m", s)
 	case milli:

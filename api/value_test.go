@@ -92,7 +92,8 @@ func TestUnits(t *testing.T) {
 		parse    func(string) (int64, error)
 		want     int64 // -1: refused
 	}{
-		{"cpu", "2", cpu, 2000}, {"cpu", "500m", cpu, 500}, {"cpu", "0", cpu, 0}, {"cpu", "0.5", cpu, -1}, {"cpu", "-1", cpu, -1},
+		{"cpu", "2", cpu, 2000}, {"cpu", "500m", cpu, 500}, {"cpu", "0", cpu, 0}, {"cpu", "0.5", cpu, 500},
+		{"cpu", "0.0005", cpu, -1}, {"cpu", "0.5m", cpu, -1}, {"cpu", "-1", cpu, -1},
 		{"cpu", "", cpu, -1}, {"cpu", "m", cpu, -1}, {"cpu", "9223372036854776", cpu, -1}, {"cpu", "1 ", cpu, -1},
 		{"bytes", "64Mi", ParseBytes, 64 << 20}, {"bytes", "1G", ParseBytes, 1e9}, {"bytes", "1k", ParseBytes, 1000}, {"bytes", "7", ParseBytes, 7},
 		{"bytes", "8Ti", ParseBytes, 8 << 40}, {"bytes", "8388608Ti", ParseBytes, -1}, {"bytes", "1K", ParseBytes, -1}, {"bytes", "Mi", ParseBytes, -1}, {"bytes", "1.5G", ParseBytes, -1},

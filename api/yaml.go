@@ -59,6 +59,7 @@ func (c *Catalog) ParseYAML(file string, data []byte) ([]Spec, error) {
 
 		spec, found := Spec{}, d.found
 		if found {
+			d.keepVariables(c)
 			spec = d.spec(c)
 		}
 		if found && len(d.problems) == 0 {
