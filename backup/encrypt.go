@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"golang.org/x/crypto/ssh"
 
 	"starling.dev/starling/internal/base/fsync"
+	"starling.dev/starling/internal/spec/keyfile"
 )
 
 // magic begins every encrypted backup.
@@ -32,13 +32,14 @@ func Recipients(keys []string, ask Ask) (list []age.Recipient, err error) {
 	}
 	for _, key := range keys {
 		file, _ := os.ReadFile(key) // or else it is the key itself
-		for line := range strings.Lines(cmp.Or(string(file), key)) {
-			if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-				continue
-			}
-			r, err := agessh.ParseRecipient(line)
+		found, err := keyfile.Parse(key, []byte(cmp.Or(string(file), key)))
+		if err != nil {
+			return nil, err
+		}
+		for _, k := range found {
+			r, err := agessh.ParseRecipient(k.Text)
 			if err != nil {
-				r, err = age.ParseX25519Recipient(line)
+				r, err = age.ParseX25519Recipient(k.Text)
 			}
 			if err != nil {
 				return nil, fmt.Errorf("%s is neither a public key (ssh-ed25519, ssh-rsa or age1) nor a file with such keys", key)

@@ -1,4 +1,3 @@
-// Package secrets carries out a person's commands about the values of a secret.
 package secrets
 
 import (
@@ -79,9 +78,24 @@ func (s Secret) Set(ctx context.Context, name string, from io.Reader) error {
 }
 
 // Import sets the values of a .env file, which it reads as Compose does. It fails if that would drop a part of a value.
+// Of an htpasswd file, it sets the hash of each user.
 func (s Secret) Import(ctx context.Context, file string) error {
+	text, err := envfile.ReadText(file, file)
+	if err != nil {
+		return err
+	}
+	note := "import " + filepath.Base(file)
+
+	users, err := htpasswdUsers(file, text)
+	if err != nil {
+		return err
+	}
+	if len(users) > 0 {
+		return s.set(ctx, note, users)
+	}
+
 	r := envfile.Reader{Values: map[string]string{}}
-	if err := r.Read(file, file); err != nil {
+	if err := r.Parse(text, file); err != nil {
 		return err
 	}
 
@@ -91,7 +105,7 @@ func (s Secret) Import(ctx context.Context, file string) error {
 	if len(r.Values) == 0 {
 		return fmt.Errorf("%s has no line of the form NAME=VALUE", file)
 	}
-	return s.set(ctx, "import "+filepath.Base(file), r.Values)
+	return s.set(ctx, note, r.Values)
 }
 
 // Generate sets a random value, unless the secret has one of this name.

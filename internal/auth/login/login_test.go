@@ -49,7 +49,7 @@ func newCluster(t *testing.T, keyType string) *cluster {
 	c, file := &cluster{key: newKey(t)}, newSSHKey(t, "-t", keyType)
 	key, err := readKey(t, file)
 	check(t, err)
-	c.alice, err = FileSigner(file)
+	c.alice, err = FileSigner(file, nil)
 	check(t, err)
 
 	c.log, err = identity.Begin(identity.BeginConfig{Name: "shop", MachineName: "m1", RootKey: newKey(t), MachineKey: c.key}, rand.Reader)
@@ -84,7 +84,7 @@ func (c *cluster) serve(t *testing.T, key ed25519.PrivateKey) string {
 
 func (c *cluster) signIn(t *testing.T, to Credential, life time.Duration) (Credential, error) {
 	t.Helper()
-	stranger, err := FileSigner(newSSHKey(t, "-t", "ed25519"))
+	stranger, err := FileSigner(newSSHKey(t, "-t", "ed25519"), nil)
 	check(t, err)
 	stranger.Sign = nil // a key that the cluster doesn't know must not be asked to sign
 

@@ -6,27 +6,21 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/internal/base/progress"
+	"starling.dev/starling/internal/spec/keyfile"
 )
 
-// Signers returns the keys of the SSH agent, and those in a home directory. OpenSSH signs with them, so it handles passphrases and
+// Signers returns the keys that agents hold, and those in a home directory. OpenSSH signs with them, so it handles passphrases and
 // hardware keys as usual.
-func Signers(ctx context.Context, home string) ([]Signer, error) {
-	var list []Signer
-	held, _ := exec.CommandContext(ctx, "ssh-add", "-L").Output() // there may be no agent
-	for line := range strings.Lines(string(held)) {
-		if fingerprint := Fingerprint(line); fingerprint != "" {
-			list = append(list, Signer{fingerprint, agentSigner(line)})
-		}
-	}
-
+func Signers(home string, held []Signer) ([]Signer, error) {
+	list := slices.Clone(held)
 	files, _ := filepath.Glob(filepath.Join(home, ".ssh", "*.pub")) // a home with a pattern in its name has no keys
 	for _, file := range files {
-		if s, err := FileSigner(file); err == nil {
+		if s, err := FileSigner(file, held); err == nil {
 			list = append(list, s)
 		}
 	}
@@ -37,26 +31,36 @@ func Signers(ctx context.Context, home string) ([]Signer, error) {
 	return list, nil
 }
 
-// FileSigner returns the key in a pair of files. It takes the name of either one.
-func FileSigner(file string) (Signer, error) {
+// FileSigner returns the key in a pair of files. It takes the name of either one. If it is among the keys that agents hold, and
+// has no private file, its agent signs.
+func FileSigner(file string, held []Signer) (Signer, error) {
 	private := strings.TrimSuffix(file, ".pub")
 	public, err := os.ReadFile(private + ".pub")
 	if err != nil {
 		return Signer{}, fmt.Errorf("read the public key: %w; `ssh-keygen -y -f %s` prints it", err, private)
 	}
 
-	fingerprint := Fingerprint(string(public))
-	if fingerprint == "" {
+	keys, err := keyfile.Parse(private+".pub", public)
+	if err != nil {
+		return Signer{}, err
+	}
+	first := slices.IndexFunc(keys, func(k keyfile.Key) bool { return Fingerprint(k.Text) != "" })
+	if first < 0 {
 		return Signer{}, fmt.Errorf("%s.pub is not a public SSH key", private)
 	}
-	if _, err := os.Stat(private); err != nil {
-		return Signer{fingerprint, agentSigner(string(public))}, nil
+
+	fingerprint, usual := Fingerprint(keys[first].Text), agent("")
+	if _, err := os.Stat(private); err == nil {
+		return Signer{fingerprint, func(ctx context.Context, message []byte) ([]byte, error) { return usual.sign(ctx, private, message) }}, nil
 	}
-	return Signer{fingerprint, func(ctx context.Context, message []byte) ([]byte, error) { return sign(ctx, private, message) }}, nil
+	if i := slices.IndexFunc(held, func(s Signer) bool { return s.Fingerprint == fingerprint }); i >= 0 {
+		return held[i], nil
+	}
+	return Signer{fingerprint, usual.signer(keys[first].Text)}, nil
 }
 
-// agentSigner returns the function that signs with a key of the agent. ssh-keygen wants its public part in a file.
-func agentSigner(public string) func(context.Context, []byte) ([]byte, error) {
+// signer returns the function that signs with a key of the agent. ssh-keygen wants its public part in a file.
+func (a agent) signer(public string) func(context.Context, []byte) ([]byte, error) {
 	return func(ctx context.Context, message []byte) ([]byte, error) {
 		dir, err := os.MkdirTemp("", "starling-login-")
 		if err != nil {
@@ -68,14 +72,14 @@ func agentSigner(public string) func(context.Context, []byte) ([]byte, error) {
 		if err := os.WriteFile(file, []byte(public), 0o600); err != nil {
 			return nil, err
 		}
-		return sign(ctx, file, message)
+		return a.sign(ctx, file, message)
 	}
 }
 
-func sign(ctx context.Context, keyFile string, message []byte) ([]byte, error) {
+func (a agent) sign(ctx context.Context, keyFile string, message []byte) ([]byte, error) {
 	defer progress.Hold(ctx)()
 
-	cmd := exec.CommandContext(ctx, "ssh-keygen", "-q", "-Y", "sign", "-n", signatureNamespace, "-f", keyFile)
+	cmd := a.command(ctx, "ssh-keygen", "-q", "-Y", "sign", "-n", signatureNamespace, "-f", keyFile)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(message), os.Stderr // it may ask for a touch of the key
 	signature, err := cmd.Output()
 	if err != nil {

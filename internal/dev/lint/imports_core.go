@@ -12,7 +12,9 @@ func userRules() []Rule {
 		{Of: "client/forward", Libraries: slices.Concat(system, []string{"github.com/vishvananda/netlink"}), Own: []string{
 			"api/v1", "client",
 		}},
-		{Of: "client/secrets", Own: []string{"api", "api/v1", "client", "internal/spec/envfile", "kinds/secret"}},
+		{Of: "client/secrets", Own: []string{
+			"api", "api/v1", "client", "internal/spec/envfile", "kinds/secret", "internal/spec/routing", "internal/spec/textfile",
+		}},
 		{Of: "client/volumes", Own: []string{"api", "api/v1", "client", "client/text", "host", "kinds/volume"}},
 		{Of: "client/workloads", Own: []string{"api", "api/v1", "client", "kinds/..."}},
 		{Of: "loop", Libraries: wire, Own: []string{"api", "api/v1/...", "client", "kinds/custom"}},

@@ -134,6 +134,7 @@ func programRules() []Rule {
 		}},
 		{Of: "backup", Libraries: []string{"filippo.io/age", "golang.org/x/crypto/ssh"}, Own: []string{
 			"crdt", "identity", "peer", "peer/replica", "store", "vault",
+			"internal/spec/keyfile",
 		}},
 		{Of: "release/...", Libraries: []string{"aead.dev/minisign"}, Own: []string{"release"}},
 		{Of: "remote", Libraries: []string{"google.golang.org/protobuf"}, Own: []string{

@@ -103,6 +103,7 @@ func authRules() []Rule {
 		{Of: "internal/auth/keyproof", Libraries: []string{"filippo.io/edwards25519"}},
 		{Of: "internal/auth/login", Libraries: []string{"github.com/hiddeco/sshsig", "golang.org/x/crypto/ssh"}, Own: []string{
 			"api", "crdt", "identity",
+			"internal/spec/keyfile",
 		}},
 		{Of: "internal/auth/podsocket", Own: []string{"api", "kinds/pod", "lifecycle", "peer", "peer/engine"}},
 		{Of: "internal/auth/trail", Own: []string{
@@ -147,6 +148,7 @@ func helperRules() []Rule {
 		{Of: "internal/spec/device", Own: []string{"internal/base/lazy"}},
 		{Of: "internal/spec/envfile", Libraries: []string{"github.com/compose-spec/compose-go/v2"}, Own: []string{"internal/spec/textfile"}},
 		{Of: "internal/spec/revisions", Own: []string{"api", "crdt"}},
+		{Of: "internal/spec/keyfile", Libraries: []string{"golang.org/x/crypto/ssh"}, Own: []string{"internal/spec/textfile"}},
 		{Of: "internal/spec/routing"},
 		{Of: "internal/spec/textfile"},
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},

@@ -41,11 +41,15 @@ type Reader struct {
 
 // Read reads a file. name is its name in messages.
 func (r *Reader) Read(path, name string) error {
-	text, err := readText(path, name)
+	text, err := ReadText(path, name)
 	if err != nil {
 		return err
 	}
+	return r.Parse(text, name)
+}
 
+// Parse is like Read, for the result of [ReadText].
+func (r *Reader) Parse(text, name string) error {
 	for s := range statements(text) {
 		if !utf8.ValidString(strings.TrimSuffix(s.text, s.comment)) {
 			return textfile.NotText(name, s.line)
@@ -59,7 +63,7 @@ func (r *Reader) Read(path, name string) error {
 
 // ReadRaw reads a file in which quotes and $ have no meaning, as `docker run --env-file` does.
 func (r *Reader) ReadRaw(path, name string) error {
-	text, err := readText(path, name)
+	text, err := ReadText(path, name)
 	if err != nil {
 		return err
 	}
@@ -80,7 +84,8 @@ func (r *Reader) ReadRaw(path, name string) error {
 	return nil
 }
 
-func readText(path, name string) (string, error) {
+// ReadText returns the text of a file. Errors call it name.
+func ReadText(path, name string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err

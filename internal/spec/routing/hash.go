@@ -21,10 +21,16 @@ func IsHash(stored string) bool { return anyHash.MatchString(stored) }
 func IsUsableHash(stored string) bool { return usableHash().MatchString(stored) }
 
 // Stored returns the password or the hash in a user's value of a secret, which may be the user's line from htpasswd.
+// A hash may have a byte-order mark, spaces around it, and the doubled dollar signs of a Compose file. A password keeps all those.
 func Stored(user, value string) string {
-	value = strings.TrimRight(value, "\r\n")
-	if IsHash(value) {
-		return strings.TrimPrefix(value, user+":")
+	line := strings.TrimSpace(strings.TrimPrefix(value, "\ufeff"))
+	single := strings.ReplaceAll(line, "$$", "$")
+	if IsUsableHash(single[strings.LastIndex(single, ":")+1:]) {
+		line = single
 	}
-	return value
+
+	if IsHash(line) {
+		return strings.TrimPrefix(line, user+":")
+	}
+	return strings.TrimRight(value, "\r\n")
 }

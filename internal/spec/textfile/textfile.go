@@ -103,3 +103,13 @@ func decodeUTF16(name string, data []byte, order binary.ByteOrder) (string, erro
 	}
 	return strings.TrimPrefix(text.String(), "\ufeff"), nil
 }
+
+// TrimmedLines splits a text at the line ends of any system. It removes the spaces around each line, and the byte-order mark that a
+// line has if files were joined.
+func TrimmedLines(text string) []string {
+	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff"))
+	}
+	return lines
+}

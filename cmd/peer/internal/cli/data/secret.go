@@ -51,7 +51,7 @@ func SecretCommand(c *command.Parts) *cobra.Command {
 		func(s secrets.Secret, ctx context.Context, name string) error { return s.Generate(ctx, name, length) },
 	).Flags().Int64Var(&length, "length", 32, "the number of letters and digits")
 	add("rotate SECRET NAME", "Replace a generated value with a new one", "rotate app session-key", secrets.Secret.Rotate)
-	add("import SECRET FILE", "Set the values of a .env file", "import app .env", secrets.Secret.Import)
+	add("import SECRET FILE", "Set the values of a .env or htpasswd file", "import app .env", secrets.Secret.Import)
 	add("unset SECRET NAME", "Remove a value from the current revision", "unset db old-password", secrets.Secret.Unset)
 	add("reveal SECRET NAME", "Print a value", "reveal db password", secrets.Secret.Reveal)
 	add("check SECRET", "Check that every machine has the values, or has erased them", "check db",

@@ -40,7 +40,7 @@ func LoginCommand(c *command.Parts) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			signers, err := signersOf(cmd.Context(), c, key)
+			signers, err := signersOf(cmd.Context(), c, key, to.Addresses)
 			if err != nil {
 				return err
 			}
@@ -111,10 +111,12 @@ func loginAt(all *remote.Contexts, address string) (string, login.Credential) {
 	return "", login.Credential{}
 }
 
-func signersOf(ctx context.Context, c *command.Parts, key string) ([]login.Signer, error) {
+func signersOf(ctx context.Context, c *command.Parts, key string, addresses []string) ([]login.Signer, error) {
+	home := cmp.Or(c.Env("HOME"), c.Env("USERPROFILE"))
+	held := login.AgentSigners(ctx, home, addresses)
 	if key == "" {
-		return login.Signers(ctx, cmp.Or(c.Env("HOME"), c.Env("USERPROFILE")))
+		return login.Signers(home, held)
 	}
-	signer, err := login.FileSigner(key)
+	signer, err := login.FileSigner(key, held)
 	return []login.Signer{signer}, err
 }

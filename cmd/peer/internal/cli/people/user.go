@@ -19,6 +19,7 @@ import (
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/identity"
 	"starling.dev/starling/internal/auth/login"
+	"starling.dev/starling/internal/spec/keyfile"
 )
 
 const rolesHelp = `The roles are:
@@ -137,13 +138,14 @@ func readKeys(ctx context.Context, term *terminal.Terminal, files []string) (key
 			return nil, fmt.Errorf("read %s: %w", file, err)
 		}
 
-		for n, line := range strings.Split(strings.TrimPrefix(string(raw), "\ufeff"), "\n") {
-			if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-				continue
-			}
-			key, err := login.ParseKey(line)
+		found, err := keyfile.Parse(file, raw)
+		if err != nil {
+			return nil, err
+		}
+		for _, k := range found {
+			key, err := login.ParseKey(k.Text)
 			if err != nil {
-				return nil, fmt.Errorf("%s:%d: %w", file, n+1, err)
+				return nil, fmt.Errorf("%s:%d: %w", file, k.Line, err)
 			}
 			keys = append(keys, key)
 		}
