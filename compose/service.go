@@ -42,6 +42,7 @@ func (s *service) convert() {
 		s.out = s.object(s.workload(s.in), s.path)
 	}
 	s.in.Deploy = cmp.Or(s.in.Deploy, &types.DeployConfig{})
+	convertUpdate(s)
 	s.program()
 	s.environment()
 	s.isolation()

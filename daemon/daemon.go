@@ -21,6 +21,7 @@ import (
 	"starling.dev/starling/daemon/internal/tunnels"
 	"starling.dev/starling/internal/auth/podsocket"
 	"starling.dev/starling/internal/data/shares"
+	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/diagnose/alerting"
 	"starling.dev/starling/internal/diagnose/mask"
 	"starling.dev/starling/internal/logs/podlogs"
@@ -72,6 +73,7 @@ type Daemon struct {
 	prober   *probes.Prober
 	sleeper  *sleep.Sleeper
 	advisor  *advisor.Advisor
+	updater  *updater.Updater
 	meter    *usage.Meter
 	metrics  *metrics.Port
 	alerts   *alerting.Sender

@@ -64,6 +64,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 		Faults:   facts.FaultCheck(faults, d.pressure.Changed(), d.containerd != nil),
 		Sleep:    d.sleeper.Check(),
 		Advice:   d.advisor.Findings,
+		Updates:  d.updater.Findings,
 		Shipping: d.shipper.Findings,
 		Metrics:  func(ctx context.Context) ([]finding.Finding, error) { return d.metrics.Findings(ctx) }, // the port is built later
 	}

@@ -3,12 +3,14 @@ package daemon
 import (
 	"context"
 	"slices"
+	"time"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/daemon/follower"
 	"starling.dev/starling/daemon/internal/home"
 	"starling.dev/starling/daemon/internal/images"
+	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/logs/shipping"
 	"starling.dev/starling/internal/telemetry/advisor"
 	"starling.dev/starling/internal/telemetry/measure"
@@ -22,6 +24,10 @@ import (
 func (d *Daemon) buildServer(context.Context) (err error) {
 	d.advisor = advisor.New(d.core, func(ctx context.Context, req *apiv1.MeasureRequest) (measure.Result, error) {
 		return server.Gather(ctx, d.api, req)
+	})
+	d.updater = updater.New(updater.Config{
+		Query: d.core.Query, Registry: d.runtime.Images(), Now: time.Now,
+		Commit: func(ctx context.Context, change updater.Change) error { return server.CommitUpdate(ctx, d.api, change) },
 	})
 	d.api, err = server.New(d.serverConfig())
 	if err != nil {

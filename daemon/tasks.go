@@ -142,6 +142,7 @@ func (d *Daemon) apiTasks() []Task {
 		named("watchdog", dog.Run),
 		named("checks", d.api.RunChecks),
 		named("advice", d.advisor.Run),
+		named("updates", func(ctx context.Context) error { return d.updater.Run(ctx, d.core.Turned) }),
 		named("metrics", d.metrics.Run),
 		named("upgrade", d.upgrader.Run),
 	}

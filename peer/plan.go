@@ -26,7 +26,7 @@ type ObjectPlan struct {
 
 // Plan returns the effects that an author's change set would have, without writing it.
 func (c *Core) Plan(author string, edits []Edit) ([]ObjectPlan, *api.Error) {
-	edits, err := c.writes.withVolumes(withDefaults(c.writes, c.writes.expand(edits)))
+	edits, err := c.writes.complete(edits)
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func (w *writes) begin(req Write) *api.Error {
 		return api.Errorf(api.TooLarge, "%d writes are already waiting for confirmation by another machine; try again when the other machines can be reached", len(w.pending))
 	}
 	set := w.newSet(req)
-	edits, fault := w.withVolumes(withDefaults(w, w.expand(req.Edits)))
+	edits, fault := w.complete(req.Edits)
 	if fault != nil {
 		return fault
 	}
@@ -94,6 +94,11 @@ func (w *writes) begin(req Write) *api.Error {
 	}
 	w.commit(req, set, changes, answer)
 	return nil
+}
+
+// complete adds the fields and objects that edits imply.
+func (w *writes) complete(edits []Edit) ([]Edit, *api.Error) {
+	return w.withVolumes(withUpdates(w.c, withDefaults(w, w.expand(edits))))
 }
 
 func (w *writes) newSet(req Write) (set [16]byte) {

@@ -38,7 +38,7 @@ func SnapshotCost(ctx context.Context, s *Store, key api.Key) (Cost, error) {
 	n := s.name(key)
 	r, err := n.read()
 	cost := n.disk(home).cost(v.Size)
-	kept := slices.DeleteFunc(slices.Clone(r.Data), func(d *record.Data) bool { return d.Role != record.Snapshot })
+	kept := slices.DeleteFunc(slices.Clone(r.Data), func(d *record.Data) bool { return d.Role != record.Snapshot || d.OfUpdate() })
 	if surplus := len(kept) - int(s.Known(ctx, key).snapshots().Keep); surplus >= 0 {
 		cost.Evicts = kept[surplus].Name
 	}

@@ -50,3 +50,19 @@ func TestSnapshotsAreBoundedByCountAndAge(t *testing.T) {
 	k.Live, live.Request = live, volume.Request{Machine: "m1", From: host.FromSnapshot + "2"}
 	want(2*time.Hour, "2")
 }
+
+func TestUpdatesEvictNoSnapshotOfAPerson(t *testing.T) {
+	s, k, _ := holding(t)
+	s.Pause = func(context.Context, string, bool) error { return nil }
+	k.Live.Fields = api.Fields{"spec.snapshots.keep": "1"}
+	for _, tag := range []string{"ADA", record.UpdateTag + "1", record.UpdateTag + "2"} {
+		kept, err := TakeSnapshot(t.Context(), s, k.Live.Key, tag)
+		must(t, err)
+		k.Live.Fields[volume.FieldSnapshot] = volume.Snapshot{Request: volume.Request{Machine: "m1", From: kept.From()}}.Value()
+	}
+
+	must(t, s.Tidy(t.Context(), 0))
+	if left := s.List(t.Context())[1:]; len(left) != 2 || left[0].Tag != "ADA" || left[1].Tag != record.UpdateTag+"2" {
+		t.Errorf("left: %+v", left)
+	}
+}

@@ -6,6 +6,11 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
+// warn implements [lifecycle.Admission.Warn].
+func warn(d *lifecycle.Draft, r lifecycle.Edited) []string {
+	return append(changedReplicas(d, r), followsNothing(r)...)
+}
+
 // changedReplicas warns if scaling has no effect, or changes which volumes are behind a name.
 func changedReplicas(_ *lifecycle.Draft, r lifecycle.Edited) []string {
 	if r.Given.Has("spec.replicas") && r.After.Has(fieldMax) && !r.Whole && !r.Undo {

@@ -47,8 +47,8 @@ var table = api.Table{
 	Doc: "A Deployment keeps a number of equal pods. Its spec is that of a pod, with the number of pods and the bounds of a rollout. " +
 		"A change rolls out to all pods, or to a percentage of them, which may stay as it is: `peer roll NAME 10%`. " +
 		"Its name, NAME.NAMESPACE.svc.cluster, leads to its ready pods, at a stable address if they have ports. Each pod has a name as well: NAME-SLOT.NAME.",
-	Fields: slices.Concat([]api.Field(own), podset.Fields(), statusFields),
-	Groups: slices.Concat(groups, podset.Groups()),
+	Fields: slices.Concat([]api.Field(own), []api.Field{fieldUpdated}, podset.Fields(), statusFields),
+	Groups: slices.Concat(groups, updateGroups, podset.Groups()),
 
 	Columns: []string{"status.ready", "status.replicas", "status.updated", "status.address"},
 
@@ -73,7 +73,7 @@ func moved() map[string]string {
 	return m
 }
 
-var own = podset.Own{
+var own = append(podset.Own{
 	{Path: "spec.replicas", Type: api.TypeInt, Default: "1",
 		Doc: "How many pods there are; 0 to 1000."},
 	{Path: "spec.perMachine", Type: api.TypeBool, Computed: "false",
@@ -122,7 +122,7 @@ var own = podset.Own{
 		Doc: "Whether pods keep the revision that they run. " +
 			"Missing pods are still created, with the previous revision while other pods have an earlier one. `peer roll` writes it."},
 	fieldRestore,
-}
+}, updateFields...)
 
 var statusFields = []api.Field{
 	fieldHalted,
@@ -226,6 +226,7 @@ func rules(c *api.Catalog, f api.Fields, add api.Report) {
 		add("spec.perMachine", "these pods can't follow a volume; mount a directory with machine: /PATH")
 	}
 	checkScale(f, add)
+	checkUpdate(f, add)
 	if f.Bool(fieldOnErrors) && patience(f) == 0 {
 		add(fieldOnErrors, "these pods never return, because spec.rollback is 0s, which is also the default with volumes; set rollback: 2m")
 	}

@@ -32,7 +32,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	}
 	if previous.Number > 0 {
 		fields["revisions.previous"] = api.Int(int64(previous.Number))
-		for path, v := range own.Spec(previous.Fields) {
+		for path, v := range templateOf(previous.Fields) {
 			fields[before+path] = v
 		}
 	}

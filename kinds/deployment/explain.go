@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/volume"
@@ -29,7 +30,7 @@ const (
 
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
-		Codes: []finding.Doc{
+		Codes: append([]finding.Doc{
 			{Code: imagesDiffer, Means: "Pods with the same spec run different images, because the tag has moved between their starts."},
 			{Code: nameTaken, Means: "A Service has the deployment's name, so the name leads to its pods, and it selects none of these."},
 			{Code: noPods, Means: "The deployment is not stopped, but has no pods, because replicas is 0."},
@@ -42,13 +43,15 @@ func explainer() lifecycle.Explainer {
 			{Code: CodeScaleAtMax, Means: "The load needs more pods than spec.scale.max allows."},
 			{Code: CodeLoadUnknown, Means: "A part of the load can't be measured or trusted, so spec.scale does not follow it."},
 			{Code: CodeNotJudged, Means: "spec.rollbackOnErrors lacks the requests to compare a new revision with the previous one."},
+		}, updateCodes...),
+		ByExecutor: []string{
+			CodeScaleAtMax, CodeLoadUnknown, CodeNotJudged, update.CodeAvailable, update.CodeBlocked, update.CodeFailed, update.CodePaused,
 		},
-		ByExecutor: []string{CodeScaleAtMax, CodeLoadUnknown, CodeNotJudged},
-		Findings:   findings,
-		Cause:      cause,
-		Effect:     effect,
-		Supports:   supports,
-		Describe:   describe,
+		Findings: findings,
+		Cause:    cause,
+		Effect:   effect,
+		Supports: supports,
+		Describe: describe,
 		Phase: func(of lifecycle.Subject) string {
 			if trouble := of.Eval.Trouble(); trouble.State == lifecycle.StateBlocked && trouble.Code == api.RolledBack {
 				return "rolled back"

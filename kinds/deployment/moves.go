@@ -161,7 +161,7 @@ func (d *deployment) earlierTemplate(c lifecycle.Cluster, revision int64) string
 		if int64(r.Number) != revision {
 			continue
 		}
-		spec := own.Spec(r.Fields)
+		spec := templateOf(r.Fields)
 		if pins := pod.Pins(o.Key.Namespace, r.Fields, c); pins != "" {
 			spec[pod.FieldPins] = pins
 		}

@@ -40,7 +40,7 @@ func Kind() lifecycle.Kind {
 
 		Exclusive: pod.Published, Sharing: pod.Sharing,
 		Explainer: explainer(),
-		Admission: lifecycle.Admission{Warn: changedReplicas},
+		Admission: lifecycle.Admission{Warn: warn},
 	}
 }
 
@@ -196,7 +196,7 @@ func (d *deployment) heldBack(c lifecycle.Cluster) bool {
 
 func newDeployment(in lifecycle.Inputs) *deployment {
 	d := &deployment{in: in, templates: map[string]api.Fields{}, revs: map[string]int64{}, running: map[int]bool{}}
-	spec := own.Spec(in.Fields)
+	spec := templateOf(in.Fields)
 	if pins, ok := in.Fields[newestPins]; ok {
 		spec[pod.FieldPins] = pins
 	}

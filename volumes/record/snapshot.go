@@ -2,6 +2,7 @@ package record
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/host"
@@ -23,11 +24,17 @@ func (d *Data) From() string {
 	return ""
 }
 
-// Newer counts the snapshots that were taken after one. It skips the newest until the log has recorded its [Data.From], so that a
-// failed change evicts nothing.
+// UpdateTag begins the tag of a snapshot that an automatic update has taken.
+const UpdateTag = "update-"
+
+// OfUpdate reports whether an automatic update has taken a snapshot.
+func (d *Data) OfUpdate() bool { return strings.HasPrefix(d.Tag, UpdateTag) }
+
+// Newer counts the snapshots that were taken after one. Those of people and those of automatic updates count separately. It skips the
+// newest until the log has recorded its [Data.From], so that a failed change evicts nothing.
 func (r *Record) Newer(snapshot *Data, recorded string) int64 {
 	later := slices.Clone(r.Data[slices.Index(r.Data, snapshot)+1:])
-	later = slices.DeleteFunc(later, func(d *Data) bool { return d.Role != Snapshot })
+	later = slices.DeleteFunc(later, func(d *Data) bool { return d.Role != Snapshot || d.OfUpdate() != snapshot.OfUpdate() })
 	if n := len(later); n > 0 && later[n-1].From() != recorded {
 		return int64(n - 1)
 	}

@@ -54,7 +54,7 @@ func addPoints(bySet map[string]*Point, key api.Key, o *crdt.Object) {
 			last.cancelled = true
 		}
 		if snapshot, ok := snapshotIn(rev); ok {
-			last = cmp.Or(bySet[setOf(rev)], &Point{Set: setOf(rev), stamp: rev.Stamp})
+			last = cmp.Or(bySet[SetOf(rev)], &Point{Set: SetOf(rev), stamp: rev.Stamp})
 			last.Snapshots, bySet[last.Set] = append(last.Snapshots, Snapshot{key, snapshot}), last
 		}
 	}
@@ -129,7 +129,7 @@ func findIn(c *peer.Core, namespace, to string) (Point, *api.Error) {
 // changeOf returns the point's change of an object.
 func (p Point) changeOf(o *crdt.Object) (crdt.Rev, bool) {
 	for _, rev := range o.Revs() {
-		if setOf(rev) == p.Set && rev.Refused == "" {
+		if SetOf(rev) == p.Set && rev.Refused == "" {
 			return rev, true
 		}
 	}

@@ -55,4 +55,5 @@ func WithoutRestore(f api.Fields) api.Fields {
 	return f
 }
 
-func setOf(rev crdt.Rev) string { return hex.EncodeToString(rev.Set[:6]) }
+// SetOf returns the name of the change set that a change belongs to.
+func SetOf(rev crdt.Rev) string { return hex.EncodeToString(rev.Set[:6]) }

@@ -34,6 +34,8 @@ type Taker struct {
 	Vault      admit.Vault
 	Authors    access.Authors
 	Privileges *access.Privileges
+	// TagPrefix begins the tags of the snapshots. It is empty for those of people.
+	TagPrefix string
 	// TakeOn passes a request to any machine, this one included.
 	TakeOn func(ctx context.Context, machine string, req *apiv1.TakeSnapshotRequest) (*apiv1.VolumeSnapshot, error)
 	// Discard deletes data on any machine, whatever the caller's rights.
@@ -129,7 +131,7 @@ func (t Taker) take(ctx context.Context, p rollback.Plan) (taken []*apiv1.Volume
 		return nil, nil, err
 	}
 
-	tag, began := rand.Text(), time.Now()
+	tag, began := t.TagPrefix+rand.Text(), time.Now()
 	taken = t.each(ctx, p, tag)
 	if err := snapshotsFailed(taken); err != nil {
 		t.discard(ctx, taken)

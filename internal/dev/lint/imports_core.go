@@ -20,7 +20,7 @@ func userRules() []Rule {
 		{Of: "loop", Libraries: wire, Own: []string{"api", "api/v1/...", "client", "kinds/custom"}},
 		{Of: "compose", Libraries: []string{"github.com/compose-spec/compose-go/v2", "go.yaml.in/yaml/v4"}, Own: []string{
 			"api", "api/v1", "client", "compose/internal/proxy", "host", "internal/spec/envfile", "internal/spec/routing",
-			"internal/spec/device", "internal/spec/textfile", "kinds/...", "lifecycle", "sched",
+			"internal/spec/device", "internal/spec/textfile", "internal/spec/update", "kinds/...", "lifecycle", "sched",
 		}},
 		{
 			Of: "compose/internal/proxy",
@@ -49,6 +49,7 @@ func decisionRules() []Rule {
 			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/base/retry", "internal/base/secretname",
 			"internal/diagnose/finding", "internal/spec/device", "internal/spec/routing",
 			"kinds/...", "lifecycle", "netstack", "netstack/policy", "netstack/service", "sched",
+			"internal/spec/update",
 		}},
 		{Of: "kinds/kindtest", Own: []string{"api", "host", "lifecycle", "volumes/volumetest"}},
 		{Of: "kinds/schedule", Libraries: []string{"github.com/robfig/cron/v3"}, Own: []string{"api"}},
@@ -65,6 +66,7 @@ func coreRules() []Rule {
 		{Of: "peer", Own: []string{
 			"api", "crdt", "host", "identity", "internal/auth/audit", "kinds", "kinds/custom", "kinds/features", "kinds/namespace",
 			"kinds/pod", "kinds/selector", "kinds/volume", "lifecycle", "peer/...",
+			"internal/spec/update",
 		}},
 		{Of: "peer/engine", Own: []string{
 			"api", "crdt", "host", "internal/base/queue", "kinds/...", "lifecycle", "peer/engine/note", "peer/registry", "peer/replica",

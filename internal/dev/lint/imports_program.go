@@ -15,6 +15,7 @@ func daemonRules() []Rule {
 			"internal/machine/devices",
 			"netstack/...", "oci", "oci/datadir", "oci/imagestore", "peer", "peer/engine", "server", "store", "upgrade", "vault",
 			"volumes",
+			"internal/data/updater",
 		}},
 		{Of: "daemon/follower", Libraries: system, Own: []string{
 			"api", "crdt", "host", "internal/spec/routing", "internal/telemetry/traffic", "kinds/...", "lifecycle", "netstack/...",
@@ -89,6 +90,7 @@ func serverRules() []Rule {
 			"internal/telemetry/measure", "internal/telemetry/metrics", "internal/telemetry/traffic", "internal/telemetry/usage",
 			"lifecycle", "oci", "oci/imagestore", "peer", "peer/engine", "peer/replica", "server/internal/...", "vault", "volumes",
 			"volumes/record",
+			"internal/data/updater",
 		}},
 		{Of: "server/internal/cache", Own: []string{"api", "api/v1"}},
 		{Of: "server/internal/changes", Own: []string{

@@ -131,6 +131,10 @@ func dataRules() []Rule {
 			"api", "crdt", "host", "internal/spec/admit", "internal/spec/revisions", "kinds", "kinds/...", "lifecycle", "peer",
 			"peer/engine",
 		}},
+		{Of: "internal/data/updater", Own: []string{
+			"api", "api/v1", "crdt", "internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding", "internal/spec/admit",
+			"internal/spec/update", "internal/spec/wire", "kinds/deployment", "kinds/pod", "kinds/schedule", "lifecycle", "peer", "volumes/record",
+		}},
 		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
 		{Of: "internal/data/snapshots", Own: []string{
 			"api", "api/v1", "internal/auth/access", "internal/data/rollback", "internal/diagnose/finding", "internal/machine/sources",
@@ -150,6 +154,7 @@ func helperRules() []Rule {
 		{Of: "internal/spec/revisions", Own: []string{"api", "crdt"}},
 		{Of: "internal/spec/keyfile", Libraries: []string{"golang.org/x/crypto/ssh"}, Own: []string{"internal/spec/textfile"}},
 		{Of: "internal/spec/routing"},
+		{Of: "internal/spec/update", Own: []string{"api"}},
 		{Of: "internal/spec/textfile"},
 		{Of: "internal/spec/wire", Libraries: wire, Own: []string{"api", "api/v1"}},
 		{Of: "internal/machine/apparmor", Libraries: runtimes},

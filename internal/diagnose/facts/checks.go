@@ -19,8 +19,8 @@ type Collectors struct {
 	Deadlines  *Deadlines
 
 	// These parts report their own findings.
-	Faults, Sleep             observe.Check
-	Advice, Shipping, Metrics func(context.Context) ([]finding.Finding, error)
+	Faults, Sleep                      observe.Check
+	Advice, Updates, Shipping, Metrics func(context.Context) ([]finding.Finding, error)
 }
 
 // Checks returns what this machine observes beside the findings of [Doctor.Findings].
@@ -38,6 +38,7 @@ func (c Collectors) Checks() []observe.Check {
 		observe.NewCheck("the connections of pods", 10*time.Second, c.Network.checkConnections),
 		observe.NewCheck("the addresses of pools", 10*time.Second, c.Network.checkPools),
 		observe.NewCheck("the load of deployments", 5*time.Second, c.Advice),
+		observe.NewCheck("the updates of deployments", 5*time.Second, c.Updates),
 		observe.NewCheck("the links to other machines", 10*time.Second, c.Links.checkLinks),
 		observe.NewCheck("the paths to other machines", 30*time.Minute, c.Network.checkPaths),
 		observe.NewCheck("the meaning of tags", time.Hour, c.Containers.checkTags),

@@ -1,0 +1,49 @@
+package update
+
+import (
+	"maps"
+	"strings"
+
+	"starling.dev/starling/api"
+)
+
+func imagePath(container string) string { return api.Child("spec.containers", container) + ".image" }
+
+// Tag returns the image of a container as people wrote it, or "" if that is not a tag of a registry.
+func Tag(spec api.Fields, container string) string {
+	image := spec.String(imagePath(container))
+	if strings.Contains(image, "@") || strings.HasPrefix(image, "localhost/") {
+		return ""
+	}
+	return image
+}
+
+// IsBuildOf reports whether IMAGE@DIGEST belongs to a tag.
+func IsBuildOf(tag, image string) bool { return tag != "" && strings.HasPrefix(image, tag+"@") }
+
+// Resolve turns a deployment's spec into that of its pods, in place: the updated images replace their tags.
+func Resolve(spec api.Fields) {
+	for _, container := range spec.Keys(Images) {
+		path := api.Child(Images, container)
+		if IsBuildOf(Tag(spec, container), spec.String(path)) {
+			spec[imagePath(container)] = spec[path]
+		}
+		delete(spec, path)
+	}
+}
+
+// Carry returns the fields of an apply with the updater's fields as they are now, so that neither a file nor an old export undoes
+// an update. A container with another image, or with a new refresh, loses its update.
+func Carry(current, applied api.Fields) api.Fields {
+	applied = applied.Clone()
+	maps.DeleteFunc(applied, func(path, _ string) bool { return api.Below(path, Images) || api.Below(path, State) })
+
+	for _, container := range current.Keys(Images) {
+		path, refresh := api.Child(Images, container), api.Child("spec.containers", container)+".refresh"
+		refreshed := applied.String(refresh) != "" && applied[refresh] != current[refresh]
+		if !refreshed && IsBuildOf(Tag(applied, container), current.String(path)) {
+			applied[path] = current[path]
+		}
+	}
+	return applied
+}

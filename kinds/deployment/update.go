@@ -1,0 +1,93 @@
+package deployment
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/update"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/schedule"
+	"starling.dev/starling/lifecycle"
+)
+
+var updateFields = []api.Field{
+	{Path: update.FieldSchedule, Type: api.TypeString, Since: features.Hosting,
+		Doc: `When the registries are asked, in the format of cron, such as "0 4 * * *". An update that can't begin is retried for an hour. ` +
+			"A time at which the cluster is off is skipped."},
+	{Path: update.FieldTimeZone, Type: api.TypeString, Computed: "UTC", Since: features.Hosting,
+		Doc: "The time zone of the schedule."},
+	{Path: update.FieldMinAge, Type: api.TypeDuration, Computed: "0s", Since: features.Hosting,
+		Doc: "How long a tag must keep a new image before an update, from when the cluster first saw it. " +
+			"A tag that moves more often is never followed."},
+	{Path: update.FieldMode, Type: api.TypeString, Computed: update.ModeApply, Since: features.Hosting,
+		Enum: []string{update.ModeApply, update.ModeReport},
+		Doc:  "Whether a new image is rolled out, or only reported. With report, the first check does not wait for the schedule."},
+
+	{Path: update.Found + ".*", Type: api.TypeStrings, Since: features.Hosting,
+		Doc: "The new image, and when it was first seen."},
+	{Path: update.FieldTrial, Type: api.TypeInt, Since: features.Hosting,
+		Doc: "The revision of the last update, until all pods are ready with it and have run for a minute."},
+	{Path: update.FieldFailure, Type: api.TypeString, Since: features.Hosting,
+		Doc: "Why the last failed update was undone."},
+}
+
+// fieldUpdated is not one of the deployment's own fields, since its change rolls out.
+var fieldUpdated = api.Field{
+	Path: update.Images + ".*", Type: api.TypeString, Since: features.Hosting,
+	Doc: "The container's image with the digest of its last update. An apply keeps it, unless the container gets another image or refresh.",
+}
+
+var updateGroups = []api.Group{
+	{Path: update.Settings, Doc: "Makes the containers follow their tags. A new image becomes a revision, after snapshots of the volumes."},
+	{Path: update.Images, Doc: "The images that updates have chosen, a map by container."},
+	{Path: update.Images + ".*", Key: api.KeyName},
+	{Path: update.State, Doc: "The progress of updates. An apply does not change it."},
+	{Path: update.Found, Doc: "The tags that have moved, a map by container."},
+	{Path: update.Found + ".*", Key: api.KeyName},
+}
+
+var updateCodes = []finding.Doc{
+	{Code: update.CodeAvailable, Means: "A tag has a new image. spec.update only reports it, or waits for its minAge or schedule."},
+	{Code: update.CodeBlocked, Means: "An update can't begin, as when the registry or a snapshot fails. " +
+		"It is a warning after half an hour, unless spec.update only reports."},
+	{Code: update.CodeFailed, Means: "An update has failed, and was undone. It is a warning for a day, and ends with the next revision."},
+	{Code: update.CodePaused, Means: "An update was not undone, although a pod has failed three times, still fails after two minutes, " +
+		"or is not steady after ten. No update that concerns the same volumes begins."},
+}
+
+// templateOf returns the spec of the pods of a revision with these fields.
+func templateOf(f api.Fields) api.Fields {
+	spec := own.Spec(f)
+	update.Resolve(spec)
+	return spec
+}
+
+func checkUpdate(f api.Fields, add api.Report) {
+	for _, container := range f.Keys(update.Images) {
+		if path := api.Child(update.Images, container); !strings.Contains(f.String(path), "@sha") {
+			add(path, "updates write this field; leave it out")
+		}
+	}
+	if len(f.Keys(update.Settings)) == 0 {
+		return
+	}
+
+	if !f.Has(update.FieldSchedule) {
+		add(update.FieldSchedule, `is missing; write when to look for new images, as in "0 4 * * *"`)
+	}
+	schedule.Check(f, update.Settings, add)
+	add.DurationRange(f, update.FieldMinAge, 0, 365*24*time.Hour)
+}
+
+// followsNothing warns if spec.update has no effect.
+func followsNothing(r lifecycle.Edited) []string {
+	hasTag := func(container string) bool { return update.Tag(r.After, container) != "" }
+	if r.Key.Kind != table.Name || !r.Given.Has(update.FieldSchedule) || slices.ContainsFunc(r.After.Keys("spec.containers"), hasTag) {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s: spec.update has no effect, since each image has a digest or begins with localhost/", r.Key)}
+}
