@@ -122,7 +122,7 @@ func drawFields(t *rapid.T, k api.Table) api.Fields {
 		case n.Name == "sysctls":
 			f[api.Child(path, "net.core.somaxconn")] = api.Str("1024")
 		case n.Name == "probes": // a probe has exactly one method
-		case n.Name == "hostPorts": // a host port needs an existing port
+		case n.Name == "hostPorts", n.Name == "loopbackPorts": // a host port needs an existing port
 		case strings.HasSuffix(n.Path, ".network.interfaces"), strings.HasSuffix(n.Path, ".network.routes"): // a route needs an interface
 		default:
 			for _, c := range n.Children {

@@ -46,7 +46,9 @@ func fitSite(t *rapid.T, f api.Fields) {
 func fitRouteOptions(f api.Fields, at string) {
 	valid := map[string]string{
 		".allow": api.List("10.0.0.0/8", "::1"), ".auth.basic": api.Str("users"), ".auth.copyHeaders": api.List("Remote-User"),
-		".https.trust": api.Str("authority"),
+		".https.trust": api.Str("authority"), ".compressExcept": api.List("text/csv"),
+		".rateLimit.per": api.Duration(1e9), ".rateLimit.burst": "5",
+		".cors.methods": api.List("PUT"), ".cors.headers": api.List("Authorization"), ".cors.expose": api.List("Etag"),
 	}
 	for name, value := range valid {
 		if f.Has(at + name) {
@@ -54,6 +56,7 @@ func fitRouteOptions(f api.Fields, at string) {
 		}
 	}
 	f[at+".auth.forward"], f[at+".https.enabled"], f[at+".https.name"] = api.Str("login:http/verify"), "true", api.Str("pod.example")
+	f[at+".rateLimit.requests"], f[at+".cors.origins"] = "10", api.List("https://example.com")
 	delete(f, at+".auth.none")
 
 	for path := range f {

@@ -14,6 +14,7 @@ import (
 	"starling.dev/starling/daemon/internal/mesh"
 	"starling.dev/starling/daemon/internal/placed"
 	"starling.dev/starling/daemon/internal/podnet"
+	"starling.dev/starling/daemon/internal/portrelay"
 	"starling.dev/starling/daemon/internal/pressure"
 	"starling.dev/starling/daemon/internal/probes"
 	"starling.dev/starling/daemon/internal/secrets"
@@ -31,6 +32,7 @@ import (
 	"starling.dev/starling/internal/telemetry/advisor"
 	"starling.dev/starling/internal/telemetry/metrics"
 	"starling.dev/starling/internal/telemetry/usage"
+	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/wireguard"
 	"starling.dev/starling/oci"
@@ -72,6 +74,7 @@ type Daemon struct {
 	pressure *pressure.Monitor
 	prober   *probes.Prober
 	sleeper  *sleep.Sleeper
+	relays   *portrelay.Relays
 	advisor  *advisor.Advisor
 	updater  *updater.Updater
 	meter    *usage.Meter
@@ -184,6 +187,10 @@ func (d *Daemon) connect(context.Context) error {
 	d.facts.Faults = d.pressure.Faults
 	d.shipper = d.newShipper()
 	d.prober, d.sleeper = d.newProberAndSleeper()
+	d.relays = portrelay.New(portrelay.Config{
+		Core: d.core, Directory: d.follower.Directory(), Machine: netstack.MachineAddress(d.facts.Own),
+		Namespace: d.network.NamespacePath, Reserved: d.follower.UsesPort, Log: d.cfg.Logger,
+	})
 	d.meter = d.newMeter()
 	d.alerts = d.newAlertSender()
 	return nil

@@ -63,6 +63,7 @@ func (d *Daemon) newCollectors() facts.Collectors {
 
 		Faults:   facts.FaultCheck(faults, d.pressure.Changed(), d.containerd != nil),
 		Sleep:    d.sleeper.Check(),
+		Ports:    d.relays.Check(),
 		Advice:   d.advisor.Findings,
 		Updates:  d.updater.Findings,
 		Shipping: d.shipper.Findings,

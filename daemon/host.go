@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"starling.dev/starling/acme"
+	"starling.dev/starling/api"
 	"starling.dev/starling/daemon/internal/placed"
 	"starling.dev/starling/daemon/internal/podnet"
 	"starling.dev/starling/daemon/internal/secrets"
@@ -96,4 +97,9 @@ func (h *machineHost) Passes(ctx context.Context, podID, container, generation s
 // Declared implements host.Inspector.
 func (h *machineHost) Declared(ctx context.Context, id string) (host.Declared, error) {
 	return h.runtime.Declared(ctx, id)
+}
+
+// WakeDependencies is for the step that starts a pod's containers.
+func (h *machineHost) WakeDependencies(ctx context.Context, pod api.Key) {
+	h.sleeper.WakeDependencies(ctx, pod)
 }

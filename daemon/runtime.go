@@ -89,6 +89,7 @@ func (d *Daemon) newProberAndSleeper() (prober *probes.Prober, sleeper *sleep.Sl
 
 	sleeper = sleep.New(sleep.Config{
 		Core: d.core, Containers: oci.NewSuspender(d.runtime), Probe: prober.Passes, Log: d.cfg.Logger.With("part", "sleep"),
+		Self: d.home.ID(), WakeAt: d.mesh.WakePod,
 		Network: func(podID string) (namespace, link string) {
 			return d.network.NamespacePath(podID), netstack.HostLink(d.cfg.Namespace, podID)
 		},

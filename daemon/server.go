@@ -47,7 +47,8 @@ func (d *Daemon) serverConfig() server.Config {
 		Call: d.mesh.Calls.Add, CanCall: d.mesh.Calls.Check,
 		Key: d.home.Key, Addresses: d.mesh.InviteAddresses, Logger: d.cfg.Logger.With("part", "api"), Programs: d.programs,
 		Releases: d.cfg.releases(), Backup: backups.Write, Vault: d.vault, Volumes: d.volumes, Checks: collectors.Checks(),
-		Warn: settingFaults, Entrances: d.mesh.Entrances, Trust: d.verifier.Snapshot,
+		Warn:    func(e lifecycle.Edited) []string { return append(settingFaults(e), d.relays.Warn(d.name(), e)...) },
+		WakePod: d.sleeper.Wake, Entrances: d.mesh.Entrances, Trust: d.verifier.Snapshot,
 		Traffic: follower.Traffic(d.follower), Accesses: follower.AccessLog(d.follower), Logs: d.logs,
 		Meter: d.meter, Sites: d.follower.Sites, AwaitRequests: d.follower.Requests.AwaitHere,
 		BeforeDemotion: func(ctx context.Context) error {

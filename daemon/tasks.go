@@ -65,7 +65,7 @@ func (d *Daemon) containerTasks() []Task {
 	exits := &placed.ExitWatcher{Core: d.core, Runtime: d.runtime, Leases: d.leases, Pods: &d.pods, Masks: d.masks(), Meter: d.meter}
 	limiter := pressure.NewLimiter(pressure.LimiterConfig{Limit: d.runtime.LimitDisks, Log: d.cfg.Logger})
 
-	return []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper}
+	return []Task{named("exits", exits.Run), named("disk limits", limiter.Run), d.prober, d.sleeper, d.relays}
 }
 
 // podTasks returns the other tasks for containers, and for their images and volumes.

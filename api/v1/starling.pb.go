@@ -10292,6 +10292,94 @@ func (*AwaitRequestsResponse) Descriptor() ([]byte, []int) {
 	return file_starling_proto_rawDescGZIP(), []int{139}
 }
 
+type WakePodRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PodId         string                 `protobuf:"bytes,1,opt,name=pod_id,json=podId,proto3" json:"pod_id,omitempty"`
+	OnlyStart     bool                   `protobuf:"varint,2,opt,name=only_start,json=onlyStart,proto3" json:"only_start,omitempty"` // return as soon as its containers run
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WakePodRequest) Reset() {
+	*x = WakePodRequest{}
+	mi := &file_starling_proto_msgTypes[140]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WakePodRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WakePodRequest) ProtoMessage() {}
+
+func (x *WakePodRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[140]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WakePodRequest.ProtoReflect.Descriptor instead.
+func (*WakePodRequest) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{140}
+}
+
+func (x *WakePodRequest) GetPodId() string {
+	if x != nil {
+		return x.PodId
+	}
+	return ""
+}
+
+func (x *WakePodRequest) GetOnlyStart() bool {
+	if x != nil {
+		return x.OnlyStart
+	}
+	return false
+}
+
+type WakePodResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WakePodResponse) Reset() {
+	*x = WakePodResponse{}
+	mi := &file_starling_proto_msgTypes[141]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WakePodResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WakePodResponse) ProtoMessage() {}
+
+func (x *WakePodResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_starling_proto_msgTypes[141]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WakePodResponse.ProtoReflect.Descriptor instead.
+func (*WakePodResponse) Descriptor() ([]byte, []int) {
+	return file_starling_proto_rawDescGZIP(), []int{141}
+}
+
 var File_starling_proto protoreflect.FileDescriptor
 
 const file_starling_proto_rawDesc = "" +
@@ -11200,13 +11288,18 @@ const file_starling_proto_rawDesc = "" +
 	"\x04view\x18\x03 \x01(\v2\x11.starling.v1.ViewR\x04view\"-\n" +
 	"\x14AwaitRequestsRequest\x12\x15\n" +
 	"\x06pod_id\x18\x01 \x01(\tR\x05podId\"\x17\n" +
-	"\x15AwaitRequestsResponse*{\n" +
+	"\x15AwaitRequestsResponse\"F\n" +
+	"\x0eWakePodRequest\x12\x15\n" +
+	"\x06pod_id\x18\x01 \x01(\tR\x05podId\x12\x1d\n" +
+	"\n" +
+	"only_start\x18\x02 \x01(\bR\tonlyStart\"\x11\n" +
+	"\x0fWakePodResponse*{\n" +
 	"\bEditKind\x12\x19\n" +
 	"\x15EDIT_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xf6\x1d\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xbc\x1e\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -11247,6 +11340,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x06Doctor\x12\x1a.starling.v1.DoctorRequest\x1a\x1b.starling.v1.DoctorResponse\x12A\n" +
 	"\aObserve\x12\x1b.starling.v1.ObserveRequest\x1a\x19.starling.v1.Observations\x12V\n" +
 	"\rAwaitRequests\x12!.starling.v1.AwaitRequestsRequest\x1a\".starling.v1.AwaitRequestsResponse\x12D\n" +
+	"\aWakePod\x12\x1b.starling.v1.WakePodRequest\x1a\x1c.starling.v1.WakePodResponse\x12D\n" +
 	"\aAnalyze\x12\x1b.starling.v1.AnalyzeRequest\x1a\x1c.starling.v1.AnalyzeResponse\x12A\n" +
 	"\x06Verify\x12\x1a.starling.v1.VerifyRequest\x1a\x1b.starling.v1.VerifyResponse\x12D\n" +
 	"\aExplain\x12\x1b.starling.v1.ExplainRequest\x1a\x1c.starling.v1.ExplainResponse\x12=\n" +
@@ -11280,7 +11374,7 @@ func file_starling_proto_rawDescGZIP() []byte {
 }
 
 var file_starling_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 156)
+var file_starling_proto_msgTypes = make([]protoimpl.MessageInfo, 158)
 var file_starling_proto_goTypes = []any{
 	(EditKind)(0),                    // 0: starling.v1.EditKind
 	(*Key)(nil),                      // 1: starling.v1.Key
@@ -11423,28 +11517,30 @@ var file_starling_proto_goTypes = []any{
 	(*CanResponse)(nil),              // 138: starling.v1.CanResponse
 	(*AwaitRequestsRequest)(nil),     // 139: starling.v1.AwaitRequestsRequest
 	(*AwaitRequestsResponse)(nil),    // 140: starling.v1.AwaitRequestsResponse
-	nil,                              // 141: starling.v1.View.SilentSinceMsEntry
-	nil,                              // 142: starling.v1.Edit.FieldsEntry
-	nil,                              // 143: starling.v1.Object.FieldsEntry
-	nil,                              // 144: starling.v1.Object.StatusEntry
-	nil,                              // 145: starling.v1.Traffic.MissingEntry
-	nil,                              // 146: starling.v1.LogsRequest.LabelsEntry
-	nil,                              // 147: starling.v1.MachineInfo.LabelsEntry
-	nil,                              // 148: starling.v1.SeriesResponse.MissingEntry
-	nil,                              // 149: starling.v1.MeasureRequest.CursorsEntry
-	nil,                              // 150: starling.v1.Finding.FiguresEntry
-	nil,                              // 151: starling.v1.DebugResponse.FiguresEntry
-	nil,                              // 152: starling.v1.StepCall.FieldsEntry
-	nil,                              // 153: starling.v1.StepCall.PreviousEntry
-	nil,                              // 154: starling.v1.StepResult.OutputsEntry
-	nil,                              // 155: starling.v1.ChildSpec.FieldsEntry
-	nil,                              // 156: starling.v1.HealthResponse.ChecksEntry
+	(*WakePodRequest)(nil),           // 141: starling.v1.WakePodRequest
+	(*WakePodResponse)(nil),          // 142: starling.v1.WakePodResponse
+	nil,                              // 143: starling.v1.View.SilentSinceMsEntry
+	nil,                              // 144: starling.v1.Edit.FieldsEntry
+	nil,                              // 145: starling.v1.Object.FieldsEntry
+	nil,                              // 146: starling.v1.Object.StatusEntry
+	nil,                              // 147: starling.v1.Traffic.MissingEntry
+	nil,                              // 148: starling.v1.LogsRequest.LabelsEntry
+	nil,                              // 149: starling.v1.MachineInfo.LabelsEntry
+	nil,                              // 150: starling.v1.SeriesResponse.MissingEntry
+	nil,                              // 151: starling.v1.MeasureRequest.CursorsEntry
+	nil,                              // 152: starling.v1.Finding.FiguresEntry
+	nil,                              // 153: starling.v1.DebugResponse.FiguresEntry
+	nil,                              // 154: starling.v1.StepCall.FieldsEntry
+	nil,                              // 155: starling.v1.StepCall.PreviousEntry
+	nil,                              // 156: starling.v1.StepResult.OutputsEntry
+	nil,                              // 157: starling.v1.ChildSpec.FieldsEntry
+	nil,                              // 158: starling.v1.HealthResponse.ChecksEntry
 }
 var file_starling_proto_depIdxs = []int32{
-	141, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
+	143, // 0: starling.v1.View.silent_since_ms:type_name -> starling.v1.View.SilentSinceMsEntry
 	0,   // 1: starling.v1.Edit.kind:type_name -> starling.v1.EditKind
 	1,   // 2: starling.v1.Edit.key:type_name -> starling.v1.Key
-	142, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
+	144, // 3: starling.v1.Edit.fields:type_name -> starling.v1.Edit.FieldsEntry
 	4,   // 4: starling.v1.Edit.switch_to:type_name -> starling.v1.SwitchTo
 	3,   // 5: starling.v1.ApplyRequest.edits:type_name -> starling.v1.Edit
 	1,   // 6: starling.v1.Outcome.key:type_name -> starling.v1.Key
@@ -11473,8 +11569,8 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 29: starling.v1.RollbackWithDataResponse.halted:type_name -> starling.v1.Key
 	7,   // 30: starling.v1.RollbackWithDataResponse.applied:type_name -> starling.v1.ApplyResponse
 	1,   // 31: starling.v1.Object.key:type_name -> starling.v1.Key
-	143, // 32: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
-	144, // 33: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
+	145, // 32: starling.v1.Object.fields:type_name -> starling.v1.Object.FieldsEntry
+	146, // 33: starling.v1.Object.status:type_name -> starling.v1.Object.StatusEntry
 	25,  // 34: starling.v1.Object.conflicts:type_name -> starling.v1.Conflict
 	24,  // 35: starling.v1.GetResponse.objects:type_name -> starling.v1.Object
 	2,   // 36: starling.v1.GetResponse.view:type_name -> starling.v1.View
@@ -11487,7 +11583,7 @@ var file_starling_proto_depIdxs = []int32{
 	31,  // 43: starling.v1.StatusResponse.traffic:type_name -> starling.v1.Traffic
 	54,  // 44: starling.v1.StatusResponse.problems:type_name -> starling.v1.Problem
 	32,  // 45: starling.v1.Traffic.figures:type_name -> starling.v1.TrafficFigures
-	145, // 46: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
+	147, // 46: starling.v1.Traffic.missing:type_name -> starling.v1.Traffic.MissingEntry
 	1,   // 47: starling.v1.WhyRequest.key:type_name -> starling.v1.Key
 	27,  // 48: starling.v1.WhyLink.step:type_name -> starling.v1.StepStatus
 	34,  // 49: starling.v1.WhyResponse.chain:type_name -> starling.v1.WhyLink
@@ -11516,7 +11612,7 @@ var file_starling_proto_depIdxs = []int32{
 	94,  // 72: starling.v1.Problem.finding:type_name -> starling.v1.Finding
 	54,  // 73: starling.v1.Problem.effects:type_name -> starling.v1.Problem
 	1,   // 74: starling.v1.LogsRequest.key:type_name -> starling.v1.Key
-	146, // 75: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
+	148, // 75: starling.v1.LogsRequest.labels:type_name -> starling.v1.LogsRequest.LabelsEntry
 	58,  // 76: starling.v1.ExecInput.start:type_name -> starling.v1.ExecStart
 	61,  // 77: starling.v1.ExecInput.resize:type_name -> starling.v1.TerminalSize
 	1,   // 78: starling.v1.ExecStart.key:type_name -> starling.v1.Key
@@ -11524,7 +11620,7 @@ var file_starling_proto_depIdxs = []int32{
 	1,   // 80: starling.v1.CopyStart.key:type_name -> starling.v1.Key
 	59,  // 81: starling.v1.CopyData.start:type_name -> starling.v1.CopyStart
 	1,   // 82: starling.v1.ForwardData.key:type_name -> starling.v1.Key
-	147, // 83: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
+	149, // 83: starling.v1.MachineInfo.labels:type_name -> starling.v1.MachineInfo.LabelsEntry
 	65,  // 84: starling.v1.MachinesResponse.machines:type_name -> starling.v1.MachineInfo
 	2,   // 85: starling.v1.MachinesResponse.view:type_name -> starling.v1.View
 	2,   // 86: starling.v1.RemoveMachineResponse.view:type_name -> starling.v1.View
@@ -11539,12 +11635,12 @@ var file_starling_proto_depIdxs = []int32{
 	84,  // 95: starling.v1.TopResponse.machines:type_name -> starling.v1.MachineUsage
 	1,   // 96: starling.v1.SeriesRequest.key:type_name -> starling.v1.Key
 	88,  // 97: starling.v1.SeriesResponse.series:type_name -> starling.v1.Series
-	148, // 98: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
+	150, // 98: starling.v1.SeriesResponse.missing:type_name -> starling.v1.SeriesResponse.MissingEntry
 	2,   // 99: starling.v1.SeriesResponse.view:type_name -> starling.v1.View
 	1,   // 100: starling.v1.HistoryQuery.key:type_name -> starling.v1.Key
 	1,   // 101: starling.v1.MeasureRequest.requests_of:type_name -> starling.v1.Key
 	1,   // 102: starling.v1.MeasureRequest.access_log_of:type_name -> starling.v1.Key
-	149, // 103: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
+	151, // 103: starling.v1.MeasureRequest.cursors:type_name -> starling.v1.MeasureRequest.CursorsEntry
 	89,  // 104: starling.v1.MeasureRequest.history:type_name -> starling.v1.HistoryQuery
 	92,  // 105: starling.v1.Measurements.requests:type_name -> starling.v1.RequestCounts
 	83,  // 106: starling.v1.Measurements.containers:type_name -> starling.v1.ContainerUsage
@@ -11552,24 +11648,24 @@ var file_starling_proto_depIdxs = []int32{
 	88,  // 108: starling.v1.Measurements.history:type_name -> starling.v1.Series
 	1,   // 109: starling.v1.RequestCounts.of:type_name -> starling.v1.Key
 	1,   // 110: starling.v1.Finding.object:type_name -> starling.v1.Key
-	150, // 111: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
+	152, // 111: starling.v1.Finding.figures:type_name -> starling.v1.Finding.FiguresEntry
 	96,  // 112: starling.v1.ObserveRequest.mine:type_name -> starling.v1.Observations
 	1,   // 113: starling.v1.ObserveRequest.about:type_name -> starling.v1.Key
 	94,  // 114: starling.v1.Observations.findings:type_name -> starling.v1.Finding
 	94,  // 115: starling.v1.DoctorResponse.findings:type_name -> starling.v1.Finding
 	2,   // 116: starling.v1.DoctorResponse.view:type_name -> starling.v1.View
-	151, // 117: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
+	153, // 117: starling.v1.DebugResponse.figures:type_name -> starling.v1.DebugResponse.FiguresEntry
 	2,   // 118: starling.v1.DebugResponse.view:type_name -> starling.v1.View
 	101, // 119: starling.v1.AttachRequest.steps:type_name -> starling.v1.LoopStep
 	1,   // 120: starling.v1.StepCall.key:type_name -> starling.v1.Key
-	152, // 121: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
-	153, // 122: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
-	154, // 123: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
+	154, // 121: starling.v1.StepCall.fields:type_name -> starling.v1.StepCall.FieldsEntry
+	155, // 122: starling.v1.StepCall.previous:type_name -> starling.v1.StepCall.PreviousEntry
+	156, // 123: starling.v1.StepResult.outputs:type_name -> starling.v1.StepResult.OutputsEntry
 	104, // 124: starling.v1.StepResult.children:type_name -> starling.v1.ChildSpec
-	155, // 125: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
+	157, // 125: starling.v1.ChildSpec.fields:type_name -> starling.v1.ChildSpec.FieldsEntry
 	2,   // 126: starling.v1.ExplainResponse.view:type_name -> starling.v1.View
 	2,   // 127: starling.v1.VerifyResponse.view:type_name -> starling.v1.View
-	156, // 128: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
+	158, // 128: starling.v1.HealthResponse.checks:type_name -> starling.v1.HealthResponse.ChecksEntry
 	1,   // 129: starling.v1.RevealRequest.key:type_name -> starling.v1.Key
 	1,   // 130: starling.v1.CheckSecretRequest.key:type_name -> starling.v1.Key
 	2,   // 131: starling.v1.CheckSecretResponse.view:type_name -> starling.v1.View
@@ -11628,81 +11724,83 @@ var file_starling_proto_depIdxs = []int32{
 	93,  // 184: starling.v1.Starling.Doctor:input_type -> starling.v1.DoctorRequest
 	95,  // 185: starling.v1.Starling.Observe:input_type -> starling.v1.ObserveRequest
 	139, // 186: starling.v1.Starling.AwaitRequests:input_type -> starling.v1.AwaitRequestsRequest
-	12,  // 187: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
-	108, // 188: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
-	106, // 189: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
-	100, // 190: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
-	103, // 191: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
-	75,  // 192: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
-	110, // 193: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
-	111, // 194: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
-	114, // 195: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
-	115, // 196: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
-	117, // 197: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
-	119, // 198: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
-	121, // 199: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
-	75,  // 200: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	127, // 201: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	123, // 202: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	124, // 203: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	98,  // 204: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 205: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 206: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 207: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 208: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	22,  // 209: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	26,  // 210: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	30,  // 211: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	35,  // 212: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	45,  // 213: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	47,  // 214: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	28,  // 215: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	50,  // 216: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	56,  // 217: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	62,  // 218: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	60,  // 219: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	63,  // 220: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	66,  // 221: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	68,  // 222: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	70,  // 223: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	72,  // 224: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	74,  // 225: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	133, // 226: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	133, // 227: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	136, // 228: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	138, // 229: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	81,  // 230: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	81,  // 231: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	77,  // 232: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	81,  // 233: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	85,  // 234: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	87,  // 235: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	91,  // 236: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	38,  // 237: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	41,  // 238: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	97,  // 239: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	96,  // 240: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	140, // 241: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	15,  // 242: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	109, // 243: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	107, // 244: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	102, // 245: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	105, // 246: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	110, // 247: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	75,  // 248: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	112, // 249: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	75,  // 250: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	116, // 251: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	118, // 252: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	120, // 253: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	122, // 254: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	75,  // 255: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	128, // 256: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	126, // 257: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	125, // 258: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	99,  // 259: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	205, // [205:260] is the sub-list for method output_type
-	150, // [150:205] is the sub-list for method input_type
+	141, // 187: starling.v1.Starling.WakePod:input_type -> starling.v1.WakePodRequest
+	12,  // 188: starling.v1.Starling.Analyze:input_type -> starling.v1.AnalyzeRequest
+	108, // 189: starling.v1.Starling.Verify:input_type -> starling.v1.VerifyRequest
+	106, // 190: starling.v1.Starling.Explain:input_type -> starling.v1.ExplainRequest
+	100, // 191: starling.v1.Starling.Attach:input_type -> starling.v1.AttachRequest
+	103, // 192: starling.v1.Starling.Finish:input_type -> starling.v1.StepResult
+	75,  // 193: starling.v1.Starling.LoadRelease:input_type -> starling.v1.Chunk
+	110, // 194: starling.v1.Starling.ExportRelease:input_type -> starling.v1.Release
+	111, // 195: starling.v1.Starling.Health:input_type -> starling.v1.HealthRequest
+	114, // 196: starling.v1.Starling.Backup:input_type -> starling.v1.BackupRequest
+	115, // 197: starling.v1.Starling.Reveal:input_type -> starling.v1.RevealRequest
+	117, // 198: starling.v1.Starling.CheckSecret:input_type -> starling.v1.CheckSecretRequest
+	119, // 199: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
+	121, // 200: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
+	75,  // 201: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
+	127, // 202: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	123, // 203: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	124, // 204: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	98,  // 205: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 206: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 207: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 208: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 209: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	22,  // 210: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	26,  // 211: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	30,  // 212: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	35,  // 213: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	45,  // 214: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	47,  // 215: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	28,  // 216: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	50,  // 217: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	56,  // 218: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	62,  // 219: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	60,  // 220: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	63,  // 221: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	66,  // 222: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	68,  // 223: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	70,  // 224: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	72,  // 225: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	74,  // 226: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	133, // 227: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	133, // 228: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	136, // 229: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	138, // 230: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	81,  // 231: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	81,  // 232: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	77,  // 233: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	81,  // 234: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	85,  // 235: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	87,  // 236: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	91,  // 237: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	38,  // 238: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	41,  // 239: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	97,  // 240: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	96,  // 241: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	140, // 242: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	142, // 243: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	15,  // 244: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	109, // 245: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	107, // 246: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	102, // 247: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	105, // 248: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	110, // 249: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	75,  // 250: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	112, // 251: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	75,  // 252: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	116, // 253: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	118, // 254: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	120, // 255: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	122, // 256: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	75,  // 257: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	128, // 258: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	126, // 259: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	125, // 260: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	99,  // 261: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	206, // [206:262] is the sub-list for method output_type
+	150, // [150:206] is the sub-list for method input_type
 	150, // [150:150] is the sub-list for extension type_name
 	150, // [150:150] is the sub-list for extension extendee
 	0,   // [0:150] is the sub-list for field type_name
@@ -11719,7 +11817,7 @@ func file_starling_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_starling_proto_rawDesc), len(file_starling_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   156,
+			NumMessages:   158,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

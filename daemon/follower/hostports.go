@@ -260,3 +260,12 @@ func (f *Follower) AdmitPorts(pod host.PodNetwork) error {
 	}
 	return nil
 }
+
+// UsesPort reports whether the sites or a host port need a port of this machine.
+func (f *Follower) UsesPort(port uint16) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	forSites := len(f.served) > 0 && (port == httpPort || port == httpsPort)
+	return forSites || slices.ContainsFunc(f.host.entrances.Ports, func(p netstack.HostPort) bool { return p.Host == port })
+}

@@ -57,6 +57,7 @@ func sitePods(directory *service.Directory, self string, k api.Key, port string)
 	for n, e := range s.Endpoints {
 		p, _ := directory.Pod(api.Key{Kind: "Pod", Namespace: k.Namespace, Name: e.Pod})
 		pods.Traits.Doubted = directory.Rank(p) == service.Doubtful // all endpoints have one rank
+		pods.Traits.SleepsAfter = cmp.Or(pods.Traits.SleepsAfter, p.SleepsAfter)
 		if p.Home == self {
 			pods.Traits.Local = append(pods.Traits.Local, pods.At[n])
 		}

@@ -17,6 +17,8 @@ const fieldApplied = "status.loops." + LoopContainer + ".applied"
 
 // apply runs the containers, and records the edits for the pod's parent. The pods of jobs don't roll out.
 func apply(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
+	wakeDependencies(ctx, h, in)
+
 	out, err := start(ctx, h, in)
 	if err != nil || !in.Fields.Has("spec.parent.id") || in.Fields.Has(FieldTicket) {
 		return out, err

@@ -25,7 +25,7 @@ func Entry(o *lifecycle.Object, g *lifecycle.Graph) service.Pod {
 	p.Outdated = !p.Serving && readyOn(o, p.Home)
 	p.Slot, p.Revision = int(o.Fields.Int("spec.parent.slot")), o.Fields.Int("spec.parent.revision")
 	p.Stateless = !HasVolumes(o.Fields) && o.Fields.String("spec.onLoss") != LossFailover
-	p.Sleeps = o.Fields.Has(FieldSleep)
+	p.Sleeps, p.SleepsAfter = o.Fields.Has(FieldSleep), SleepsAfter(o)
 	return p
 }
 

@@ -14,7 +14,7 @@ import (
 func explainer() lifecycle.Explainer {
 	return lifecycle.Explainer{
 		Codes: slices.Concat(finding.OfRules(table.Name), findingDocs, retiredContainerDocs,
-			staleDocs, exitDocs, sleepDocs),
+			staleDocs, exitDocs, sleepDocs, loopbackDocs),
 		Findings: findings, Supports: requirements, Cause: cause, Phase: phase,
 		Describe: func(s *lifecycle.Scene, of lifecycle.Subject) []string {
 			if !of.Object.Results["container"].Outputs.Bool("status.running") {

@@ -24,16 +24,21 @@ func HostPorts(f api.Fields) (list []host.HostPort) {
 	if !HasHostPorts(f) {
 		return nil
 	}
-	list = rangePorts(f)
+	list = append(rangePorts(f), mappedPorts(f, "hostPorts")...)
+	slices.SortFunc(list, func(a, b host.HostPort) int { return cmp.Compare(a.Host, b.Host) })
+	return list
+}
+
+// mappedPorts returns the ports of the machine that the containers name in a group of fields.
+func mappedPorts(f api.Fields, group string) (list []host.HostPort) {
 	for _, name := range f.Keys("spec.containers") {
-		at := api.Child("spec.containers", name)
-		for _, port := range f.Keys(at + ".hostPorts") {
+		at := api.Child("spec.containers", name) + "."
+		for _, port := range f.Keys(at + group) {
 			list = append(list, host.HostPort{
-				Name: port, Host: uint16(f.Int(api.Child(at+".hostPorts", port))), Pod: uint16(f.Int(api.Child(at+".ports", port))),
+				Name: port, Host: uint16(f.Int(api.Child(at+group, port))), Pod: uint16(f.Int(api.Child(at+"ports", port))),
 			})
 		}
 	}
-	slices.SortFunc(list, func(a, b host.HostPort) int { return cmp.Compare(a.Host, b.Host) })
 	return list
 }
 

@@ -49,7 +49,8 @@ var isolationFields = []api.Field{
 		Doc: "One limit, as a number or as SOFT:HARD. -1 means no limit. The default of nofile is 1024:524288."},
 	{Path: "spec.host", Type: api.TypeStrings,
 		Doc: "The namespaces shared with the machine: network, pid, or both. " +
-			"With network, the containers use the machine's addresses and name servers, and the cluster's names and Allows don't apply."},
+			"With network, the containers use the machine's addresses and name servers, and no Allow limits them. " +
+			"The pod's own address leads to the first 256 ports on which they listen, except on the loopback."},
 	{Path: "spec.sysctls.*", Type: api.TypeString,
 		Doc: "The value of one setting. A setting of the network that you remove keeps its value until the pod moves."},
 	{Path: "spec.hostname", Type: api.TypeString, Computed: "the pod's name",
@@ -135,7 +136,7 @@ func hostRules(f api.Fields, add api.Report) {
 	for _, at := range f.Paths() {
 		for _, own := range []string{"ports.*", "probes.*.http", "probes.*.tcp", "probes.*.grpc"} {
 			if api.Match("spec.containers.*."+own, at) {
-				add(at, "a pod in its machine's network has no ports of its own, and only exec probes")
+				add(at, "a pod in its machine's network has no ports of its own, and only exec probes; for a site, name the port in a Service")
 			}
 		}
 	}

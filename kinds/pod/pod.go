@@ -42,7 +42,7 @@ var table = api.Table{
 	Doc: "A pod is a set of containers that share one machine, one network namespace and one IPv6 address. " +
 		"After a change to its spec, only the steps that read the changed fields run again. Most changes restart the pod in place.",
 	Fields: slices.Concat(podFields, isolationFields, dockerFields, attributeFields, declaredFields, excludeFields, accessFields,
-		shareFields, sleepFields, deviceFields, reservationFields, subpathFields, volume.Fields("spec.volumes.*")),
+		shareFields, sleepFields, deviceFields, reservationFields, subpathFields, loopbackFields, volume.Fields("spec.volumes.*")),
 	Groups:   slices.Concat(podGroups, isolationGroups, excludeGroups, shareGroups, reservationGroups, volume.Groups("spec.volumes.*")),
 	Rules:    func(_ *api.Catalog, f api.Fields, add api.Report) { CheckSpec(f, add) },
 	Complete: complete,
@@ -90,6 +90,8 @@ var podGroups = []api.Group{
 	{Path: "spec.containers.*.ports.*", Key: api.KeyName, Form: portsForm},
 	{Path: "spec.containers.*.hostPorts", Doc: "Ports of the machine that are forwarded to the container, by the name of the container's port."},
 	{Path: "spec.containers.*.hostPorts.*", Key: api.KeyName},
+	{Path: "spec.containers.*.loopbackPorts", Doc: "Ports at 127.0.0.1 of the machine, by the name of the container's port."},
+	{Path: "spec.containers.*.loopbackPorts.*", Key: api.KeyName},
 	{Path: "spec.containers.*.resources", Doc: "The container's reservations and limits."},
 	{Path: "spec.containers.*.mounts", Doc: "Where volumes, configs and secrets are mounted in the container, by name."},
 	{Path: "spec.containers.*.mounts.*", Key: api.KeyName, Doc: "The volume of this name in spec.volumes, unless it names a volume, a directory of the machine, a config, a secret or a tmpfs."},

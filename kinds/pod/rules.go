@@ -225,16 +225,17 @@ func portRules(f api.Fields, containers []string, add api.Report) {
 			taken[n] = at
 		}
 	}
-	hostPortRules(f, containers, add)
+	hostPortRules(f, containers, "hostPorts", add)
+	hostPortRules(f, containers, "loopbackPorts", add)
 }
 
 // hostPortRules checks that each host port leads to a port of its container, and that no two are
 // equal.
-func hostPortRules(f api.Fields, containers []string, add api.Report) {
+func hostPortRules(f api.Fields, containers []string, group string, add api.Report) {
 	taken := map[int64]string{}
 	for _, c := range containers {
 		ports := f.Keys(api.Child("spec.containers", c) + ".ports")
-		host := api.Child("spec.containers", c) + ".hostPorts"
+		host := api.Child("spec.containers", c) + "." + group
 		for _, name := range f.Keys(host) {
 			at := api.Child(host, name)
 			if !slices.Contains(ports, name) {

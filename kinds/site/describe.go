@@ -46,6 +46,9 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 		if r.redirects() {
 			clause = fmt.Sprintf("%s redirects to %s", r.Path, f.String(r.At+".to"))
 		}
+		if r.isExact(f) {
+			clause = "exactly " + clause
+		}
 		options := Options(of.Object.Key, f, r)
 		clauses = append(clauses, clause+admitted(options)+browserPolicies(options))
 	}

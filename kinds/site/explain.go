@@ -129,7 +129,7 @@ func hidden(s *lifecycle.Scene, site api.Key, spec service.Spec, port string, po
 
 // shadowedRoutes reports the routes that get no requests, because an earlier one has their path.
 func shadowedRoutes(o *lifecycle.Object) (list []finding.Finding) {
-	routes := Routes(o.Fields)
+	routes := slices.DeleteFunc(Routes(o.Fields), func(r Route) bool { return r.isExact(o.Fields) })
 	for i, r := range routes {
 		if first := slices.IndexFunc(routes, func(other Route) bool { return other.Path == r.Path }); first < i {
 			list = append(list, finding.Finding{

@@ -47,7 +47,11 @@ func optionFields() []api.Field {
 	for i := range fields {
 		fields[i].Since = features.Traffic
 	}
+	fields = slices.Concat(fields, hostingFields("spec"), hostingFields("spec.routes.*"))
 	return append(fields, api.Field{
+		Path: groupRedirects + ".*.exact", Type: api.TypeBool, Since: features.Hosting,
+		Doc: "Whether the redirect applies to its path alone, and not to those below. It then comes before all routes.",
+	}, api.Field{
 		Path: "spec.routes.*.partial", Type: api.TypeBool, Since: features.Maintenance,
 		Doc: "Whether the route's path may end within a segment, so that /admin also matches /admin.php.",
 	}, api.Field{
@@ -87,6 +91,19 @@ func routeOptionFields(at, inherited string) []api.Field {
 	}
 }
 
+// hostingFields returns the options of a site and its routes that need the level [features.Hosting].
+func hostingFields(at string) []api.Field {
+	fields := slices.Concat(rateLimitFields(at+".rateLimit"), corsFields(at+".cors"), []api.Field{
+		{Path: at + ".compressExcept", Type: api.TypeStrings,
+			Doc: "The media types that are not compressed, as in [text/csv]. Server-sent events and gRPC never are. " +
+				"A route without it has that of the site."},
+	})
+	for i := range fields {
+		fields[i].Since = features.Hosting
+	}
+	return fields
+}
+
 func optionGroups() []api.Group {
 	list := []api.Group{
 		{Path: "status.loops", Doc: "Further observed state, by loop."},
@@ -97,6 +114,10 @@ func optionGroups() []api.Group {
 	for _, at := range []string{"spec", "spec.routes.*"} {
 		list = append(list, []api.Group{
 			{Path: at + ".auth", Doc: "How visitors prove who they are. A route without it has that of the site."},
+			{Path: at + ".rateLimit", Form: "write rateLimit: {requests: 100, per: 1m}",
+				Doc: "A limit for the requests of each client to each machine. The routes without one share that of the site."},
+			{Path: at + ".cors", Form: `write cors: {origins: ["https://app.example.com"]}`,
+				Doc: "The pages of other origins that browsers let read the responses. A route without it has that of the site."},
 			{Path: at + ".headers", Doc: "Headers to set or remove."},
 			{Path: at + ".headers.request", Doc: "Headers of requests, by name."},
 			{Path: at + ".headers.request.*", Key: keyHeader},

@@ -57,6 +57,7 @@ func siteOptionRules(f api.Fields, add api.Report) {
 	}
 	for _, name := range []string{
 		"routes", "trustedProxies", "canonicalHost", "redirects", "maxBody", "auth", "headers", "compress", "https",
+		"compressExcept", "rateLimit", "cors",
 	} {
 		if path := "spec." + name; f.Has(path) || len(f.Keys(path)) > 0 {
 			add(path, "with tls.passthrough, the site can't read requests; remove %s", name)
@@ -80,7 +81,7 @@ func guardRules(f api.Fields, add api.Report) {
 		}
 
 		rival := func(other Route) bool {
-			return other.At != r.At && shortestMatch(f, other) == shortestMatch(f, r)
+			return other.At != r.At && other.isExact(f) == r.isExact(f) && shortestMatch(f, other) == shortestMatch(f, r)
 		}
 		if i := slices.IndexFunc(routes, rival); i >= 0 {
 			add(r.At+".path", "%s has the same path, and could get the requests instead; keep one of the two", routes[i].At)
@@ -88,9 +89,9 @@ func guardRules(f api.Fields, add api.Report) {
 	}
 }
 
-// shortestMatch returns the shortest path of a request that a route gets. Only a partial route for /files/ does not get /files.
+// shortestMatch returns the shortest path of a request that a route gets. A partial or exact one for /files/ does not get /files.
 func shortestMatch(f api.Fields, r Route) string {
-	if f.Bool(r.At+".partial") && r.Path != "/" {
+	if r.isExact(f) || (f.Bool(r.At+".partial") && r.Path != "/") {
 		return r.Path
 	}
 	return strings.TrimSuffix(r.Path, "/")
@@ -100,6 +101,9 @@ func shortestMatch(f api.Fields, r Route) string {
 func optionRules(f api.Fields, at string, add api.Report) {
 	rangeRules(f, at+".allow", add)
 	authRules(f, at+".auth", add)
+	rateLimitRules(f, at+".rateLimit", add)
+	corsRules(f, at+".cors", add)
+	listRule(f, at+".compressExcept", routing.IsMediaType, "a media type such as text/csv", add)
 
 	for _, group := range []string{at + ".headers.request", at + ".headers.response"} {
 		for _, name := range f.Keys(group) {
@@ -136,6 +140,15 @@ func rangeRules(f api.Fields, path string, add api.Report) {
 	}
 }
 
+// listRule checks each entry of a list. wanted describes a valid one.
+func listRule(f api.Fields, path string, valid func(string) bool, wanted string, add api.Report) {
+	for _, text := range f.Strings(path) {
+		if !valid(text) {
+			add(path, "%q is not %s", text, wanted)
+		}
+	}
+}
+
 func secretRule(f api.Fields, path string, add api.Report) {
 	if f.Has(path) && api.CheckName(f.String(path)) != nil {
 		add(path, "write the name of a secret; its values go in with `peer secret set`") // the text may be a password
@@ -160,8 +173,10 @@ func redirectRules(f api.Fields, at string, add api.Report) {
 		add(path, "%q is neither a URL such as https://example.com nor a path such as /new", to)
 	case strings.ContainsAny(to, "?#"):
 		add(path, "the visitor's path and query are added to %q, so it can have no query or fragment", to)
+	case local && u.Path == f.String(at+".path"):
+		add(path, "requests for %s would be redirected again, without end; choose another path", to)
 	case local && routeAt(f, u.Path) == at:
-		add(path, "requests for %s would be redirected again, without end; give that path a route", to)
+		add(path, "requests for %s would be redirected again, without end; give that path a route, or set exact: true", to)
 	}
 }
 
@@ -169,7 +184,10 @@ func redirectRules(f api.Fields, at string, add api.Report) {
 func routeAt(f api.Fields, path string) (at string) {
 	longest := -1
 	for _, r := range Routes(f) {
-		if strings.HasPrefix(path+"/", strings.TrimSuffix(r.Path, "/")+"/") && len(r.Path) > longest {
+		if r.isExact(f) && r.Path == path {
+			return r.At
+		}
+		if !r.isExact(f) && strings.HasPrefix(path+"/", strings.TrimSuffix(r.Path, "/")+"/") && len(r.Path) > longest {
 			at, longest = r.At, len(r.Path)
 		}
 	}

@@ -27,10 +27,13 @@ func Options(site api.Key, f api.Fields, r Route) *routing.Options {
 	o := routing.Options{
 		ResponseHeaders: headers(f, r.At, ".headers.response"), RequestHeaders: headers(f, r.At, ".headers.request"),
 		Allow: Ranges(f, from(".allow")), MaxBody: f.Bytes(from(".maxBody")), Compress: f.Bool(from(".compress")), Reserved: reserved(f),
-		Partial: f.Bool(r.At + ".partial"),
+		Partial: f.Bool(r.At + ".partial"), RateLimit: rateLimitOf(site, f, r), CORS: corsOf(f, r),
+	}
+	for _, kind := range f.Strings(from(".compressExcept")) {
+		o.CompressExcept = append(o.CompressExcept, strings.ToLower(kind))
 	}
 	if r.redirects() {
-		o.Redirect = &routing.Redirect{From: prefix, To: f.String(r.At + ".to"), Permanent: f.Bool(r.At + ".permanent")}
+		o.Redirect = &routing.Redirect{From: prefix, To: f.String(r.At + ".to"), Permanent: f.Bool(r.At + ".permanent"), Exact: r.isExact(f)}
 	}
 	if f.Bool(r.At + ".stripPath") {
 		o.Strip = prefix

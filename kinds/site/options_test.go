@@ -2,10 +2,13 @@ package site
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/routing"
 )
 
 func parse(t *testing.T, spec string) (api.Fields, error) {
@@ -88,5 +91,36 @@ func TestAStoredInvalidRangeMatchesNoAddress(t *testing.T) {
 	ranges := Ranges(api.Fields{"spec.allow": api.List("10.1.2.3/8")}, "spec.allow")
 	if len(ranges) != 1 || ranges[0].IsValid() {
 		t.Errorf("got %v", ranges)
+	}
+}
+
+func TestLimitsOriginsAndExactRedirectsAreChecked(t *testing.T) {
+	for spec, want := range map[string]string{
+		`redirects: {a: {path: /, to: /a/, exact: true}, b: {path: /b, to: /b/, exact: true}}`: "<nil>",
+
+		`redirects: {a: {path: /a, to: /a, exact: true}}`: "without end",
+		`redirects: {a: {path: /a, to: /a/}}`:             "exact: true",
+		`rateLimit: {burst: 5}`:                           "needs a number of requests",
+		`rateLimit: {requests: -1}`:                       "rateLimit.requests",
+		`cors: {origins: ["https://a.test/"]}`:            "is not an origin",
+		`cors: {methods: [PUT]}`:                          "name the origins",
+		`compressExcept: [csv]`:                           "is not a media type",
+	} {
+		if _, err := parse(t, `to: "web:80", `+spec); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", spec, err, want)
+		}
+	}
+}
+
+func TestRoutesShareTheRateLimitOfTheirSite(t *testing.T) {
+	f, err := parse(t, `to: "web:80", rateLimit: {requests: 30, per: 1m},
+  routes: {a: {path: /a, to: "web:80"}, b: {path: /b, to: "web:80", rateLimit: {requests: 0}}}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	of := func(route int) *routing.RateLimit { return rateLimitOf(api.Key{}, f, Routes(f)[route]) }
+	if own := *of(0); own.Interval != 2*time.Second || own.Burst != 30 || *of(1) != own || of(2) != nil {
+		t.Errorf("the limits are %v, %v and %v", own, of(1), of(2))
 	}
 }

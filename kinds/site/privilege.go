@@ -10,6 +10,9 @@ import (
 
 // privilege implements [lifecycle.Admission.Privilege].
 func privilege(d *lifecycle.Draft, r lifecycle.Edited) string {
+	if why := exposurePrivilege(d, r); why != "" {
+		return why
+	}
 	if r.Key.Kind != table.Name || r.After == nil {
 		return ""
 	}

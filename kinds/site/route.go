@@ -46,6 +46,9 @@ func Routes(f api.Fields) (list []Route) {
 
 func (r Route) redirects() bool { return api.Below(r.At, groupRedirects) }
 
+// isExact reports whether a route is a redirect for its path alone.
+func (r Route) isExact(f api.Fields) bool { return f.Bool(r.At + ".exact") }
+
 // places returns the paths of the site's own spec and of each of its routes.
 func places(f api.Fields) []string {
 	list := []string{"spec"}

@@ -2,6 +2,7 @@ package site
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -40,9 +41,10 @@ func literalPaths(site api.Key, f api.Fields) (list []finding.Finding) {
 }
 
 // warn implements [lifecycle.Admission.Warn].
-func warn(_ *lifecycle.Draft, e lifecycle.Edited) (list []string) {
+func warn(d *lifecycle.Draft, e lifecycle.Edited) (list []string) {
+	list = slices.Concat(portClashes(d, e), earlierExposures(d, e))
 	if e.Key.Kind != table.Name {
-		return nil
+		return list
 	}
 	for _, f := range literalPaths(e.Key, e.After) {
 		list = append(list, f.Sentence)

@@ -49,13 +49,30 @@ func Serve(ctx context.Context, path, resolv string) error {
 		return err
 	}
 	server, _, _ := strings.Cut(strings.TrimPrefix(resolv, "nameserver "), "\n")
-	p := pod{fd, net.JoinHostPort(server, "53"), new(sync.Mutex)}
+	p := pod{namespace: fd, server: net.JoinHostPort(server, "53"), inside: new(sync.Mutex)}
 	var group errgroup.Group
 	for _, at := range []netip.AddrPort{At, at4} {
 		group.Go(func() error { return p.serveTCP(ctx, at) })
 		group.Go(func() error { return p.serveUDP(ctx, at) })
 	}
 	return group.Wait()
+}
+
+// Forward listens at an address of the network namespace at path, for "tcp" or "udp", and connects each client to a target in the
+// namespace of the process. It waits while the address is taken. The end of the context closes the port, and Forward returns once
+// the open TCP connections have ended, too.
+func Forward(ctx context.Context, path, network string, at, target netip.AddrPort) error {
+	fd, err := linux.OpenNamespace(path)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+
+	p := pod{namespace: fd, inside: new(sync.Mutex), target: target}
+	if network == netstack.ProtocolUDP {
+		return p.serveUDP(ctx, at)
+	}
+	return p.serveTCP(ctx, at)
 }
 
 // lock waits for the lock of a namespace until ctx ends. It polls, because a blocking flock can't be interrupted. A restart
@@ -79,6 +96,8 @@ type pod struct {
 	namespace int
 	server    string
 	inside    *sync.Mutex
+	// target is where [Forward] leads all clients, from the namespace of the process. It is zero for [Serve].
+	target netip.AddrPort
 }
 
 // listen repeats a function until it succeeds, since a process may lose its lock before its sockets.
@@ -122,6 +141,9 @@ func renew(fd int) error {
 func (p pod) reach(ctx context.Context, network string, asked netip.AddrPort) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()
+	if p.target.IsValid() {
+		return new(net.Dialer).DialContext(ctx, network, p.target.String())
+	}
 	if netip.AddrPortFrom(asked.Addr().Unmap(), asked.Port()) == dockerNames {
 		return p.dial(ctx, network, p.server)
 	}
@@ -145,6 +167,10 @@ func (p pod) serveTCP(ctx context.Context, at netip.AddrPort) error {
 		return nil
 	}
 	context.AfterFunc(ctx, func() { l.Close() })
+	if p.target.IsValid() {
+		ctx = context.WithoutCancel(ctx) // a program closes its port before it finishes its requests
+	}
+
 	var group errgroup.Group
 	group.SetLimit(maxConnections)
 	for {

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/netstack"
@@ -48,6 +49,8 @@ type Pod struct {
 	Template string
 	// Sleeps reports whether its spec lets it sleep. A connection to it may then wait while its containers start.
 	Sleeps bool
+	// SleepsAfter is how long such a pod stays awake without traffic.
+	SleepsAfter time.Duration
 }
 
 // Port is one port of a service.

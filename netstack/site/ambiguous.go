@@ -25,7 +25,7 @@ func (s Site) ambiguous(r *http.Request, route Route) bool {
 	if strings.Contains(asked, "..") && dotDot.MatchString(asked) {
 		return true
 	}
-	if clean, _ := s.route(cleanPath(asked)); clean.Path != route.Path {
+	if clean, _ := s.match(cleanPath(asked), false); clean.Path != route.Path {
 		return true
 	}
 	if !slices.ContainsFunc(s.Routes, func(r Route) bool { return r.Options.Guarded() }) {

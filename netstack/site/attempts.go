@@ -74,6 +74,18 @@ func (as *attempts) abortIf(selected func(*attempt) bool) {
 	}
 }
 
+// counts returns the number of open attempts at each pod.
+func (as *attempts) counts() map[netip.AddrPort]int {
+	as.mu.Lock()
+	defer as.mu.Unlock()
+
+	open := map[netip.AddrPort]int{}
+	for a := range as.open {
+		open[a.pod]++
+	}
+	return open
+}
+
 // ends returns a channel for each attempt that is open at one of the addresses now. It is closed at the attempt's end.
 func (as *attempts) ends(addresses []netip.Addr) (list []<-chan struct{}) {
 	as.mu.Lock()

@@ -99,7 +99,7 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		http.Error(w, fmt.Sprintf("starling: site %s has no route for %q", s.Name, r.URL.Path), http.StatusNotFound)
 		return
 	}
-	if s.ambiguous(r, route) {
+	if !route.Options.IsExact() && s.ambiguous(r, route) {
 		http.Error(w, fmt.Sprintf("starling: the path %q is ambiguous", r.URL.Path), http.StatusBadRequest)
 		return
 	}
@@ -123,8 +123,11 @@ func (h *handler) serveSite(w *logged, r *http.Request, s Site, from origin) {
 		passed = true
 		h.serve(w, r, v)
 	}
-	h.filters.Serve(w, r, route.Options, filter.Visit{Site: s.Name, Client: from.client, Ask: ask}, pass)
-	if passed {
+	fromPod := from.caller != nil || h.cluster.Contains(from.client)
+	about := filter.Visit{Site: s.Name, Client: from.client, FromPod: fromPod, Began: began, Ask: ask}
+	h.filters.Serve(w, r, route.Options, about, pass)
+	limited := route.Options.RateLimit != nil && w.entry.Status == http.StatusTooManyRequests
+	if passed || limited { // a flood must neither raise an alarm, nor hide failures among its requests
 		return
 	}
 

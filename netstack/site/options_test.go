@@ -213,7 +213,7 @@ func TestCompression(t *testing.T) {
 	f, long := newFront(t, named("a", nil, with("/", routing.Options{Compress: true}))), strings.Repeat("words ", 500)
 	for range 100 { // more than can be compressed at once
 		w := f.send("POST a/", "Accept: text/html; charset=utf-8", "Accept-Encoding: br, gzip;q=0.5", "", long)
-		f.expect(w, 200, "Content-Encoding:[gzip]", "Vary:[Accept-Encoding]", `W/"1"`, "!Content-Length")
+		f.expect(w, 200, "Content-Encoding:[gzip]", "Vary:[Accept-Encoding]", `["1-site-gzip"]`, "!Content-Length")
 		unzipped, err := gzip.NewReader(w.Body)
 		if err != nil {
 			t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 type choice struct {
 	pod    netip.AddrPort
 	traits Traits
+	among  []netip.AddrPort // the pods that were as good, including pod
 }
 
 // share is a service of a route, with the pods that can get a request.
@@ -31,7 +32,7 @@ func serviceKey(site api.Key, b Backend) api.Key {
 // since each may take until a timeout.
 func (p *pods) pick(v visit, tried []netip.AddrPort) (choice, bool) {
 	if to, ok := p.pickFrom(v, tried, p.regular); ok {
-		return to, true
+		return p.preferAwake(v, to), true
 	}
 
 	if p.triedFallback(v, tried) {
@@ -119,7 +120,7 @@ func (p *pods) pickFrom(v visit, tried []netip.AddrPort, of candidates) (choice,
 	}
 	for _, s := range shares {
 		if n -= s.weight; n < 0 {
-			return choice{s.podFor(v.client), s.traits}, true
+			return choice{s.podFor(v.client), s.traits, s.pods}, true
 		}
 	}
 	panic("a number below the sum of all weights is below some partial sum")

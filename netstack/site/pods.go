@@ -39,6 +39,7 @@ type pods struct {
 	changes  broadcast // of the results of endpoints and traits
 	outcomes outcomes
 	breakers breakers
+	sleepers sleepers
 	// requests counts the requests for pods, and failed those that got a status of 500 or more. Failures
 	// stop an upgrade, so failed leaves out those that an invalid request can cause.
 	requests, failed atomic.Int64

@@ -47,6 +47,9 @@ func (p *pods) conclude(v visit, pod netip.AddrPort, cause Cause, began, now tim
 		p.outcomes.countPod(targetOf(v.site, *v.route, pod), cause != "", now.Sub(began))
 	}
 	p.breakers.record(v.key(), pod, cause, now)
+	if cause == "" {
+		p.sleepers.answered(pod, now)
+	}
 }
 
 // recordDefect notes a relayed answer if it was incomplete or slow.
@@ -66,7 +69,7 @@ func (p *pods) recordDefect(a *attempt, r *http.Request, answer *forward.Respons
 	p.outcomes.record(targetOf(a.visit.site, *a.visit.route, a.pod), e, p.now())
 }
 
-// recordFiltered notes a request that the options of its route have answered, unless that is a redirect.
+// recordFiltered notes a request that the options of its route have answered, unless that is a redirect or a preflight.
 func (p *pods) recordFiltered(v visit, status int) {
 	e := event{status: status, visitor: v.client}
 	switch o := v.route.Options; {
@@ -74,7 +77,7 @@ func (p *pods) recordFiltered(v visit, status int) {
 		e.result = traffic.Forbidden
 	case status == http.StatusRequestEntityTooLarge && o.MaxBody > 0:
 		e.result, e.limit = traffic.TooLarge, o.MaxBody
-	case o.Redirect == nil && (o.Basic != nil || o.Forward != nil):
+	case o.Redirect == nil && status != http.StatusNoContent && (o.Basic != nil || o.Forward != nil):
 		e.result = traffic.Denied
 	default:
 		return

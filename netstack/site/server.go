@@ -88,6 +88,7 @@ func New(cfg Config) (*Server, error) {
 func (s *Server) Set(sites []Site) {
 	s.handler.table.Store(newTable(sites))
 	s.handler.breakers.prune(sites, s.handler.withFallback)
+	s.handler.sleepers.prune(s.handler.now())
 	failover{&s.handler.pods}.review()
 	s.mu.Lock()
 	defer s.mu.Unlock()

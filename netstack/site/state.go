@@ -31,6 +31,8 @@ type Pods struct {
 type Traits struct {
 	Affinity bool // a client stays with one pod
 	Sleeps   bool // a connection may have to wait while its pod wakes
+	// SleepsAfter is how long a pod that may sleep stays awake after a request.
+	SleepsAfter time.Duration `json:",omitempty"`
 	// Guarded says that the pods' namespace has Allows, and First holds the own address of each pod that is listed by its second. Only
 	// the pods of internal sites need them.
 	Guarded bool                      `json:",omitempty"`

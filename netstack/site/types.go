@@ -130,11 +130,18 @@ func (t *table) site(host string) (Site, bool) {
 	return Site{}, false
 }
 
-// route returns the route with the longest path that is a prefix of path. It compares whole
-// segments, unless the route is partial.
-func (s Site) route(path string) (Route, bool) { return s.match(path, false) }
+// route returns the exact redirect for a path, or else its longest match.
+func (s Site) route(path string) (Route, bool) {
+	for _, r := range s.Routes {
+		if r.Options.IsExact() && r.Path == path {
+			return r, true
+		}
+	}
+	return s.match(path, false)
+}
 
-// match is like route. With fold, it ignores case.
+// match returns the route with the longest path that is a prefix of path. It compares whole segments, unless the route is partial.
+// With fold, it ignores case. It skips exact redirects, which must not hide the guard of a route with their path.
 func (s Site) match(path string, fold bool) (Route, bool) {
 	for _, r := range s.Routes {
 		prefix, partial := r.Path, r.Options != nil && r.Options.Partial
@@ -146,7 +153,7 @@ func (s Site) match(path string, fold bool) (Route, bool) {
 		}
 
 		rest, ok := strings.CutPrefix(path, prefix)
-		if ok && (partial || rest == "" || rest[0] == '/') {
+		if ok && !r.Options.IsExact() && (partial || rest == "" || rest[0] == '/') {
 			return r, true
 		}
 	}

@@ -112,6 +112,8 @@ const (
 	StarlingObserveProcedure = "/starling.v1.Starling/Observe"
 	// StarlingAwaitRequestsProcedure is the fully-qualified name of the Starling's AwaitRequests RPC.
 	StarlingAwaitRequestsProcedure = "/starling.v1.Starling/AwaitRequests"
+	// StarlingWakePodProcedure is the fully-qualified name of the Starling's WakePod RPC.
+	StarlingWakePodProcedure = "/starling.v1.Starling/WakePod"
 	// StarlingAnalyzeProcedure is the fully-qualified name of the Starling's Analyze RPC.
 	StarlingAnalyzeProcedure = "/starling.v1.Starling/Analyze"
 	// StarlingVerifyProcedure is the fully-qualified name of the Starling's Verify RPC.
@@ -217,6 +219,9 @@ type StarlingClient interface {
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
 	// The pod's machine calls it before it sends the stop signal.
 	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
+	// WakePod wakes a sleeping pod of this machine, and returns when it serves.
+	// The machine of a pod that depends on it calls it before that pod starts.
+	WakePod(context.Context, *v1.WakePodRequest) (*v1.WakePodResponse, error)
 	// Analyze sums up the latest results of steps: how long each took over the cluster, and
 	// which loops wrote most.
 	Analyze(context.Context, *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error)
@@ -492,6 +497,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("AwaitRequests")),
 			connect.WithClientOptions(opts...),
 		),
+		wakePod: connect.NewClient[v1.WakePodRequest, v1.WakePodResponse](
+			httpClient,
+			baseURL+StarlingWakePodProcedure,
+			connect.WithSchema(starlingMethods.ByName("WakePod")),
+			connect.WithClientOptions(opts...),
+		),
 		analyze: connect.NewClient[v1.AnalyzeRequest, v1.AnalyzeResponse](
 			httpClient,
 			baseURL+StarlingAnalyzeProcedure,
@@ -642,6 +653,7 @@ type starlingClient struct {
 	doctor           *connect.Client[v1.DoctorRequest, v1.DoctorResponse]
 	observe          *connect.Client[v1.ObserveRequest, v1.Observations]
 	awaitRequests    *connect.Client[v1.AwaitRequestsRequest, v1.AwaitRequestsResponse]
+	wakePod          *connect.Client[v1.WakePodRequest, v1.WakePodResponse]
 	analyze          *connect.Client[v1.AnalyzeRequest, v1.AnalyzeResponse]
 	verify           *connect.Client[v1.VerifyRequest, v1.VerifyResponse]
 	explain          *connect.Client[v1.ExplainRequest, v1.ExplainResponse]
@@ -959,6 +971,15 @@ func (c *starlingClient) AwaitRequests(ctx context.Context, req *v1.AwaitRequest
 	return nil, err
 }
 
+// WakePod calls starling.v1.Starling.WakePod.
+func (c *starlingClient) WakePod(ctx context.Context, req *v1.WakePodRequest) (*v1.WakePodResponse, error) {
+	response, err := c.wakePod.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // Analyze calls starling.v1.Starling.Analyze.
 func (c *starlingClient) Analyze(ctx context.Context, req *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error) {
 	response, err := c.analyze.CallUnary(ctx, connect.NewRequest(req))
@@ -1168,6 +1189,9 @@ type StarlingHandler interface {
 	// AwaitRequests returns when the requests that this machine's sites now have open at a pod have ended.
 	// The pod's machine calls it before it sends the stop signal.
 	AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error)
+	// WakePod wakes a sleeping pod of this machine, and returns when it serves.
+	// The machine of a pod that depends on it calls it before that pod starts.
+	WakePod(context.Context, *v1.WakePodRequest) (*v1.WakePodResponse, error)
 	// Analyze sums up the latest results of steps: how long each took over the cluster, and
 	// which loops wrote most.
 	Analyze(context.Context, *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error)
@@ -1439,6 +1463,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("AwaitRequests")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingWakePodHandler := connect.NewUnaryHandlerSimple(
+		StarlingWakePodProcedure,
+		svc.WakePod,
+		connect.WithSchema(starlingMethods.ByName("WakePod")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingAnalyzeHandler := connect.NewUnaryHandlerSimple(
 		StarlingAnalyzeProcedure,
 		svc.Analyze,
@@ -1623,6 +1653,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingObserveHandler.ServeHTTP(w, r)
 		case StarlingAwaitRequestsProcedure:
 			starlingAwaitRequestsHandler.ServeHTTP(w, r)
+		case StarlingWakePodProcedure:
+			starlingWakePodHandler.ServeHTTP(w, r)
 		case StarlingAnalyzeProcedure:
 			starlingAnalyzeHandler.ServeHTTP(w, r)
 		case StarlingVerifyProcedure:
@@ -1814,6 +1846,10 @@ func (UnimplementedStarlingHandler) Observe(context.Context, *v1.ObserveRequest)
 
 func (UnimplementedStarlingHandler) AwaitRequests(context.Context, *v1.AwaitRequestsRequest) (*v1.AwaitRequestsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.AwaitRequests is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) WakePod(context.Context, *v1.WakePodRequest) (*v1.WakePodResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.WakePod is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Analyze(context.Context, *v1.AnalyzeRequest) (*v1.AnalyzeResponse, error) {

@@ -49,3 +49,10 @@ func (g *Mesh) DialVolume(ctx context.Context, machine string) (*volumes.Call, e
 func (g *Mesh) Observe(ctx context.Context, m peer.MemberInfo) (*apiv1.Observations, error) {
 	return server.NewMemberClient(g.Transport.HTTPClient(m.ID), m.Name).Observe(ctx, &apiv1.ObserveRequest{})
 }
+
+// WakePod wakes a pod of another machine, and waits for it.
+func (g *Mesh) WakePod(ctx context.Context, id crdt.MachineID, podID string, onlyStart bool) error {
+	request := &apiv1.WakePodRequest{PodId: podID, OnlyStart: onlyStart}
+	_, err := server.NewMemberClient(g.Transport.HTTPClient(id), id.String()).WakePod(ctx, request)
+	return err
+}

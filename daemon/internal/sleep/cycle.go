@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/daemon/internal/gate"
 	"starling.dev/starling/internal/base/retry"
 	"starling.dev/starling/internal/base/wake"
@@ -18,13 +19,13 @@ import (
 const firstRetry, lastRetry = 250 * time.Millisecond, 10 * time.Second
 
 // runCycles runs one session after the other for a pod, until the context ends.
-func runCycles(ctx context.Context, cfg Config, t *tracker) {
+func runCycles(ctx context.Context, cfg Config, t *tracker, wakeDependencies func(context.Context, api.Key)) {
 	defer wake.Signal(t.findings)
 	backoff := retry.Backoff{First: firstRetry, Max: lastRetry}
 	for ctx.Err() == nil {
 		current, cancel, setting := t.beginSession()
 		began := time.Now()
-		s := &session{cfg: cfg, tracker: t, id: t.currentPlan().object.ID, after: setting.after}
+		s := &session{cfg: cfg, tracker: t, id: t.currentPlan().object.ID, after: setting.after, wakeDependencies: wakeDependencies}
 		err := s.run(current)
 		if time.Since(began) > lastRetry {
 			backoff.Reset()
@@ -50,6 +51,8 @@ type session struct {
 	id      string
 	after   time.Duration
 	gate    *gate.Gate
+
+	wakeDependencies func(context.Context, api.Key)
 }
 
 // run returns nil if the pod is awake and needs no gate any more.

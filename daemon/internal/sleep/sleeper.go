@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -29,7 +30,10 @@ type Config struct {
 	Network func(podID string) (namespace, link string)
 	// Probe runs the startup and readiness probes of a pod's sidecars, or of its other containers, and returns the first failure.
 	Probe func(ctx context.Context, o *lifecycle.Object, sidecars bool) error
-	Log   *slog.Logger
+	// Self is this machine, and WakeAt calls [Sleeper.Wake] on another.
+	Self   crdt.MachineID
+	WakeAt func(ctx context.Context, machine crdt.MachineID, podID string, onlyStart bool) error
+	Log    *slog.Logger
 }
 
 // Sleeper puts the pods of this machine to sleep, and wakes them. Its methods may be called concurrently.
@@ -145,7 +149,7 @@ func (s *Sleeper) follow(ctx context.Context, plans map[string]plan, cycles *syn
 		lifetime, end := context.WithCancel(ctx)
 		t := newTracker(p, lifetime, end, s.changed)
 		s.pods[id] = t
-		cycles.Go(func() { runCycles(lifetime, s.cfg, t) })
+		cycles.Go(func() { runCycles(lifetime, s.cfg, t, s.WakeDependencies) })
 	}
 }
 

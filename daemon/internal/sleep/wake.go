@@ -33,6 +33,10 @@ func (s *session) wake(ctx context.Context) error {
 		return nil
 	}
 
+	if o := s.tracker.currentPlan().object; len(pod.Required(o.Fields)) > 0 {
+		s.wakeDependencies(ctx, o.Key)
+	}
+
 	hasSidecars := pod.HasSidecars(s.tracker.currentPlan().object.Fields)
 	if hasSidecars {
 		if err := s.wakeSidecars(ctx, began); err != nil {

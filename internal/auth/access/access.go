@@ -94,6 +94,7 @@ var table = map[string]rule{
 	"Measure":    {callers: Manager, action: "reading a machine's measurements"},
 
 	"AwaitRequests": machines("wait for the requests of sites"),
+	"WakePod":       machines("wake a pod for one that depends on it"),
 
 	// Membership.
 	"Invite":        people("inviting a machine", Manage, everywhere),

@@ -33,7 +33,8 @@ func TestACallWithoutARowIsRefused(t *testing.T) {
 
 func TestAMemberMakesOnlyTheCallsThatItsPodsNeed(t *testing.T) {
 	allowed := slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(call string) bool { return Check(Member, call) != nil })
-	if want := []string{"AwaitRequests", "ExportRelease", "ExportSecret", "Images", "Observe", "SendVolume"}; !slices.Equal(allowed, want) {
+	want := []string{"AwaitRequests", "ExportRelease", "ExportSecret", "Images", "Observe", "SendVolume", "WakePod"}
+	if !slices.Equal(allowed, want) {
 		t.Errorf("a member may call %v", allowed)
 	}
 }

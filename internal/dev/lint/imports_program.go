@@ -67,9 +67,13 @@ func daemonPartRules() []Rule {
 		{Of: "daemon/internal/serve", Own: []string{"identity", "internal/auth/login", "oci/imagestore", "peer", "server"}},
 		{Of: "daemon/internal/settings", Own: []string{"api", "peer"}},
 		{Of: "daemon/internal/shutdown", Own: []string{"host", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine"}},
+		{Of: "daemon/internal/portrelay", Libraries: system, Own: []string{
+			"api", "api/v1", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/pod", "lifecycle", "netstack",
+			"netstack/linux", "netstack/relay", "netstack/service", "peer",
+		}},
 		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
 			"api", "api/v1", "daemon/internal/gate", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/pod", "lifecycle",
-			"peer", "peer/engine",
+			"crdt", "peer", "peer/engine",
 		}},
 		{Of: "daemon/internal/tunnels", Own: []string{"api/v1", "crdt", "gossip", "host", "identity", "netstack/wireguard"}},
 		{Of: "daemon/internal/withdrawal", Own: []string{

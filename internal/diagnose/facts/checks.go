@@ -19,7 +19,7 @@ type Collectors struct {
 	Deadlines  *Deadlines
 
 	// These parts report their own findings.
-	Faults, Sleep                      observe.Check
+	Faults, Sleep, Ports               observe.Check
 	Advice, Updates, Shipping, Metrics func(context.Context) ([]finding.Finding, error)
 }
 
@@ -43,6 +43,7 @@ func (c Collectors) Checks() []observe.Check {
 		observe.NewCheck("the paths to other machines", 30*time.Minute, c.Network.checkPaths),
 		observe.NewCheck("the meaning of tags", time.Hour, c.Containers.checkTags),
 		c.Sleep,
+		c.Ports,
 		c.Deadlines.check(),
 		observe.NewCheck("the shipping of logs", 10*time.Second, c.Shipping),
 		c.Usage.historyCheck(),

@@ -3,7 +3,12 @@ package routing
 import (
 	"fmt"
 	"net/netip"
+	"net/url"
 	"slices"
+	"strings"
+	"time"
+
+	"starling.dev/starling/internal/base/lazy"
 )
 
 // Options holds the filters for the requests of a route. The fields are in the order in which they apply.
@@ -12,10 +17,13 @@ type Options struct {
 	Partial bool `json:",omitempty"`
 	// ResponseHeaders replaces headers of each response, refusals included. An empty value removes the header.
 	ResponseHeaders map[string]string `json:",omitempty"`
+	// CORS lets the pages of other origins read the responses. Their preflights are answered just before Redirect.
+	CORS *CORS `json:",omitempty"`
 	// Allow lists the visitors that are admitted. Without any range, all are.
-	Allow    Ranges    `json:",omitempty"`
-	Redirect *Redirect `json:",omitempty"`
-	MaxBody  int64     `json:",omitempty"` // in bytes; 0 is no limit
+	Allow     Ranges     `json:",omitempty"`
+	RateLimit *RateLimit `json:",omitempty"`
+	Redirect  *Redirect  `json:",omitempty"`
+	MaxBody   int64      `json:",omitempty"` // in bytes; 0 is no limit
 	// Reserved lists the headers that only authentication may set. It is the same for all routes of a site, since they may share pods.
 	Reserved []string `json:",omitempty"`
 	Basic    *Basic   `json:",omitempty"`
@@ -25,6 +33,8 @@ type Options struct {
 	// RequestHeaders is like ResponseHeaders.
 	RequestHeaders map[string]string `json:",omitempty"`
 	Compress       bool              `json:",omitempty"`
+	// CompressExcept lists the media types that Compress leaves as they are.
+	CompressExcept []string `json:",omitempty"`
 }
 
 // Guarded reports whether the options refuse some visitors. o may be nil.
@@ -37,7 +47,44 @@ type Redirect struct {
 	From      string // the route's path, without a slash at its end
 	To        string // a URL or a path, to which the rest of the request's path and its query are added
 	Permanent bool
+	Exact     bool `json:",omitempty"` // it applies to the route's path alone, and before all other routes
 }
+
+// IsExact reports whether the options are those of an exact redirect. o may be nil.
+func (o *Options) IsExact() bool { return o != nil && o.Redirect != nil && o.Redirect.Exact }
+
+// RateLimit limits the requests of each client.
+type RateLimit struct {
+	Scope    string        // the routes with the same scope count together
+	Interval time.Duration // between two requests, on average
+	Burst    int64         // the requests that may come at once; at least 1
+}
+
+// CORS is cross-origin resource sharing, as in the Fetch standard.
+type CORS struct {
+	Origins          []string // "*" stands for all
+	Methods, Headers []string // that requests may have
+	Expose           []string // the headers of responses that scripts may read
+	Credentials      bool
+	MaxAge           time.Duration // of the answer to a preflight; 0 leaves it to the browser
+}
+
+// IsOrigin reports whether a text is "*", or an origin as browsers send it.
+func IsOrigin(text string) bool {
+	u, err := url.Parse(text)
+	return text == "*" || (err == nil && u.Host != "" && text == u.Scheme+"://"+u.Host && !strings.Contains(text, "*"))
+}
+
+// IsToken reports whether a text can be the name of a method or a header.
+func IsToken(text string) bool { return token().MatchString(text) }
+
+// IsMediaType reports whether a text is a media type without parameters or wildcards, such as text/csv.
+func IsMediaType(text string) bool {
+	kind, subtype, _ := strings.Cut(text, "/")
+	return IsToken(kind) && IsToken(subtype) && !strings.Contains(text, "*")
+}
+
+var token = lazy.Regexp(`^[\w.+*-]+$`)
 
 // UserHeader tells a pod who has passed basic authentication.
 const UserHeader = "X-Forwarded-User"

@@ -3,6 +3,7 @@ package filter
 import (
 	"mime"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -30,8 +31,11 @@ func newCompressor() *compressor {
 	return c
 }
 
-func (c *compressor) serve(w http.ResponseWriter, r *http.Request, next http.HandlerFunc) {
-	out := &gzipWriter{ResponseWriter: w, compressor: c, accepted: r.Method != http.MethodHead && acceptsGzip(r.Header)}
+func (c *compressor) serve(w http.ResponseWriter, r *http.Request, except []string, next http.HandlerFunc) {
+	out := &gzipWriter{ResponseWriter: w, compressor: c, except: except, accepted: r.Method != http.MethodHead && acceptsGzip(r.Header)}
+	out.revalidates = strings.Contains(r.Header.Get("If-None-Match"), gzipMark)
+	unmarkTags(r.Header)
+
 	defer out.release()
 
 	next(out, r)
@@ -51,7 +55,7 @@ func acceptsGzip(h http.Header) bool {
 }
 
 // isCompressible reports whether a response is text that nothing has compressed yet.
-func isCompressible(status int, h http.Header) bool {
+func isCompressible(status int, h http.Header, except []string) bool {
 	length, unknown := strconv.Atoi(h.Get("Content-Length"))
 	switch {
 	case status == http.StatusNoContent, status == http.StatusPartialContent, status == http.StatusNotModified:
@@ -63,7 +67,7 @@ func isCompressible(status int, h http.Header) bool {
 	}
 
 	kind, _, _ := mime.ParseMediaType(h.Get("Content-Type"))
-	if kind == "text/event-stream" || strings.HasPrefix(kind, "application/grpc") {
+	if kind == "text/event-stream" || strings.HasPrefix(kind, "application/grpc") || slices.Contains(except, kind) {
 		return false
 	}
 	for _, ending := range []string{"json", "/xml", "+xml", "/javascript", "/wasm"} {
@@ -77,16 +81,21 @@ func isCompressible(status int, h http.Header) bool {
 // gzipWriter compresses a response if that is worthwhile. The caller must call WriteHeader before Write.
 type gzipWriter struct {
 	http.ResponseWriter
-	compressor *compressor
-	accepted   bool         // by the visitor
-	zip        *gzip.Writer // nil unless it compresses
+	compressor  *compressor
+	except      []string     // media types
+	revalidates bool         // the visitor has a compressed response in its cache
+	accepted    bool         // by the visitor
+	zip         *gzip.Writer // nil unless it compresses
 }
 
 // WriteHeader implements http.ResponseWriter.
 func (w *gzipWriter) WriteHeader(status int) {
 	defer w.ResponseWriter.WriteHeader(status)
 	h := w.Header()
-	if status < http.StatusOK || !isCompressible(status, h) {
+	if status == http.StatusNotModified && w.revalidates {
+		markTag(h)
+	}
+	if status < http.StatusOK || !isCompressible(status, h, w.except) {
 		return
 	}
 
@@ -105,9 +114,7 @@ func (w *gzipWriter) WriteHeader(status int) {
 	h.Set("Content-Encoding", "gzip")
 	h.Del("Content-Length")
 	h.Del("Accept-Ranges")
-	if tag := h.Get("Etag"); strings.HasPrefix(tag, `"`) {
-		h.Set("Etag", "W/"+tag) // the bytes are no longer those that it stands for
-	}
+	markTag(h)
 }
 
 // Write implements io.Writer.

@@ -5,24 +5,29 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"time"
 
 	"starling.dev/starling/internal/spec/routing"
 	"starling.dev/starling/netstack/site/internal/forward"
 )
 
-// Filters holds the password cache and the compressors of all routes. It is safe for concurrent use.
+// Filters holds the password cache, the rate limits and the compressors of all routes. It is safe for concurrent use.
 type Filters struct {
 	passwords  *passwords
 	compressor *compressor
+	limiter    limiter
 }
 
 // New returns filters.
-func New() *Filters { return &Filters{newPasswords(), newCompressor()} }
+func New() *Filters { return &Filters{passwords: newPasswords(), compressor: newCompressor()} }
 
 // Visit is a request's context.
 type Visit struct {
 	Site   string // its name
 	Client netip.Addr
+	// FromPod says that the client is a pod, which has one address and not a network of them.
+	FromPod bool
+	Began   time.Time
 	// Ask sends a request to the service of forward authentication. Its response is for w.
 	Ask func(w http.ResponseWriter, r *http.Request) (*forward.Response, error)
 }
@@ -30,10 +35,20 @@ type Visit struct {
 // Serve answers a request that [forward.Normalize] has prepared, or edits it and passes it to next.
 func (f *Filters) Serve(w http.ResponseWriter, r *http.Request, o *routing.Options, v Visit, next http.HandlerFunc) {
 	if len(o.ResponseHeaders) > 0 {
-		w = &headerWriter{ResponseWriter: w, headers: o.ResponseHeaders}
+		w = &headerWriter{ResponseWriter: w, edit: func(h http.Header) { replaceHeaders(h, o.ResponseHeaders) }}
+	}
+	if o.CORS != nil {
+		w = shareWithOrigin(w, r, o.CORS)
 	}
 	if len(o.Allow) > 0 && !o.Allow.Contains(v.Client) {
 		refuse(w, http.StatusForbidden, "your address, %s, has no access", v.Client)
+		return
+	}
+	if o.RateLimit != nil && !f.limiter.admit(w, o.RateLimit, v) {
+		return
+	}
+	if o.CORS != nil && isPreflight(r) {
+		answerPreflight(w, o.CORS)
 		return
 	}
 	if o.Redirect != nil {
@@ -57,7 +72,7 @@ func (f *Filters) Serve(w http.ResponseWriter, r *http.Request, o *routing.Optio
 	}
 	setRequestHeaders(r, o.RequestHeaders)
 	if o.Compress {
-		f.compressor.serve(w, r, next)
+		f.compressor.serve(w, r, o.CompressExcept, next)
 		return
 	}
 	next(w, r)

@@ -66,23 +66,27 @@ func setRequestHeaders(r *http.Request, headers map[string]string) {
 	}
 }
 
-// headerWriter replaces headers of the final response.
+func replaceHeaders(h http.Header, values map[string]string) {
+	for name, value := range values {
+		h[http.CanonicalHeaderKey(name)] = nil // an absent one, the server might add
+		if value != "" {
+			h.Set(name, value)
+		}
+	}
+}
+
+// headerWriter edits the headers of the final response.
 type headerWriter struct {
 	http.ResponseWriter
-	headers map[string]string
-	begun   bool
+	edit  func(http.Header)
+	begun bool
 }
 
 // WriteHeader implements http.ResponseWriter.
 func (w *headerWriter) WriteHeader(status int) {
 	if status >= http.StatusOK && !w.begun {
 		w.begun = true
-		for name, value := range w.headers {
-			w.Header()[http.CanonicalHeaderKey(name)] = nil // an absent one, the server might add
-			if value != "" {
-				w.Header().Set(name, value)
-			}
-		}
+		w.edit(w.Header())
 	}
 	w.ResponseWriter.WriteHeader(status)
 }

@@ -108,3 +108,12 @@ func drained(c *tls.Conn) bool {
 	_ = c.SetReadDeadline(time.Time{})
 	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded)
 }
+
+// Knock opens a connection, and closes it again.
+func (b Backend) Knock(ctx context.Context) error {
+	_, stream, err := b.dial(ctx)
+	if err != nil {
+		return err
+	}
+	return stream.Close()
+}

@@ -1,0 +1,30 @@
+package pod
+
+import (
+	"starling.dev/starling/api"
+	"starling.dev/starling/host"
+	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/kinds/features"
+)
+
+// loopbackFields are read by no step, so a port that is taken keeps no pod from running.
+var loopbackFields = []api.Field{
+	{Path: "spec.containers.*.loopbackPorts.*", Type: api.TypePort, Since: features.Hosting,
+		Doc: "A port at 127.0.0.1 of the pod's machine that leads to the container's port of this name, for TCP and UDP. " +
+			"If it is taken, the pod runs without it. It opens once no other program has listened on it for a minute."},
+}
+
+// LoopbackPortTaken is the code of a finding that a pod's machine has.
+const LoopbackPortTaken = "LoopbackPortTaken"
+
+var loopbackDocs = []finding.Doc{
+	{Code: LoopbackPortTaken, Means: "The pod runs without one of its loopbackPorts, because a program, a pod or the cluster has that port."},
+}
+
+// LoopbackPorts returns the ports at 127.0.0.1 that a pod's spec asks for.
+func LoopbackPorts(f api.Fields) []host.HostPort {
+	if !mentions(f, ".loopbackPorts.") {
+		return nil
+	}
+	return mappedPorts(f, "loopbackPorts")
+}
