@@ -50,20 +50,18 @@ func (r *routers) pathsLostTo(heir *routers, route hostRoute, router string) (pa
 		return nil, false
 	}
 
-	rule := r.labels[router+".rule"]
-	_, prefix := heir.match(route.router)
-	prefix = cmp.Or(prefix, "/")
-	if proxy.MayTake(rule, route.host, prefix) {
+	rule, prefix := r.rule(router), cmp.Or(route.prefix, "/")
+	if rule.MayTake(route.host, prefix) {
 		return nil, true
 	}
-	return slices.DeleteFunc(proxy.Paths(rule), func(path proxy.Path) bool {
-		return !strings.HasPrefix(path.Text, prefix) || !proxy.MayTake(rule, route.host, path.Text)
+	return slices.DeleteFunc(rule.Paths(), func(path proxy.Path) bool {
+		return !strings.HasPrefix(path.Text, prefix) || !rule.MayTake(route.host, path.Text)
 	}), false
 }
 
 // closeLostPaths closes the paths that the routes of a service would get from a router that is left out. It reports whether it could.
 func (r *routers) closeLostPaths(at place, heir *routers, router string) bool {
-	getsTLS := r.usesTLS(router) || r.access[router].SomeTLS || (r.mayUseTLS(router) && r.isForSomePaths(router))
+	getsTLS := r.usesTLS(router) || r.access[router].SomeTLS || (r.mayUseTLS(router) && r.rule(router).IsForSomePaths())
 	proxyAnswers := strings.HasSuffix(r.target(router), "@internal") ||
 		slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
 			return !getsTLS && hasSetting(at.of.proxies.middlewares, middlewares+localName(name)+".redirectscheme.")

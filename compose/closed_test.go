@@ -15,8 +15,8 @@ func TestNoServiceGetsThePathsOfALoginThatIsLeftOut(t *testing.T) {
 	expand := strings.NewReplacer("R.", "traefik.http.routers.", "M.", middlewares, "'", "`", "; ", `", "`)
 
 	for labels, closed := range map[string]string{
-		router + "(PathPrefix('/oauth2') || PathPrefix('/admin'))":                "/admin",
-		router + "PathPrefix('/admin'); R.b.middlewares=m; M.m.retry.x=1":         "/admin",
+		router + "(Path('/oauth2') || PathPrefix('/admin'))":                      "/admin",
+		router + "PathPrefix('/admin'); R.b.middlewares=m; M.m.addprefix.x=1":     "/admin",
 		router + "PathRegexp('^/adm(in|on)')":                                     "/admin",
 		router + "Path('/admin{rest:.*}')":                                        "/admin",
 		router + "!PathPrefix('/public')":                                         refused,

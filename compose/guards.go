@@ -24,12 +24,6 @@ var (
 		`replacepath\w*|retry|stripprefix\w*)\b`)
 	// diverting matches those of them that can keep a path from its service.
 	diverting = lazy.Regexp(`(?i)^(redirectregex|replacepath)`)
-	// excluding matches a rule for all visitors but some.
-	excluding = lazy.Regexp(`(?i)![\s(]*(ClientIP|Header)`)
-	// publicPath matches the part of a rule for the root or a well-known path.
-	publicPath  = lazy.Regexp("(?i)path\\w*\\([`\"](/|[^`\"]*\\.well-known[^`\"]*)[`\"]")
-	hostMatcher = lazy.Regexp(`Host(SNI)?\([^)]*\)`)
-	quoted      = lazy.Regexp("[`\"]([^`\"]+)[`\"]")
 )
 
 // mayGuard reports whether a list of middlewares could refuse visitors. undefined says whether one that the project doesn't
@@ -46,13 +40,6 @@ func mayGuard(project map[string]string, list string, undefined bool) bool {
 		}
 		return !defined && undefined
 	})
-}
-
-func hostsOf(rule string) (hosts []string) {
-	for _, m := range quoted().FindAllStringSubmatch(strings.Join(hostMatcher().FindAllString(rule, -1), ""), -1) {
-		hosts = append(hosts, strings.ToLower(m[1]))
-	}
-	return hosts
 }
 
 // refuseLostGuards refuses a project if a router was left out with its guard, and a converted one gets those requests instead.
@@ -91,7 +78,7 @@ func (r *routers) refuseIfLost(at place, router string) {
 			loses = guards && !r.leadsToProxy(router) && !r.redirectsBeside(heir, router, project)
 		}
 
-		sharesHost := func(route hostRoute) bool { return proxy.MayMatch(r.labels[router+".rule"], route.host) }
+		sharesHost := func(route hostRoute) bool { return r.rule(router).MayMatch(route.host) }
 		if !slices.ContainsFunc(heir.routes, sharesHost) {
 			continue
 		}
@@ -108,10 +95,10 @@ func (r *routers) refuseIfLost(at place, router string) {
 func (r *routers) guards(router string, project map[string]string) bool {
 	list := r.labels[router+".middlewares"]
 	switch {
-	case r.access[router].Restricted, excluding().MatchString(r.labels[router+".rule"]):
+	case r.access[router].Restricted, r.rule(router).ExcludesVisitors():
 		return true
 	case r.labels[router+".service"] == noService:
-		return list == "" || r.isForSomePaths(router) || mayGuard(project, list, r.usesTLS(router))
+		return list == "" || r.rule(router).IsForSomePaths() || mayGuard(project, list, r.usesTLS(router))
 	}
 
 	// The twin for HTTP of a converted router for HTTPS usually redirects, by a middleware of the proxy's own files.
@@ -119,15 +106,9 @@ func (r *routers) guards(router string, project map[string]string) bool {
 	return mayGuard(project, list, !twinWorks || r.usesTLS(router))
 }
 
-// isForSomePaths reports whether a router's rule names paths. The well-known ones don't count, since they are public by design.
-func (r *routers) isForSomePaths(router string) bool {
-	rule := publicPath().ReplaceAllString(r.labels[router+".rule"], "")
-	return strings.Contains(strings.ToLower(quoted().ReplaceAllString(rule, "")), "path")
-}
-
 // diverts reports whether a router sends the requests for some paths elsewhere.
 func (r *routers) diverts(router string, project proxy.Settings) bool {
-	if !r.isForSomePaths(router) {
+	if !r.rule(router).IsForSomePaths() {
 		return false
 	}
 	if slices.Contains(r.foreign, router) && !r.leadsToProxy(router) {
@@ -156,7 +137,7 @@ func (r *routers) leavesWith(p *conversion, owner, router string, project map[st
 	unknown := slices.ContainsFunc(proxy.List(r.labels[router+".middlewares"]), func(name string) bool {
 		return !hasSetting(project, middlewares+localName(name)+".")
 	})
-	if unknown && len(services[owner].Profiles) == 0 && hostsOf(r.labels[router+".rule"]) != nil {
+	if unknown && len(services[owner].Profiles) == 0 && r.rule(router).Hosts() != nil {
 		return false
 	}
 
@@ -192,7 +173,7 @@ func hasSetting(labels map[string]string, prefix string) bool {
 // gets none of the requests that another service's routers serve.
 func (r *routers) redirectsBeside(heir *routers, router string, project map[string]string) bool {
 	entries := proxy.List(r.labels[router+".entrypoints"])
-	if len(entries) == 0 || r.usesTLS(router) || hostsOf(r.labels[router+".rule"]) != nil ||
+	if len(entries) == 0 || r.usesTLS(router) || r.rule(router).Hosts() != nil ||
 		mayGuard(project, r.labels[router+".middlewares"], false) {
 		return false
 	}

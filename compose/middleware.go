@@ -2,13 +2,14 @@ package compose
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -41,10 +42,16 @@ type routeOptions struct {
 	toHTTPS                bool // the route only redirects to HTTPS, as each site with a certificate does
 	// problem describes the first label that can't be converted. The route is then left out, since that label may ask for a password.
 	problem string
-	// ofEntry is set while the middlewares of entry points are added. They apply to all hosts, so a dispensable setting without
-	// a counterpart is no problem. skipped lists those.
+	// ofEntry is set while the middlewares of entry points are added.
 	ofEntry bool
+	// skipped describes the dispensable settings that have no counterpart.
 	skipped []string
+	// optional says that some setting makes it an [optionalRoute].
+	optional bool
+
+	scope     proxy.Scope // only for Traefik
+	redirects []redirect
+	login     login // zero without forward authentication
 }
 
 func newRouteOptions(prefix string) *routeOptions {
@@ -113,16 +120,53 @@ func (o *routeOptions) middleware(p *conversion, list string, depth int) {
 				continue
 			}
 
-			converted := o.traefikSetting(p, name, setting, labels[key])
-			if !converted && o.ofEntry && dispensable().MatchString(setting) {
-				o.skipped = append(o.skipped, key)
+			converted := isConvertedWhole(setting) || o.traefikSetting(p, name, setting, labels[key])
+			if !converted && dispensable().MatchString(setting) {
+				o.dispensableSetting(key, setting, labels[key])
 				continue
 			}
 			o.check(converted, "a site has no counterpart for %s", key)
 		}
+
+		settings := labels.Below(middlewares + name).LowerCase()
+		o.rateLimit(name, settings.Below("ratelimit"))
+		o.redirectRegex(name, settings.Below("redirectregex"))
 		o.check(defined, "the project does not define the middleware %s, or does so in two ways", name)
-		o.check(!lacksGuard(labels.Below(middlewares+name).LowerCase()), "the middleware %s has no users or address", name)
+		o.check(!lacksGuard(settings), "the middleware %s has no users or address", name)
 	}
+}
+
+// isConvertedWhole reports whether a setting has a meaning only together with the others of its middleware.
+func isConvertedWhole(setting string) bool {
+	return slices.Contains([]string{
+		"ratelimit.average", "ratelimit.burst", "ratelimit.period",
+		"redirectregex.permanent", "redirectregex.regex", "redirectregex.replacement",
+	}, strings.ToLower(setting))
+}
+
+// rateLimit converts the settings of the middleware rateLimit, if there are any.
+func (o *routeOptions) rateLimit(middleware string, s proxy.Settings) {
+	if len(s) == 0 {
+		return
+	}
+
+	average, err1 := strconv.Atoi(cmp.Or(s["average"], "0"))
+	burst, err2 := strconv.Atoi(cmp.Or(s["burst"], "1"))
+	period, err3 := parseSeconds(cmp.Or(s["period"], "1"))
+	o.check(errors.Join(err1, err2, err3) == nil, "the average, burst or period of the middleware %s is no number", middleware)
+
+	o.optional = true
+	o.set("rateLimit.requests", api.Int(average))
+	o.set("rateLimit.burst", api.Int(max(burst, 1)))
+	o.set("rateLimit.per", api.Duration(cmp.Or(period, time.Second)))
+}
+
+// parseSeconds reads a duration as Traefik does: a number without a unit counts seconds.
+func parseSeconds(text string) (time.Duration, error) {
+	if strings.Trim(text, "0123456789") == "" {
+		text += "s"
+	}
+	return time.ParseDuration(text)
 }
 
 // lacksGuard reports whether the settings of a middleware for authentication lack the one that decides.
@@ -149,11 +193,7 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 			o.set("headers.request.Authorization", api.Str(""))
 		}
 	case "forwardauth.address":
-		u, err := url.Parse(value)
-		if err != nil || u.Scheme != "http" || p.source.Services[u.Hostname()].Name == "" {
-			return false
-		}
-		o.set("auth.forward", api.Str(nameOf(u.Hostname())+":"+cmp.Or(u.Port(), "80")+u.RequestURI()))
+		return o.forwardAuth(p, value)
 	case "forwardauth.authresponseheaders":
 		o.set("auth.copyHeaders", api.List(proxy.List(value)...))
 	case "ipallowlist.sourcerange", "ipwhitelist.sourcerange":
@@ -166,6 +206,9 @@ func (o *routeOptions) traefikSetting(p *conversion, middleware, setting, value 
 		return o.maxBody(value)
 	case "compress":
 		o.set("compress", strconv.FormatBool(value != "false"))
+	case "redirectscheme.port":
+		o.optional = true
+		return value == "443"
 	case "redirectscheme.scheme":
 		o.toHTTPS = true
 		return value == "https"
@@ -266,7 +309,13 @@ func (o *routeOptions) inheritable() bool {
 // write adds the options to the route at a path of a site.
 func (o *routeOptions) write(p *conversion, site api.Fields, at string) {
 	for path, value := range o.fields {
-		site[at+"."+path] = value
+		if !api.Below(path, "cors") || o.fields.Has("cors.origins") { // without origins, the others share nothing
+			site[at+"."+path] = value
+		}
+	}
+	if o.login.service != "" {
+		o.login.admitSites(p)
+		p.logins = append(p.logins, o.login)
 	}
 	if o.stsSeconds != "" && o.stsSeconds != "0" {
 		site[at+".headers.response.Strict-Transport-Security"] = api.Str("max-age=" + o.stsSeconds + o.stsOptions)

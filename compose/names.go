@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"slices"
 	"strings"
 
 	"starling.dev/starling/api"
@@ -87,7 +86,7 @@ func (s *service) aliases() map[string][]string {
 // sortAliases divides names into those of objects and local ones, and omits the rest.
 func (s *service) sortAliases(aliases map[string][]string) (objects, local []string) {
 	objects = []string{s.in.Name}
-	hasNetwork := !slices.Contains(s.out.Strings("spec.host"), "network") && !s.out.Has(app+"security.noNetwork")
+	hasNetwork := !s.hasHostNetwork() && !s.out.Has(app+"security.noNetwork")
 
 	for field, list := range aliases {
 		for _, alias := range list {

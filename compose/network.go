@@ -24,10 +24,13 @@ const firstChosen, chosenPorts = 20000, 10000
 func (s *service) network() {
 	accept(&s.in.NetworkMode, "bridge")
 	java := slices.ContainsFunc(slices.Collect(maps.Values(s.out)), func(v string) bool { return strings.Contains(v, "preferIPv4Stack=true") })
-	s.set(pod.FieldAlias, api.Bool(!slices.Contains(s.out.Strings("spec.host"), "network") && !s.out.Has(app+"security.noNetwork")))
+	s.set(pod.FieldAlias, api.Bool(!s.hasHostNetwork() && !s.out.Has(app+"security.noNetwork")))
 	s.set("spec.network.ipv4Names", api.Bool(java || s.in.Extensions["x-ipv4-names"] == true))
 	for name, addresses := range take(&s.in.ExtraHosts) {
 		s.set(api.Child("spec.extraHosts", name), strings.ReplaceAll(api.List(addresses...), "host-gateway", "machine"))
+	}
+	if s.hasHostNetwork() {
+		joinHostNetwork(s)
 	}
 	s.ports()
 	convertSleep(s)
@@ -60,7 +63,7 @@ func (s *service) fixedAddresses() {
 
 // nameservers converts dns, unless it names an address that exists only in Docker's networks.
 func (s *service) nameservers() {
-	usable := !slices.Contains(s.out.Strings("spec.host"), "network") && !slices.ContainsFunc(s.in.DNS, func(text string) bool {
+	usable := !s.hasHostNetwork() && !slices.ContainsFunc(s.in.DNS, func(text string) bool {
 		a, err := netip.ParseAddr(text)
 		return err != nil || a.IsLoopback()
 	})
@@ -77,7 +80,11 @@ func (s *service) nameservers() {
 // listen declares a port and returns its name.
 func (s *service) listen(port int) string {
 	name := fmt.Sprint("p", port)
-	s.set(app+"ports."+name, api.Int(port))
+	if s.hasHostNetwork() {
+		s.object(s.key("Service", s.in.Name), s.path)["spec.ports."+name+".port"] = api.Int(port)
+	} else {
+		s.set(app+"ports."+name, api.Int(port))
+	}
 	return name
 }
 

@@ -137,7 +137,7 @@ func joinContainer(guest api.Fields, at string, shared api.Fields) {
 		}
 
 		to := at
-		if group, port, _ := strings.Cut(rest, "."); group == "ports" || group == "hostPorts" {
+		if group, port, _ := strings.Cut(rest, "."); group == "ports" || group == "hostPorts" || group == "loopbackPorts" {
 			for _, container := range shared.Keys("spec.containers") {
 				if other := api.Child("spec.containers", container) + "."; shared.Has(other + "ports." + port) {
 					to = other

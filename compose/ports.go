@@ -50,6 +50,7 @@ func (s *service) publishable(all []types.ServicePortConfig) (list []types.Servi
 	written := s.source.AllServices()[s.in.Name]
 	bound, internal, chosen := boundTo(s.source, written), isInternal(s.source, written), 0
 	private, sctp := map[string][]int{}, []int(nil) // private holds ports by the address that they are bound to
+	var local []types.ServicePortConfig
 	for _, p := range all {
 		switch address := cmp.Or(p.HostIP, bound); {
 		case !isPortOrRange(p.Published):
@@ -58,6 +59,8 @@ func (s *service) publishable(all []types.ServicePortConfig) (list []types.Servi
 			private["internal networks"] = append(private["internal networks"], int(p.Target))
 		case strings.EqualFold(p.Protocol, "sctp"):
 			sctp = append(sctp, int(p.Target))
+		case address == localhost:
+			local = append(local, p)
 		case !proxy.IsAllAddresses(address):
 			private[address] = append(private[address], int(p.Target))
 		default:
@@ -68,6 +71,7 @@ func (s *service) publishable(all []types.ServicePortConfig) (list []types.Servi
 		}
 	}
 
+	private[localhost] = publishOnLoopback(s, local)
 	for _, address := range slices.Sorted(maps.Keys(private)) {
 		s.omitPrivate(address, private[address])
 	}

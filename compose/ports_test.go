@@ -62,7 +62,7 @@ func TestMalformedPortsAreRefused(t *testing.T) {
 
 func TestPortsThatAreNotForEverybodyStayClosed(t *testing.T) {
 	for _, tt := range []struct{ services, p81, omitted string }{
-		{onBridge("host_binding_ipv4: 127.0.0.1"), "9091", "port 80 can't be open on 127.0.0.1 alone"},
+		{onBridge("host_binding_ipv4: 10.0.0.1"), "9091", "port 80 can't be open on 10.0.0.1 alone"},
 		{`a: {image: a, ports: ["127.0.0.1:80-3000:80-3000"]}`, "", "ports 80-3000 can't be open on 127.0.0.1 alone"},
 		{`a: {image: a, ports: ["80:80/sctp"]}`, "", "SCTP ports, such as 80,"},
 	} {

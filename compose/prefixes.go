@@ -20,6 +20,9 @@ func (r prefixRoute) settle(fields api.Fields) {
 	path := fields.String(r.at + ".path")
 	name, isDirectory := strings.CutSuffix(path, "/")
 	competes := func(other site.Route) bool {
+		if fields.Bool(other.At + ".exact") {
+			return false
+		}
 		keepsName := isDirectory && (other.Path == name || site.Options(r.site, fields, other).Guarded())
 		return other.At != r.at && strings.HasPrefix(path, other.Path) && (keepsName || fields[other.At+".to"] != fields[r.at+".to"])
 	}

@@ -39,11 +39,16 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err != nil {
 		return nil, err
 	}
+	applied := strings.Fields(api.Fields(old.GetFields()).String(inventoryField))
+	if err := cmp.Or(p.yieldOptionalSites(ctx, c, applied), p.yieldLoopbackPorts(ctx, c)); err != nil {
+		return nil, err
+	}
+
 	var lines []string
 	for _, key := range slices.DeleteFunc(p.Keys(), holdsData) {
 		lines = append(lines, key.Kind+"/"+key.Name)
 	}
-	for line := range strings.FieldsSeq(api.Fields(old.GetFields()).String(inventoryField)) {
+	for _, line := range applied {
 		key := api.Key{Namespace: p.Namespace}
 		key.Kind, key.Name, _ = strings.Cut(line, "/")
 		if p.Objects[key] != nil {
@@ -85,12 +90,17 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 // hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: without a time limit, and without
 // a guard for the whole site. Otherwise a person may have replaced it.
 func hasConvertedRoute(f api.Fields, services []string) bool {
-	if len(services) == 0 || f.Has("spec.allow") || f.Has("spec.auth.basic") || f.Has("spec.auth.forward") {
+	if len(services) == 0 || guardsAllRoutes(f) {
 		return false
 	}
 	return slices.ContainsFunc(site.Routes(f), func(r site.Route) bool {
 		return f.Bool(r.At+".noTimeout") && slices.ContainsFunc(services, func(name string) bool { return r.Weights[name] > 0 })
 	})
+}
+
+// guardsAllRoutes reports whether a site has a guard of its own, which labels never give it.
+func guardsAllRoutes(f api.Fields) bool {
+	return f.Has("spec.allow") || f.Has("spec.auth.basic") || f.Has("spec.auth.forward")
 }
 
 // otherWorkload returns the job with a deployment's name, and the other way round. For other kinds it returns no valid key.

@@ -51,6 +51,8 @@ type Project struct {
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
 	labelled map[api.Key][]string
+	// optional lists the routes that give way instead of failing an apply.
+	optional []optionalRoute
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
 	// superseded maps the workloads that guests would have alone to the deployments that run them now.
@@ -139,7 +141,9 @@ type conversion struct {
 	guests    map[string]api.Fields // by service; see hostOf
 	proxies   *proxies
 	prefixes  []prefixRoute
-	separated bool // see isSeparated
+	logins    []login
+	loopback  []int // the ports at 127.0.0.1
+	separated bool  // see isSeparated
 	lines     settingLines
 	errs      []error
 	building  bool
@@ -181,15 +185,13 @@ func (p *conversion) convert(without []string) error {
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
 	p.separated = isSeparated(p.source)
+	closeConflictingRouters(p)
 	copied := p.source.WithServicesDisabled()
 	for _, name := range copied.ServiceNames() {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}
 		s.convert()
 	}
-	refuseLostGuards(p)
-	for _, route := range p.prefixes {
-		route.settle(p.Objects[route.site])
-	}
+	finishSites(p)
 	p.joinGuests()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)

@@ -34,8 +34,8 @@ type routers struct {
 	routes    []hostRoute // those that they have made
 }
 
-// hostRoute names the route that a router has made for one of its hosts.
-type hostRoute struct{ router, host string }
+// hostRoute names the route that a router has made for one of its scopes.
+type hostRoute struct{ router, host, prefix string }
 
 // readRouters judges the routers of a service.
 func readRouters(s types.ServiceConfig, project string, traefiks []*proxy.Traefik) *routers {
@@ -161,14 +161,7 @@ func (r *routers) twins(router string) []string {
 	})
 }
 
-// match returns the hosts and the prefix of a router's rule. It has no hosts if a site can't express it.
-func (r *routers) match(router string) (hosts []string, prefix string) {
-	m := traefikRule().FindStringSubmatch(strings.ReplaceAll(r.labels[router+".rule"], " ", ""))
-	if m == nil {
-		return nil, ""
-	}
-	return hostsOf(m[1] + m[2]), m[3]
-}
+func (r *routers) rule(router string) proxy.Rule { return proxy.ParseRule(r.labels[router+".rule"]) }
 
 // priority returns a router's rank among those that match a request. The highest gets it.
 func (r *routers) priority(router string) int {
@@ -176,16 +169,16 @@ func (r *routers) priority(router string) int {
 	return cmp.Or(stated, len(r.labels[router+".rule"]))
 }
 
-// outranks reports whether a router gets all requests for a host that one of some other routers matches, where both listen. A site
+// outranks reports whether a router gets all requests in a scope of one of some other routers, where both listen. A site
 // would choose the longer path instead.
-func (r *routers) outranks(router string, others *routers, other, host string) bool {
-	if r.priority(router) <= others.priority(other) || !strings.Contains(strings.ToLower(r.labels[router+".rule"]), host) {
+func (r *routers) outranks(router string, others *routers, other string, scope proxy.Scope) bool {
+	if r.priority(router) <= others.priority(other) || !strings.Contains(strings.ToLower(r.labels[router+".rule"]), scope.Host) {
 		return false
 	}
 
-	hosts, prefix := r.match(router)
-	_, otherPrefix := others.match(other)
-	return slices.Contains(hosts, host) && strings.HasPrefix(cmp.Or(otherPrefix, "/"), prefix)
+	return slices.ContainsFunc(r.rule(router).Scopes(), func(own proxy.Scope) bool {
+		return own.Host == scope.Host && strings.HasPrefix(cmp.Or(scope.Prefix, "/"), own.Prefix)
+	})
 }
 
 // overlaps reports whether a router listens in some, and in all, of the places where one of some other routers does.

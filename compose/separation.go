@@ -41,6 +41,9 @@ func isSeparated(project *types.Project) bool {
 	return false
 }
 
+// networkLabel returns the label of the pods in a network.
+func networkLabel(network string) string { return nameOf("compose-network-" + network) }
+
 // internalLabel marks the pods that may connect to nothing outside the cluster.
 const internalLabel = "compose-internal"
 
@@ -74,7 +77,7 @@ func (s *service) separation() {
 		place{s.conversion, "networks"}.rest(name, n)
 
 		if s.separated {
-			label := nameOf("compose-network-" + name)
+			label := networkLabel(name)
 			allow := s.object(s.key("Allow", "network-"+name), "networks."+name)
 			for _, at := range []string{"spec.from.labels.", "spec.to.labels."} {
 				allow[at+label] = api.Str("member")
@@ -138,7 +141,7 @@ func (s *service) admitClients(owner string) {
 	}
 
 	allow := s.object(s.key("Allow", "clients-"+s.in.Name), s.path)
-	allow["spec.from.namespace"], allow["spec.to.labels."+serviceLabel] = api.Str("*"), api.Str(nameOf(owner))
+	admitEveryone(allow, owner)
 
 	slices.Sort(ports)
 	ports = slices.Compact(ports)
@@ -153,6 +156,11 @@ func (s *service) admitClients(owner string) {
 		}
 		ports = ports[n:]
 	}
+}
+
+// admitEveryone lets an Allow lead from all clients to the pods of a service.
+func admitEveryone(allow api.Fields, service string) {
+	allow["spec.from.namespace"], allow["spec.to.labels."+serviceLabel] = api.Str("*"), api.Str(nameOf(service))
 }
 
 // rangeLength returns the number of consecutive ports with which a sorted list begins, or 1 if they are too few for a range.

@@ -60,7 +60,7 @@ func (s *service) labelHost(host string) {
 // route sends a host's requests to a port of the service, or with 0 to the port that its image exposes. It returns the site.
 func (s *service) route(name string, options *routeOptions, port int, tls bool) api.Fields {
 	name = strings.ToLower(name)
-	site, at := s.object(siteKey(s.Namespace, name), "the host "+name), "spec"
+	site, at := s.site(name, tls), "spec"
 
 	// The routers of a proxy are independent, so options go to a route that the others don't inherit from.
 	const whole = "spec.routes.all--paths"
@@ -77,9 +77,17 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 		delete(site, "spec.to") // a router without options must not open a way around them
 	}
 
-	site["spec.hosts"], site[at+".to"] = api.List(name), api.Str(nameOf(s.in.Name)+":"+s.sitePort(port))
+	site[at+".to"] = api.Str(nameOf(s.in.Name) + ":" + s.sitePort(port))
 	site[at+".noTimeout"] = "true"
 	options.write(s.conversion, site, at)
+	return site
+}
+
+// site returns the site for a host, which it creates if necessary.
+func (s *service) site(name string, tls bool) api.Fields {
+	site := s.object(siteKey(s.Namespace, name), "the host "+name)
+	site["spec.hosts"] = api.List(name)
+
 	if email := s.source.Environment["ACME_EMAIL"]; tls && email != "" {
 		site["spec.tls.acme.email"] = api.Str(email)
 	} else if tls {
@@ -88,11 +96,25 @@ func (s *service) route(name string, options *routeOptions, port int, tls bool) 
 	return site
 }
 
+// finishSites completes the sites, once all services have added their routes.
+func finishSites(p *conversion) {
+	refuseLostGuards(p)
+	for _, route := range p.prefixes {
+		route.settle(p.Objects[route.site])
+	}
+	for _, to := range p.logins {
+		to.declarePort(p)
+	}
+}
+
 // routeAt returns where a site has the fields of the route for a path, or should get them.
-func routeAt(site api.Fields, path string) string {
-	at := "spec.routes." + nameOf(path)
+func routeAt(site api.Fields, path string) string { return entryAt(site, "spec.routes.", path) }
+
+// entryAt is like routeAt, for routes or redirects.
+func entryAt(site api.Fields, group, path string) string {
+	at := group + nameOf(path)
 	for site.Has(at+".path") && site.String(at+".path") != path { // as for /a/b and /a-b
-		at = "spec.routes." + nameOf(strings.TrimPrefix(at, "spec.routes.")+"-2")
+		at = group + nameOf(strings.TrimPrefix(at, group)+"-2")
 	}
 	return at
 }

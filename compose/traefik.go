@@ -10,14 +10,9 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/compose/internal/proxy"
 	"starling.dev/starling/internal/base/lazy"
-	"starling.dev/starling/kinds/pod"
 )
 
-var (
-	traefikPort = lazy.Regexp(`^traefik\.(?:http|tcp)\.services\.([^.]+)\.loadbalancer\.server\.port$`)
-	traefikRule = lazy.Regexp("^(Host\\([^)]+\\)(?:\\|\\|Host\\([^)]+\\))*)$|^(Host\\([^)]+\\))&&PathPrefix\\(`([^`]+)`\\)$")
-	traefikSNI  = lazy.Regexp("^HostSNI\\(`([^`*]+)`\\)$")
-)
+var traefikPort = lazy.Regexp(`^traefik\.(?:http|tcp)\.services\.([^.]+)\.loadbalancer\.server\.port$`)
 
 // traefikRouter converts one router of a service.
 type traefikRouter struct {
@@ -29,7 +24,7 @@ type traefikRouter struct {
 // convert returns the labels that it has used, or reported.
 func (r traefikRouter) convert() []string {
 	s := r.service
-	for _, host := range hostsOf(r.labels[r.name+".rule"]) {
+	for _, host := range r.rule(r.name).Hosts() {
 		s.labelHost(host)
 	}
 
@@ -53,7 +48,7 @@ func (r traefikRouter) port() (port int, scheme string, used []string) {
 	for _, setting := range []string{"rule", "service", "entrypoints", "priority", "tls", "tls.certresolver"} {
 		used = append(used, r.name+"."+setting)
 	}
-	if ports := slices.Collect(maps.Values(pod.Ports(r.service.out))); len(ports) > 0 {
+	if ports := r.service.declaredPorts(); len(ports) > 0 {
 		port = int(slices.Min(ports))
 	}
 
@@ -64,15 +59,18 @@ func (r traefikRouter) port() (port int, scheme string, used []string) {
 			port, _ = strconv.Atoi(r.labels[key])
 			scheme = strings.TrimSuffix(key, "port") + "scheme"
 			used = append(used, key)
+			if pass := strings.TrimSuffix(key, "server.port") + "passhostheader"; proxy.IsTrue(r.labels[pass]) { // as every site does
+				used = append(used, pass)
+			}
 		}
 	}
 	return port, scheme, used
 }
 
 // options converts the middlewares of the router and its entry points, and the scheme of its service.
-func (r traefikRouter) options(prefix, scheme string) *routeOptions {
-	options := newRouteOptions(prefix)
-	options.ofEntry = true
+func (r traefikRouter) options(scope proxy.Scope, scheme string) *routeOptions {
+	options := newRouteOptions(scope.Prefix)
+	options.scope, options.ofEntry = scope, true
 	options.middleware(r.service.conversion, strings.Join(r.access[r.name].Middlewares, ","), 0)
 	if options.problem != "" {
 		options.problem += ", which its entry point uses"
@@ -87,7 +85,7 @@ func (r traefikRouter) options(prefix, scheme string) *routeOptions {
 	case "h2c":
 		options.set("protocol", api.Str("http2"))
 	}
-	if options.guards() && prefix != "" && !options.directory {
+	if options.guards() && scope.Prefix != "" && !options.directory {
 		options.set("partial", "true") // the guard of /admin covers /admin.php
 	}
 	return options
@@ -95,25 +93,24 @@ func (r traefikRouter) options(prefix, scheme string) *routeOptions {
 
 func (r traefikRouter) http() []string {
 	s := r.service
-	hosts, prefix := r.match(r.name)
-	if hosts == nil {
-		return nil
-	}
-
 	port, scheme, used := r.port()
-	options := r.options(prefix, r.labels[scheme])
-	if options.problem != "" {
-		s.omit("labels."+r.name+".middlewares", "no site serves this router: %s", options.problem)
+	var routes []*routeOptions
+	for _, scope := range r.rule(r.name).Scopes() {
+		options := r.options(scope, r.labels[scheme])
+		if options.problem != "" {
+			s.omit("labels."+r.name+".middlewares", "no site serves this router: %s", options.problem)
+			return nil
+		}
+		routes = append(routes, options)
+	}
+	if len(routes) == 0 {
 		return nil
 	}
-
 	used = append(used, r.name+".middlewares", scheme)
-	for _, key := range options.skipped {
-		s.omit("labels."+r.name+".rule", "it is served without %s of its entry point, which has no counterpart in a site", key)
-	}
 
-	tls := r.usesTLS(r.name) || (options.toHTTPS && r.access[r.name].SomeTLS)
-	if options.toHTTPS && !tls {
+	toHTTPS := slices.ContainsFunc(routes, func(o *routeOptions) bool { return o.toHTTPS })
+	tls := r.usesTLS(r.name) || (toHTTPS && r.access[r.name].SomeTLS)
+	if toHTTPS && !tls {
 		if slices.ContainsFunc(r.twins(r.name), r.usesTLS) {
 			r.converted = append(r.converted, r.name)
 			return used // the router for HTTPS has the route, and maybe a password
@@ -125,28 +122,42 @@ func (r traefikRouter) http() []string {
 		return used
 	}
 
-	for _, host := range hosts {
-		if winner := r.outrankedBy(host, options.guards()); winner != "" {
-			s.omit("labels."+r.name+".rule", "%s has a higher priority, and gets these requests for %s", winner, host)
-			continue
-		}
-		s.route(host, options, port, tls)
-		r.routes = append(r.routes, hostRoute{r.name, host})
+	for _, options := range routes {
+		r.serve(options, port, tls)
 	}
 	r.converted = append(r.converted, r.name)
 	return used
 }
 
-// outrankedBy returns the router that gets this one's requests for a host, or "". A router that guards stays beside one without
+// serve adds the route and the redirects for one scope of the router to its host's site.
+func (r traefikRouter) serve(options *routeOptions, port int, tls bool) {
+	s, scope, label := r.service, options.scope, "labels."+r.name+".rule"
+	if winner := r.outrankedBy(scope, options.guards()); winner != "" {
+		s.omit(label, "%s has a higher priority, and gets these requests for %s", winner, scope.Host)
+		return
+	}
+	for _, setting := range options.skipped {
+		s.omit(label, "it is served without %s, which has no counterpart in a site", setting)
+	}
+
+	r.noteIfOptional(scope.Host, options.optional)
+	options.writeRedirects(s.site(scope.Host, tls))
+	if !options.redirectsAll() {
+		s.route(scope.Host, options, port, tls)
+		r.routes = append(r.routes, hostRoute{r.name, scope.Host, scope.Prefix})
+	}
+}
+
+// outrankedBy returns the router that gets this one's requests in a scope, or "". A router that guards stays beside one without
 // middleware for the same service, since it only restricts that. One that keeps an entry point stays, unless it would
 // open a way around a guard on the others.
-func (r traefikRouter) outrankedBy(host string, guards bool) string {
+func (r traefikRouter) outrankedBy(scope proxy.Scope, guards bool) string {
 	for _, name := range r.service.source.ServiceNames() {
 		others := r.service.proxies.routers[name]
 		for _, other := range slices.Sorted(maps.Keys(others.access)) {
 			sameTarget := others == r.routers && r.labels[other+".service"] == r.labels[r.name+".service"]
 			onlyRestricts := guards && sameTarget && r.labels[other+".middlewares"] == ""
-			if onlyRestricts || !others.outranks(other, r.routers, r.name, host) {
+			if onlyRestricts || !others.outranks(other, r.routers, r.name, scope) {
 				continue
 			}
 
@@ -162,12 +173,15 @@ func (r traefikRouter) outrankedBy(host string, guards bool) string {
 // passthrough converts a router that passes TLS on by its name.
 func (r traefikRouter) passthrough() []string {
 	port, _, used := r.port()
-	rule := traefikSNI().FindStringSubmatch(strings.TrimSpace(r.labels[r.name+".rule"]))
-	if rule == nil || port == 0 || !proxy.IsTrue(r.labels[r.name+".tls.passthrough"]) || r.labels[r.name+".middlewares"] != "" {
+	hosts := r.rule(r.name).ServerNames()
+	if hosts == nil || port == 0 || !proxy.IsTrue(r.labels[r.name+".tls.passthrough"]) || r.labels[r.name+".middlewares"] != "" {
 		return nil
 	}
 
-	r.service.route(rule[1], newRouteOptions(""), port, false)["spec.tls.passthrough"] = "true"
+	for _, host := range hosts {
+		r.service.route(host, newRouteOptions(""), port, false)["spec.tls.passthrough"] = "true"
+		r.noteIfOptional(host, false)
+	}
 	r.converted = append(r.converted, r.name)
 	return append(used, r.name+".tls.passthrough")
 }

@@ -24,11 +24,17 @@ func servedTo(p *Project, host, path string) string {
 		if fields.Bool(r.At + ".partial") {
 			matches = strings.HasPrefix(path, r.Path)
 		}
+		if fields.Bool(r.At + ".exact") {
+			if r.Path == path {
+				return ""
+			}
+			continue
+		}
 		if matches && len(r.Path) > len(best.Path) {
 			best = r
 		}
 	}
-	if best.At == "" || site.Options(key, fields, best).Guarded() {
+	if len(best.Weights) == 0 || site.Options(key, fields, best).Guarded() {
 		return ""
 	}
 	return slices.Collect(maps.Keys(best.Weights))[0]

@@ -30,89 +30,137 @@ var token = lazy.Regexp("`[^`]*`" + `|"(?:[^"\\]|\\.)*"|\w+|&&|\|\||\S`)
 // maxTokens bounds the depth of an expression.
 const maxTokens = 10_000
 
-// expression evaluates a rule or a constraint of Traefik: calls with strings, which !, &&, || and brackets combine.
-type expression struct {
-	rest    []string                               // the tokens that are not read yet
-	call    func(name string, args []string) truth // the name is in lower case
+// node is a part of a rule or a constraint of Traefik: a call with strings, or an operator with its operands.
+type node struct {
+	name     string // of the call in lower case, or one of the operators
+	args     []string
+	operands []node
+}
+
+// The operators. opInvalid is the root for a text that is no expression. Its operands are the parts that could be read.
+const opNot, opAnd, opOr, opInvalid = "!", "&&", "||", ""
+
+// evaluate returns maybe for an invalid expression.
+func (n node) evaluate(call func(name string, args []string) truth) truth {
+	switch n.name {
+	case opInvalid:
+		return maybe
+	case opNot:
+		return yes - n.operands[0].evaluate(call)
+	case opAnd:
+		return min(n.operands[0].evaluate(call), n.operands[1].evaluate(call))
+	case opOr:
+		return max(n.operands[0].evaluate(call), n.operands[1].evaluate(call))
+	}
+	return call(n.name, n.args)
+}
+
+// walk visits each call. negated says that it stands below a negation.
+func (n node) walk(negated bool, visit func(call node, negated bool)) {
+	if len(n.operands) == 0 {
+		visit(n, negated)
+	}
+	for _, operand := range n.operands {
+		operand.walk(negated || n.name == opNot, visit)
+	}
+}
+
+type parser struct {
+	rest    []string // the tokens that are not read yet
 	invalid bool
 }
 
-// evaluate returns maybe if the text is no expression.
-func evaluate(text string, call func(name string, args []string) truth) truth {
-	e := expression{rest: token().FindAllString(text, maxTokens), call: call}
-	e.invalid = len(e.rest) == maxTokens
+func parse(text string) node {
+	p := parser{rest: token().FindAllString(text, maxTokens)}
+	p.invalid = len(p.rest) == maxTokens
 
-	result := e.or()
-	if e.invalid || len(e.rest) > 0 {
-		return maybe
+	parts := []node{p.or()}
+	for len(p.rest) > 0 {
+		parts = append(parts, p.or())
 	}
-	return result
+	if p.invalid || len(parts) > 1 {
+		return node{name: opInvalid, operands: parts}
+	}
+	return parts[0]
 }
 
-func (e *expression) next() string {
-	if len(e.rest) == 0 {
-		e.invalid = true
+func (p *parser) next() string {
+	if len(p.rest) == 0 {
+		p.invalid = true
 		return ""
 	}
-	first := e.rest[0]
-	e.rest = e.rest[1:]
+	first := p.rest[0]
+	p.rest = p.rest[1:]
 	return first
 }
 
-func (e *expression) accept(want string) bool {
-	found := len(e.rest) > 0 && e.rest[0] == want
+func (p *parser) accept(want string) bool {
+	found := len(p.rest) > 0 && p.rest[0] == want
 	if found {
-		e.next()
+		p.next()
 	}
 	return found
 }
 
-func (e *expression) expect(want string) {
-	found := e.accept(want)
-	e.invalid = e.invalid || !found
+func (p *parser) expect(want string) {
+	found := p.accept(want)
+	p.invalid = p.invalid || !found
 }
 
-func (e *expression) or() truth {
-	result := e.and()
-	for e.accept("||") {
-		result = max(result, e.and())
+func (p *parser) or() node {
+	result := p.and()
+	for p.accept(opOr) {
+		result = node{name: opOr, operands: []node{result, p.and()}}
 	}
 	return result
 }
 
-func (e *expression) and() truth {
-	result := e.operand()
-	for e.accept("&&") {
-		result = min(result, e.operand())
+func (p *parser) and() node {
+	result := p.operand()
+	for p.accept(opAnd) {
+		result = node{name: opAnd, operands: []node{result, p.operand()}}
 	}
 	return result
 }
 
-func (e *expression) operand() truth {
-	first := e.next()
+func (p *parser) operand() node {
+	first := p.next()
 	switch first {
-	case "!":
-		return yes - e.operand()
+	case opNot:
+		return node{name: opNot, operands: []node{p.operand()}}
 	case "(":
-		result := e.or()
-		e.expect(")")
+		result := p.or()
+		p.expect(")")
 		return result
 	}
 
-	var args []string
-	e.expect("(")
-	for more := true; more; more = e.accept(",") {
-		arg, err := strconv.Unquote(e.next())
-		e.invalid = e.invalid || err != nil
-		args = append(args, arg)
+	if first == opAnd || first == opOr || !p.accept("(") {
+		p.invalid = true
+		return node{name: opInvalid}
 	}
-	e.expect(")")
-	return e.call(strings.ToLower(first), args)
+	return node{name: strings.ToLower(first), args: p.arguments()}
+}
+
+// arguments reads strings up to a closing bracket, which a comma may precede.
+func (p *parser) arguments() (args []string) {
+	for {
+		arg, err := strconv.Unquote(p.next())
+		p.invalid = p.invalid || err != nil
+		args = append(args, arg)
+
+		if !p.accept(",") {
+			p.expect(")")
+			return args
+		}
+		if p.accept(")") {
+			return args
+		}
+	}
 }
 
 // MayMatch reports whether a router's rule could match a request for a host.
-func MayMatch(rule, host string) bool {
-	return no != evaluate(rule, func(name string, args []string) truth { return matchesHost(name, args, host) })
+func (r Rule) MayMatch(host string) bool {
+	return no != r.root.evaluate(func(name string, args []string) truth { return matchesHost(name, args, host) })
 }
 
 // matchesHost evaluates one matcher for a request of which only the host is known.
@@ -146,7 +194,7 @@ func covers(pattern, host string) bool {
 
 // meets reports whether a container's labels surely meet a provider's constraints.
 func meets(labels map[string]string, constraints string) bool {
-	return constraints == "" || yes == evaluate(constraints, func(name string, args []string) truth {
+	return constraints == "" || yes == parse(constraints).evaluate(func(name string, args []string) truth {
 		switch {
 		case len(args) != 2:
 		case name == "label":

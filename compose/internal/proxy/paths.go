@@ -22,25 +22,24 @@ func (p Path) IsPublic() bool {
 }
 
 // Paths returns the paths that a router's rule names.
-func Paths(rule string) (paths []Path) {
-	evaluate(rule, func(name string, args []string) truth {
-		for _, arg := range args {
-			named, _ := pathsOf(name, arg)
+func (r Rule) Paths() (paths []Path) {
+	r.root.walk(false, func(call node, _ bool) {
+		for _, arg := range call.args {
+			named, _ := pathsOf(call.name, arg)
 			paths = append(paths, named...)
 		}
-		return maybe
 	})
 	return paths
 }
 
 // MayTake reports whether a rule could take the requests for a path from other routers. It does not if a stranger can avoid it,
 // such as by omitting a header.
-func MayTake(rule, host, path string) bool {
+func (r Rule) MayTake(host, path string) bool {
 	covers := func(p Path) bool {
 		return !p.IsPublic() && (p.Text == path || (p.IsPrefix && strings.HasPrefix(path, p.Text)))
 	}
 
-	return no != evaluate(rule, func(name string, args []string) (result truth) {
+	return no != r.root.evaluate(func(name string, args []string) (result truth) {
 		if slices.Contains([]string{"clientip", "header", "headers", "query"}, strings.TrimSuffix(name, "regexp")) {
 			return no
 		}
@@ -113,7 +112,7 @@ func CaddyPaths(address string, block Settings) (paths []Path) {
 	return paths
 }
 
-// pathsOfMatcher returns the paths of a named matcher of Caddy. As in [MayTake], there are none if it needs a header.
+// pathsOfMatcher returns the paths of a named matcher of Caddy. As in [Rule.MayTake], there are none if it needs a header.
 func pathsOfMatcher(name string, block Settings) (paths []Path) {
 	conditions := block.Below(name)
 	inline, args, _ := strings.Cut(block[name], " ")

@@ -1,0 +1,145 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/internal/base/lazy"
+	"starling.dev/starling/kinds"
+	"starling.dev/starling/kinds/features"
+)
+
+// optionalRoute is a route of Traefik that earlier releases left out. Its file runs with them, so the route must not fail an apply,
+// nor replace a Site that a person has written in its place. It is left out instead.
+type optionalRoute struct{ service, router, host string }
+
+// simpleRule matches the rules, without spaces, that all releases convert.
+var simpleRule = lazy.Regexp("^(Host\\([^)]+\\)((\\|\\|Host\\([^)]+\\))*|&&PathPrefix\\(`[^`]+`\\))|HostSNI\\(`[^`]+`\\))$")
+
+// noteIfOptional records the router's route for a host, if its middlewares, its rule or its network make it optional.
+func (r traefikRouter) noteIfOptional(host string, byMiddleware bool) {
+	s := r.service
+	if byMiddleware || s.hasHostNetwork() || !simpleRule().MatchString(strings.ReplaceAll(r.labels[r.name+".rule"], " ", "")) {
+		s.optional = append(s.optional, optionalRoute{s.in.Name, r.name, host})
+	}
+}
+
+// closeConflictingRouters closes the optional routers with which the project would be refused, as for a guard that is lost.
+func closeConflictingRouters(p *conversion) {
+	optional, fault := trySites(p, nil)
+	if fault == nil {
+		return
+	}
+	closed := slices.CompactFunc(optional, func(a, b optionalRoute) bool { return a.service == b.service && a.router == b.router })
+	if _, fault := trySites(p, closed); fault != nil {
+		return // they are not the cause
+	}
+
+	faults := map[optionalRoute]error{}
+	for _, route := range slices.Repeat(closed, 2) { // a router may need a later one, which has its guard
+		others := slices.DeleteFunc(slices.Clone(closed), func(other optionalRoute) bool { return other == route })
+		_, faults[route] = trySites(p, others)
+		if faults[route] == nil {
+			closed = others
+		}
+	}
+	for _, route := range closed {
+		p.proxies.routers[route.service].close(route.router, faults[route].Error())
+	}
+}
+
+// trySites converts the project's sites on trial, without some routers. It returns the optional routes, and the first refusal.
+func trySites(p *conversion, closed []optionalRoute) ([]optionalRoute, error) {
+	all := *p.proxies
+	all.routers = map[string]*routers{}
+	for name, original := range p.proxies.routers {
+		copied := *original
+		copied.access = maps.Clone(original.access)
+		all.routers[name] = &copied
+	}
+	for _, route := range closed {
+		all.routers[route.service].close(route.router, "it is on trial")
+	}
+
+	trial := newConversion()
+	trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
+	trial.separated, trial.proxies = p.separated, &all
+	services := p.source.WithServicesDisabled().Services
+	for _, name := range p.source.ServiceNames() {
+		s := service{conversion: trial, in: services[name], out: api.Fields{}, place: place{trial, "services." + name}}
+		s.in.Deploy = cmp.Or(s.in.Deploy, &types.DeployConfig{})
+		s.isolation()
+		s.networkMode()
+		s.network()
+	}
+	finishSites(trial)
+
+	for _, route := range trial.optional {
+		key := siteKey(p.Namespace, route.host)
+		if _, problems := kinds.Catalog().Normalize(key.Kind, trial.Objects[key]); len(problems) > 0 {
+			return trial.optional, fmt.Errorf("as %s: %s: %s", key, problems[0].Path, problems[0].Message)
+		}
+	}
+	return trial.optional, cmp.Or(trial.errs...)
+}
+
+// yieldOptionalSites leaves out a new site with optional routes if another one has its host or name, or if a peer is too old for
+// it. applied is the project's inventory.
+func (p *Project) yieldOptionalSites(ctx context.Context, c Cluster, applied []string) error {
+	if len(p.optional) == 0 {
+		return nil
+	}
+	sites, err := visible(ctx, c, "Site")
+	if err != nil {
+		return err
+	}
+	machines, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
+	if err != nil {
+		return err
+	}
+
+	for _, route := range p.optional {
+		key := siteKey(p.Namespace, route.host)
+		if sites[key] != nil && slices.Contains(applied, key.Kind+"/"+key.Name) && !guardsAllRoutes(sites[key]) {
+			continue
+		}
+		if reason := cmp.Or(route.rival(key, sites), route.oldPeer(key, p.Objects[key], machines.GetObjects())); reason != "" {
+			delete(p.Objects, key)
+			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels.%s.rule: %s, and apply again", route.service, route.router, reason))
+		}
+	}
+	return nil
+}
+
+// rival describes an existing site with the name or the host of the route's, or returns "".
+func (r optionalRoute) rival(own api.Key, sites map[api.Key]api.Fields) string {
+	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
+		if key == own || slices.Contains(sites[key].Strings("spec.hosts"), r.host) {
+			return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", key, r.host)
+		}
+	}
+	return ""
+}
+
+// oldPeer describes a machine that doesn't know all fields of the route's site, or returns "".
+func (r optionalRoute) oldPeer(key api.Key, site api.Fields, machines []*apiv1.Object) string {
+	level := 0
+	for path := range site {
+		level = max(level, features.Since(kinds.Catalog(), key.Kind, path))
+	}
+
+	for _, m := range machines {
+		if features.Lacks(m.GetStatus(), level) && !m.GetDeleting() {
+			return fmt.Sprintf("the peer of %s is too old to serve %s; upgrade it", m.GetKey().GetName(), r.host)
+		}
+	}
+	return ""
+}
