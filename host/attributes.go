@@ -16,3 +16,7 @@ type ImageVolumes interface {
 	// RemoveImageVolumes removes those of a pod. It is idempotent.
 	RemoveImageVolumes(podID string) error
 }
+
+// RootRecord is the extended attribute of a volume's root with the mode and owner that it was last given. Containers
+// can't see it, and it moves with the volume. A root whose record has any other text keeps its mode and owner.
+const RootRecord = "trusted.starling.root"

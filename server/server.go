@@ -162,6 +162,19 @@ type (
 	connKey    struct{}
 )
 
+// withRequest puts each request into its context, for [abortOf].
+func withRequest(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
+	})
+}
+
+// abortOf returns a function that ends the reading of a call's stream.
+func abortOf(ctx context.Context) func() {
+	r := ctx.Value(requestKey{}).(*http.Request) // every handler of the service has set it
+	return func() { r.Body.Close() }
+}
+
 // callerID returns the machine that made a call, as mutual TLS has shown it.
 func callerID(ctx context.Context) (crdt.MachineID, error) {
 	conn, secure := ctx.Value(connKey{}).(*tls.Conn)
@@ -185,9 +198,7 @@ func (s *Server) Handler() http.Handler {
 	if s.forMachines {
 		gate := connect.WithInterceptors(s.callers.gate(access.Machines))
 		mux.Handle(apiv1connect.NewStarlingHandler(s, gate, connect.WithReadMaxBytes(maxRequest), connect.WithCompressMinBytes(minCompressed)))
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, r)))
-		})
+		return withRequest(mux)
 	}
 	return s.peopleHandler(s.peopleGate(access.Person))
 }
@@ -216,7 +227,8 @@ func (s *Server) peopleHandler(gate access.Gate, options ...connect.HandlerOptio
 
 	mux := http.NewServeMux()
 	options = append(options, connect.WithInterceptors(gate), connect.WithCompressMinBytes(minCompressed))
-	mux.Handle(apiv1connect.NewStarlingHandler(s, options...))
+	path, calls := apiv1connect.NewStarlingHandler(s, options...)
+	mux.Handle(path, withRequest(calls))
 	mux.Handle("GET "+MetricsPath, gate.Guard(http.HandlerFunc(s.metrics), readsAll, forbid))
 	return mux
 }

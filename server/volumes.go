@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"slices"
 
 	"connectrpc.com/connect"
@@ -17,6 +16,7 @@ import (
 	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
+	"starling.dev/starling/volumes"
 	"starling.dev/starling/volumes/record"
 )
 
@@ -57,8 +57,13 @@ func (s *Server) SendVolume(ctx context.Context, stream *connect.BidiStream[apiv
 	if err != nil {
 		return wire.Error(err)
 	}
-	r := ctx.Value(requestKey{}).(*http.Request) // the handler for members, which alone admits this call, has set it
-	return wire.Error(s.cfg.Volumes.Serve(ctx, id, stream, func() { r.Body.Close() }))
+	return wire.Error(s.cfg.Volumes.Serve(ctx, id, stream, abortOf(ctx)))
+}
+
+// ImportVolume makes an unused volume of this machine equal to a directory of the caller.
+func (s *Server) ImportVolume(ctx context.Context, stream *connect.BidiStream[apiv1.Chunk, apiv1.Chunk]) error {
+	audited := func(i volumes.Import) error { return s.trail.Before(ctx, audit.Of("volume import", i.Volume, i.Path)) }
+	return wire.Error(s.cfg.Volumes.ServeImport(ctx, stream, abortOf(ctx), audited))
 }
 
 // Backups lists the backups of a volume, and verifies or fetches them on request.

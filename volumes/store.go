@@ -246,6 +246,7 @@ func (s *Store) Use(ctx context.Context, podID string, key api.Key, version stri
 			return err
 		}
 		dir = n.disk(d).data()
+		delete(n.targets, dir) // the pod may change files that an import has copied
 		return s.open(ctx, n, d)
 	})
 	return dir, err

@@ -60,16 +60,25 @@ func (w watched) Receive() (*apiv1.Chunk, error) {
 
 // call announces a round, lets send transfer the data, and waits until the receiver has stored it.
 func (s *Store) call(ctx context.Context, r round, patience time.Duration, send func(io.Reader, io.Writer) error) error {
+	dial := func(ctx context.Context) (*Call, error) { return s.Dial(ctx, r.To) }
+	return transmit(ctx, dial, r, patience, send)
+}
+
+// dialer opens a call of SendVolume or ImportVolume.
+type dialer = func(context.Context) (*Call, error)
+
+// transmit is [Store.call] for any announcement.
+func transmit(ctx context.Context, dial dialer, announcement any, patience time.Duration, send func(io.Reader, io.Writer) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watchdog := time.AfterFunc(patience, func() { cancel(errStalled) })
 	defer watchdog.Stop()
-	stream, err := s.Dial(ctx, r.To)
+	stream, err := dial(ctx)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = stream.CloseRequest() })() // the client notices the end only then
-	header, _ := json.Marshal(r)                                         // it is plain data
+	header, _ := json.Marshal(announcement)                              // it is plain data
 	_ = stream.Send(&apiv1.Chunk{Data: header})                          // Receive has the reason
 	if _, err = stream.Receive(); err == nil {
 		in, out := bytesOf(watched{stream, func() { watchdog.Reset(patience) }})

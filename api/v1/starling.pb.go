@@ -11299,7 +11299,7 @@ const file_starling_proto_rawDesc = "" +
 	"\x0fEDIT_KIND_APPLY\x10\x01\x12\x13\n" +
 	"\x0fEDIT_KIND_PATCH\x10\x02\x12\x14\n" +
 	"\x10EDIT_KIND_DELETE\x10\x03\x12\x14\n" +
-	"\x10EDIT_KIND_SWITCH\x10\x042\xbc\x1e\n" +
+	"\x10EDIT_KIND_SWITCH\x10\x042\xf8\x1e\n" +
 	"\bStarling\x12>\n" +
 	"\x05Apply\x12\x19.starling.v1.ApplyRequest\x1a\x1a.starling.v1.ApplyResponse\x12<\n" +
 	"\x04Plan\x12\x19.starling.v1.ApplyRequest\x1a\x19.starling.v1.PlanResponse\x12G\n" +
@@ -11355,7 +11355,8 @@ const file_starling_proto_rawDesc = "" +
 	"\fExportSecret\x12 .starling.v1.ExportSecretRequest\x1a!.starling.v1.ExportSecretResponse\x12D\n" +
 	"\aVolumes\x12\x1b.starling.v1.VolumesRequest\x1a\x1c.starling.v1.VolumesResponse\x128\n" +
 	"\n" +
-	"SendVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
+	"SendVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12:\n" +
+	"\fImportVolume\x12\x12.starling.v1.Chunk\x1a\x12.starling.v1.Chunk(\x010\x01\x12D\n" +
 	"\aBackups\x12\x1b.starling.v1.BackupsRequest\x1a\x1c.starling.v1.BackupsResponse\x12H\n" +
 	"\vDiscardData\x12\x17.starling.v1.VolumeData\x1a .starling.v1.DiscardDataResponse\x12M\n" +
 	"\fTakeSnapshot\x12 .starling.v1.TakeSnapshotRequest\x1a\x1b.starling.v1.VolumeSnapshot\x12>\n" +
@@ -11739,68 +11740,70 @@ var file_starling_proto_depIdxs = []int32{
 	119, // 199: starling.v1.Starling.ExportSecret:input_type -> starling.v1.ExportSecretRequest
 	121, // 200: starling.v1.Starling.Volumes:input_type -> starling.v1.VolumesRequest
 	75,  // 201: starling.v1.Starling.SendVolume:input_type -> starling.v1.Chunk
-	127, // 202: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
-	123, // 203: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
-	124, // 204: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
-	98,  // 205: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
-	7,   // 206: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
-	11,  // 207: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
-	17,  // 208: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
-	7,   // 209: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
-	22,  // 210: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
-	26,  // 211: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
-	30,  // 212: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
-	35,  // 213: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
-	45,  // 214: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
-	47,  // 215: starling.v1.Starling.Events:output_type -> starling.v1.Event
-	28,  // 216: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
-	50,  // 217: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
-	56,  // 218: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
-	62,  // 219: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
-	60,  // 220: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
-	63,  // 221: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
-	66,  // 222: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
-	68,  // 223: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
-	70,  // 224: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
-	72,  // 225: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
-	74,  // 226: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
-	133, // 227: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
-	133, // 228: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
-	136, // 229: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
-	138, // 230: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
-	81,  // 231: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
-	81,  // 232: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
-	77,  // 233: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
-	81,  // 234: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
-	85,  // 235: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
-	87,  // 236: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
-	91,  // 237: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
-	38,  // 238: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
-	41,  // 239: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
-	97,  // 240: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
-	96,  // 241: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
-	140, // 242: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
-	142, // 243: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
-	15,  // 244: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
-	109, // 245: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
-	107, // 246: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
-	102, // 247: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
-	105, // 248: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
-	110, // 249: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
-	75,  // 250: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
-	112, // 251: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
-	75,  // 252: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
-	116, // 253: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
-	118, // 254: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
-	120, // 255: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
-	122, // 256: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
-	75,  // 257: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
-	128, // 258: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
-	126, // 259: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
-	125, // 260: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
-	99,  // 261: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
-	206, // [206:262] is the sub-list for method output_type
-	150, // [150:206] is the sub-list for method input_type
+	75,  // 202: starling.v1.Starling.ImportVolume:input_type -> starling.v1.Chunk
+	127, // 203: starling.v1.Starling.Backups:input_type -> starling.v1.BackupsRequest
+	123, // 204: starling.v1.Starling.DiscardData:input_type -> starling.v1.VolumeData
+	124, // 205: starling.v1.Starling.TakeSnapshot:input_type -> starling.v1.TakeSnapshotRequest
+	98,  // 206: starling.v1.Starling.Debug:input_type -> starling.v1.DebugRequest
+	7,   // 207: starling.v1.Starling.Apply:output_type -> starling.v1.ApplyResponse
+	11,  // 208: starling.v1.Starling.Plan:output_type -> starling.v1.PlanResponse
+	17,  // 209: starling.v1.Starling.PlanLoss:output_type -> starling.v1.PlanLossResponse
+	7,   // 210: starling.v1.Starling.Rollback:output_type -> starling.v1.ApplyResponse
+	22,  // 211: starling.v1.Starling.RollbackWithData:output_type -> starling.v1.RollbackWithDataResponse
+	26,  // 212: starling.v1.Starling.Get:output_type -> starling.v1.GetResponse
+	30,  // 213: starling.v1.Starling.Status:output_type -> starling.v1.StatusResponse
+	35,  // 214: starling.v1.Starling.Why:output_type -> starling.v1.WhyResponse
+	45,  // 215: starling.v1.Starling.History:output_type -> starling.v1.HistoryResponse
+	47,  // 216: starling.v1.Starling.Events:output_type -> starling.v1.Event
+	28,  // 217: starling.v1.Starling.Watch:output_type -> starling.v1.ObjectState
+	50,  // 218: starling.v1.Starling.Overview:output_type -> starling.v1.OverviewResponse
+	56,  // 219: starling.v1.Starling.Logs:output_type -> starling.v1.LogLine
+	62,  // 220: starling.v1.Starling.Exec:output_type -> starling.v1.ExecOutput
+	60,  // 221: starling.v1.Starling.Copy:output_type -> starling.v1.CopyData
+	63,  // 222: starling.v1.Starling.Forward:output_type -> starling.v1.ForwardData
+	66,  // 223: starling.v1.Starling.Machines:output_type -> starling.v1.MachinesResponse
+	68,  // 224: starling.v1.Starling.Invite:output_type -> starling.v1.InviteResponse
+	70,  // 225: starling.v1.Starling.RemoveMachine:output_type -> starling.v1.RemoveMachineResponse
+	72,  // 226: starling.v1.Starling.DemoteMachine:output_type -> starling.v1.DemoteMachineResponse
+	74,  // 227: starling.v1.Starling.ResetQuorum:output_type -> starling.v1.ResetQuorumResponse
+	133, // 228: starling.v1.Starling.EnableUsers:output_type -> starling.v1.ChangeUserResponse
+	133, // 229: starling.v1.Starling.ChangeUser:output_type -> starling.v1.ChangeUserResponse
+	136, // 230: starling.v1.Starling.Users:output_type -> starling.v1.UsersResponse
+	138, // 231: starling.v1.Starling.Can:output_type -> starling.v1.CanResponse
+	81,  // 232: starling.v1.Starling.LoadImage:output_type -> starling.v1.ImagesResponse
+	81,  // 233: starling.v1.Starling.Images:output_type -> starling.v1.ImagesResponse
+	77,  // 234: starling.v1.Starling.ExportImage:output_type -> starling.v1.ImageChunk
+	81,  // 235: starling.v1.Starling.RemoveImages:output_type -> starling.v1.ImagesResponse
+	85,  // 236: starling.v1.Starling.Top:output_type -> starling.v1.TopResponse
+	87,  // 237: starling.v1.Starling.Series:output_type -> starling.v1.SeriesResponse
+	91,  // 238: starling.v1.Starling.Measure:output_type -> starling.v1.Measurements
+	38,  // 239: starling.v1.Starling.Tunnels:output_type -> starling.v1.TunnelsResponse
+	41,  // 240: starling.v1.Starling.RoundTrips:output_type -> starling.v1.RoundTripsResponse
+	97,  // 241: starling.v1.Starling.Doctor:output_type -> starling.v1.DoctorResponse
+	96,  // 242: starling.v1.Starling.Observe:output_type -> starling.v1.Observations
+	140, // 243: starling.v1.Starling.AwaitRequests:output_type -> starling.v1.AwaitRequestsResponse
+	142, // 244: starling.v1.Starling.WakePod:output_type -> starling.v1.WakePodResponse
+	15,  // 245: starling.v1.Starling.Analyze:output_type -> starling.v1.AnalyzeResponse
+	109, // 246: starling.v1.Starling.Verify:output_type -> starling.v1.VerifyResponse
+	107, // 247: starling.v1.Starling.Explain:output_type -> starling.v1.ExplainResponse
+	102, // 248: starling.v1.Starling.Attach:output_type -> starling.v1.StepCall
+	105, // 249: starling.v1.Starling.Finish:output_type -> starling.v1.FinishResponse
+	110, // 250: starling.v1.Starling.LoadRelease:output_type -> starling.v1.Release
+	75,  // 251: starling.v1.Starling.ExportRelease:output_type -> starling.v1.Chunk
+	112, // 252: starling.v1.Starling.Health:output_type -> starling.v1.HealthResponse
+	75,  // 253: starling.v1.Starling.Backup:output_type -> starling.v1.Chunk
+	116, // 254: starling.v1.Starling.Reveal:output_type -> starling.v1.RevealResponse
+	118, // 255: starling.v1.Starling.CheckSecret:output_type -> starling.v1.CheckSecretResponse
+	120, // 256: starling.v1.Starling.ExportSecret:output_type -> starling.v1.ExportSecretResponse
+	122, // 257: starling.v1.Starling.Volumes:output_type -> starling.v1.VolumesResponse
+	75,  // 258: starling.v1.Starling.SendVolume:output_type -> starling.v1.Chunk
+	75,  // 259: starling.v1.Starling.ImportVolume:output_type -> starling.v1.Chunk
+	128, // 260: starling.v1.Starling.Backups:output_type -> starling.v1.BackupsResponse
+	126, // 261: starling.v1.Starling.DiscardData:output_type -> starling.v1.DiscardDataResponse
+	125, // 262: starling.v1.Starling.TakeSnapshot:output_type -> starling.v1.VolumeSnapshot
+	99,  // 263: starling.v1.Starling.Debug:output_type -> starling.v1.DebugResponse
+	207, // [207:264] is the sub-list for method output_type
+	150, // [150:207] is the sub-list for method input_type
 	150, // [150:150] is the sub-list for extension type_name
 	150, // [150:150] is the sub-list for extension extendee
 	0,   // [0:150] is the sub-list for field type_name

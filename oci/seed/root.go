@@ -13,10 +13,6 @@ import (
 	"starling.dev/starling/host"
 )
 
-// rootRecord is the extended attribute of a volume's root with the mode and owner that it was last given. Containers
-// can't see it, and it moves with the volume.
-const rootRecord = "trusted.starling.root"
-
 // ownRoot gives the root of a volume its mode and owner, once: a container may change them. A volume that got its data
 // without them stays as it is. Exact attributes replace earlier ones until a container has changed them, or has written
 // to the volume: it would lose its access.
@@ -30,7 +26,7 @@ func (v volume) ownRoot(m host.Mount) error {
 	have, wanted := fmt.Sprint(info.Mode(), stat.Uid, stat.Gid), fmt.Sprint(a.Mode, a.UID, a.GID)
 
 	recorded := make([]byte, 64)
-	n, err := unix.Fgetxattr(int(v.dir.Fd()), rootRecord, recorded)
+	n, err := unix.Fgetxattr(int(v.dir.Fd()), host.RootRecord, recorded)
 	if err == nil && (!m.Exact || string(recorded[:n]) != have || have == wanted || !v.holdsOnlyCopies(m.Files)) {
 		return nil
 	}
@@ -41,7 +37,7 @@ func (v volume) ownRoot(m host.Mount) error {
 	if err := cmp.Or(v.dir.Chown(a.UID, a.GID), v.dir.Chmod(a.Mode)); err != nil {
 		return fmt.Errorf("set the mode and owner: %w", err)
 	}
-	_ = unix.Fsetxattr(int(v.dir.Fd()), rootRecord, []byte(wanted), 0) // without it, they are set while the volume is empty
+	_ = unix.Fsetxattr(int(v.dir.Fd()), host.RootRecord, []byte(wanted), 0) // without it, they are set while the volume is empty
 	return nil
 }
 

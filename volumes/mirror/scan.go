@@ -111,6 +111,16 @@ func (f File) text() int {
 // Scan lists a directory tree, parents first. The tree may change meanwhile.
 func Scan(dir string) ([]File, error) { return scan(dir, maxFiles()) }
 
+// ScanFile lists a directory as if one of its files were the only one.
+func ScanFile(dir, name string) ([]File, error) {
+	root, _, err := describe(dir, ".")
+	if err != nil {
+		return nil, err
+	}
+	file, _, err := describe(path.Join(dir, name), name)
+	return []File{root, file}, err
+}
+
 // maxFiles returns the length of the longest list that this machine can afford.
 func maxFiles() int {
 	var info unix.Sysinfo_t

@@ -55,6 +55,8 @@ type Data struct {
 	// Tag identifies a snapshot, and Bytes is the size of its files. Other data has neither.
 	Tag   string `json:",omitempty"`
 	Bytes int64  `json:",omitempty"`
+	// Origin identifies the import that has filled a home, and may fill it again.
+	Origin string `json:",omitempty"`
 }
 
 // Add adds empty data.

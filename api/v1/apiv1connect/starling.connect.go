@@ -142,6 +142,8 @@ const (
 	StarlingVolumesProcedure = "/starling.v1.Starling/Volumes"
 	// StarlingSendVolumeProcedure is the fully-qualified name of the Starling's SendVolume RPC.
 	StarlingSendVolumeProcedure = "/starling.v1.Starling/SendVolume"
+	// StarlingImportVolumeProcedure is the fully-qualified name of the Starling's ImportVolume RPC.
+	StarlingImportVolumeProcedure = "/starling.v1.Starling/ImportVolume"
 	// StarlingBackupsProcedure is the fully-qualified name of the Starling's Backups RPC.
 	StarlingBackupsProcedure = "/starling.v1.Starling/Backups"
 	// StarlingDiscardDataProcedure is the fully-qualified name of the Starling's DiscardData RPC.
@@ -254,6 +256,8 @@ type StarlingClient interface {
 	Volumes(context.Context, *v1.VolumesRequest) (*v1.VolumesResponse, error)
 	// SendVolume carries the changes of a volume from its home to another member.
 	SendVolume(context.Context) (*connect.BidiStreamForClientSimple[v1.Chunk, v1.Chunk], error)
+	// ImportVolume makes an unused volume of this machine equal to a directory of the caller.
+	ImportVolume(context.Context) (*connect.BidiStreamForClientSimple[v1.Chunk, v1.Chunk], error)
 	// Backups lists the backups of a volume, and verifies or fetches them on request.
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
@@ -587,6 +591,12 @@ func NewStarlingClient(httpClient connect.HTTPClient, baseURL string, opts ...co
 			connect.WithSchema(starlingMethods.ByName("SendVolume")),
 			connect.WithClientOptions(opts...),
 		),
+		importVolume: connect.NewClient[v1.Chunk, v1.Chunk](
+			httpClient,
+			baseURL+StarlingImportVolumeProcedure,
+			connect.WithSchema(starlingMethods.ByName("ImportVolume")),
+			connect.WithClientOptions(opts...),
+		),
 		backups: connect.NewClient[v1.BackupsRequest, v1.BackupsResponse](
 			httpClient,
 			baseURL+StarlingBackupsProcedure,
@@ -668,6 +678,7 @@ type starlingClient struct {
 	exportSecret     *connect.Client[v1.ExportSecretRequest, v1.ExportSecretResponse]
 	volumes          *connect.Client[v1.VolumesRequest, v1.VolumesResponse]
 	sendVolume       *connect.Client[v1.Chunk, v1.Chunk]
+	importVolume     *connect.Client[v1.Chunk, v1.Chunk]
 	backups          *connect.Client[v1.BackupsRequest, v1.BackupsResponse]
 	discardData      *connect.Client[v1.VolumeData, v1.DiscardDataResponse]
 	takeSnapshot     *connect.Client[v1.TakeSnapshotRequest, v1.VolumeSnapshot]
@@ -1086,6 +1097,11 @@ func (c *starlingClient) SendVolume(ctx context.Context) (*connect.BidiStreamFor
 	return c.sendVolume.CallBidiStreamSimple(ctx)
 }
 
+// ImportVolume calls starling.v1.Starling.ImportVolume.
+func (c *starlingClient) ImportVolume(ctx context.Context) (*connect.BidiStreamForClientSimple[v1.Chunk, v1.Chunk], error) {
+	return c.importVolume.CallBidiStreamSimple(ctx)
+}
+
 // Backups calls starling.v1.Starling.Backups.
 func (c *starlingClient) Backups(ctx context.Context, req *v1.BackupsRequest) (*v1.BackupsResponse, error) {
 	response, err := c.backups.CallUnary(ctx, connect.NewRequest(req))
@@ -1224,6 +1240,8 @@ type StarlingHandler interface {
 	Volumes(context.Context, *v1.VolumesRequest) (*v1.VolumesResponse, error)
 	// SendVolume carries the changes of a volume from its home to another member.
 	SendVolume(context.Context, *connect.BidiStream[v1.Chunk, v1.Chunk]) error
+	// ImportVolume makes an unused volume of this machine equal to a directory of the caller.
+	ImportVolume(context.Context, *connect.BidiStream[v1.Chunk, v1.Chunk]) error
 	// Backups lists the backups of a volume, and verifies or fetches them on request.
 	Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error)
 	// DiscardData deletes data that was set aside.
@@ -1553,6 +1571,12 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 		connect.WithSchema(starlingMethods.ByName("SendVolume")),
 		connect.WithHandlerOptions(opts...),
 	)
+	starlingImportVolumeHandler := connect.NewBidiStreamHandler(
+		StarlingImportVolumeProcedure,
+		svc.ImportVolume,
+		connect.WithSchema(starlingMethods.ByName("ImportVolume")),
+		connect.WithHandlerOptions(opts...),
+	)
 	starlingBackupsHandler := connect.NewUnaryHandlerSimple(
 		StarlingBackupsProcedure,
 		svc.Backups,
@@ -1683,6 +1707,8 @@ func NewStarlingHandler(svc StarlingHandler, opts ...connect.HandlerOption) (str
 			starlingVolumesHandler.ServeHTTP(w, r)
 		case StarlingSendVolumeProcedure:
 			starlingSendVolumeHandler.ServeHTTP(w, r)
+		case StarlingImportVolumeProcedure:
+			starlingImportVolumeHandler.ServeHTTP(w, r)
 		case StarlingBackupsProcedure:
 			starlingBackupsHandler.ServeHTTP(w, r)
 		case StarlingDiscardDataProcedure:
@@ -1906,6 +1932,10 @@ func (UnimplementedStarlingHandler) Volumes(context.Context, *v1.VolumesRequest)
 
 func (UnimplementedStarlingHandler) SendVolume(context.Context, *connect.BidiStream[v1.Chunk, v1.Chunk]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.SendVolume is not implemented"))
+}
+
+func (UnimplementedStarlingHandler) ImportVolume(context.Context, *connect.BidiStream[v1.Chunk, v1.Chunk]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.v1.Starling.ImportVolume is not implemented"))
 }
 
 func (UnimplementedStarlingHandler) Backups(context.Context, *v1.BackupsRequest) (*v1.BackupsResponse, error) {
