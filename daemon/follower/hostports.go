@@ -39,6 +39,8 @@ type hostPorts struct {
 	// onlyIPv6 lists the pods of led that need an IPv4 address from the NAT64.
 	onlyIPv6 []netip.Addr
 	stale    bool // a pod changed after wanted and led were computed
+	// closed holds the configs that keep the ports of their namespaces closed. The pods keep their reservations.
+	closed map[api.Key]bool
 	// entrances is the desired content of the kernel's table.
 	entrances netstack.Entrances
 	looked    time.Time         // when this machine's programs were last checked
@@ -69,7 +71,9 @@ func (f *Follower) settleHostPorts() {
 		for _, p := range pod.HostPorts(o.Fields) {
 			h.wanted = append(h.wanted, p.Host)
 		}
-		f.leadTo(o)
+		if h.isOpen(o.Key) {
+			f.leadTo(o)
+		}
 	}
 	slices.Sort(h.wanted)
 	h.wanted = slices.Compact(h.wanted)
@@ -181,7 +185,7 @@ func (f *Follower) published() (list []netstack.HostPort) {
 func (f *Follower) publishers() (list []service.Pod) {
 	for k, o := range f.host.pods {
 		p, _ := f.directory.Pod(k)
-		if o.Fields.Bool("spec.network.publish") && p.Home != f.cfg.Self && f.directory.Rank(p) != service.Unfit {
+		if o.Fields.Bool("spec.network.publish") && f.host.isOpen(k) && p.Home != f.cfg.Self && f.directory.Rank(p) != service.Unfit {
 			list = append(list, p)
 		}
 	}

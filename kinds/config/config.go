@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -16,7 +17,7 @@ func Kind() lifecycle.Kind {
 	return lifecycle.Kind{
 		Table:     table,
 		Targets:   []lifecycle.Target{{Name: api.TargetReady, Goal: true, Doc: "The values and files can be read."}},
-		Explainer: lifecycle.Explainer{Findings: findings},
+		Explainer: lifecycle.Explainer{Codes: []finding.Doc{unfinishedDoc}, Findings: findings, Affects: closedByTakeover},
 	}
 }
 

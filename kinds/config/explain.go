@@ -9,8 +9,12 @@ import (
 	"starling.dev/starling/lifecycle"
 )
 
-// findings reports the manager whose release keeps all machines from shipping their logs.
 func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
+	return append(shippingHeld(s, of), unfinishedTakeover(of.Object)...)
+}
+
+// shippingHeld reports the manager whose release keeps all machines from shipping their logs.
+func shippingHeld(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	if o := of.Object; o.Deleted || o.Key != Key(api.DefaultNamespace, "log-shipping") {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/linux"
 	"starling.dev/starling/netstack/relay"
@@ -89,7 +90,7 @@ func (r *Relays) Run(ctx context.Context) error {
 // look opens and closes ports. It returns the time until the next look.
 func (r *Relays) look(ctx context.Context) (next time.Duration, err error) {
 	var here []*lifecycle.Object
-	if err := r.cfg.Core.Query(ctx, func(c *peer.Core) { here = slices.Clone(c.Here()) }); err != nil {
+	if err := r.cfg.Core.Query(ctx, func(c *peer.Core) { here = openPods(c) }); err != nil {
 		return requery, err
 	}
 	here = slices.DeleteFunc(here, func(o *lifecycle.Object) bool { return !o.Results["network"].Outputs.Has("status.network.namespace") })
@@ -107,6 +108,15 @@ func (r *Relays) look(ctx context.Context) (next time.Duration, err error) {
 	}
 	r.set(ctx, append(r.loopbackLinks(claims, listeners), r.hostLinks(sharing, listeners)...))
 	return lookEvery, nil
+}
+
+// openPods returns the pods of this machine, except those whose ports a takeover from Docker keeps closed.
+func openPods(c *peer.Core) []*lifecycle.Object {
+	cluster := c.Cluster(nil)
+	return slices.DeleteFunc(slices.Clone(c.Here()), func(o *lifecycle.Object) bool {
+		record, exists := cluster.Object(config.Key(o.Key.Namespace, config.Takeover))
+		return exists && config.ClosesPorts(record)
+	})
 }
 
 // set opens these links, and closes all others.

@@ -68,7 +68,7 @@ func daemonPartRules() []Rule {
 		{Of: "daemon/internal/settings", Own: []string{"api", "peer"}},
 		{Of: "daemon/internal/shutdown", Own: []string{"host", "kinds/pod", "lifecycle", "oci", "peer", "peer/engine"}},
 		{Of: "daemon/internal/portrelay", Libraries: system, Own: []string{
-			"api", "api/v1", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/pod", "lifecycle", "netstack",
+			"api", "api/v1", "internal/diagnose/finding", "internal/diagnose/observe", "kinds/config", "kinds/pod", "lifecycle", "netstack",
 			"netstack/linux", "netstack/relay", "netstack/service", "peer",
 		}},
 		{Of: "daemon/internal/sleep", Libraries: system, Own: []string{
