@@ -27,6 +27,7 @@ func (s *service) mounts() {
 	for _, from := range take(&in.VolumesFrom) {
 		s.inherit(from)
 	}
+	s.addAdoptedVolumes()
 	for _, v := range take(&in.Volumes) {
 		switch v.Type {
 		case types.VolumeTypeVolume:
@@ -167,6 +168,9 @@ func (s *service) mountPath(v types.ServiceVolumeConfig) {
 	at := s.mount(v.Target, v.ReadOnly)
 	if onMachine {
 		s.mountMachine(at, source, v.ReadOnly)
+		return
+	}
+	if s.mountAdopted(at, name) {
 		return
 	}
 	found, err := s.read(source)

@@ -36,6 +36,9 @@ type Options struct {
 	Ask func(name string) (string, error)
 	// Build builds an image and gives it to the cluster. It returns the reference for specs. If it is nil, images have to exist.
 	Build func(context.Context, Build) (string, error)
+	// Adoption returns the parts of a project that came from Docker, or nil. It gets the project's name in Docker, and its
+	// namespace. Optional.
+	Adoption func(ctx context.Context, name, namespace string) (*Adoption, error)
 }
 
 // Project is the meaning of Compose files.
@@ -45,8 +48,11 @@ type Project struct {
 	// Omitted lists the settings that have no effect, each with its place and the reason. Notes lists other things that
 	// a person should know. Both are sorted.
 	Omitted, Notes []string
+	// Services describes the selected services, by name.
+	Services map[string]Service
 
-	unbuilt []string // images with a build that did not run
+	adoption Adoption
+	unbuilt  []string // images with a build that did not run
 	// dormant lists the objects of services that are in the files but not selected, and spared those of Options.Without.
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
@@ -109,6 +115,9 @@ func Read(ctx context.Context, o Options) (*Project, error) {
 	p.vars.secrets, p.vars.fallback.secrets = map[string]string{}, map[string]string{}
 	err := p.load(ctx, o)
 	if err == nil {
+		if err := p.adopt(ctx, o); err != nil {
+			return nil, err // it is no fault of the files
+		}
 		err = p.convert(o.Without)
 	}
 	if _, ok := errors.AsType[*locatedError](err); ok {
@@ -165,7 +174,7 @@ func (p *conversion) objectsOf(names []string) (keys []api.Key) {
 	for _, name := range names {
 		trial := newConversion()
 		trial.Namespace, trial.source, trial.vars, trial.awaiting = p.Namespace, p.source, p.vars, p.awaiting
-		trial.separated, trial.proxies = p.separated, p.proxies
+		trial.separated, trial.proxies, trial.adoption = p.separated, p.proxies, p.adoption
 		s := service{conversion: trial, in: copied.DisabledServices[name], place: place{trial, "services." + name}}
 		s.convert()
 		keys = append(append(keys, trial.Keys()...), p.key("Job", name), p.key("Deployment", name)) // its kind may have changed
@@ -193,6 +202,8 @@ func (p *conversion) convert(without []string) error {
 	}
 	finishSites(p)
 	p.joinGuests()
+	p.describeServices()
+	p.tieAdopted()
 	for name, value := range p.vars.secrets { // so that an apply without the .env file generates no other value
 		p.store(name, value)
 	}

@@ -86,11 +86,27 @@ func (s Session) Build(ctx context.Context, b compose.Build) (string, error) {
 	return ref, err
 }
 
+// Import pushes the image of this computer's Docker that has an ID. It returns a name with the image's digest. The
+// name's tag keeps its meaning, since other projects may use it.
+func (s Session) Import(ctx context.Context, id, name string) (string, error) {
+	name, _, _ = strings.Cut(name, "@")
+	save := func(_, archive string) error { return s.save(ctx, compose.Build{Image: name}, id, archive) }
+	ref, _, err := s.send(ctx, name, byDigest, save)
+	return ref, err
+}
+
 func (s Session) build(ctx context.Context, b compose.Build) (ref string, config *v1.ConfigFile, err error) {
-	named, err := reference.ParseDockerRef(b.Image)
+	return s.send(ctx, b.Image, byTag, func(tag, archive string) error { return s.run(ctx, b, tag, archive) })
+}
+
+// send pushes the image that produce writes to an archive.
+func (s Session) send(ctx context.Context, name string, how naming, produce func(tag, archive string) error) (
+	ref string, config *v1.ConfigFile, err error,
+) {
+	named, err := reference.ParseDockerRef(name)
 	tag, ok := named.(reference.NamedTagged)
 	if err != nil || !ok {
-		return "", nil, fmt.Errorf("an image can't be built as %q; write NAME:TAG", b.Image)
+		return "", nil, fmt.Errorf("an image can't be built as %q; write NAME:TAG", name)
 	}
 	parent := os.TempDir()
 	if runtime.GOOS == "linux" {
@@ -102,7 +118,7 @@ func (s Session) build(ctx context.Context, b compose.Build) (ref string, config
 	}
 	defer os.RemoveAll(dir)
 	archive := filepath.Join(dir, "image.tar")
-	if err := s.run(ctx, b, tag.String(), archive); err != nil {
+	if err := produce(tag.String(), archive); err != nil {
 		return "", nil, err
 	}
 	image, err := tarball.ImageFromPath(archive, nil)
@@ -110,13 +126,13 @@ func (s Session) build(ctx context.Context, b compose.Build) (ref string, config
 		config, err = image.ConfigFile()
 	}
 	if err != nil {
-		return "", nil, fmt.Errorf("read the image %s: %w", b.Image, err)
+		return "", nil, fmt.Errorf("read the image %s: %w", name, err)
 	}
-	digest, err := s.push(ctx, tag, image, config.RootFS.DiffIDs)
+	digest, err := s.push(ctx, tag, how, image, config.RootFS.DiffIDs)
 	if err != nil {
-		return "", nil, fmt.Errorf("send %s: %w", b.Image, err)
+		return "", nil, fmt.Errorf("send %s: %w", name, err)
 	}
-	return b.Image + "@" + digest.String(), config, nil
+	return name + "@" + digest.String(), config, nil
 }
 
 // run builds an image, and saves it as an archive.

@@ -37,6 +37,7 @@ type watcher struct {
 	said      map[string]string // the last line about each pod and transfer
 	reached   map[string]bool   // earlier states and lines, which are no news
 	progress  time.Time
+	check     PodCheck // optional
 }
 
 // watch notes the state before a rollout.
@@ -103,7 +104,15 @@ func (w *watcher) follow(ctx context.Context) (failed string, err error) {
 			if failed := w.judge(ctx, late, pods); failed != "" {
 				return failed, ctx.Err()
 			}
-		} else if heard.Sub(unsteady) > steady {
+			continue
+		}
+
+		switch proven, lacking := w.check.all(pods); {
+		case lacking != nil && time.Since(w.progress) > w.Timeout:
+			return lacking.Error(), ctx.Err()
+		case lacking != nil:
+			w.report("check", lacking.Error(), lacking.Error())
+		case proven || heard.Sub(unsteady) > steady:
 			return "", nil
 		}
 	}

@@ -1,0 +1,215 @@
+package compose
+
+import (
+	"context"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/pod"
+	"starling.dev/starling/kinds/secret"
+	"starling.dev/starling/sched"
+)
+
+// Adoption lists the parts of a project that were taken over from Docker, and that its files don't show. Every later reading of
+// the files needs it, or services would be parted from their data. It is stored as JSON.
+type Adoption struct {
+	// Machine ran the project. Services that use its paths, its devices or its network stay there.
+	Machine string `json:"machine"`
+	// Paths holds the relative mounts whose content is in volumes. The originals are outdated, and are never read. The value for a
+	// file is its name in the volume, and for a directory "". If the map is nil, [Read] chooses the mounts.
+	Paths map[string]string `json:"paths"`
+	// Volumes lists the targets of each service's anonymous volumes.
+	Volumes map[string][]string `json:"volumes,omitempty"`
+	// Images holds the images that the services ran.
+	Images map[string]AdoptedImage `json:"images,omitempty"`
+}
+
+// AdoptedImage is an image from Docker. A service keeps it until its file names another, or asks for a newer one.
+type AdoptedImage struct {
+	// Written is the image in the files, and Imported the reference that has its digest.
+	Written  string `json:"written"`
+	Imported string `json:"imported"`
+}
+
+// Service says where a service runs.
+type Service struct {
+	Workload api.Key
+	// Container is the path of its container's fields.
+	Container string
+	// DependsOn names the services that start before it.
+	DependsOn []string
+	// Environment holds its variables, with secrets in clear text. One that is passed on, but is not set, is nil.
+	Environment map[string]*string
+}
+
+func (p *conversion) describeServices() {
+	p.Services = map[string]Service{}
+	for name, s := range p.source.Services {
+		container := strings.TrimSuffix(app, ".")
+		if p.guests[name] != nil {
+			container = api.Child("spec.containers", guestContainer(name))
+		}
+		p.Services[name] = Service{p.workload(s), container, slices.Sorted(maps.Keys(s.DependsOn)), s.Environment}
+	}
+}
+
+// adopt asks for the project's adoption, and completes a new one.
+func (p *conversion) adopt(ctx context.Context, o Options) error {
+	if o.Adoption == nil {
+		return nil
+	}
+	a, err := o.Adoption(ctx, p.source.Name, nameOf(p.source.Name))
+	if a == nil || err != nil {
+		return err
+	}
+	if a.Paths == nil {
+		a.Paths = p.pathsWithData(p.source.WithServicesDisabled(o.Without...).Services)
+	}
+
+	p.adoption = *a
+	return nil
+}
+
+// relativeMounts returns the paths of the project that services mount, and whether one of them may write there.
+func (p *conversion) relativeMounts(services types.Services) map[string]bool {
+	writable := map[string]bool{}
+	for _, s := range services {
+		for _, v := range s.Volumes {
+			if v.Type == types.VolumeTypeBind && !p.onMachine(v) {
+				name := relativeTo(p.source.WorkingDir, slashed(v.Source))
+				writable[name] = writable[name] || !v.ReadOnly
+			}
+		}
+	}
+	return writable
+}
+
+// pathsWithData returns the outermost of the writable directories, and of the paths that no config can hold. A directory gets no
+// files from a config, since these would bring back the ones that a service deletes.
+func (p *conversion) pathsWithData(services types.Services) map[string]string {
+	paths := map[string]string{}
+	for name, writable := range p.relativeMounts(services) {
+		source, _ := filepath.EvalSymlinks(filepath.Join(p.source.WorkingDir, name)) // Stat fails for ""
+		info, err := os.Stat(source)
+		if err != nil {
+			continue // the mount gets its usual note
+		}
+
+		switch {
+		case info.IsDir() && (writable || !fitsConfig(source)):
+			paths[name] = ""
+		case info.Mode().IsRegular() && !fitsConfig(source):
+			paths[name] = info.Name()
+		}
+	}
+
+	for outer := range paths {
+		maps.DeleteFunc(paths, func(name, _ string) bool {
+			rest, inside := below(outer, name)
+			return inside && rest != ""
+		})
+	}
+	return paths
+}
+
+// fitsConfig reports whether the cluster can store a file or directory.
+func fitsConfig(source string) bool {
+	f, err := readFiles(source)
+	return err == nil && len(config.Pack(f.content, f.executable)) <= secret.MaxValue
+}
+
+// below returns the part of a relative path within a directory. That is "" for the directory itself.
+func below(dir, name string) (rest string, inside bool) {
+	if dir == name {
+		return "", true
+	}
+	if dir == "." {
+		return name, fs.ValidPath(name)
+	}
+	rest, inside = strings.CutPrefix(name, dir+"/")
+	return rest, inside && fs.ValidPath(rest)
+}
+
+// mountAdopted mounts a path of the project from the volume that has its content. It reports whether there is one.
+func (s *service) mountAdopted(at, name string) bool {
+	for root, file := range s.adoption.Paths { // at most one contains it
+		rest, inside := below(root, name)
+		if !inside {
+			continue
+		}
+
+		s.out[at+"volume"], s.out[at+"fromImage"] = s.declare(root, root), "false"
+		s.set(at+"subpath", api.Str(path.Join(file, rest)))
+		s.note("the content of %s lives in %s; edit it with `peer cp`, since changes here don't reach it", root, s.key("Volume", root))
+		return true
+	}
+	return false
+}
+
+// addAdoptedVolumes adds the volumes that Docker made for the VOLUMEs of the service's image. They outlive its pods.
+func (s *service) addAdoptedVolumes() {
+	for _, target := range s.adoption.Volumes[s.in.Name] {
+		isVolume := func(v types.ServiceVolumeConfig) bool { return path.Join("/", v.Target) == target }
+		isTmpfs := func(text string) bool { return strings.HasPrefix(text+":", target+":") }
+		if !slices.ContainsFunc(s.in.Volumes, isVolume) && !slices.ContainsFunc(s.in.Tmpfs, isTmpfs) {
+			s.in.Volumes = append(s.in.Volumes, types.ServiceVolumeConfig{Type: types.VolumeTypeVolume, Target: target})
+		}
+	}
+}
+
+// tieAdopted keeps the workloads that use parts of Docker's machine there, unless the files place them.
+func (p *conversion) tieAdopted() {
+	for _, s := range p.Services {
+		f := p.Objects[s.Workload]
+		placed := len(f.Keys("spec.require"))+len(f.Keys("spec.exclude")) > 0 || f.Bool("spec.perMachine")
+		if p.adoption.Machine != "" && !placed && usesMachine(f, s.Container) {
+			f[api.Child("spec.require", sched.LabelHostname)] = api.Str(p.adoption.Machine)
+		}
+	}
+}
+
+// usesMachine reports whether a container would find other files, devices or neighbours on another machine.
+func usesMachine(f api.Fields, container string) bool {
+	for _, mount := range f.Keys(container + ".mounts") {
+		source := f.String(api.Child(container+".mounts", mount) + ".machine")
+		if source != "" && source != "/etc/localtime" && source != "/etc/timezone" {
+			return true
+		}
+	}
+	for _, name := range f.Keys("spec.extraHosts") {
+		if slices.Contains(f.Strings(api.Child("spec.extraHosts", name)), "machine") {
+			return true
+		}
+	}
+	return f.Has(container+".devices") || len(f.Keys(container+".loopbackPorts")) > 0 || f.Bool(pod.FieldMachineNames)
+}
+
+// keepAdoptedImages makes services keep the images that they ran in Docker. Their tags may mean newer ones.
+// A deployment whose tag can be updated needs no help, since it has the digest in spec.updated.
+func (p *Project) keepAdoptedImages(ctx context.Context, c Cluster) error {
+	for name, image := range p.adoption.Images {
+		s := p.Services[name]
+		f, at := p.Objects[s.Workload], s.Container+".image"
+		if f == nil || f.String(at) != image.Written || f.Has(s.Container+".refresh") {
+			continue
+		}
+
+		old, err := get(ctx, c, s.Workload)
+		if err != nil {
+			return err
+		}
+		if api.Fields(old.GetFields()).String(at) == image.Imported {
+			f[at] = api.Str(image.Imported)
+		}
+	}
+	return nil
+}
