@@ -62,6 +62,18 @@ func Writer(ctx context.Context, what string, w io.Writer) io.Writer {
 	return w
 }
 
+// Counter is like [Reader], for a transfer that counts its own bytes. The last call must have done equal to total.
+func Counter(ctx context.Context, what string) func(done, total int64) {
+	m := meterOf(ctx)
+	return func(done, total int64) {
+		if m != nil {
+			t := &transfer{m: m, what: what, total: total}
+			t.done.Store(done)
+			_, _ = t.count(0, nil) // it returns its arguments
+		}
+	}
+}
+
 type transfer struct {
 	m     *Meter
 	what  string

@@ -11,6 +11,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/takeover"
 	"starling.dev/starling/kinds/secret"
 )
 
@@ -51,6 +52,7 @@ func doomed(ctx context.Context, c *command.Parts, args []string, from sources) 
 	if len(from.files) == 0 {
 		return keys, nil
 	}
+	from.compose.Adoption = takeover.Recorded(c.Conn.Peer())
 	specs, project, err := readSpecs(ctx, c, from)
 	for _, s := range specs {
 		if secret.Is(s.Key) { // data may depend on its values

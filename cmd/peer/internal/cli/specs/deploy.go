@@ -16,12 +16,15 @@ import (
 func DeployCommand(c *command.Parts) *cobra.Command {
 	var from sources
 	var name, note string
+	var docker fromDocker
 	d := deploy.Session{Timeout: 5 * time.Minute}
 	cmd := &cobra.Command{
 		Use: "deploy [DIR]", Short: "Build and run a directory's Compose file or Dockerfile", Args: cobra.MaximumNArgs(1),
 		Long: "Build the images of a Compose file or a Dockerfile, send the layers that the cluster lacks, and follow the rollout.\n" +
-			"If it fails, go back to the specs from before. A Dockerfile alone becomes a deployment; if that exists, only its\nimage changes.",
-		Example: "  peer deploy\n  peer deploy ./shop --on ssh://root@m1\n  peer deploy -f compose.yaml -f production.yaml",
+			"If it fails, go back to the specs from before. A Dockerfile alone becomes a deployment; if that exists, only its\n" +
+			"image changes.\n\n" + fromDockerHelp,
+		Example: "  peer deploy\n  peer deploy ./shop --on ssh://root@m1\n  peer deploy -f compose.yaml -f production.yaml\n" +
+			"  sudo peer deploy --from-docker --without traefik,watchtower",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, dir := cmd.Context(), append(args, ".")[0]
 			d.Peer, d.Author, d.Log, d.Say, d.Applied = c.Conn.Peer(), c.Conn.Author(), c.Term.RawErrs, c.Term.Say, c.Term.Applied
@@ -30,6 +33,9 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 				from.files = compose.Find(dir)
 			} else if len(args) > 0 {
 				return errors.New("name a directory or files, not both")
+			}
+			if docker != (fromDocker{}) {
+				return docker.run(ctx, c, d, from, note)
 			}
 			var specs []specFile
 			var edits []*apiv1.Edit
@@ -56,5 +62,6 @@ func DeployCommand(c *command.Parts) *cobra.Command {
 	cmd.Flags().Var(command.Duration{To: &d.Timeout}, "timeout",
 		"go back if the rollout makes no progress for this long, or for as long as a probe needs")
 	cmd.Flags().StringVarP(&note, "message", "m", "", "a note for the history")
+	docker.flags(cmd)
 	return cmd
 }

@@ -15,6 +15,7 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/cmd/peer/internal/takeover"
 	"starling.dev/starling/cmd/peer/internal/terminal"
 	"starling.dev/starling/compose"
 	"starling.dev/starling/internal/spec/textfile"
@@ -23,6 +24,13 @@ import (
 
 // readEdits returns the specs in the files, and the edits that apply them.
 func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []*apiv1.Edit, error) {
+	s.compose.Adoption = takeover.Finished(c.Conn.Peer())
+	specs, edits, _, err := readProject(ctx, c, s)
+	return specs, edits, err
+}
+
+// readProject is like readEdits, and also returns the Compose project, which may be nil.
+func readProject(ctx context.Context, c *command.Parts, s sources) ([]specFile, []*apiv1.Edit, *compose.Project, error) {
 	if c.Term.HasTerminal() {
 		s.compose.Ask = func(name string) (string, error) {
 			fmt.Fprintf(c.Term.Errs, "Value of %s: ", name)
@@ -32,7 +40,7 @@ func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []
 	}
 	specs, project, err := readSpecs(ctx, c, s)
 	if err != nil || project == nil {
-		return specs, applyEdits(specs), err
+		return specs, applyEdits(specs), nil, err
 	}
 	gone, err := project.Track(ctx, c.Conn.Peer(), s.prune)
 	written := map[api.Key]bool{} // a spec takes precedence
@@ -46,7 +54,7 @@ func readEdits(ctx context.Context, c *command.Parts, s sources) ([]specFile, []
 	}
 	gone = slices.DeleteFunc(gone, func(key api.Key) bool { return written[key] || project.Objects[key] != nil })
 	remarks(c.Term, project)
-	return specs, append(applyEdits(specs), deleteEdits(gone)...), err
+	return specs, append(applyEdits(specs), deleteEdits(gone)...), project, err
 }
 
 // remarks prints the settings of Compose files that have no effect, and the notes about them.

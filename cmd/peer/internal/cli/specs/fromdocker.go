@@ -1,0 +1,39 @@
+package specs
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"starling.dev/starling/cmd/peer/internal/command"
+	"starling.dev/starling/deploy"
+)
+
+const fromDockerHelp = "With --from-docker, take over the project that this machine's Docker runs, with its images and its data.\n" +
+	"Its ports open once it is ready; if it fails before, Docker's containers run again. After an interruption, repeat the command."
+
+// fromDocker holds the flags of `peer deploy --from-docker`.
+type fromDocker struct{ on, noFallback, agreed bool }
+
+func (d *fromDocker) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&d.on, "from-docker", false, "take over the Compose project that this machine's Docker runs")
+	f.BoolVar(&d.noFallback, "no-fallback", false, "with --from-docker: open the ports at the start, and never go back to Docker after it")
+	f.BoolVar(&d.agreed, "yes", false, "with --from-docker: don't ask at a terminal")
+	for _, other := range []string{"name", "builder", "snapshot", "prune"} {
+		cmd.MarkFlagsMutuallyExclusive("from-docker", other)
+	}
+}
+
+var errNoProject = errors.New("--from-docker needs the project's Compose file; run it in that directory, or name the file with -f")
+
+func (d fromDocker) run(ctx context.Context, c *command.Parts, session deploy.Session, from sources, note string) error {
+	if !d.on {
+		return errors.New("--no-fallback and --yes need --from-docker")
+	}
+	if len(from.files) == 0 {
+		return errNoProject
+	}
+	return d.takeOver(ctx, c, session, from, note)
+}
