@@ -104,13 +104,20 @@ type writer struct {
 }
 
 func (c *cluster) writer(t *testing.T, e engine, from int) *writer {
-	w, ended := &writer{engine: e, c: c, from: from}, make(chan struct{})
+	w := &writer{engine: e, c: c, from: from}
 	w.locate(t)
+	w.start(t)
+	return w
+}
+
+// start writes until the test ends.
+func (w *writer) start(t testing.TB) {
+	ended := make(chan struct{})
 	t.Cleanup(func() { <-ended })
 	go func() {
 		defer close(ended)
 		for last := time.Now(); wake.After(t.Context(), 20*time.Millisecond); {
-			if _, err := w.call(fmt.Sprintf(e.insert, w.acked.Load()+1)); err == nil {
+			if _, err := w.call(fmt.Sprintf(w.insert, w.acked.Load()+1)); err == nil {
 				w.pause.Store(max(w.pause.Load(), int64(time.Since(last))))
 				w.times.Store(w.acked.Load()+1, time.Now())
 				w.acked.Add(1)
@@ -118,7 +125,6 @@ func (c *cluster) writer(t *testing.T, e engine, from int) *writer {
 			}
 		}
 	}()
-	return w
 }
 
 func (w *writer) locate(t *testing.T) {
@@ -140,7 +146,7 @@ func (w *writer) call(request string) (string, error) {
 }
 
 // missing waits for further rows, and returns how many acknowledged ones are missing.
-func (w *writer) missing(t *testing.T) int64 {
+func (w *writer) missing(t testing.TB) int64 {
 	t.Helper()
 	begin, n := w.acked.Load(), int64(0)
 	until(t, w.name+" takes rows", func() bool {

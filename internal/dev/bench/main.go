@@ -62,6 +62,7 @@ func parts(objects []int, o versus.Options) []part {
 		{"lab/pods", "300 pods, beside ctr run (root)", goBench("./e2e", "ManyPods", "1x")},
 		{"lab/users", "writes by a user, beside root's on the socket (root)", goBench("./e2e", "UserWrites", "1x")},
 		{"lab/wake", "a sleeping pod answers, beside its program's own start (root)", goBench("./e2e", "Wake", "1x")},
+		{"lab/takeover", "a database of 1 GB moves in from Docker, beside a restart there (root)", goBench("./e2e", "Takeover", "1x")},
 		{"lab/dashboard", "the dashboard's first paint with 10,000 pods (root)", goBench("./e2e", "Dashboard", "1x")},
 		{"lab/pool", "the address of a pool moves from a lost machine (root)", goBench("./e2e", "LoadBalancer", "1x")},
 	}

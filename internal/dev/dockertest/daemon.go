@@ -2,6 +2,7 @@ package dockertest
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,7 +23,19 @@ type Daemon struct {
 
 // Start runs Debian's dockerd in new namespaces. Its network has no way out, it sees no other containerd, and its
 // processes and mounts end with it.
-func Start(t *testing.T) Daemon {
+func Start(t testing.TB) Daemon {
+	t.Helper()
+	return start(t, "unshare", "--net")
+}
+
+// StartOn is like [Start], but in the network of a lab's machine.
+func StartOn(t testing.TB, lab string, machine int) Daemon {
+	t.Helper()
+	return start(t, "nsenter", fmt.Sprintf("--net=/run/netns/starling-lab.%s.%d", lab, machine))
+}
+
+// start runs the daemon through a program whose flag chooses the network.
+func start(t testing.TB, program, network string) Daemon {
 	t.Helper()
 	for _, program := range []string{"dockerd", "docker", "docker-compose"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -37,14 +50,15 @@ func Start(t *testing.T) Daemon {
 	log, err := os.Create(dir + "/log")
 	check(t, err)
 
-	daemon := exec.Command("sh", "-ec", `mount --make-rprivate /; mount -t proc proc /proc; mount -t tmpfs tmpfs /run; ip link set lo up
+	daemon := exec.Command(program, network, "sh", "-ec", `
+		mount --make-rprivate /; mount -t proc proc /proc; mount -t tmpfs tmpfs /run; ip link set lo up
 		dockerd "$@" & wait`, "sh",
 		"--config-file", dir+"/daemon.json", "--data-root", dir+"/data", "--host", "unix://"+d.socket,
 		"--host", "unix:///run/docker.sock", // in its own /run, for containers that mount it
 		"--exec-opt", "native.cgroupdriver=cgroupfs", "--cgroup-parent", "/"+cgroup)
 	daemon.Stdout, daemon.Stderr = log, log
 	daemon.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
+		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
 	}
 	check(t, daemon.Start())
 	d.pid = daemon.Process.Pid
@@ -76,6 +90,11 @@ func Start(t *testing.T) Daemon {
 	return d
 }
 
+// Command returns a command that runs in the daemon's network, and whose docker calls the daemon.
+func (d Daemon) Command(args ...string) *exec.Cmd {
+	return d.command("nsenter", append([]string{"--net", "--target", strconv.Itoa(d.pid)}, args...)...)
+}
+
 func (d Daemon) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + filepath.Dir(d.socket), "DOCKER_HOST=unix://" + d.socket}
@@ -83,10 +102,14 @@ func (d Daemon) command(program string, args ...string) *exec.Cmd {
 }
 
 // Must runs a client of the daemon, and returns its output.
-func (d Daemon) Must(t *testing.T, program string, args ...string) string {
+func (d Daemon) Must(t testing.TB, program string, args ...string) string {
+	t.Helper()
+	return output(t, d.command(program, args...))
+}
+
+func output(t testing.TB, cmd *exec.Cmd) string {
 	t.Helper()
 	var complaints strings.Builder
-	cmd := d.command(program, args...)
 	cmd.Stderr = &complaints
 
 	out, err := cmd.Output()
@@ -97,12 +120,12 @@ func (d Daemon) Must(t *testing.T, program string, args ...string) string {
 }
 
 // InNetwork is like Must, for a command in the daemon's network.
-func (d Daemon) InNetwork(t *testing.T, command ...string) string {
+func (d Daemon) InNetwork(t testing.TB, command ...string) string {
 	t.Helper()
-	return d.Must(t, "nsenter", append([]string{"--net", "--target", strconv.Itoa(d.pid)}, command...)...)
+	return output(t, d.Command(command...))
 }
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
