@@ -10,9 +10,13 @@ import (
 	"starling.dev/starling/internal/spec/routing"
 )
 
-// dispensableSetting converts a setting of a middleware that refuses nobody, or else skips it. It never costs the route.
+// dispensableSetting converts a setting of a middleware that refuses nobody, or else skips it.
 func (o *routeOptions) dispensableSetting(label, setting, value string) {
 	o.optional = o.optional || !o.ofEntry
+	if strings.EqualFold(setting, "headers.sslredirect") && !o.ofEntry { // with it, a router for HTTP serves nothing
+		o.toHTTPS = o.toHTTPS || proxy.IsTrue(value)
+		return
+	}
 	if o.corsOrCompression(strings.ToLower(setting), value) {
 		return
 	}

@@ -15,6 +15,7 @@ import (
 	"starling.dev/starling/internal/base/lazy"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/kinds/site"
 )
 
 // optionalRoute is a route of Traefik that earlier releases left out. Its file runs with them, so the route must not fail an apply,
@@ -32,17 +33,26 @@ func (r traefikRouter) noteIfOptional(host string, byMiddleware bool) {
 	}
 }
 
-// closeConflictingRouters closes the optional routers with which the project would be refused, as for a guard that is lost.
-func closeConflictingRouters(p *conversion) {
-	optional, fault := trySites(p, nil)
-	if fault == nil {
+// tryOptionalRouters finds the sites that the project has without its optional routers, and closes those that conflict.
+func tryOptionalRouters(p *conversion) {
+	with, conflict := trySites(p, nil)
+	if len(with.optional) == 0 {
 		return
 	}
-	closed := slices.CompactFunc(optional, func(a, b optionalRoute) bool { return a.service == b.service && a.router == b.router })
-	if _, fault := trySites(p, closed); fault != nil {
-		return // they are not the cause
+	all := slices.CompactFunc(with.optional, func(a, b optionalRoute) bool { return a.service == b.service && a.router == b.router })
+	without, fault := trySites(p, all)
+	if fault != nil {
+		return // earlier releases refuse the project
 	}
 
+	p.fallback = without.Objects
+	if conflict != nil {
+		closeConflictingRouters(p, all)
+	}
+}
+
+// closeConflictingRouters closes those of some routers with which the project would be refused, as for a guard that is lost.
+func closeConflictingRouters(p *conversion, closed []optionalRoute) {
 	faults := map[optionalRoute]error{}
 	for _, route := range slices.Repeat(closed, 2) { // a router may need a later one, which has its guard
 		others := slices.DeleteFunc(slices.Clone(closed), func(other optionalRoute) bool { return other == route })
@@ -56,8 +66,8 @@ func closeConflictingRouters(p *conversion) {
 	}
 }
 
-// trySites converts the project's sites on trial, without some routers. It returns the optional routes, and the first refusal.
-func trySites(p *conversion, closed []optionalRoute) ([]optionalRoute, error) {
+// trySites converts the project's sites on trial, without some routers. It returns them even with a refusal.
+func trySites(p *conversion, closed []optionalRoute) (*Project, error) {
 	all := *p.proxies
 	all.routers = map[string]*routers{}
 	for name, original := range p.proxies.routers {
@@ -85,16 +95,16 @@ func trySites(p *conversion, closed []optionalRoute) ([]optionalRoute, error) {
 	for _, route := range trial.optional {
 		key := siteKey(p.Namespace, route.host)
 		if _, problems := kinds.Catalog().Normalize(key.Kind, trial.Objects[key]); len(problems) > 0 {
-			return trial.optional, fmt.Errorf("as %s: %s: %s", key, problems[0].Path, problems[0].Message)
+			return trial.Project, fmt.Errorf("as %s: %s: %s", key, problems[0].Path, problems[0].Message)
 		}
 	}
-	return trial.optional, cmp.Or(trial.errs...)
+	return trial.Project, cmp.Or(trial.errs...)
 }
 
-// yieldOptionalSites leaves out a new site with optional routes if another one has its host or name, or if a peer is too old for
-// it. applied is the project's inventory.
+// yieldOptionalSites leaves out the optional routes of a host if a peer is too old for them, or if only they would take it from
+// another site. applied is the project's inventory.
 func (p *Project) yieldOptionalSites(ctx context.Context, c Cluster, applied []string) error {
-	if len(p.optional) == 0 {
+	if p.fallback == nil {
 		return nil
 	}
 	sites, err := visible(ctx, c, "Site")
@@ -106,23 +116,57 @@ func (p *Project) yieldOptionalSites(ctx context.Context, c Cluster, applied []s
 		return err
 	}
 
+	for _, spec := range p.beside {
+		if len(site.Routes(spec.Fields)) > 0 {
+			sites[spec.Key] = spec.Fields
+		}
+	}
+
+	wanted := maps.Clone(p.Objects)
 	for _, route := range p.optional {
 		key := siteKey(p.Namespace, route.host)
-		if sites[key] != nil && slices.Contains(applied, key.Kind+"/"+key.Name) && !guardsAllRoutes(sites[key]) {
+		reason := route.oldPeer(key, wanted[key], machines.GetObjects())
+		hasHost := sites[key] != nil && slices.Contains(applied, key.Kind+"/"+key.Name) && !isHandWritten(sites[key])
+		if !hasHost && p.fallback[key] == nil {
+			reason = cmp.Or(route.rival(key, sites), reason)
+		}
+		if reason == "" {
 			continue
 		}
-		if reason := cmp.Or(route.rival(key, sites), route.oldPeer(key, p.Objects[key], machines.GetObjects())); reason != "" {
-			delete(p.Objects, key)
-			p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels.%s.rule: %s, and apply again", route.service, route.router, reason))
+
+		delete(p.Objects, key)
+		if f := p.fallback[key]; f != nil {
+			p.Objects[key] = f
 		}
+		p.Omitted = append(p.Omitted, fmt.Sprintf("services.%s.labels.%s.rule: %s, and apply again", route.service, route.router, reason))
 	}
 	return nil
 }
 
-// rival describes an existing site with the name or the host of the route's, or returns "".
+// isHandWritten reports whether labels can't have made a site.
+func isHandWritten(f api.Fields) bool {
+	services := servicesOf(f)
+	return guardsAllRoutes(f) || (len(services) > 0 && !hasConvertedRoute(f, services))
+}
+
+// servicesOf returns the names that the routes of a site lead to.
+func servicesOf(f api.Fields) (names []string) {
+	for _, r := range site.Routes(f) {
+		names = slices.AppendSeq(names, maps.Keys(r.Weights))
+	}
+	return names
+}
+
+// rival describes a site that has the name of the route's, or gets its requests and may guard them. It returns "" if there is none.
 func (r optionalRoute) rival(own api.Key, sites map[api.Key]api.Fields) string {
+	_, domain, _ := strings.Cut(r.host, ".")
 	for _, key := range slices.SortedFunc(maps.Keys(sites), api.Key.Compare) {
-		if key == own || slices.Contains(sites[key].Strings("spec.hosts"), r.host) {
+		hosts := sites[key].Strings("spec.hosts")
+		serves := slices.Contains(hosts, r.host) || slices.Contains(hosts, "*."+domain)
+		if len(hosts) == 0 { // it gets any other host
+			serves = key.Namespace == own.Namespace && slices.Contains(servicesOf(sites[key]), nameOf(r.service))
+		}
+		if key == own || (serves && !site.IsInternal(sites[key])) {
 			return fmt.Sprintf("%s exists already; to serve %s by the labels, delete it", key, r.host)
 		}
 	}
@@ -130,15 +174,15 @@ func (r optionalRoute) rival(own api.Key, sites map[api.Key]api.Fields) string {
 }
 
 // oldPeer describes a machine that doesn't know all fields of the route's site, or returns "".
-func (r optionalRoute) oldPeer(key api.Key, site api.Fields, machines []*apiv1.Object) string {
+func (r optionalRoute) oldPeer(key api.Key, f api.Fields, machines []*apiv1.Object) string {
 	level := 0
-	for path := range site {
+	for path := range f {
 		level = max(level, features.Since(kinds.Catalog(), key.Kind, path))
 	}
 
 	for _, m := range machines {
 		if features.Lacks(m.GetStatus(), level) && !m.GetDeleting() {
-			return fmt.Sprintf("the peer of %s is too old to serve %s; upgrade it", m.GetKey().GetName(), r.host)
+			return fmt.Sprintf("the peer of %s is too old for this route of %s; upgrade it", m.GetKey().GetName(), r.host)
 		}
 	}
 	return ""

@@ -32,6 +32,8 @@ type Options struct {
 	// Environment holds the values for ${NAME} in the files, as "NAME=value". EnvFiles add those that are missing; by
 	// default, the .env beside the first file.
 	Environment, EnvFiles []string
+	// Beside holds the specs that are applied together with the files. Labels may give way to a Site among them.
+	Beside []api.Spec
 	// Ask returns the value of a variable that has none. If it is nil, the variable is empty.
 	Ask func(name string) (string, error)
 	// Build builds an image and gives it to the cluster. It returns the reference for specs. If it is nil, images have to exist.
@@ -57,8 +59,11 @@ type Project struct {
 	dormant, spared []api.Key
 	// labelled maps sites to the selected services whose labels name their hosts, whether they are served or not.
 	labelled map[api.Key][]string
-	// optional lists the routes that give way instead of failing an apply.
+	// optional lists the routes that give way instead of failing an apply. fallback holds the sites without them; it is nil if there
+	// are no such routes, or if the project would then be refused.
 	optional []optionalRoute
+	fallback map[api.Key]api.Fields
+	beside   []api.Spec // see [Options.Beside]
 	// writable maps the configs and secrets whose files are copied into a volume to their paths in the project.
 	writable map[api.Key]string
 	// superseded maps the workloads that guests would have alone to the deployments that run them now.
@@ -110,7 +115,7 @@ func topKeys(text string) string {
 // Read reads the files, and those that they mount.
 func Read(ctx context.Context, o Options) (*Project, error) {
 	p := newConversion()
-	p.building = o.Build != nil
+	p.building, p.beside = o.Build != nil, o.Beside
 	p.vars = variables{project: p.Project, ask: o.Ask, given: map[string]string{}, absolute: map[string]bool{}}
 	p.vars.secrets, p.vars.fallback.secrets = map[string]string{}, map[string]string{}
 	err := p.load(ctx, o)
@@ -194,7 +199,7 @@ func (p *conversion) convert(without []string) error {
 	p.source = p.source.WithServicesDisabled(without...)
 	p.vars.collect(p.source)
 	p.separated = isSeparated(p.source)
-	closeConflictingRouters(p)
+	tryOptionalRouters(p)
 	copied := p.source.WithServicesDisabled()
 	for _, name := range copied.ServiceNames() {
 		s := service{conversion: p, in: copied.Services[name], place: place{p, "services." + name}}

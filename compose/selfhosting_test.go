@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/features"
 )
 
@@ -71,14 +72,22 @@ func TestARedirectDoesNotReplaceTheGuardOfItsRouter(t *testing.T) {
 	}
 }
 
-// byKind is a cluster that only lists its objects by kind.
+func TestARouterThatRedirectsToHTTPSByHeadersServesNothing(t *testing.T) {
+	p := converts(t, labelled("routers.a.entrypoints=web", "routers.a.middlewares=m", "middlewares.m.headers.SSLRedirect=true",
+		`routers.s.rule=Host("a.test") && PathPrefix("/public")`, "routers.s.tls=true"), nil)
+	if servedTo(p, "a.test", "/admin") != "" || servedTo(p, "a.test", "/public") != "a" {
+		t.Errorf("the site is %v", p.Objects[siteKey("p", "a.test")])
+	}
+}
+
+// byKind is a cluster whose objects have the same fields as their spec and their status.
 type byKind map[api.Key]api.Fields
 
 func (l byKind) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
 	all := &apiv1.GetResponse{}
 	for key, f := range l {
-		if key.Kind == r.GetKind() && r.GetName() == "" {
-			all.Objects = append(all.Objects, &apiv1.Object{Key: &apiv1.Key{Namespace: key.Namespace, Name: key.Name}, Fields: f})
+		if key.Kind == r.GetKind() && (r.GetName() == "" || r.GetName() == key.Name) {
+			all.Objects = append(all.Objects, &apiv1.Object{Key: &apiv1.Key{Namespace: key.Namespace, Name: key.Name}, Fields: f, Status: f})
 		}
 	}
 	return all, nil
@@ -94,6 +103,52 @@ func TestAnOptionalRouteFailsNoApply(t *testing.T) {
 			t.Errorf("got %v, %v", p.Keys(), err)
 		}
 		leavesOut(t, p, want)
+	}
+}
+
+// withSite returns a cluster in which the project has applied the site for a.test.
+func withSite(f api.Fields) byKind {
+	return byKind{siteKey("p", "a.test"): f, config.Key("p", inventory): {inventoryField: `"Site/a-test"`}}
+}
+
+func TestAnOlderPeerGetsTheSiteOfItsOwnRelease(t *testing.T) {
+	for _, c := range []byKind{{}, withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"})} {
+		c[api.Key{Kind: "Machine", Name: "m1"}] = api.Fields{"status.version": `"1"`, features.Field: api.Int(features.Hosting - 1)}
+		p := converts(t, labelled()+`, b: {image: a, expose: [80], labels: [
+  'traefik.http.routers.b.rule=Host("a.test") && PathPrefix("/ui")', traefik.http.routers.b.middlewares=m,
+  'traefik.http.middlewares.m.redirectregex.regex=/ui$$', traefik.http.middlewares.m.redirectregex.replacement=/ui/]}`, nil)
+
+		gone, err := p.Track(t.Context(), c, false)
+		f := p.Objects[siteKey("p", "a.test")]
+		if err != nil || len(gone)+len(f.Keys("spec.redirects")) > 0 || servedTo(p, "a.test", "/") != "a" || servedTo(p, "a.test", "/ui/") != "" {
+			t.Errorf("the site is %v; deleted: %v; %v", f, gone, err)
+		}
+		leavesOut(t, p, "the peer of m1 is too old")
+	}
+}
+
+func TestAnOptionalRouteTakesNoHostFromAWrittenSite(t *testing.T) {
+	own := api.Key{Kind: "Site", Namespace: "p", Name: "own"}
+	for name, c := range map[string]struct {
+		cluster byKind
+		beside  []api.Spec
+		served  bool
+	}{
+		"in the same apply":  {beside: []api.Spec{{Key: own, Fields: api.Fields{"spec.hosts": `["a.test"]`, "spec.to": `"a:80"`}}}},
+		"with a wildcard":    {cluster: byKind{own: {"spec.hosts": `["*.test"]`}}},
+		"for any host":       {cluster: byKind{own: {"spec.to": `"a:80"`}}},
+		"in place of labels": {cluster: withSite(api.Fields{"spec.routes.r.to": `"a:80"`, "spec.routes.r.auth.basic": `"users"`})},
+		"to another service": {cluster: byKind{own: {"spec.to": `"b:80"`}}, served: true},
+		"from labels":        {cluster: withSite(api.Fields{"spec.to": `"a:p80"`, "spec.noTimeout": "true"}), served: true},
+	} {
+		p, err := read(t, behind("ratelimit.average=5"), Options{Beside: c.beside})
+		if err != nil {
+			t.Fatal(err)
+		}
+		gone, err := p.Track(t.Context(), c.cluster, false)
+		if served := servedTo(p, "a.test", "/") != ""; served != c.served || len(gone) > 0 || err != nil {
+			t.Errorf("beside a site %s: served: %t; deleted: %v; %v", name, served, gone, err)
+		}
 	}
 }
 

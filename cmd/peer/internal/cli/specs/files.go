@@ -103,6 +103,7 @@ func readSpecs(ctx context.Context, c *command.Parts, from sources) ([]specFile,
 	}
 
 	for _, s := range specs {
+		from.compose.Beside = append(from.compose.Beside, s.Spec)
 		for _, note := range s.Translated() {
 			c.Term.Say("note: %s: %s", s.Key, note)
 		}
