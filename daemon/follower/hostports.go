@@ -265,8 +265,12 @@ func (f *Follower) AdmitPorts(pod host.PodNetwork) error {
 	return nil
 }
 
-// UsesPort reports whether the sites or a host port need a port of this machine.
+// UsesPort reports whether the cluster, its sites or a host port need a port of this machine.
 func (f *Follower) UsesPort(port uint16) bool {
+	if pod.ClusterUser(int(port)) != "" {
+		return true
+	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 

@@ -29,3 +29,10 @@ func TestPublishedPortNeedsForwardingFromTheStart(t *testing.T) {
 		}
 	}
 }
+
+// A relay at 127.0.0.1 would keep the tunnel from opening its port later.
+func TestTheTunnelsPortIsReservedWhileItIsOff(t *testing.T) {
+	if f := new(Follower); !f.UsesPort(51820) || f.UsesPort(51821) {
+		t.Error("want only 51820 to be reserved")
+	}
+}

@@ -23,7 +23,7 @@ func foreignPorts(d *lifecycle.Draft, r lifecycle.Edited) string {
 			if other.Key.Namespace == r.Key.Namespace {
 				continue
 			}
-			for _, p := range append(HostPorts(other.Fields), LoopbackPorts(other.Fields)...) {
+			for _, p := range HostPorts(other.Fields) {
 				if added[p.Host] {
 					const format = "%s needs another host port than %d, which belongs to namespace %s"
 					return fmt.Sprintf(format, r.Key, p.Host, other.Key.Namespace)

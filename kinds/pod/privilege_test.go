@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/kindtest"
+	"starling.dev/starling/lifecycle"
 )
 
 func TestPortsOfAnInvalidSpecStayBounded(t *testing.T) {
@@ -31,6 +33,19 @@ func TestDefaultCapabilitiesAndTheTimeZoneWeakenNothing(t *testing.T) {
 			if got := Weakened(f); (len(got) > 0) != weak {
 				t.Errorf("%v is weakened by %q", f, got)
 			}
+		}
+	}
+}
+
+func TestAPortOnTheLoopbackReservesNoHostPort(t *testing.T) {
+	edit := lifecycle.Edited{Key: api.Key{Kind: "Pod", Namespace: "a"}, After: api.Fields{"spec.containers.c.hostPorts.p": "81"}}
+	for group, refused := range map[string]bool{"hostPorts": true, "loopbackPorts": false} {
+		cluster := kindtest.NewCluster()
+		cluster.All = append(cluster.All, &lifecycle.Object{
+			Key: api.Key{Kind: "Pod", Namespace: "b"}, Fields: api.Fields{"spec.containers.c." + group + ".p": "81"},
+		})
+		if why := foreignPorts(&lifecycle.Draft{Cluster: cluster}, edit); (why != "") != refused {
+			t.Errorf("beside %s: got %q", group, why)
 		}
 	}
 }

@@ -63,7 +63,7 @@ func (l *loopback) decide(claims []claim, listeners []linux.Listener, reserved m
 
 		switch {
 		case reserved[c.port]:
-			c.takenBy = "the cluster's sites or a host port"
+			c.takenBy = "the cluster, its sites or a host port"
 		case now.Sub(busy[c.port]) < holdOff:
 			c.takenBy = "another program"
 		case l.winner(c.port, claims) != c.owner:
