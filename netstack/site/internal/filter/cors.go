@@ -10,7 +10,7 @@ import (
 )
 
 // shareWithOrigin returns a writer that tells the browser whether the page that has sent a request may read the response.
-// It replaces the pod's own decision.
+// For other origins, the pod's own headers stay, as in Traefik.
 func shareWithOrigin(w http.ResponseWriter, r *http.Request, c *routing.CORS) http.ResponseWriter {
 	origin := r.Header.Get("Origin")
 	listed := slices.ContainsFunc(c.Origins, func(o string) bool { return strings.EqualFold(o, origin) })
@@ -23,7 +23,6 @@ func shareWithOrigin(w http.ResponseWriter, r *http.Request, c *routing.CORS) ht
 		case slices.Contains(c.Origins, "*"):
 			h.Set("Access-Control-Allow-Origin", "*") // browsers accept it only without credentials
 		default:
-			h.Del("Access-Control-Allow-Origin")
 			return
 		}
 
