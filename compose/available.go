@@ -17,7 +17,7 @@ import (
 	"starling.dev/starling/sched"
 )
 
-// fitDevices leaves out the CDI devices with which a service would have no machine. Most such services can do without a GPU.
+// fitDevices leaves out the CDI devices with which a service would be refused, or have no machine. Most such services can do without a GPU.
 func (p *Project) fitDevices(ctx context.Context, c Cluster) error {
 	for _, key := range p.Keys() {
 		f := p.Objects[key]
@@ -47,7 +47,7 @@ func cdiRequests(f api.Fields) (list []string) {
 
 // whyUnavailable returns why a workload can't have its CDI devices, with the remedy, or "".
 func whyUnavailable(ctx context.Context, c Cluster, key api.Key, f api.Fields) (string, error) {
-	machines, err := allowedMachines(ctx, c, key.Namespace, f)
+	machines, err := allowedMachines(ctx, c, key, f)
 	if err != nil {
 		return "", err
 	}
@@ -58,7 +58,10 @@ func whyUnavailable(ctx context.Context, c Cluster, key api.Key, f api.Fields) (
 		}
 	}
 	if len(lacking) == len(machines) {
-		return "no machine for it has that; put the vendor's CDI file into /etc/cdi, and apply again", nil
+		return "no machine for it has that, or only a drained one; put the vendor's CDI file into /etc/cdi, and apply again", nil
+	}
+	if allowed, err := mayUseDevices(ctx, c); err != nil || !allowed {
+		return "devices take the role privileged", err
 	}
 
 	needed, err := fixedMachines(ctx, c, key, f)
@@ -70,18 +73,38 @@ func whyUnavailable(ctx context.Context, c Cluster, key api.Key, f api.Fields) (
 	return "", err
 }
 
-// allowedMachines returns the status of each machine whose labels suit a workload and its namespace, by name.
-func allowedMachines(ctx context.Context, c Cluster, project string, f api.Fields) (map[string]api.Fields, error) {
+// mayUseDevices reports whether the caller has the right to devices. A cluster that can't be asked has no roles.
+func mayUseDevices(ctx context.Context, c Cluster) (bool, error) {
+	roles, ok := c.(interface {
+		Can(context.Context, *apiv1.CanRequest) (*apiv1.CanResponse, error)
+	})
+	if !ok {
+		return true, nil
+	}
+	got, err := roles.Can(ctx, &apiv1.CanRequest{Right: "privileged"})
+	return got.GetAllowed(), err
+}
+
+// allowedMachines returns the status of each machine whose labels suit a workload and its namespace, by name. A drained one counts
+// only for a workload that has CDI devices already, so that maintenance does not take them away.
+func allowedMachines(ctx context.Context, c Cluster, key api.Key, f api.Fields) (map[string]api.Fields, error) {
 	all, err := c.Get(ctx, &apiv1.GetRequest{Kind: "Machine"})
 	if err != nil {
 		return nil, err
 	}
-	limits, _ := get(ctx, c, namespace.Key(project)) // an older cluster lacks the kind
+	deployed, err := get(ctx, c, key)
+	if err != nil {
+		return nil, err
+	}
+	limits, _ := get(ctx, c, namespace.Key(key.Namespace)) // an older cluster lacks the kind
 	required := api.Fields(limits.GetFields()).Map(selector.FieldRequire)
 
 	machines := map[string]api.Fields{}
 	for _, m := range all.GetObjects() {
 		o := &lifecycle.Object{Key: api.Key{Name: m.GetKey().GetName()}, Fields: m.GetFields()}
+		if o.Fields.String("lifecycle.target") == api.TargetDrained && len(cdiRequests(deployed.GetFields())) == 0 {
+			continue
+		}
 		labelled := sched.Machine{Name: o.Key.Name, Labels: o.Fields.Map("spec.labels")}
 		if !m.GetDeleting() && pod.Suits(o, f) && labelled.Mismatch(required, nil) == "" {
 			machines[o.Key.Name] = m.GetStatus()

@@ -37,12 +37,22 @@ func TestEachWayToAskForAGPU(t *testing.T) {
 }
 
 // gpuElsewhere is a cluster whose service a runs on m1, while m2 has a GPU.
-type gpuElsewhere struct{}
+type gpuElsewhere struct {
+	operator bool // the caller lacks the role privileged
+	m2       api.Fields
+}
 
-func (gpuElsewhere) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+func (g gpuElsewhere) Can(context.Context, *apiv1.CanRequest) (*apiv1.CanResponse, error) {
+	return &apiv1.CanResponse{Allowed: !g.operator}, nil
+}
+
+func (g gpuElsewhere) Get(_ context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
 	return &apiv1.GetResponse{Objects: map[string][]*apiv1.Object{
-		"Machine": {{Key: &apiv1.Key{Name: "m1"}}, {Key: &apiv1.Key{Name: "m2"}, Status: api.Fields{device.FieldCDI: `["a.org/gpu=0"]`}}},
-		"Pod":     {{Fields: api.Fields{"spec.parent.object": `"deployment/p/a"`}, Status: api.Fields{"status.machine": `"m1"`}}},
+		"Machine": {
+			{Key: &apiv1.Key{Name: "m1"}},
+			{Key: &apiv1.Key{Name: "m2"}, Fields: g.m2, Status: api.Fields{device.FieldCDI: `["a.org/gpu=0"]`}},
+		},
+		"Pod": {{Fields: api.Fields{"spec.parent.object": `"deployment/p/a"`}, Status: api.Fields{"status.machine": `"m1"`}}},
 	}[r.GetKind()]}, nil
 }
 
@@ -64,6 +74,21 @@ func TestAServiceRunsWithoutAGPUThatItCannotHave(t *testing.T) {
 		kept := p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].Has(app + "cdi")
 		if err != nil || kept != (why == "") || !strings.Contains(strings.Join(p.Omitted, ""), why) {
 			t.Errorf("%s: kept: %v; %q, %v", settings, kept, p.Omitted, err)
+		}
+	}
+}
+
+func TestAGPUThatIsOutOfReachStopsNoService(t *testing.T) {
+	for why, c := range map[string]gpuElsewhere{
+		"the role privileged": {operator: true},
+		"drained":             {m2: api.Fields{"lifecycle.target": api.Str(api.TargetDrained)}},
+	} {
+		p := converts(t, "a: {image: a, gpus: all}", nil)
+		_, err := p.Track(t.Context(), c, false)
+
+		kept := p.Objects[api.Key{Kind: "Deployment", Namespace: "p", Name: "a"}].Has(app + "cdi")
+		if err != nil || kept || !strings.Contains(strings.Join(p.Omitted, ""), why) {
+			t.Errorf("%s: kept: %v; %q, %v", why, kept, p.Omitted, err)
 		}
 	}
 }

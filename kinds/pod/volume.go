@@ -339,7 +339,9 @@ func demand(v lifecycle.View, pods []*lifecycle.Object, w volume.Wish) (sched.Ne
 	for _, o := range pods {
 		bar(v.Cluster(), o, machines)
 		keepApart(v, o, &need)
-		requireDevices(v, o, &need)
+		if !w.IgnoreDevices {
+			requireDevices(v, o, &need)
+		}
 		avoidOldPeers(v, o.Fields, machines)
 	}
 	if len(pods) > 0 && w.Only == "" {

@@ -49,6 +49,8 @@ type Wish struct {
 	Avoid []string
 	// Namespace is that of the volumes. Only its machines are candidates.
 	Namespace string
+	// IgnoreDevices admits machines that lack the devices of the pods.
+	IgnoreDevices bool
 }
 
 // group is a set of volumes that must be on one machine, because pods use them together.

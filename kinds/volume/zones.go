@@ -49,7 +49,7 @@ func (z zoning) fitApart(holders []string) string {
 			avoid = append(avoid, m.Key.Name)
 		}
 	}
-	choice, _ := z.essential().fit(Wish{Avoid: avoid})
+	choice, _ := z.fitAvoiding(avoid)
 	return choice
 }
 
@@ -83,7 +83,16 @@ func (z zoning) fitCopy(holders []string, replacesNear bool) (choice, why string
 	if choice != "" {
 		return choice, ""
 	}
-	return z.essential().fit(Wish{Avoid: holders})
+	return z.fitAvoiding(holders)
+}
+
+// fitAvoiding prefers a machine with the devices of the pods. A copy on another one still saves the data.
+func (z zoning) fitAvoiding(avoid []string) (choice, why string) {
+	choice, _ = z.essential().fit(Wish{Avoid: avoid})
+	if choice != "" {
+		return choice, ""
+	}
+	return z.essential().fit(Wish{Avoid: avoid, IgnoreDevices: true})
 }
 
 // keep returns the spares that remain if fewer are wanted. The other volumes of a group choose among the copies of its leader by the
