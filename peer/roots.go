@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/update"
 	podkind "starling.dev/starling/kinds/pod"
 )
 
@@ -75,9 +76,12 @@ func imagesAt(o *crdt.Object, rev crdt.Rev) []string {
 	if err != nil {
 		return nil // a revision of another incarnation, which has its own pods
 	}
+	fields := api.Fields(spec).Clone()
+	update.Resolve(fields)
+
 	var images []string
-	for _, name := range api.Fields(spec).Keys("spec.containers") {
-		if image := api.Fields(spec).String(api.Join("spec", "containers", name, "image")); image != "" {
+	for _, name := range fields.Keys("spec.containers") {
+		if image := fields.String(api.Join("spec", "containers", name, "image")); image != "" {
 			images = append(images, image)
 		}
 	}

@@ -153,12 +153,15 @@ func (c *checker) replaced(m *machine, in *instance, old *container) {
 // builtTag moves like movingTag. Its digests are well-formed, so that specs can have them.
 const builtTag = "localhost/built:1"
 
+// followedTag is like builtTag, in a registry.
+const followedTag = "registry.example/web:1"
+
 // digestOf returns the image that a tag means now.
 func (w *World) digestOf(ref string) string {
 	switch ref {
 	case movingTag:
 		return fmt.Sprint("sha256:push", w.pushes)
-	case builtTag:
+	case builtTag, followedTag:
 		return fmt.Sprintf("sha256:%064x", w.pushes)
 	}
 	return "sha256:" + ref

@@ -9,16 +9,14 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/data/updater"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/peer"
 )
 
-const (
-	followedTag  = "registry.example/web:1"
-	updatesOften = `update: {schedule: "* * * * *"},`
-)
+const updatesOften = `update: {schedule: "* * * * *"},`
 
 // following is a machine with an updater, and the registry of followedTag.
 type following struct {
@@ -29,6 +27,7 @@ type following struct {
 	// snapshotFault fails all snapshots, unless it is nil.
 	snapshotFault  error
 	heads, updates int
+	duringPull     func()
 }
 
 var followerKey = api.Key{Kind: "Deployment", Namespace: api.DefaultNamespace, Name: "web"}
@@ -38,7 +37,7 @@ func follower(name, spec, container string) string {
 }
 
 func newFollowing(t *testing.T, specs string) *following {
-	f := &following{scenario: newScenario(t, 1, specs), broken: -1}
+	f := &following{scenario: newScenario(t, 1, specs), broken: -1, duringPull: func() {}}
 	f.restart()
 	return f
 }
@@ -51,12 +50,7 @@ func (f *following) restart() {
 	f.updater = updater.New(updater.Config{Query: query, Commit: f.commit, Registry: f, Now: f.machines[0].clock})
 }
 
-func (f *following) digest(build int) string {
-	if build == 0 {
-		return f.digestOf(followedTag)
-	}
-	return fmt.Sprintf("sha256:%064d", build)
-}
+func (f *following) digest(build int) string { return fmt.Sprintf("sha256:%064x", build) }
 
 func (f *following) Head(context.Context, string) (string, error) {
 	f.heads++
@@ -64,7 +58,16 @@ func (f *following) Head(context.Context, string) (string, error) {
 }
 
 func (f *following) IsCopy(context.Context, string, string, string) (bool, error) { return false, nil }
-func (f *following) Ensure(context.Context, string) (string, error)               { return "", nil }
+
+func (f *following) Ensure(context.Context, string) (string, error) {
+	f.duringPull()
+	return "", nil
+}
+
+func (f *following) writeAs(author string, edits ...peer.Edit) {
+	f.people.ask(f.machines[0], "edit", author, func(peer.Answer) {}, edits)
+	f.runFor(15 * time.Second)
+}
 
 func (f *following) commit(_ context.Context, change updater.Change) error {
 	at, edits := f.machines[0], []peer.Edit{change.Edit}
@@ -82,7 +85,7 @@ func (f *following) commit(_ context.Context, change updater.Change) error {
 			edits = append(edits, take.Mark(fmt.Sprint(f.updates), at.clock()))
 		}
 	}
-	f.write(at, edits...)
+	f.writeAs(api.ProgramAuthor+"update", edits...)
 	return nil
 }
 
@@ -168,8 +171,7 @@ func TestAFailedUpdateIsUndoneAndNotRetried(t *testing.T) {
 }
 
 func TestAFailedUpdateWithDataPausesAllThatConcernIt(t *testing.T) {
-	f := newFollowing(t, follower("db", updatesOften+"unavailable: 1, volumes: {data: {type: directory}},",
-		"mounts: {data: {path: /data}},")+
+	f := newFollowing(t, follower("db", updatesOften+withVolume, "mounts: {data: {path: /data}},")+
 		follower("web", updatesOften+"dependsOn: [deployment/db],", ""))
 	f.build, f.broken, f.snapshotFault = 1, 1, errors.New("no room")
 	f.after(2, 0, []int{0, 0}, update.CodeBlocked, update.CodeBlocked)
@@ -198,4 +200,69 @@ func TestAnUpdateWaitsForItsAgeAndItsSchedule(t *testing.T) {
 	f.after(29, 0, []int{0, 0}, waiting...)
 	f.restart()
 	f.after(15, 2, []int{2, 2})
+}
+
+func TestARestartIsNoUpdate(t *testing.T) {
+	f := newFollowing(t, follower("web", updatesOften, ""))
+	at := f.machines[0]
+	restart := func(count int) {
+		f.write(at, peer.Edit{Kind: peer.EditPatch, Key: at.core.Objects("Pod")[0].Key, Fields: api.Fields{"lifecycle.restart": api.Int(count)}})
+	}
+	f.pushes = 1
+	restart(1)
+	f.after(0, 0, []int{0})
+
+	f.build, f.broken = 1, 1
+	f.after(6, 1, []int{0}, update.CodeFailed)
+	restart(2)
+	f.after(1, 1, []int{0}, update.CodeFailed)
+
+	f.broken = -1
+	f.apply(at, follower("web", `update: {schedule: "@daily", mode: report},`, ""))
+	f.after(1, 1, []int{0})
+	restart(3)
+	f.after(1, 1, []int{1})
+}
+
+func TestAStaleMirrorDowngradesNothing(t *testing.T) {
+	f := newFollowing(t, follower("web", updatesOften, ""))
+	f.build = 1
+	f.after(4, 1, []int{1})
+	f.build = 0
+	f.after(4, 1, []int{1})
+}
+
+func TestAStoppedDeploymentKeepsItsUpdatedImage(t *testing.T) {
+	f := newFollowing(t, follower("web", updatesOften, ""))
+	at := f.machines[0]
+	f.build = 1
+	f.after(4, 1, []int{1})
+
+	f.write(at, peer.Edit{Kind: peer.EditPatch, Key: followerKey, Fields: api.Fields{"lifecycle.target": api.Str(api.TargetStopped)}})
+	if kept := at.core.Roots(followerKey); !slices.Contains(kept.Images, followedTag+"@"+f.digest(1)) {
+		t.Errorf("the machine keeps %v", kept)
+	}
+}
+
+const withVolume = "unavailable: 1, volumes: {data: {type: directory}},"
+
+func TestAnUpdateTakesNoSnapshotThatItsAuthorMayNot(t *testing.T) {
+	f := newFollowing(t, follower("db", withVolume, "security: {privileged: true}, mounts: {data: {path: /data}},")+
+		follower("web", "dependsOn: [deployment/db],", ""))
+	follow := func(author, schedule string) {
+		f.writeAs(author, peer.Edit{Kind: peer.EditPatch, Key: followerKey, Fields: api.Fields{update.FieldSchedule: api.Str(schedule)}})
+	}
+	f.build = 1
+	follow(access.PersonAuthor+access.PodUser(followerKey, "operator").Name, "* * * * *")
+	f.after(3, 0, []int{0, 0}, update.CodeBlocked)
+	follow("user:root", "*/1 * * * *")
+	f.after(3, 1, []int{0, 1})
+}
+
+func TestAnUpdateChecksItsVolumesAfterThePull(t *testing.T) {
+	f := newFollowing(t, follower("db, namespace: other", withVolume, "mounts: {data: {path: /data}},")+
+		follower("cache", "", "")+follower("web", updatesOften+"dependsOn: [deployment/cache],", ""))
+	f.duringPull = func() { f.apply(f.machines[0], follower("cache", "dependsOn: [deployment/other/db],", "")) }
+	f.build = 1
+	f.after(3, 0, []int{0, 0, 0}, update.CodeBlocked)
 }

@@ -50,6 +50,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 	fields["machine.standing"] = api.Str(standing)
 	deriveProbed(o, fields)
 	deriveRestored(o, fields)
+	deriveFollows(o, v, fields)
 	if pins, ok := o.Fields[FieldPins]; ok {
 		fields[derivedPins] = pins
 	} else if pins := Pins(o.Key.Namespace, o.Fields, v); pins != "" {

@@ -6,12 +6,16 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/internal/digests"
 	"starling.dev/starling/lifecycle"
 )
 
 // derivedRestored is the derived map from containers to the digests that they ran in the revision of a rollback.
 const derivedRestored = "restored"
+
+// derivedFollows is true for a restarted pod whose deployment has automatic updates. These choose its images, after snapshots.
+const derivedFollows = "follows"
 
 // resolution is the occasion on which a container's tag was resolved.
 type resolution struct {
@@ -49,11 +53,14 @@ func (r resolution) source() digests.Source {
 }
 
 // knownDigest returns the digest that a container has to run, or "" if its tag must be resolved. A pod that has only
-// moved, or whose peer was restarted, keeps its image. A restart of the pod itself resolves the tag again.
+// moved, or whose peer was restarted, keeps its image. A restart of the pod itself resolves the tag again, unless updates follow that.
 func knownDigest(in lifecycle.Inputs, container string) string {
 	now, before := resolutionOf(in.Fields, container), lastResolution(in.Previous, container)
 	restored := in.Fields.String(api.Child(derivedRestored, container))
 	_, locked := digests.CutLock(now.refresh)
+	if in.Fields.Has(derivedFollows) && update.Tag(in.Fields, container) != "" {
+		now.restart = before.restart
+	}
 
 	switch {
 	case restored != "":
@@ -101,6 +108,17 @@ func deriveRestored(o *lifecycle.Object, fields api.Fields) {
 		if digest != "" {
 			fields[api.Child(derivedRestored, container)] = api.Str(digest)
 		}
+	}
+}
+
+// deriveFollows sets [derivedFollows].
+func deriveFollows(o *lifecycle.Object, c lifecycle.Cluster, fields api.Fields) {
+	if o.Fields.Int("lifecycle.restart") == 0 {
+		return
+	}
+	parent, ok := deploymentOf(o, c)
+	if ok && parent.Fields.Has(update.FieldSchedule) && parent.Fields.String(update.FieldMode) != update.ModeReport {
+		fields[derivedFollows] = "true"
 	}
 }
 

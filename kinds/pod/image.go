@@ -36,10 +36,12 @@ func image() lifecycle.Loop {
 			Name:     "image",
 			Requires: []string{"admit"},
 			Where:    lifecycle.OnMachine,
-			Reads:    []string{"status.machine", "spec.containers.*.image", "spec.containers.*.refresh", "lifecycle.restart", derivedRestored},
-			Outputs:  []string{"status.images", "status.resolved", digests.Path(LoopImage), fieldStale},
-			Do:       host.Do(pull),
-			Expect:   expectedImages,
+			Reads: []string{
+				"status.machine", "spec.containers.*.image", "spec.containers.*.refresh", "lifecycle.restart", derivedRestored, derivedFollows,
+			},
+			Outputs: []string{"status.images", "status.resolved", digests.Path(LoopImage), fieldStale},
+			Do:      host.Do(pull),
+			Expect:  expectedImages,
 
 			Timeout:      10 * time.Minute,
 			UntilStalled: true,

@@ -38,10 +38,26 @@ func (a Authors) Of(ctx context.Context, claimed string) (string, *api.Error) {
 	return who, nil
 }
 
+// Behind returns the caller behind the author of a change, with its current roles. A pod and a removed user have none. users may be nil.
+func Behind(author string, users *identity.Users) Caller {
+	user := identity.User{Name: strings.TrimPrefix(author, PersonAuthor)}
+	if users != nil {
+		if known, ok := users.ByName(user.Name); ok {
+			return Caller{Kind: User, User: known, Users: users}
+		}
+	}
+	if !IsPod(user) && (users == nil || strings.HasPrefix(user.Name, rootPrefix)) {
+		return Caller{}
+	}
+	return Caller{Kind: User, User: user, Users: users}
+}
+
+const rootPrefix = "root@"
+
 // RootOn returns the name under which root on a machine acts in a cluster with users.
 func RootOn(trust *identity.Snapshot, id crdt.MachineID) string {
 	m, _ := trust.ByID(id)
-	return "root@" + m.Name
+	return rootPrefix + m.Name
 }
 
 // author returns the author for a person's name on the local socket. The default name is root.

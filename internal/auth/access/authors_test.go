@@ -3,6 +3,8 @@ package access
 import (
 	"strings"
 	"testing"
+
+	"starling.dev/starling/identity"
 )
 
 func TestAuthorsNames(t *testing.T) {
@@ -16,6 +18,14 @@ func TestAuthorsNames(t *testing.T) {
 	for _, name := range []string{"alice smith", "a/b", "user:bob", "é", "a\n", "\xff", "a\x00", strings.Repeat("a", 65)} {
 		if got, err := author(name); err == nil {
 			t.Errorf("%q is taken as %q", name, got)
+		}
+	}
+}
+
+func TestOnlyRootIsPrivilegedWithoutBeingAUser(t *testing.T) {
+	for author, want := range map[string]bool{"user:root@m1": true, "user:removed": false, "user:pod/default/a": false} {
+		if got := Behind(author, &identity.Users{}).Has(Need{Right: Privileged}); got != want {
+			t.Errorf("%s: %v", author, got)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/lifecycle"
@@ -62,10 +63,8 @@ func (u *Updater) check(ctx context.Context, s *subject, w *window) error {
 		return nil
 	}
 
-	var obstacle error
-	err = u.cfg.Query(ctx, func(c *peer.Core) { obstacle = mayBegin(c, s) })
-	if err != nil || obstacle != nil {
-		return cmp.Or(err, obstacle)
+	if err := u.mayBegin(ctx, s.key); err != nil {
+		return err
 	}
 	return pauseAfter(u.rollOut(ctx, s, moved))
 }
@@ -90,7 +89,7 @@ func (u *Updater) movedTags(ctx context.Context, s *subject, since time.Time) (i
 		if err != nil {
 			return nil, err
 		}
-		if image := tag + "@" + digest; !current && !s.hasTried(container, image) {
+		if image := tag + "@" + digest; !current && !s.hasTried(container, image) && !s.hasReplaced(digest) {
 			moved[container] = image
 		}
 	}
@@ -114,8 +113,16 @@ func recordFound(s *subject, moved images, now time.Time) (change Change, isNews
 }
 
 // mayBegin returns why a deployment must not be updated now, or nil.
-func mayBegin(c *peer.Core, s *subject) error {
-	if !s.settled {
+func (u *Updater) mayBegin(ctx context.Context, key api.Key) error {
+	var obstacle error
+	if err := u.cfg.Query(ctx, func(c *peer.Core) { obstacle = u.obstacleTo(c, subjectOf(c, key)) }); err != nil {
+		return err
+	}
+	return obstacle
+}
+
+func (u *Updater) obstacleTo(c *peer.Core, s *subject) error {
+	if s == nil || !s.settled {
 		return errors.New("its rollout is unfinished, or not all its pods are ready")
 	}
 
@@ -129,9 +136,14 @@ func mayBegin(c *peer.Core, s *subject) error {
 		}
 	}
 
+	editor := access.Behind(s.editor(), c.Trust().Users())
+	isBarred := func(key api.Key) bool { return u.privileges.MayReach(editor, c, key) != nil }
 	for _, v := range rollback.VolumesOf(c, peer.ObjectPlan{Outcome: peer.Outcome{Key: s.key}}) {
 		if v.Key.Namespace != s.key.Namespace { // the author of spec.update may have no rights there
 			return errors.New("it depends on a volume of another namespace, of which only a person can take a snapshot")
+		}
+		if isBarred(v.Key) && !isBarred(s.key) { // the editor of a privileged deployment had the role at that time
+			return fmt.Errorf("a snapshot of %s takes the role privileged, which its last editor %s lacks", v.Key, editor.User.Name)
 		}
 		if other, busy := onTrial[v.Key]; busy {
 			return fmt.Errorf("the update of %s also concerns %s, and has not proved to work", other, v.Key)
@@ -153,6 +165,10 @@ func (u *Updater) rollOut(ctx context.Context, s *subject, moved images) error {
 		}
 		edit.Fields[api.Child(update.Images, container)] = api.Str(image)
 		edit.Unset = append(edit.Unset, api.Child(update.Found, container))
+	}
+
+	if err := u.mayBegin(ctx, s.key); err != nil { // the pulls may have taken long
+		return err
 	}
 	return u.cfg.Commit(ctx, Change{Edit: edit, Message: "update to " + moved.String(), Snapshot: true})
 }

@@ -2,6 +2,7 @@ package updater
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"starling.dev/starling/api"
@@ -9,6 +10,7 @@ import (
 	"starling.dev/starling/internal/data/rollback"
 	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer"
 )
@@ -18,6 +20,7 @@ type subject struct {
 	key     api.Key
 	id      string
 	fields  api.Fields
+	status  api.Fields
 	history *crdt.Object
 
 	// settled means that all pods are ready with the newest revision, and that a further one would reach them all.
@@ -77,7 +80,7 @@ func subjectOf(c *peer.Core, key api.Key) *subject {
 	}
 
 	o := seen.Object
-	s := &subject{key: key, id: o.ID, fields: o.Fields.Clone(), history: seen.Folded, running: map[string][]string{}}
+	s := &subject{key: key, id: o.ID, fields: o.Fields.Clone(), status: o.Status().Clone(), history: seen.Folded, running: map[string][]string{}}
 	s.held = o.Fields.Bool(deployment.FieldPaused) || o.Fields.Int(deployment.FieldPercent) < 100
 	s.settled = seen.Eval.Verdict == lifecycle.Converged && !s.held
 	for _, child := range c.Cluster(nil).Children(o, deployment.LoopDeployment) {
@@ -136,6 +139,24 @@ func (s *subject) hasTried(container, image string) bool {
 	return slices.ContainsFunc(s.history.Revs(), func(rev crdt.Rev) bool {
 		return rev.Refused == "" && slices.ContainsFunc(rev.Ops, func(op crdt.Op) bool { return op.Path == path && op.Value == value })
 	})
+}
+
+// hasReplaced reports whether an earlier revision ran a digest that the newest one does not. A stale mirror may still name it.
+func (s *subject) hasReplaced(digest string) bool {
+	ranAt := func(revision uint64) bool {
+		return slices.Contains(pod.DigestsAt(s.status, deployment.LoopDeployment, revision), digest)
+	}
+	return !ranAt(s.history.Number()) && slices.ContainsFunc(s.history.Revs(), func(rev crdt.Rev) bool { return ranAt(rev.Number) })
+}
+
+// editor returns the author of the last revision that no loop has written, or else the creator.
+func (s *subject) editor() string {
+	for _, rev := range slices.Backward(s.history.Revs()) {
+		if rev.IsRev && rev.Refused == "" && !strings.HasPrefix(rev.Author, api.ProgramAuthor) {
+			return rev.Author
+		}
+	}
+	return s.history.Creator()
 }
 
 // found returns the new image that was recorded for a container, and when it was first seen. The image is "" if there is none.

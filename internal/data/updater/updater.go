@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/peer"
@@ -33,8 +34,9 @@ type Updater struct {
 	cfg Config
 
 	// Only Round uses these fields.
-	tags   tags
-	memory map[string]*memory // by the identity of the deployment
+	tags       tags
+	privileges access.Privileges
+	memory     map[string]*memory // by the identity of the deployment
 
 	mu    sync.Mutex // guards found
 	found []finding.Finding

@@ -134,6 +134,7 @@ func dataRules() []Rule {
 		{Of: "internal/data/updater", Own: []string{
 			"api", "api/v1", "crdt", "internal/data/rollback", "internal/data/snapshots", "internal/diagnose/finding", "internal/spec/admit",
 			"internal/spec/update", "internal/spec/wire", "kinds/deployment", "kinds/pod", "kinds/schedule", "lifecycle", "peer", "volumes/record",
+			"internal/auth/access",
 		}},
 		{Of: "internal/data/shares", Libraries: system, Own: []string{"host", "netstack/linux"}},
 		{Of: "internal/data/snapshots", Own: []string{
