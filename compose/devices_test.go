@@ -78,7 +78,7 @@ func TestAServiceRunsWithoutAGPUThatItCannotHave(t *testing.T) {
 	}
 }
 
-func TestAGPUThatIsOutOfReachStopsNoService(t *testing.T) {
+func TestAnUnusableGPUStopsNoService(t *testing.T) {
 	for why, c := range map[string]gpuElsewhere{
 		"the role privileged": {operator: true},
 		"drained":             {m2: api.Fields{"lifecycle.target": api.Str(api.TargetDrained)}},

@@ -84,7 +84,8 @@ func (p *Project) Track(ctx context.Context, c Cluster, prune bool) (gone []api.
 	if err := cmp.Or(p.fitDevices(ctx, c), p.keepAdoptedImages(ctx, c)); err != nil {
 		return nil, err
 	}
-	return gone, cmp.Or(p.keepImages(ctx, c), p.keepVolumes(ctx, c), p.noteRestarts(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
+	return gone, cmp.Or(p.keepImages(ctx, c), p.keepJobs(ctx, c), p.keepVolumes(ctx, c),
+		p.noteRestarts(ctx, c), p.noteConflicts(ctx, c), p.fitPeers(ctx, c))
 }
 
 // hasConvertedRoute reports whether a site leads to one of some services in the way that labels do: without a time limit, and without

@@ -8,6 +8,8 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/kinds/config"
+	"starling.dev/starling/kinds/job"
+	"starling.dev/starling/kinds/namespace"
 	"starling.dev/starling/kinds/pod"
 )
 
@@ -44,4 +46,27 @@ func (p *Project) usersOf(source api.Key) (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// keepJobs leaves out the reservations of a job that has succeeded without them, unless more has changed. Earlier releases
+// did not convert them, so an unchanged file would run the job again.
+func (p *Project) keepJobs(ctx context.Context, c Cluster) error {
+	for key, f := range p.Objects {
+		without := f.Clone()
+		maps.DeleteFunc(without, func(path, _ string) bool { return api.Match("spec.containers.*.resources.reserve.*", path) })
+		if len(without) == len(f) {
+			continue
+		}
+
+		old, err := get(ctx, c, key)
+		if err != nil {
+			return err
+		}
+		limits, _ := get(ctx, c, namespace.Key(key.Namespace)) // an older cluster lacks the kind
+		changes := api.EditsForApply(old.GetFields(), namespace.WithDefaults(limits.GetFields(), without))
+		if len(changes) == 0 && api.Fields(old.GetStatus()).String("status.last") == job.Succeeded {
+			p.Objects[key] = without
+		}
+	}
+	return nil
 }

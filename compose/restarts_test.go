@@ -1,9 +1,14 @@
 package compose
 
 import (
+	"context"
 	"maps"
 	"strings"
 	"testing"
+
+	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/kinds/job"
 )
 
 func TestPlanWarnsOfServicesThatRestartTogether(t *testing.T) {
@@ -39,6 +44,29 @@ func TestLeavingAServiceOutChangesNoneThatItWaitsFor(t *testing.T) {
 			if !IsInventory(key) && !maps.Equal(fields, whole.Objects[key]) {
 				t.Errorf("%+v: %s is %v, but with web %v", o, key, fields, whole.Objects[key])
 			}
+		}
+	}
+}
+
+// succeeded is a cluster whose jobs have succeeded.
+type succeeded struct{ cluster }
+
+func (c succeeded) Get(ctx context.Context, r *apiv1.GetRequest) (*apiv1.GetResponse, error) {
+	got, err := c.cluster.Get(ctx, r)
+	for _, o := range got.GetObjects() {
+		o.Status = api.Fields{"status.last": api.Str(job.Succeeded)}
+	}
+	return got, err
+}
+
+func TestAReservationAloneRunsNoJobAgain(t *testing.T) {
+	const service = `a: {image: a, restart: "no", mem_limit: 4G`
+	before := succeeded{converts(t, service+"}", nil).Objects}
+	for more, want := range map[string]bool{"}": false, ", command: [x]}": true} {
+		p := converts(t, service+", mem_reservation: 64M"+more, nil)
+		_, err := p.Track(t.Context(), before, false)
+		if f := p.Objects[api.Key{Kind: "Job", Namespace: "p", Name: "a"}]; err != nil || f.Has(app+"resources.reserve.memory") != want {
+			t.Errorf("%s: %v, %v", more, f, err)
 		}
 	}
 }

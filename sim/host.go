@@ -315,7 +315,7 @@ func (f hostFacts) Probe(context.Context) (host.MachineFacts, error) {
 	return host.MachineFacts{
 		CPU: f.h.cpu, Memory: f.h.memory, OS: "simulated", Kernel: "1", Architecture: "amd64", Version: "sim", Level: 1, Shutdown: f.h.shutdown,
 		Address: netip.AddrFrom4([4]byte{192, 0, 2, byte(f.h.m.index + 1)}).String(),
-		Devices: []string{"/dev/" + f.h.m.name}, // one that no other machine has
+		Devices: f.h.m.w.hooks.devices[f.h.m.name],
 	}, nil
 }
 

@@ -81,6 +81,8 @@ type streams struct {
 // hooks let a test plant a bug between the core and its world, so that the production code needs no
 // switches for tests.
 type hooks struct {
+	// devices has the paths below /dev, by machine.
+	devices map[string][]string
 	// config alters the configuration of a core.
 	config func(*machine, *peer.Config, *peer.Recovery)
 	// commit alters what reaches the disk.

@@ -80,7 +80,8 @@ func subjectOf(c *peer.Core, key api.Key) *subject {
 	}
 
 	o := seen.Object
-	s := &subject{key: key, id: o.ID, fields: o.Fields.Clone(), status: o.Status().Clone(), history: seen.Folded, running: map[string][]string{}}
+	s := &subject{key: key, id: o.ID, fields: o.Fields.Clone(), history: seen.Folded, running: map[string][]string{}}
+	s.status = o.Status().Clone()
 	s.held = o.Fields.Bool(deployment.FieldPaused) || o.Fields.Int(deployment.FieldPercent) < 100
 	s.settled = seen.Eval.Verdict == lifecycle.Converged && !s.held
 	for _, child := range c.Cluster(nil).Children(o, deployment.LoopDeployment) {
