@@ -23,19 +23,9 @@ import (
 	"starling.dev/starling/internal/base/progress"
 )
 
-// naming says whether a push moves the image's tag.
-type naming int
-
-const (
-	byTag naming = iota
-	byDigest
-)
-
 // push sends the parts of an image that the peer lacks, and returns its digest. Layers are compressed for the
 // transfer only. So their digests are known beforehand, and a layer that the peer has is never read.
-func (s Session) push(ctx context.Context, tag reference.NamedTagged, how naming, image v1.Image, layers []v1.Hash) (
-	digest v1.Hash, err error,
-) {
+func (s Session) push(ctx context.Context, tag reference.NamedTagged, image v1.Image, layers []v1.Hash) (digest v1.Hash, err error) {
 	r := repository{Session: s, url: "http://peer/v2/" + tag.Name()}
 	manifest := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Layers: make([]v1.Descriptor, len(layers))}
 	s.Say("sending %s", reference.FamiliarString(tag))
@@ -58,13 +48,10 @@ func (s Session) push(ctx context.Context, tag reference.NamedTagged, how naming
 		return digest, err
 	}
 	raw, err := json.Marshal(manifest)
-	if err != nil {
-		return digest, err
-	}
-	if how == byTag {
+	if err == nil {
 		_, err = r.call(ctx, http.MethodPut, "/manifests/"+tag.Tag(), bytes.NewReader(raw))
 	}
-	if how == byDigest || api.CodeOf(err) == api.Forbidden { // the spec names the digest, so the tag is only a convenience
+	if api.CodeOf(err) == api.Forbidden { // the spec names the digest, so the tag is only a convenience
 		_, err = r.call(ctx, http.MethodPut, "/manifests/"+hash(raw).String()+"?copy", bytes.NewReader(raw))
 	}
 	return hash(raw), err
