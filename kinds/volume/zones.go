@@ -49,7 +49,7 @@ func (z zoning) fitApart(holders []string) string {
 			avoid = append(avoid, m.Key.Name)
 		}
 	}
-	choice, _ := z.fitAvoiding(avoid)
+	choice, _ := z.fitAvoiding(avoid, holders)
 	return choice
 }
 
@@ -83,16 +83,13 @@ func (z zoning) fitCopy(holders []string, replacesNear bool) (choice, why string
 	if choice != "" {
 		return choice, ""
 	}
-	return z.fitAvoiding(holders)
+	return z.fitAvoiding(holders, holders)
 }
 
-// fitAvoiding prefers a machine with the devices of the pods. A copy on another one still saves the data.
-func (z zoning) fitAvoiding(avoid []string) (choice, why string) {
-	choice, _ = z.essential().fit(Wish{Avoid: avoid})
-	if choice != "" {
-		return choice, ""
-	}
-	return z.essential().fit(Wish{Avoid: avoid, IgnoreDevices: true})
+// fitAvoiding demands the devices of the pods, unless only the holders have them. A copy without them still saves the data.
+func (z zoning) fitAvoiding(avoid, holders []string) (choice, why string) {
+	equipped, _ := z.essential().fit(Wish{Avoid: holders})
+	return z.essential().fit(Wish{Avoid: avoid, IgnoreDevices: equipped == ""})
 }
 
 // keep returns the spares that remain if fewer are wanted. The other volumes of a group choose among the copies of its leader by the
