@@ -45,6 +45,8 @@ type Service struct {
 	Workload api.Key
 	// Container is the path of its container's fields.
 	Container string
+	// Built means that the project builds its image, so a registry may have another one under that name.
+	Built bool
 	// DependsOn names the services that start before it.
 	DependsOn []string
 	// Environment holds its variables, with secrets in clear text. One that is passed on, but is not set, is nil.
@@ -58,7 +60,10 @@ func (p *conversion) describeServices() {
 		if p.guests[name] != nil {
 			container = api.Child("spec.containers", guestContainer(name))
 		}
-		p.Services[name] = Service{p.workload(s), container, slices.Sorted(maps.Keys(s.DependsOn)), s.Environment}
+		p.Services[name] = Service{
+			Workload: p.workload(s), Container: container, Built: s.Build != nil || slices.Contains(p.unbuilt, s.Image),
+			DependsOn: slices.Sorted(maps.Keys(s.DependsOn)), Environment: s.Environment,
+		}
 	}
 }
 

@@ -86,21 +86,29 @@ func (s Session) Build(ctx context.Context, b compose.Build) (string, error) {
 	return ref, err
 }
 
-// Import pushes the image of this computer's Docker that has an ID. It returns a name with the image's digest. The
-// name's tag keeps its meaning, since other projects may use it.
+// Import pushes the image of this computer's Docker that has an ID. It returns the name with the image's digest. The image gets
+// a tag of its own, docker-ID, since other projects may run other images under the name's tag.
 func (s Session) Import(ctx context.Context, id, name string) (string, error) {
 	name, _, _ = strings.Cut(name, "@")
-	save := func(_, archive string) error { return s.save(ctx, compose.Build{Image: name}, id, archive) }
-	ref, _, err := s.send(ctx, name, byDigest, save)
-	return ref, err
+	named, err := reference.ParseNormalizedNamed(name)
+	if err != nil {
+		return "", fmt.Errorf("%q is not the name of an image: %w", name, err)
+	}
+
+	own := fmt.Sprintf("%s:docker-%.12s", named.Name(), strings.TrimPrefix(id, "sha256:"))
+	ref, _, err := s.send(ctx, own, func(_, archive string) error { return s.save(ctx, compose.Build{Image: name}, id, archive) })
+	if err != nil {
+		return "", err
+	}
+	return name + strings.TrimPrefix(ref, own), nil
 }
 
 func (s Session) build(ctx context.Context, b compose.Build) (ref string, config *v1.ConfigFile, err error) {
-	return s.send(ctx, b.Image, byTag, func(tag, archive string) error { return s.run(ctx, b, tag, archive) })
+	return s.send(ctx, b.Image, func(tag, archive string) error { return s.run(ctx, b, tag, archive) })
 }
 
 // send pushes the image that produce writes to an archive.
-func (s Session) send(ctx context.Context, name string, how naming, produce func(tag, archive string) error) (
+func (s Session) send(ctx context.Context, name string, produce func(tag, archive string) error) (
 	ref string, config *v1.ConfigFile, err error,
 ) {
 	named, err := reference.ParseDockerRef(name)
@@ -128,7 +136,7 @@ func (s Session) send(ctx context.Context, name string, how naming, produce func
 	if err != nil {
 		return "", nil, fmt.Errorf("read the image %s: %w", name, err)
 	}
-	digest, err := s.push(ctx, tag, how, image, config.RootFS.DiffIDs)
+	digest, err := s.push(ctx, tag, image, config.RootFS.DiffIDs)
 	if err != nil {
 		return "", nil, fmt.Errorf("send %s: %w", name, err)
 	}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -126,8 +127,27 @@ func TestTakeoverSurvivesAnInterruptionAtEachStage(t *testing.T) {
 	refuses(t, finish(t, h.takeover()), "volume/home/rows", "holds other data", "not touched")
 }
 
-// BenchmarkTakeover compares the longest pause between two rows during a takeover with that during `docker restart`. Most of the
-// gigabyte is in one file, which keeps changing.
+// An image from Docker has another digest than the same image in its registry.
+func TestTakeoverIsFollowedOnlyByRealUpdates(t *testing.T) {
+	h := newHomeServer(t, 1, homeDatabase)
+	registry, services := h.startRegistry(t), ""
+	registry.publish(t, "first", "current", "old")
+	for _, name := range []string{"current", "old"} {
+		services += fmt.Sprintf(`  %s: {image: "127.0.0.1:%d/%[1]s:1", x-update: {schedule: "* * * * *"}}`+"\n", name, followedPort)
+	}
+	h.shell(t, "echo '"+services+"' >>compose.yaml; docker-compose up -d")
+	registry.publish(t, "second", "old")
+
+	h.takeOver(t, "--no-fallback")
+	h.awaitUpdate(t, 1, "home/old")
+	h.awaitReady(t, 1, "deployment/home/old")
+	h.must(t, 1, "plan", "-f", h.project+"/compose.yaml") // it fails if an apply would undo the update
+	h.wantUpdates(t, 1, "home/old")
+	h.wantUpdates(t, 0, "home/current")
+}
+
+// BenchmarkTakeover compares the longest pause between two rows during a takeover with that during `docker restart`. The table
+// of 1 GB is one file, which keeps changing.
 func BenchmarkTakeover(b *testing.B) {
 	h := newHomeServer(b, 1, homeDatabase)
 	w := h.rows(b, "10.64.0.1")

@@ -61,7 +61,7 @@ func (c *cluster) startRegistry(t *testing.T) *followed {
 	t.Cleanup(here.Close)
 
 	f := &followed{c: c, address: here.Listener.Addr().String(), requests: map[string]int{}}
-	for n := 1; n <= machines; n++ {
+	for n := 1; n <= c.lab.Nodes(); n++ {
 		c.serveAt(t, n, followedPort, f.before(proxy))
 	}
 	return f
@@ -112,7 +112,7 @@ func (f *followed) publish(t *testing.T, script string, repositories ...string) 
 	}
 }
 
-// load gives the first machine an image under the registry's tag, as an import from Docker does.
+// load gives the first machine an image under the registry's tag.
 func (f *followed) load(t *testing.T, script, repository string) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "image.tar"))
 	check(t, err)

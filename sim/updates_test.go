@@ -138,6 +138,17 @@ func TestNoApplyUndoesAnUpdate(t *testing.T) {
 	f.after(1, 1, []int{0}) // the simulated machine resolves the tag to that
 }
 
+func TestADeploymentThatMustBeNewBringsItsOwnImage(t *testing.T) {
+	f := newFollowing(t, follower("web", updatesOften, ""))
+	at := f.machines[0]
+	fields := at.core.Objects("Deployment")[0].Fields.Clone()
+	f.write(at, peer.Edit{Kind: peer.EditDelete, Key: followerKey})
+
+	f.build, fields[update.Images+".app"] = 7, api.Str(followedTag+"@"+f.digest(7))
+	f.write(at, peer.Edit{Kind: peer.EditApply, Key: followerKey, Fields: fields, MustNotExist: true})
+	f.after(2, 0, []int{7})
+}
+
 func TestARollbackOfAnUpdateLastsUntilTheTagMoves(t *testing.T) {
 	f := newFollowing(t, follower("web", updatesOften, ""))
 	at := f.machines[0]

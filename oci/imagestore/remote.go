@@ -3,6 +3,7 @@ package imagestore
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/containerd/containerd/v2/core/remotes"
@@ -29,7 +30,7 @@ func (s *Store) Head(ctx context.Context, given string) (digest string, err erro
 	return digest, err
 }
 
-// IsCopy reports whether the digest local was loaded here under a tag, and is the same image as the digest remote in the tag's
+// IsCopy reports whether the digest local was loaded or pushed here, and is the same image as the digest remote in a tag's
 // registry. An export from Docker has another manifest than its original, but the same configuration.
 func (s *Store) IsCopy(ctx context.Context, tag, local, remote string) (same bool, err error) {
 	ref, err := parseRef(tag)
@@ -37,11 +38,11 @@ func (s *Store) IsCopy(ctx context.Context, tag, local, remote string) (same boo
 		return false, err
 	}
 	ctx = quiet(s.in(ctx))
-	held, missing := s.held(ctx, ref)
-	if missing != nil || held.Labels()[labelLoaded] == "" || held.Target().Digest.String() != local {
-		return false, nil
+	loaded, err := s.client.ListImages(ctx, fmt.Sprintf("target.digest==%q,labels.%q", local, labelLoaded))
+	if err != nil || len(loaded) == 0 {
+		return false, err
 	}
-	config, err := held.Config(ctx)
+	config, err := loaded[0].Config(ctx)
 	if err != nil {
 		return false, s.explain(ref, err)
 	}

@@ -89,7 +89,15 @@ func (u *Updater) movedTags(ctx context.Context, s *subject, since time.Time) (i
 		if err != nil {
 			return nil, err
 		}
-		if image := tag + "@" + digest; !current && !s.hasTried(container, image) && !s.hasReplaced(digest) {
+		image := tag + "@" + digest
+		if current || s.hasTried(container, image) {
+			continue
+		}
+		replaced, err := u.tags.anyEqual(ctx, tag, s.replaced(), digest)
+		if err != nil {
+			return nil, err
+		}
+		if !replaced {
 			moved[container] = image
 		}
 	}

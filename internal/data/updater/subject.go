@@ -142,12 +142,17 @@ func (s *subject) hasTried(container, image string) bool {
 	})
 }
 
-// hasReplaced reports whether an earlier revision ran a digest that the newest one does not. A stale mirror may still name it.
-func (s *subject) hasReplaced(digest string) bool {
-	ranAt := func(revision uint64) bool {
-		return slices.Contains(pod.DigestsAt(s.status, deployment.LoopDeployment, revision), digest)
+// replaced returns the digests that an earlier revision ran, and the newest one does not. A stale mirror may still name them.
+func (s *subject) replaced() (list []string) {
+	newest := pod.DigestsAt(s.status, deployment.LoopDeployment, s.history.Number())
+	for _, rev := range s.history.Revs() {
+		for _, digest := range pod.DigestsAt(s.status, deployment.LoopDeployment, rev.Number) {
+			if !slices.Contains(newest, digest) && !slices.Contains(list, digest) {
+				list = append(list, digest)
+			}
+		}
 	}
-	return !ranAt(s.history.Number()) && slices.ContainsFunc(s.history.Revs(), func(rev crdt.Rev) bool { return ranAt(rev.Number) })
+	return list
 }
 
 // editor returns the author of the last revision that no loop has written, or else the creator.

@@ -67,3 +67,13 @@ func (t tags) allEqual(ctx context.Context, tag string, running []string, remote
 	}
 	return true, nil
 }
+
+// anyEqual is like allEqual, for at least one of the digests.
+func (t tags) anyEqual(ctx context.Context, tag string, digests []string, remote string) (bool, error) {
+	for _, local := range digests {
+		if same, err := t.allEqual(ctx, tag, []string{local}, remote); same || err != nil {
+			return same, err
+		}
+	}
+	return false, nil
+}

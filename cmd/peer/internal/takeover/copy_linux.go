@@ -114,7 +114,7 @@ func (t *Takeover) importImages(ctx context.Context, p *Plan) (err error) {
 func pinField(s compose.Service, f api.Fields) string {
 	container := strings.TrimPrefix(s.Container, "spec.containers.")
 	updated := api.Child(update.Images, container)
-	if _, known := kinds.Catalog().FieldOf(s.Workload.Kind, updated); known && update.Tag(f, container) != "" {
+	if _, known := kinds.Catalog().FieldOf(s.Workload.Kind, updated); known && !s.Built && update.Tag(f, container) != "" {
 		return updated
 	}
 	return s.Container + ".image"

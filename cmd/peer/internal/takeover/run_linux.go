@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/docker"
+	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
@@ -118,6 +120,17 @@ func (t *Takeover) open(ctx context.Context, p *Plan) error {
 	stayedStopped := func(before, now docker.Container) bool { return before.State.StartedAt == now.State.StartedAt }
 	if err := t.checkDocker(ctx, p, stayedStopped); err != nil {
 		return err
+	}
+
+	for _, e := range p.edits {
+		if len(api.Fields(e.GetFields()).Keys(update.Images)) == 0 {
+			continue
+		}
+		tried, err := get(ctx, t.Peer, client.KeyOf(e.GetKey()))
+		if err != nil {
+			return err
+		}
+		e.MustNotExist = tried == nil // or it would get the image of a deleted deployment, in place of Docker's
 	}
 
 	t.Say("opening ports and sites")
