@@ -76,7 +76,8 @@ func (p *conversion) adopt(ctx context.Context, o Options) error {
 	if a == nil || err != nil {
 		return err
 	}
-	if a.Paths == nil {
+	p.takingOver = a.Paths == nil
+	if p.takingOver {
 		a.Paths = p.pathsWithData(p.source.WithServicesDisabled(o.Without...).Services)
 	}
 
@@ -212,7 +213,8 @@ func (p *Project) keepAdoptedImages(ctx context.Context, c Cluster) error {
 		if err != nil {
 			return err
 		}
-		if api.Fields(old.GetFields()).String(at) == image.Imported {
+		onlyCopy := old == nil && !s.Built && strings.HasPrefix(image.Written, "localhost/") // no registry has it
+		if onlyCopy || api.Fields(old.GetFields()).String(at) == image.Imported {
 			f[at] = api.Str(image.Imported)
 		}
 	}

@@ -46,7 +46,9 @@ func (s *service) build(image string) {
 		return
 	}
 	if !s.building {
-		s.omit("build", "`peer deploy` builds the image %s", image)
+		if !s.takingOver {
+			s.omit("build", "`peer deploy` builds the image %s", image)
+		}
 		s.unbuilt = append(s.unbuilt, image)
 		return
 	}

@@ -74,7 +74,7 @@ func (s *service) inherit(from string) {
 }
 
 func (s *service) refuseDocker(field string) {
-	s.refuse(field, "the service needs the socket of Docker, which doesn't run here; leave it out with --without %s", s.in.Name)
+	s.refuse(field, "the service needs the socket of Docker, which doesn't run the cluster's containers; leave it out with --without %s", s.in.Name)
 }
 
 // mount adds a mount and returns the prefix of its fields.
@@ -115,7 +115,9 @@ func (s *service) mountVolume(v types.ServiceVolumeConfig) {
 		s.out["spec.volumes."+strings.TrimPrefix(at, app+"mounts.")+"type"] = api.Str("directory")
 	case bool(d.External):
 		s.out[at+"volume"] = api.Str(nameOf(d.Name))
-		s.note("volumes.%s is external, so %s must exist; projects can't share a volume", v.Source, volume.Key(s.Namespace, nameOf(d.Name)))
+		if !s.takingOver {
+			s.note("volumes.%s is external, so %s must exist; projects can't share a volume", v.Source, s.key("Volume", d.Name))
+		}
 	case driverOf(d).binds():
 		readOnly := v.ReadOnly || slices.Contains(driverOf(d).options, "ro")
 		s.set(at+"readonly", api.Bool(readOnly))

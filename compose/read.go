@@ -162,6 +162,8 @@ type conversion struct {
 	errs      []error
 	building  bool
 	builds    []Build
+	// takingOver means that images and external volumes are about to come from Docker.
+	takingOver bool
 }
 
 func newConversion() *conversion {

@@ -69,6 +69,12 @@ func TestTakeoverMovesAWholeProject(t *testing.T) {
 	h.must(t, 1, "exec", "home/web", "--", "rm", "/uploads/film")
 	h.shell(t, "test -s uploads/film")
 	h.must(t, 1, "plan", "-f", h.project+"/compose.yaml") // it fails if an apply would change something
+
+	h.must(t, 1, "delete", "-f", h.project+"/compose.yaml")
+	h.must(t, 1, "wait", "--for", "deleted", "deployment/home/db", "deployment/home/web", "deployment/home/hub")
+	h.must(t, 1, "deploy", h.project)
+	says(t, h.must(t, 1, "exec", "home/web", "--", "sh", "-c", "cat /version /state/key; test ! -e /uploads/film"), "running\nkept")
+	w.keepsAll(t, "a delete and a deploy")
 }
 
 // staysClosed checks that the database of a trial works, and takes no row from outside for a while.

@@ -22,15 +22,15 @@ func withUpdates(c *Core, edits []Edit) []Edit {
 	return edits
 }
 
-// lastFields returns the fields of the deployment that an edit continues, or nil. One that follows its tags also continues a deleted
-// one, since it gets the volumes of that, unless the edit demands a new object.
+// lastFields returns the fields of the deployment that an edit continues, or nil. It also continues the images of a deleted one,
+// since it gets the volumes of that, unless it demands a new object.
 func lastFields(c *Core, e Edit) api.Fields {
 	if live, exists := c.engine.Live(crdt.Ref(e.Key)); exists {
 		return live.Values()
 	}
 
 	deleted := c.Incarnations(e.Key)
-	if len(deleted) == 0 || e.MustNotExist || !e.Fields.Has(update.FieldSchedule) {
+	if len(deleted) == 0 || e.MustNotExist {
 		return nil
 	}
 	return deleted[len(deleted)-1].Values()

@@ -127,9 +127,10 @@ func TestNoApplyUndoesAnUpdate(t *testing.T) {
 	f.build = 1
 	f.after(4, 1, []int{1})
 
-	f.write(at, peer.Edit{Kind: peer.EditDelete, Key: followerKey})
 	export := fmt.Sprintf(`updated: {app: "%s@%s"},`, followedTag, f.digest(7))
 	for _, spec := range []string{updatesOften, updatesOften + export, ""} {
+		f.apply(at, follower("web", spec, ""))
+		f.write(at, peer.Edit{Kind: peer.EditDelete, Key: followerKey})
 		f.apply(at, follower("web", spec, ""))
 		f.after(2, 1, []int{1})
 	}

@@ -44,7 +44,8 @@ func (p *Plan) checkSharing(user, path string, writes bool) {
 		case contains(data.source, path) && writes:
 			p.refuse("%s also writes to %s; to go on sharing that, mount it by its absolute path everywhere", user, data.shown)
 		case contains(data.source, path) || contains(path, data.source):
-			p.warn("%s keeps the original of %s; it won't see the project's changes, and the project won't see its own", user, data.shown)
+			p.warn("%s also has %s, and the project gets a separate copy; to go on sharing it, mount it by an absolute path everywhere",
+				user, data.shown)
 		}
 	}
 }

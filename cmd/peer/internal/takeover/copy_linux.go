@@ -59,8 +59,13 @@ func (t *Takeover) createVolumes(ctx context.Context, p *Plan) error {
 func (t *Takeover) until(ctx context.Context, problem string, holds func() (bool, error)) error {
 	const poll = 100 * time.Millisecond
 
-	for began := time.Now(); ; {
+	for began, told := time.Now(), false; ; {
 		ok, err := holds()
+		if err != nil && !told && ctx.Err() == nil {
+			told = true
+			t.Say("waiting up to %s for the peer: %v", api.FormatDuration(t.Timeout), client.AsError(err))
+		}
+
 		switch late := time.Since(began) > t.Timeout; {
 		case ok && err == nil:
 			return nil
@@ -118,4 +123,19 @@ func pinField(s compose.Service, f api.Fields) string {
 		return updated
 	}
 	return s.Container + ".image"
+}
+
+// demandNew marks the edits that create deployments with Docker's images. They would otherwise get the images of deleted ones.
+func (t *Takeover) demandNew(ctx context.Context, edits []*apiv1.Edit) error {
+	for _, e := range edits {
+		if len(api.Fields(e.GetFields()).Keys(update.Images)) == 0 {
+			continue
+		}
+		existing, err := get(ctx, t.Peer, client.KeyOf(e.GetKey()))
+		if err != nil {
+			return err
+		}
+		e.MustNotExist = existing == nil
+	}
+	return nil
 }

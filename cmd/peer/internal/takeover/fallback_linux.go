@@ -31,9 +31,6 @@ func (t *Takeover) giveUp(ctx context.Context, cause error, started bool) error 
 	if err == nil {
 		err = errors.New("the takeover failed, and Docker's containers run again")
 	}
-	if ctx.Err() != nil { // an interrupted command prints no error
-		t.Say("%v", err)
-	}
 	return err
 }
 

@@ -132,7 +132,7 @@ func (p *Plan) measure() error {
 		if err != nil {
 			return fmt.Errorf("read %s: %w", c.shown, err)
 		}
-		p.row("data", c.shown, fmt.Sprintf("is copied to %s (%s)", c.Key, api.FormatBytesRounded(mirror.Size(from.Files))))
+		p.row("data", c.shown, fmt.Sprintf("is copied to %s (%s)", c.Key, api.FormatBytesRounded(max(mirror.Size(from.Files), 1<<10))))
 	}
 	return nil
 }

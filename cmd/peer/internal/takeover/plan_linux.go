@@ -59,7 +59,12 @@ func (t *Takeover) Plan(ctx context.Context, project *compose.Project, edits []*
 	for _, o := range answer.GetObjects() {
 		p.created[client.KeyOf(o.GetKey())] = o.GetResult() == "created"
 	}
-	p.Warnings = append(p.Warnings, answer.GetWarnings()...)
+	for _, warning := range answer.GetWarnings() {
+		isAbout := func(c *volumeCopy) bool { return strings.HasPrefix(warning, c.Key.String()+" begins empty") }
+		if !slices.ContainsFunc(p.sortedCopies(), isAbout) { // the peer knows nothing of the copies
+			p.Warnings = append(p.Warnings, warning)
+		}
+	}
 	p.Warnings = slices.Compact(slices.Sorted(slices.Values(p.Warnings)))
 	return p, err
 }
@@ -83,6 +88,11 @@ func match(project *compose.Project, edits []*apiv1.Edit, own []docker.Container
 
 	for _, name := range slices.Sorted(maps.Keys(project.Services)) {
 		p.matchService(name, known)
+	}
+	for _, e := range edits {
+		if isSite(e) {
+			p.row("site", strings.Join(api.Fields(e.GetFields()).Strings("spec.hosts"), ", "), client.KeyOf(e.GetKey()).String())
+		}
 	}
 	p.checkInPlace()
 	return p

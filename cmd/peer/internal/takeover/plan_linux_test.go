@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/docker"
@@ -126,5 +128,18 @@ func TestATrialHasNoTunnelNoUpdatesAndNoSharedNetwork(t *testing.T) {
 	p.checkTrial()
 	if !strings.Contains(fmt.Sprint(p.problems), "--no-fallback") {
 		t.Errorf("the problems are %v", p.problems)
+	}
+}
+
+func TestAWorkerThatHasJustCrashedHoldsUpTheTrial(t *testing.T) {
+	check := planOf(t, "", running("a", 1)).podCheck(t.Context(), "m1")
+	for restarts, holdsUp := range map[string]bool{"0": false, "1": true} {
+		status := api.Fields{"status.containers.app.restarts": restarts, "status.containers.app.started": api.Time(time.Now().Add(time.Hour))}
+		if proven, lacking := check(&apiv1.Object{Status: status}); proven || (lacking != nil) != holdsUp {
+			t.Errorf("after %s restarts: %v, %v", restarts, proven, lacking)
+		}
+		if err := checkRestarts(&apiv1.Object{Status: status}, time.Now().Add(2*time.Hour)); err != nil {
+			t.Errorf("an hour later: %v", err)
+		}
 	}
 }

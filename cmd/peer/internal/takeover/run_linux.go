@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"starling.dev/starling/api"
 	"starling.dev/starling/client"
 	"starling.dev/starling/cmd/peer/internal/docker"
-	"starling.dev/starling/internal/spec/update"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/kinds/volume"
@@ -36,7 +34,8 @@ func (t *Takeover) Run(ctx context.Context, p *Plan) error {
 	}
 
 	if err := t.Await(ctx, p.workloads(), check); err != nil {
-		return fmt.Errorf("%w\nThe project may have served, so Docker's containers stay stopped; see `peer status`", client.AsError(err))
+		return fmt.Errorf("%w\nThe project may have served, so Docker's containers stay stopped; repair it with a plain `peer deploy`",
+			client.AsError(err))
 	}
 	if err := t.checkFirewall(ctx, "warning"); err != nil {
 		t.Say("warning: %v", err)
@@ -122,15 +121,8 @@ func (t *Takeover) open(ctx context.Context, p *Plan) error {
 		return err
 	}
 
-	for _, e := range p.edits {
-		if len(api.Fields(e.GetFields()).Keys(update.Images)) == 0 {
-			continue
-		}
-		tried, err := get(ctx, t.Peer, client.KeyOf(e.GetKey()))
-		if err != nil {
-			return err
-		}
-		e.MustNotExist = tried == nil // or it would get the image of a deleted deployment, in place of Docker's
+	if err := t.demandNew(ctx, p.edits); err != nil {
+		return err
 	}
 
 	t.Say("opening ports and sites")

@@ -200,6 +200,6 @@ func (t *Takeover) confirmDone(ctx context.Context) error {
 				"To take Docker's data again, delete the project, its volumes and %s", t.project, c.Name, t.journal.key)
 		}
 	}
-	t.Say("%s was taken over before, so nothing is copied; `peer deploy` applies its files", t.project)
+	t.Say("%s was taken over before, so nothing is copied or applied; to apply its files, run `peer deploy`", t.project)
 	return ErrDone
 }

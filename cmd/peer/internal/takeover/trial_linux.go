@@ -24,8 +24,13 @@ import (
 
 // try runs the project while no visitor can reach it, and fails unless it becomes ready.
 func (t *Takeover) try(ctx context.Context, p *Plan, check deploy.PodCheck) error {
+	edits := p.trialEdits()
+	if err := t.demandNew(ctx, edits); err != nil {
+		return err
+	}
+
 	t.Say("starting with closed ports")
-	done, err := t.journal.write(ctx, config.StageTrial, t.message(), p.trialEdits()...)
+	done, err := t.journal.write(ctx, config.StageTrial, t.message(), edits...)
 	if err != nil {
 		return err
 	}
@@ -125,17 +130,35 @@ func (p *Plan) podCheck(ctx context.Context, machine string) deploy.PodCheck {
 		if o.GetPhase() == "completed" {
 			return true, nil
 		}
+		expected := ports[workload]
 		if status.String("status.machine") != machine {
-			return probed[workload], nil
+			expected = nil
 		}
 
-		for _, port := range ports[workload] {
+		for _, port := range expected {
 			if !answers(ctx, status.String("status.address"), port) {
 				return false, fmt.Errorf("%s does not answer at port %s yet, as it did in Docker", client.KeyOf(o.GetKey()), port)
 			}
 		}
-		return probed[workload] || len(ports[workload]) > 0, nil
+		if probed[workload] || len(expected) > 0 {
+			return true, nil
+		}
+		return false, checkRestarts(o, time.Now())
 	}
+}
+
+// afterCrash is how long a container must run after a crash, if nothing else shows that it works.
+const afterCrash = 30 * time.Second
+
+func checkRestarts(o *apiv1.Object, now time.Time) error {
+	status := api.Fields(o.GetStatus())
+	for _, name := range status.Keys("status.containers") {
+		container := status.Sub(api.Child("status.containers", name))
+		if container.Int("restarts") > 0 && now.Sub(container.Time("started")) < afterCrash {
+			return fmt.Errorf("%s has crashed, and has not run for %s since", client.KeyOf(o.GetKey()), afterCrash)
+		}
+	}
+	return nil
 }
 
 // openPorts returns the exposed TCP ports at which a container answers, if it is on a bridge of this computer.
