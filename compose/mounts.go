@@ -74,7 +74,7 @@ func (s *service) inherit(from string) {
 }
 
 func (s *service) refuseDocker(field string) {
-	s.refuse(field, "the service needs the socket of Docker, which doesn't run the cluster's containers; leave it out with --without %s", s.in.Name)
+	s.refuse(field, "the service needs the socket of Docker, which the cluster doesn't use; leave it out with --without %s", s.in.Name)
 }
 
 // mount adds a mount and returns the prefix of its fields.
