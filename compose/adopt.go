@@ -13,6 +13,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"starling.dev/starling/api"
+	apiv1 "starling.dev/starling/api/v1"
+	"starling.dev/starling/client"
 	"starling.dev/starling/kinds/config"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/secret"
@@ -209,14 +211,40 @@ func (p *Project) keepAdoptedImages(ctx context.Context, c Cluster) error {
 			continue
 		}
 
-		old, err := get(ctx, c, s.Workload)
+		last, err := lastValue(ctx, c, s.Workload, at)
 		if err != nil {
 			return err
 		}
-		onlyCopy := old == nil && !s.Built && strings.HasPrefix(image.Written, "localhost/") // no registry has it
-		if onlyCopy || api.Fields(old.GetFields()).String(at) == image.Imported {
-			f[at] = api.Str(image.Imported)
+		if last == api.Str(image.Imported) {
+			f[at] = last
 		}
 	}
 	return nil
+}
+
+// historyReader is a [Cluster] that also knows deleted objects.
+type historyReader interface {
+	History(context.Context, *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error)
+}
+
+// lastValue returns a field of an object, or of a deleted one, whose volumes a new one gets.
+func lastValue(ctx context.Context, c Cluster, key api.Key, field string) (last string, err error) {
+	live, err := get(ctx, c, key)
+	past, knowsPast := c.(historyReader)
+	if live != nil || err != nil || !knowsPast {
+		return live.GetFields()[field], err
+	}
+
+	history, err := past.History(ctx, &apiv1.HistoryRequest{Key: client.KeyTo(key), Diff: true})
+	if client.Is(err, api.NotFound) {
+		return "", nil
+	}
+	for _, e := range history.GetEntries() {
+		for _, d := range e.GetDiff() {
+			if d.GetPath() == field && d.GetNew() != "" && e.GetRefused() == "" {
+				last = d.GetNew()
+			}
+		}
+	}
+	return last, err
 }

@@ -27,7 +27,7 @@ const homeServices = `
     entrypoint: [/hello, --listen, "0.0.0.0:8123"]
     network_mode: host
   migrate:
-    image: localhost/home:1
+    image: registry.test/home:1
     restart: "no"
     entrypoint: [/bin/bash, -c, "MAY_PASS && exit; until : </dev/tcp/db/5432; do sleep 1; done; sleep 2; false"]
     volumes: ["SHARED:/shared", PROGRAMS]
@@ -71,7 +71,7 @@ func TestTakeoverMovesAWholeProject(t *testing.T) {
 	h.must(t, 1, "plan", "-f", h.project+"/compose.yaml") // it fails if an apply would change something
 
 	h.must(t, 1, "delete", "-f", h.project+"/compose.yaml")
-	h.must(t, 1, "wait", "--for", "deleted", "deployment/home/db", "deployment/home/web", "deployment/home/hub")
+	h.must(t, 1, "wait", "--for", "deleted", "deployment/home/db", "deployment/home/web", "deployment/home/hub", "job/home/migrate")
 	h.must(t, 1, "deploy", h.project)
 	says(t, h.must(t, 1, "exec", "home/web", "--", "sh", "-c", "cat /version /state/key; test ! -e /uploads/film"), "running\nkept")
 	w.keepsAll(t, "a delete and a deploy")
@@ -129,13 +129,14 @@ func TestTakeoverSurvivesAnInterruptionAtEachStage(t *testing.T) {
 
 	h.must(t, 1, "delete", "-f", h.project+"/compose.yaml")
 	h.must(t, 1, "delete", "config/home/compose-takeover")
-	h.awaitGone(t, 1, "deployment/home/db")
+	h.must(t, 1, "wait", "--for", "deleted", "deployment/home/db", "job/home/hold", "service/home/db", "service/home/hold")
 	refuses(t, finish(t, h.takeover()), "volume/home/rows", "holds other data", "not touched")
 }
 
 // An image from Docker has another digest than the same image in its registry.
 func TestTakeoverIsFollowedOnlyByRealUpdates(t *testing.T) {
 	h := newHomeServer(t, 1, homeDatabase)
+	h.rows(t, "10.64.0.1")
 	registry, services := h.startRegistry(t), ""
 	registry.publish(t, "first", "current", "old")
 	for _, name := range []string{"current", "old"} {

@@ -154,7 +154,8 @@ func checkRestarts(o *apiv1.Object, now time.Time) error {
 	status := api.Fields(o.GetStatus())
 	for _, name := range status.Keys("status.containers") {
 		container := status.Sub(api.Child("status.containers", name))
-		if container.Int("restarts") > 0 && now.Sub(container.Time("started")) < afterCrash {
+		recycled := container.Has("id") && status[api.Child(pod.FieldRecycled, name)] == container["id"] // its last run ended well
+		if container.Int("restarts") > 0 && !recycled && now.Sub(container.Time("started")) < afterCrash {
 			return fmt.Errorf("%s has crashed, and has not run for %s since", client.KeyOf(o.GetKey()), afterCrash)
 		}
 	}
