@@ -177,7 +177,7 @@ func (c *Containers) start(ctx context.Context, rec *record) error {
 	return nil
 }
 
-// refresh records that a generation runs, what it reserves, and how to stop it.
+// refresh records that a generation runs, with its reservation and its stop settings.
 func (r *Runtime) refresh(ctx context.Context, rec record) error {
 	labels := map[string]string{
 		labelStop:    rec.labels()[labelStop],

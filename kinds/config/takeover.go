@@ -37,7 +37,7 @@ func unfinishedTakeover(o *lifecycle.Object) []finding.Finding {
 	}}
 }
 
-// closedByTakeover reports a workload that visitors can't reach yet. The config has the warning, so that there is one for all.
+// closedByTakeover reports a workload that visitors can't reach yet. Only the config warns, so a project sends one alert.
 func closedByTakeover(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	o := of.Object
 	record, exists := s.Cluster.Object(Key(o.Key.Namespace, Takeover))

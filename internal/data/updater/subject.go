@@ -90,7 +90,7 @@ func subjectOf(c *peer.Core, key api.Key) *subject {
 
 	s.readHistory()
 	if s.onTrial || s.undone {
-		s.point, _ = rollback.FindSet(c, rollback.SetOf(s.last)) // there is none without volumes
+		s.point, _ = rollback.FindSet(c, rollback.SetOf(s.last)) // an update without volumes has no snapshots
 	}
 
 	result := o.Results[deployment.StepPods]
