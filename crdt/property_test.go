@@ -201,6 +201,7 @@ func TestFoldAgreesWithTheRule(t *testing.T) {
 		for _, ref := range worldRefs {
 			for _, o := range s.Incarnations(ref) {
 				checkAgainstRule(rt, o)
+				checkVersions(rt, o)
 			}
 		}
 	})

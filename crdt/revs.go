@@ -178,13 +178,7 @@ func (o *Object) SpecAt(revs ...ID) (map[string]string, error) {
 			return nil, fmt.Errorf("there is no revision %s", id)
 		}
 	}
-	spec := map[string]string{}
-	for _, c := range foldSpec(o.nodes, closure(nodes)) {
-		if c.value != "" {
-			spec[c.path] = c.value
-		}
-	}
-	return spec, nil
+	return specOf(foldSpec(o.nodes, closure(nodes))), nil
 }
 
 // HeadsAt returns the heads as of a stamp (an HLC reading), without anything that was written
@@ -251,9 +245,11 @@ func (o *Object) RevName(changes ...ID) string {
 	return strings.Join(names, "+")
 }
 
-func (o *Object) revName(n *node) string {
+func (o *Object) revName(n *node) string { return nameAmong(n, o.numbered(n.number)) }
+
+// nameAmong returns the name of a revision, given all those with its number.
+func nameAmong(n *node, peers []*node) string {
 	number := strconv.FormatUint(n.number, 10)
-	peers := o.numbered(n.number)
 	if len(peers) == 1 && peers[0] == n {
 		return number
 	}

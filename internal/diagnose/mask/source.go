@@ -79,15 +79,10 @@ func (s Source) specs(ctx context.Context, key api.Key, id string) ([]api.Fields
 	}
 
 	specs := []api.Fields{all[i].Values()}
-	for _, rev := range all[i].Revs() {
-		if !rev.IsRev {
-			continue
+	for rev, version := range all[i].Versions() {
+		if rev.IsRev {
+			specs = append(specs, version.Spec())
 		}
-		spec, err := all[i].SpecAt(rev.Change)
-		if err != nil {
-			return nil, false
-		}
-		specs = append(specs, spec)
 	}
 	return specs, true
 }

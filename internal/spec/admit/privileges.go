@@ -123,8 +123,13 @@ func privilegedRevisions(c *peer.Core, key api.Key) (list []*lifecycle.Object) {
 			continue
 		}
 
-		for _, rev := range revs[first:] {
-			if spec, err := o.SpecAt(rev.Change); err == nil && len(privilegesOf(key, spec)) > 0 { // a refused change has no spec
+		reached := false
+		for rev, version := range o.Versions() {
+			reached = reached || rev.Change == revs[first].Change
+			if !reached {
+				continue
+			}
+			if spec := version.Spec(); len(privilegesOf(key, spec)) > 0 {
 				list = append(list, &lifecycle.Object{Key: key, Fields: spec})
 			}
 		}

@@ -16,7 +16,7 @@ import (
 func History(key api.Key, o *crdt.Object, req *apiv1.HistoryRequest, authors api.Authors) []*apiv1.HistoryEntry {
 	var entries []*apiv1.HistoryEntry
 	heads := o.Heads()
-	for _, r := range o.Revs() {
+	for r, version := range o.Versions() {
 		ms := crdt.Millis(r.HLC)
 		if ms < req.GetSinceMs() || !authors.Has(r.Author) || len(r.Ops) == 0 {
 			continue // filtered out, or a merge without edits
@@ -24,12 +24,10 @@ func History(key api.Key, o *crdt.Object, req *apiv1.HistoryRequest, authors api
 		e := &apiv1.HistoryEntry{
 			Key: wire.KeyTo(key), Change: hex.EncodeToString(r.Change[:]), ChangeSet: revisions.SetName(r.Set), Author: r.Author,
 			TimeMs: ms, Message: r.Message, Refused: r.Refused, Deletes: r.Deletes, Current: slices.Contains(heads, r.Change) && !o.Deleted(),
-		}
-		if r.IsRev {
-			e.Rev = o.RevName(r.Change)
+			Rev: version.Name,
 		}
 		if req.GetDiff() {
-			e.Diff = diffOf(o, r)
+			e.Diff = diffOf(r, version)
 		}
 		entries = append(entries, e)
 	}
@@ -37,18 +35,14 @@ func History(key api.Key, o *crdt.Object, req *apiv1.HistoryRequest, authors api
 }
 
 // diffOf returns a change's edits, compared with the spec that its author saw.
-func diffOf(o *crdt.Object, r crdt.Rev) []*apiv1.FieldDiff {
-	before, err := o.SpecAt(r.Parents...)
-	if err != nil || len(r.Parents) == 0 {
-		before = map[string]string{}
-	}
+func diffOf(r crdt.Rev, version crdt.Version) []*apiv1.FieldDiff {
 	var diff []*apiv1.FieldDiff
 	for _, op := range r.Ops {
 		switch op.Kind {
 		case crdt.OpSet:
-			diff = append(diff, &apiv1.FieldDiff{Path: op.Path, Old: before[op.Path], New: op.Value})
+			diff = append(diff, &apiv1.FieldDiff{Path: op.Path, Old: version.Before(op.Path), New: op.Value})
 		case crdt.OpUnset:
-			if old, had := before[op.Path]; had {
+			if old := version.Before(op.Path); old != "" {
 				diff = append(diff, &apiv1.FieldDiff{Path: op.Path, Old: old})
 			}
 		}
