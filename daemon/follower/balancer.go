@@ -83,7 +83,7 @@ const fewNeighbours = 4
 // these are only some of them, and those that other machines have lost.
 func (f *Follower) neighbours() map[crdt.MachineID]pace {
 	watch := map[crdt.MachineID]pace{}
-	if len(f.directory.Services()) == 0 {
+	if !f.directory.HasServices() {
 		f.balancer.watch.Suspects(nil)
 		return watch
 	}

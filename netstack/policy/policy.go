@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/labels"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/service"
 )
@@ -100,8 +101,13 @@ func Make(machine string, pods []service.Pod, allows []Allow) Plan {
 		here[pod.Namespace] = true
 	}
 	slices.SortFunc(p.Pods, func(a, b Guarded) int { return a.Address.Compare(b.Address) })
+	if len(here) == 0 {
+		return p
+	}
+
+	index := indexPods(pods)
 	for name := range here {
-		p.Namespaces = append(p.Namespaces, Namespace{name, rules(guarded[name], pods)})
+		p.Namespaces = append(p.Namespaces, Namespace{name, rules(guarded[name], index)})
 	}
 	slices.SortFunc(p.Namespaces, func(a, b Namespace) int { return cmp.Compare(a.Name, b.Name) })
 	return p
@@ -124,7 +130,7 @@ func guardedPods(machine string, pods []service.Pod, guarded map[string][]Allow)
 }
 
 // rules resolves the Allows of one namespace. It omits an Allow if either end has no pods.
-func rules(allows []Allow, pods []service.Pod) (list []Rule) {
+func rules(allows []Allow, pods podIndex) (list []Rule) {
 	for _, a := range allows {
 		r := Rule{Name: a.Name, Anyone: a.From.isAnyone(), To: addresses(a.To, pods), Ports: slices.Clone(a.Ports)}
 		if !r.Anyone {
@@ -139,9 +145,23 @@ func rules(allows []Allow, pods []service.Pod) (list []Rule) {
 	return list
 }
 
-func addresses(s Side, pods []service.Pod) (list []netip.Addr) {
-	for _, p := range pods {
-		if p.Address.IsValid() && s.has(p) {
+// podIndex lists the pods that have an address, in their own namespace and in [AnyNamespace].
+type podIndex = labels.Index[*service.Pod]
+
+func indexPods(pods []service.Pod) podIndex {
+	index := podIndex{}
+	for i, p := range pods {
+		if p.Address.IsValid() {
+			index.Add(&pods[i], labels.Terms(p.Namespace, p.Labels))
+			index.Add(&pods[i], labels.Terms(AnyNamespace, p.Labels))
+		}
+	}
+	return index
+}
+
+func addresses(s Side, pods podIndex) (list []netip.Addr) {
+	for p := range pods.SelectedBy(labels.Terms(s.Namespace, s.Labels)) {
+		if s.has(*p) {
 			list = append(list, p.Address)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/labels"
 )
 
 // Directory finds pods, services and machines by name and by address. Its methods may be called
@@ -18,9 +19,10 @@ type Directory struct {
 	services map[api.Key]Service
 	machines map[string]Machine
 	owners   map[netip.Addr]Owner
-	// podsIn and servicesIn hold the keys of pods and services by namespace, so that a change
-	// reads only its own namespace.
-	podsIn, servicesIn map[string]map[api.Key]struct{}
+	// labelled holds the pods, and selectors the services that select pods, so that a change reads only those that it concerns.
+	labelled, selectors labels.Index[api.Key]
+	// servicesIn holds the services of each namespace.
+	servicesIn map[string]map[api.Key]struct{}
 	// on holds the pods of each machine.
 	on map[string]map[api.Key]struct{}
 }
@@ -29,7 +31,8 @@ type Directory struct {
 func NewDirectory() *Directory {
 	return &Directory{
 		pods: map[api.Key]Pod{}, services: map[api.Key]Service{}, machines: map[string]Machine{}, owners: map[netip.Addr]Owner{},
-		podsIn: map[string]map[api.Key]struct{}{}, servicesIn: map[string]map[api.Key]struct{}{}, on: map[string]map[api.Key]struct{}{},
+		labelled: labels.Index[api.Key]{}, selectors: labels.Index[api.Key]{},
+		servicesIn: map[string]map[api.Key]struct{}{}, on: map[string]map[api.Key]struct{}{},
 	}
 }
 
@@ -90,12 +93,17 @@ func (d *Directory) changeSpecs(c Change, dirty map[api.Key]bool) (gone []api.Ke
 	for _, s := range c.Services {
 		note(s.Key)
 		add(d.servicesIn, s.Namespace, s.Key)
+		d.selectors.Remove(s.Key, d.services[s.Key].terms())
+		if !s.Proxy.IsValid() {
+			d.selectors.AddSelector(s.Key, s.terms())
+		}
 		d.services[s.Key] = Service{Spec: s, Endpoints: d.services[s.Key].Endpoints}
 		dirty[s.Key] = true
 	}
 	for _, k := range c.GoneServices {
 		note(k)
 		remove(d.servicesIn, k.Namespace, k)
+		d.selectors.Remove(k, d.services[k].terms())
 		delete(d.services, k)
 		delete(dirty, k)
 		gone = append(gone, k)
@@ -115,8 +123,9 @@ func (d *Directory) settle(dirty map[api.Key]bool, gone []api.Key, before map[ap
 		if !fresh {
 			old = now
 		}
-		now.Endpoints, now.Fallback = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving })
-		now.Running, _ = d.endpoints(now.Spec, func(p Pod) bool { return p.Serving || p.Running })
+		pods := d.podsOf(now.Spec)
+		now.Endpoints, now.Fallback = d.endpoints(now.Spec, pods, func(p Pod) bool { return p.Serving })
+		now.Running, _ = d.endpoints(now.Spec, pods, func(p Pod) bool { return p.Serving || p.Running })
 		d.services[k] = now
 		d.own(old, now)
 		if fresh || !slices.EqualFunc(old.Endpoints, now.Endpoints, Endpoint.equal) {
@@ -164,15 +173,14 @@ func (o Owner) id() string {
 
 // endpoints returns those pods of a service that have the best [Rank], and the others that are in doubt. wanted selects among
 // the pods that are up to date.
-func (d *Directory) endpoints(s Spec, wanted func(Pod) bool) (best, fallback []Endpoint) {
+func (d *Directory) endpoints(s Spec, selected []Pod, wanted func(Pod) bool) (best, fallback []Endpoint) {
 	if s.Proxy.IsValid() {
 		return []Endpoint{s.Endpoint(Pod{Address: s.Proxy})}, nil
 	}
 
 	var ranked [Unfit][]Pod
-	for _, k := range slices.SortedFunc(maps.Keys(d.podsIn[s.Namespace]), api.Key.Compare) {
-		p := d.pods[k]
-		if rank := d.rank(p, wanted(p)); rank != Unfit && s.Selects(p) {
+	for _, p := range selected {
+		if rank := d.rank(p, wanted(p)); rank != Unfit {
 			ranked[rank] = append(ranked[rank], p)
 		}
 	}
@@ -199,7 +207,7 @@ func (d *Directory) asEndpoints(s Spec, pods []Pod) (list []Endpoint) {
 
 func (d *Directory) addPod(p Pod, dirty map[api.Key]bool) {
 	d.pods[p.Key] = p
-	add(d.podsIn, p.Namespace, p.Key)
+	d.labelled.Add(p.Key, p.terms())
 	add(d.on, p.Machine, p.Key)
 	for _, a := range []netip.Addr{p.Address, p.Alias} {
 		d.passOwner(netip.Addr{}, a, Owner{}, Owner{Pod: &p})
@@ -213,7 +221,7 @@ func (d *Directory) removePod(k api.Key, dirty map[api.Key]bool) {
 		return
 	}
 	delete(d.pods, k)
-	remove(d.podsIn, k.Namespace, k)
+	d.labelled.Remove(k, p.terms())
 	remove(d.on, p.Machine, k)
 	for _, a := range []netip.Addr{p.Address, p.Alias} {
 		if o := d.owners[a]; o.Pod != nil && o.Pod.Key == k {
@@ -225,10 +233,8 @@ func (d *Directory) removePod(k api.Key, dirty map[api.Key]bool) {
 
 // markServicesOf marks the services that select a pod.
 func (d *Directory) markServicesOf(p Pod, dirty map[api.Key]bool) {
-	for k := range d.servicesIn[p.Namespace] {
-		if d.services[k].Selects(p) {
-			dirty[k] = true
-		}
+	for _, k := range d.selecting(p) {
+		dirty[k] = true
 	}
 }
 

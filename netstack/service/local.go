@@ -1,12 +1,9 @@
 package service
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
-
-	"starling.dev/starling/api"
 )
 
 // LocalNames are further names of a service, which only the pods of its namespace know. All are in lower case.
@@ -86,9 +83,8 @@ func (d *Directory) numbered(s Spec, number int) (found Pod, ok bool) {
 		return Pod{}, false
 	}
 
-	for _, k := range slices.SortedFunc(maps.Keys(d.podsIn[s.Namespace]), api.Key.Compare) {
-		p := d.pods[k]
-		fits := p.Parent != "" && p.Slot == number-1 && s.Selects(p)
+	for _, p := range d.podsOf(s) {
+		fits := p.Parent != "" && p.Slot == number-1
 		if fits && (!ok || (p.Running && !found.Running)) {
 			found, ok = p, true
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/labels"
 )
 
 // Synced reports whether the directory is complete, so that missing objects don't exist.
@@ -50,7 +51,7 @@ func (d *Directory) Named(namespace, name string) (s Service, ok bool) {
 func (d *Directory) HasNamespace(name string) bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return len(d.podsIn[name])+len(d.servicesIn[name]) > 0
+	return len(d.labelled[labels.Term{Scope: name}])+len(d.servicesIn[name]) > 0
 }
 
 // Machine returns the machine with a name.
@@ -81,6 +82,13 @@ func (d *Directory) Services() []Service {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return slices.SortedFunc(maps.Values(d.services), func(a, b Service) int { return a.Compare(b.Key) })
+}
+
+// HasServices reports whether there is any service.
+func (d *Directory) HasServices() bool {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return len(d.services) > 0
 }
 
 // Pods returns all pods, sorted by key.
@@ -125,10 +133,8 @@ func (d *Directory) ServicesOf(k api.Key) []Service {
 		return nil
 	}
 	var list []Service
-	for service := range d.servicesIn[k.Namespace] {
-		if s := d.services[service]; s.Selects(p) {
-			list = append(list, s)
-		}
+	for _, service := range d.selecting(p) {
+		list = append(list, d.services[service])
 	}
 	return list
 }
