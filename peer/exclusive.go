@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -12,20 +13,18 @@ import (
 
 // rejectTakeover refuses to give an object an exclusive thing that another one has and keeps, or gets by the same edits.
 func (w *writes) rejectTakeover(edits []Edit) *api.Error {
-	var owners map[string]api.Key // by thing; read only if an edit adds one
-	for _, e := range edits {
-		if w.c.engine.Builtin(e.Key.Kind).Exclusive == nil || (e.Kind != EditApply && e.Kind != EditPatch) {
-			continue
-		}
-		now, then := w.after(e)
-		had := setOf(w.exclusive(e.Key, now))
-		for _, thing := range w.exclusive(e.Key, then) {
-			if had[thing] {
-				continue
-			}
-			if owners == nil {
-				owners = w.keptThings(edits)
-			}
+	added := make([][]string, len(edits))
+	for i, e := range edits {
+		added[i] = w.addedThings(e)
+	}
+	all := slices.Concat(added...)
+	if len(all) == 0 {
+		return nil
+	}
+
+	owners := w.keptThings(all, edits)
+	for i, e := range edits {
+		for _, thing := range added[i] {
 			if owner, taken := owners[thing]; taken && owner != e.Key {
 				remedy := cmp.Or(w.c.engine.Builtin(e.Key.Kind).Sharing, "change or delete that first")
 				if o, ok := w.c.Cluster(nil).Object(owner); ok && o.Fields.Has(engine.FieldParent) {
@@ -39,6 +38,17 @@ func (w *writes) rejectTakeover(edits []Edit) *api.Error {
 	return nil
 }
 
+// addedThings returns the exclusive things that an edit gives to its object.
+func (w *writes) addedThings(e Edit) []string {
+	if w.c.engine.Builtin(e.Key.Kind).Exclusive == nil || (e.Kind != EditApply && e.Kind != EditPatch) {
+		return nil
+	}
+
+	now, then := w.after(e)
+	had := setOf(w.exclusive(e.Key, now))
+	return slices.DeleteFunc(w.exclusive(e.Key, then), func(thing string) bool { return had[thing] })
+}
+
 // exclusive returns the exclusive things of an object with some fields, which are nil if it does not exist.
 func (w *writes) exclusive(key api.Key, f api.Fields) []string {
 	if f == nil || f.Has(engine.FieldParent) {
@@ -47,14 +57,17 @@ func (w *writes) exclusive(key api.Key, f api.Fields) []string {
 	return w.c.engine.Builtin(key.Kind).Exclusive(f)
 }
 
-// keptThings returns the owner of each exclusive thing that the edits leave where it is.
-func (w *writes) keptThings(edits []Edit) map[string]api.Key {
+// keptThings returns the owner of each wanted exclusive thing that the edits leave where it is. It may include other things.
+func (w *writes) keptThings(wanted []string, edits []Edit) map[string]api.Key {
 	owners := map[string]api.Key{}
 	for _, kind := range kinds.Catalog().Kinds() {
-		if w.c.engine.Builtin(kind.Name).Exclusive == nil {
+		thingsOf := w.c.engine.Builtin(kind.Name).Exclusive
+		if thingsOf == nil {
 			continue
 		}
-		for _, o := range w.c.Objects(kind.Name) {
+
+		byThing := lookup.Index{Name: "exclusive", Terms: func(o *lifecycle.Object) []string { return shortened(thingsOf(o.Fields)) }}
+		for _, o := range byThing.FindAny(w.c.Cluster(nil), kind.Name, append(wanted, manyThings)...) {
 			for _, thing := range w.stillUsed(o, edits) {
 				owners[thing] = cmp.Or(owners[thing], o.Key)
 			}
@@ -75,6 +88,19 @@ func (w *writes) keptThings(edits []Edit) map[string]api.Key {
 		}
 	}
 	return owners
+}
+
+// manyThings is the only term of an object with more than maxThings. A range can publish thousands of ports for each replica.
+const (
+	manyThings = "many things"
+	maxThings  = 32
+)
+
+func shortened(things []string) []string {
+	if len(things) > maxThings {
+		return []string{manyThings}
+	}
+	return things
 }
 
 // stillUsed returns the exclusive things of a ready child, which its parent may have given up in a rollout that is not

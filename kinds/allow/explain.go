@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -76,9 +77,9 @@ func unused(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 
 // hasWorkload reports whether a side has pods, or a deployment or job whose pods it will have.
 func hasWorkload(s *lifecycle.Scene, side policy.Side) bool {
-	parents := slices.Concat(s.In("Deployment", side.Namespace), s.In("Job", side.Namespace))
-	return slices.ContainsFunc(parents, func(o *lifecycle.Object) bool { return selects(side, o) }) ||
-		len(backend.Labelled(s, side.Namespace, side.Labels)) > 0
+	return slices.ContainsFunc([]string{"Deployment", "Job", "Pod"}, func(kind string) bool {
+		return len(lookup.Labelled(s.Cluster, kind, side.Namespace, side.Labels)) > 0
+	})
 }
 
 // wrongPorts reports an Allow between pods that permits none of the ports that its destinations declare. One for everybody may be
@@ -118,15 +119,14 @@ func wrongPorts(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 // Hides returns the Allows of a pod's namespace, by name, if they keep clients outside of the cluster from one of its ports.
 // The sites of other machines are such clients.
 func Hides(s *lifecycle.Scene, o *lifecycle.Object, port uint16) string {
-	allows := guards(s, o.Key.Namespace)
-	if slices.ContainsFunc(allows, func(a *lifecycle.Object) bool {
+	if slices.ContainsFunc(guardsSelecting(s, o.Key.Namespace, "spec.to", o), func(a *lifecycle.Object) bool {
 		e := Entry(a)
-		return e.From.Namespace == AnyNamespace && len(e.From.Labels) == 0 && selects(e.To, o) &&
+		return e.From.Namespace == AnyNamespace && len(e.From.Labels) == 0 &&
 			(len(e.Ports) == 0 || slices.ContainsFunc(e.Ports, func(p policy.Port) bool { return p.Port == port }))
 	}) {
 		return ""
 	}
-	return names(allows)
+	return names(guards(s, o.Key.Namespace))
 }
 
 // Admit returns the remedy for a port that [Hides] has found.
@@ -138,22 +138,24 @@ func selects(side policy.Side, o *lifecycle.Object) bool {
 	return (side.Namespace == AnyNamespace || side.Namespace == o.Key.Namespace) && service.Match(side.Labels, o.Fields.Map("spec.labels"))
 }
 
+// maxNamed is the number of Allows that a sentence names.
+const maxNamed = 3
+
 // names lists the first few Allows.
 func names(allows []*lifecycle.Object) string {
 	var keys []api.Key
-	for _, a := range allows {
+	for _, a := range allows[:min(len(allows), maxNamed+1)] {
 		keys = append(keys, a.Key)
 	}
 	return firstKeys(keys)
 }
 
 func firstKeys(keys []api.Key) string {
-	const most = 3
 	var list []string
-	for _, key := range keys[:min(len(keys), most)] {
+	for _, key := range keys[:min(len(keys), maxNamed)] {
 		list = append(list, key.String())
 	}
-	if len(keys) > most {
+	if len(keys) > maxNamed {
 		list = append(list, "and others")
 	}
 	return strings.Join(list, ", ")
@@ -177,8 +179,8 @@ func refusedConnections(s *lifecycle.Scene, of lifecycle.Subject) (list []findin
 		}
 	}
 
-	for _, a := range guards(s, o.Key.Namespace) {
-		if a.Fields.Has("spec.from.namespace") || len(a.Fields.Keys("spec.from.labels")) == 0 || !selects(allowSide(a, "spec.from"), o) {
+	for _, a := range guardsSelecting(s, o.Key.Namespace, "spec.from", o) {
+		if a.Fields.Has("spec.from.namespace") || len(a.Fields.Keys("spec.from.labels")) == 0 {
 			continue
 		}
 		// This has no sentence of its own, so it is dropped unless the Allow has a finding.
@@ -234,10 +236,8 @@ func refusedBeforeExit(s *lifecycle.Scene, of lifecycle.Subject) (list []finding
 func parts(s *lifecycle.Scene, from, to *lifecycle.Object) string {
 	for _, namespace := range []string{from.Key.Namespace, to.Key.Namespace} {
 		allows := guards(s, namespace)
-		permits := func(a *lifecycle.Object) bool {
-			return selects(allowSide(a, "spec.from"), from) && selects(allowSide(a, "spec.to"), to)
-		}
-		if len(allows) > 0 && !slices.ContainsFunc(allows, permits) {
+		permits := func(a *lifecycle.Object) bool { return selects(allowSide(a, "spec.to"), to) }
+		if len(allows) > 0 && !slices.ContainsFunc(guardsSelecting(s, namespace, "spec.from", from), permits) {
 			return names(allows)
 		}
 	}

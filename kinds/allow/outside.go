@@ -25,11 +25,6 @@ const (
 // isOutside reports whether an Allow is for connections to the outside, and not for those between pods.
 func isOutside(o *lifecycle.Object) bool { return o.Fields.Has(fieldOutside) }
 
-// guards returns the Allows of a namespace that are for connections between pods.
-func guards(s *lifecycle.Scene, namespace string) []*lifecycle.Object {
-	return slices.DeleteFunc(slices.Clone(s.In(table.Name, namespace)), isOutside)
-}
-
 func outsideRules(f api.Fields, add api.Report) {
 	if !f.Has(fieldOutside) {
 		if f.Has(fieldExcept) {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
@@ -76,11 +77,13 @@ type ledger struct {
 	pods    map[string][]*lifecycle.Object
 }
 
+var byNamespace = lookup.Index{Name: "namespaces", Terms: func(o *lifecycle.Object) []string { return []string{o.Key.Namespace} }}
+
 func newLedger(c lifecycle.Cluster, namespace string) ledger {
 	l := ledger{cluster: c, pods: map[string][]*lifecycle.Object{}}
 	parents := map[string]bool{}
 	for _, kind := range counted { // parents come before pods
-		for o := range lifecycle.Find(c, kind, func(o lifecycle.Outline) bool { return o.Key.Namespace == namespace }) {
+		for _, o := range byNamespace.Find(c, kind, namespace) {
 			parents[o.Key.String()] = true
 			switch parent := o.Fields.String("spec.parent.object"); {
 			case o.Deleted:

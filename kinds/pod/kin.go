@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -91,14 +92,21 @@ func machineOf(o *lifecycle.Object) string {
 	return text(name)
 }
 
+// byApart lists the pods that are not deleted by their group of spec.apart, as NAMESPACE/GROUP.
+var byApart = lookup.Index{Name: "apart", Terms: func(o *lifecycle.Object) []string {
+	if group := o.Fields.String(fieldApart); group != "" && !o.Deleted {
+		return []string{o.Key.Namespace + "/" + group}
+	}
+	return nil
+}}
+
 // rivals returns the other placed pods of a pod's group of spec.apart.
 func rivals(v lifecycle.View, pod api.Key, group string) []*lifecycle.Object {
 	if group == "" {
 		return nil
 	}
-	placed := func(o lifecycle.Outline) bool { return o.Key.Namespace == pod.Namespace && o.Machine != "" }
-	return slices.DeleteFunc(slices.Collect(lifecycle.Find(v, "Pod", placed)), func(o *lifecycle.Object) bool {
-		return o.Key == pod || o.Deleted || o.Fields.String(fieldApart) != group || Finished(o, v.Cluster())
+	return slices.DeleteFunc(byApart.Find(v, "Pod", pod.Namespace+"/"+group), func(o *lifecycle.Object) bool {
+		return o.Key == pod || machineOf(o) == "" || Finished(o, v.Cluster())
 	})
 }
 

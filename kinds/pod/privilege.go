@@ -4,8 +4,19 @@ import (
 	"fmt"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
+
+var byHostPort = lookup.Index{Name: "host ports", Terms: func(o *lifecycle.Object) []string {
+	if !HasHostPorts(o.Fields) {
+		return nil
+	}
+	return []string{anyHostPort}
+}}
+
+// anyHostPort is the only term of byHostPort, since a range can have thousands of ports.
+const anyHostPort = "any"
 
 // foreignPorts implements [lifecycle.Admission.Privilege] for every spec that has the fields of a pod. A pod that takes a host port
 // of another namespace would get that namespace's clients on its machine.
@@ -19,7 +30,7 @@ func foreignPorts(d *lifecycle.Draft, r lifecycle.Edited) string {
 	}
 
 	for _, kind := range []string{"Deployment", "Job", "Pod"} {
-		for _, other := range d.Cluster.Objects(kind) {
+		for _, other := range byHostPort.Find(d.Cluster, kind, anyHostPort) {
 			if other.Key.Namespace == r.Key.Namespace {
 				continue
 			}

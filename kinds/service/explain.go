@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/internal/backend"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/kinds/pool"
@@ -206,17 +207,13 @@ func closedEverywhere(s *lifecycle.Scene, key api.Key, serving backend.Pods) []f
 
 // absentParent returns a deployment whose pods the service would select if it had any, or zero.
 func absentParent(s *lifecycle.Scene, o *lifecycle.Object) api.Key {
-	for _, parent := range s.In("Deployment", o.Key.Namespace) {
-		if service.Match(o.Fields.Map("spec.select"), parent.Fields.Map("spec.labels")) {
-			return parent.Key
-		}
+	if parents := lookup.Labelled(s.Cluster, "Deployment", o.Key.Namespace, o.Fields.Map("spec.select")); len(parents) > 0 {
+		return parents[0].Key
 	}
 	return api.Key{}
 }
 
 // awaitsRun reports whether a service selects the pods of a job. It has none between the runs.
 func awaitsRun(s *lifecycle.Scene, o *lifecycle.Object) bool {
-	return slices.ContainsFunc(s.In("Job", o.Key.Namespace), func(job *lifecycle.Object) bool {
-		return service.Match(o.Fields.Map("spec.select"), job.Fields.Map("spec.labels"))
-	})
+	return len(lookup.Labelled(s.Cluster, "Job", o.Key.Namespace, o.Fields.Map("spec.select"))) > 0
 }

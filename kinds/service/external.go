@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/sched"
 )
@@ -58,9 +59,11 @@ func PoolOf(o *lifecycle.Object) (pool string, addresses []netip.Addr) {
 	return pool, addresses
 }
 
-// holders returns the objects that can have addresses from pools.
-func holders(v lifecycle.View) []*lifecycle.Object {
-	return slices.Concat(v.Objects("Service"), v.Objects("Site"))
+var byExternal = lookup.Index{Name: "addresses from pools", Terms: externalOf}
+
+// holders returns the services and sites that have one of some addresses from pools.
+func holders(v lifecycle.View, addresses ...string) []*lifecycle.Object {
+	return slices.Concat(byExternal.FindAny(v, "Service", addresses...), byExternal.FindAny(v, "Site", addresses...))
 }
 
 // DerivePool adds the fields that a service or site reads of its pool, below "pool.": its prefixes, and the
@@ -72,7 +75,7 @@ func DerivePool(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		return nil
 	}
 	fields := api.Fields{}
-	if p, ok := v.Object(api.Key{Kind: "Pool", Name: pool}); ok {
+	if p, ok := v.Follow(api.Key{Kind: "Pool", Name: pool}); ok {
 		fields["pool.prefixes"] = p.Fields["spec.prefixes"]
 	}
 	own := externalOf(o)
@@ -80,7 +83,7 @@ func DerivePool(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 		return fields
 	}
 	var lost []string
-	for _, other := range holders(v) {
+	for _, other := range holders(v, own...) {
 		for _, a := range externalOf(other) {
 			if other.ID < o.ID && slices.Contains(own, a) {
 				lost = append(lost, a)
@@ -130,16 +133,10 @@ func takeExternal(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, err
 			Message: fmt.Sprintf("pool %s does not exist; create one: kind: Pool, name: %s, spec: {prefixes: [192.0.2.16/28]}", pool, pool),
 		}
 	}
-	taken := map[netip.Addr]bool{}
-	for _, o := range holders(v) {
-		for _, s := range externalOf(o) {
-			if a, err := netip.ParseAddr(s); err == nil && o.Key != in.Key {
-				taken[a] = true
-			}
-		}
-	}
-	for _, a := range machineAddresses(v) {
-		taken[a] = true
+	machines := machineAddresses(v)
+	taken := func(a netip.Addr) bool {
+		isOther := func(o *lifecycle.Object) bool { return o.Key != in.Key }
+		return slices.Contains(machines, a) || slices.ContainsFunc(holders(v, a.String()), isOther)
 	}
 	keep := keptExternal(in)
 	var got []string
@@ -174,7 +171,7 @@ func keptExternal(in lifecycle.Inputs) (keep []netip.Addr) {
 // pick returns an address in the prefixes: one that the service keeps, or else a free one. The
 // search begins at a position that derives from the service's identity, so that two parts of a
 // partitioned cluster rarely choose the same address.
-func pick(prefixes []netip.Prefix, id string, keep []netip.Addr, taken map[netip.Addr]bool) netip.Addr {
+func pick(prefixes []netip.Prefix, id string, keep []netip.Addr, taken func(netip.Addr) bool) netip.Addr {
 	for _, a := range keep {
 		if slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(a) }) {
 			return a
@@ -185,7 +182,7 @@ func pick(prefixes []netip.Prefix, id string, keep []netip.Addr, taken map[netip
 		size := uint64(1) << min(p.Addr().BitLen()-p.Bits(), 32)
 		begin := binary.BigEndian.Uint64(sum[:]) % size
 		for i := range min(size, maxTries) {
-			if a := nth(p, (begin+i)%size); !taken[a] {
+			if a := nth(p, (begin+i)%size); !taken(a) {
 				return a
 			}
 		}

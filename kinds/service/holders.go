@@ -2,11 +2,21 @@ package service
 
 import (
 	"fmt"
+	"slices"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
+
+// byPool lists services and sites by the pool from which they have addresses.
+var byPool = lookup.Index{Name: "pools", Terms: func(o *lifecycle.Object) []string {
+	if pool, addresses := PoolOf(o); len(addresses) > 0 {
+		return []string{pool}
+	}
+	return nil
+}}
 
 // WithHolders adds the users of an exhausted pool to the cause of a service or site. Users in other namespaces are counted, and
 // not named. It returns any other cause unchanged.
@@ -17,9 +27,10 @@ func WithHolders(s *lifecycle.Scene, o *lifecycle.Object, f finding.Finding) fin
 
 	var names []string
 	elsewhere := 0
-	for _, other := range holders(s.Cluster) {
-		switch pool, addresses := PoolOf(other); {
-		case other.Key == o.Key || pool != o.Fields.String("spec.pool") || len(addresses) == 0:
+	pool := o.Fields.String("spec.pool")
+	for _, other := range slices.Concat(byPool.Find(s.Cluster, "Service", pool), byPool.Find(s.Cluster, "Site", pool)) {
+		switch {
+		case other.Key == o.Key:
 		case other.Key.Namespace == o.Key.Namespace:
 			names = append(names, other.Key.String())
 		default:

@@ -15,7 +15,11 @@ func failingInFront(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Fi
 		return nil
 	}
 
-	for _, o := range s.In(table.Name, key.Namespace) {
+	hasFindings := func(o lifecycle.Outline) bool { return o.Key.Namespace == key.Namespace && len(s.Observed(o.Key)) > 0 }
+	for o := range lifecycle.Find(s.Cluster, table.Name, hasFindings) {
+		if o.Deleted {
+			continue
+		}
 		for _, f := range s.Observed(o.Key) {
 			if f.Severity >= finding.Warning && slices.Contains(f.Backends, key.Name) {
 				f.Severity, f.Layer, f.Explains = finding.Notice, finding.Cause, 0

@@ -13,22 +13,30 @@ import (
 func portClashes(d *lifecycle.Draft, e lifecycle.Edited) (list []string) {
 	const remedy = "publish another port, or let a Site lead to it"
 
-	if port := sitePortIn(e.After); port != 0 && slices.Contains(workloadKinds, e.Key.Kind) && len(afterDraft(d, "", table.Name)) > 0 {
+	port := sitePortIn(e.After)
+	if port != 0 && slices.Contains(workloadKinds, e.Key.Kind) && len(afterDraft(d, withAnySpec, anywhere, table.Name)) > 0 {
 		return []string{fmt.Sprintf("%s wants host port %d, so it can't start on a machine that serves the cluster's sites; %s",
 			e.Key, port, remedy)}
 	}
-	if e.Key.Kind != table.Name || e.Before != nil {
+	if !createsSite(e) {
 		return nil
 	}
+	if first := slices.IndexFunc(d.Edits, createsSite); first >= 0 && d.Edits[first].Key != e.Key {
+		return nil // that one gets the same warnings
+	}
 
-	for _, o := range afterDraft(d, "", workloadKinds...) {
+	for _, o := range afterDraft(d, withSitePort, anywhere, workloadKinds...) {
 		port := sitePortIn(o.Fields)
-		if port == 0 || pod.Owner(o) != o.Key.String() || d.Live(o.Key) == nil {
+		if pod.Owner(o) != o.Key.String() || d.Live(o.Key) == nil {
 			continue
 		}
 		list = append(list, fmt.Sprintf("%s has host port %d, and takes the visitors of sites there; %s", o.Key, port, remedy))
 	}
 	return list
+}
+
+func createsSite(e lifecycle.Edited) bool {
+	return e.Key.Kind == table.Name && e.Before == nil && e.After != nil
 }
 
 // sitePortIn returns a host port of a spec at which sites listen, or 0.

@@ -5,32 +5,53 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
 // workloadKinds lists the kinds whose specs have the fields of a pod.
 var workloadKinds = []string{"Deployment", "Job", "Pod"}
 
-// afterDraft returns the objects of some kinds as a change set would leave them, sorted by key. They have only their keys and fields.
-// An empty namespace stands for all.
-func afterDraft(d *lifecycle.Draft, namespace string, kinds ...string) (list []*lifecycle.Object) {
-	wanted := func(k api.Key) bool {
-		return slices.Contains(kinds, k.Kind) && (namespace == "" || k.Namespace == namespace)
-	}
+// byNamespace returns an index that lists the objects with a wanted spec under their namespace, and under anywhere.
+func byNamespace(name string, wanted func(api.Fields) bool) lookup.Index {
+	return lookup.Index{Name: name, Terms: func(o *lifecycle.Object) []string {
+		if o.Deleted || !wanted(o.Fields) {
+			return nil
+		}
+		return []string{o.Key.Namespace, anywhere}
+	}}
+}
+
+// anywhere stands for all namespaces.
+const anywhere = "*"
+
+var (
+	withAnySpec     = byNamespace("any spec", func(api.Fields) bool { return true })
+	withHostNetwork = byNamespace("host network", hasHostNetwork)
+	withSitePort    = byNamespace("ports of sites", func(f api.Fields) bool { return sitePortIn(f) != 0 })
+)
+
+// afterDraft returns the objects of some kinds that an index would list for a namespace after a change set, sorted by key. They have
+// only their keys and fields.
+func afterDraft(d *lifecycle.Draft, ix lookup.Index, namespace string, kinds ...string) (list []*lifecycle.Object) {
 	specs := map[api.Key]api.Fields{}
 	for _, kind := range kinds {
-		for o := range lifecycle.Find(d.Cluster, kind, func(o lifecycle.Outline) bool { return wanted(o.Key) }) {
-			if !o.Deleted {
-				specs[o.Key] = o.Fields
-			}
+		for _, o := range ix.Find(d.Cluster, kind, namespace) {
+			specs[o.Key] = o.Fields
 		}
 	}
 
+	var edited lifecycle.Object
 	for _, e := range d.Edits {
-		if e.Deletes {
-			delete(specs, e.Key)
-		} else if e.After != nil && wanted(e.Key) {
+		if !slices.Contains(kinds, e.Key.Kind) || (e.After == nil && !e.Deletes) {
+			continue
+		}
+
+		edited.Key, edited.Fields, edited.Deleted = e.Key, e.After, e.Deletes
+		if ix.Has(&edited, namespace) {
 			specs[e.Key] = e.After
+		} else {
+			delete(specs, e.Key)
 		}
 	}
 

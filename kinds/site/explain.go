@@ -149,7 +149,7 @@ func takenHosts(s *lifecycle.Scene, o *lifecycle.Object) (list []finding.Finding
 		return nil
 	}
 
-	for _, other := range s.Cluster.Objects(o.Key.Kind) {
+	for _, other := range byWildcard.FindAny(s.Cluster, table.Name, own...) {
 		for _, host := range other.Fields.Strings("spec.hosts") {
 			label, domain, _ := strings.Cut(host, ".")
 			if other.Key == o.Key || other.Deleted || label == "*" || !slices.Contains(own, "*."+domain) {
@@ -217,14 +217,21 @@ func cause(s *lifecycle.Scene, of lifecycle.Subject, step lifecycle.StepState, f
 
 // choices returns a clause that names the deployments and services to which a site can lead, or "".
 func choices(s *lifecycle.Scene, namespace string) string {
-	var names []string
-	for _, o := range slices.Concat(s.In("Deployment", namespace), s.In("Service", namespace)) {
-		if !slices.Contains(names, o.Key.Name) {
-			names = append(names, o.Key.Name)
-		}
-	}
+	type memoKey string
+	names := s.Memo(memoKey(namespace), func() any { return backendNames(s, namespace) }).([]string)
 	if len(names) == 0 {
 		return ""
 	}
 	return "; its own namespace has " + finding.List(names)
+}
+
+func backendNames(s *lifecycle.Scene, namespace string) (names []string) {
+	listed := map[string]bool{}
+	for _, o := range slices.Concat(s.In("Deployment", namespace), s.In("Service", namespace)) {
+		if !listed[o.Key.Name] {
+			listed[o.Key.Name] = true
+			names = append(names, o.Key.Name)
+		}
+	}
+	return names
 }

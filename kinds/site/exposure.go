@@ -29,11 +29,8 @@ func hasHostNetwork(f api.Fields) bool { return slices.Contains(f.Strings("spec.
 
 // exposures returns those of a namespace's workloads after a change set.
 func exposures(d *lifecycle.Draft, namespace string) (list []exposure) {
-	for _, workload := range afterDraft(d, namespace, workloadKinds...) {
-		if !hasHostNetwork(workload.Fields) {
-			continue
-		}
-		for _, o := range afterDraft(d, namespace, "Service") {
+	for _, workload := range afterDraft(d, withHostNetwork, namespace, workloadKinds...) {
+		for _, o := range afterDraft(d, withAnySpec, namespace, "Service") {
 			if s := servicekind.Entry(o); service.Match(s.Select, workload.Fields.Map("spec.labels")) {
 				list = append(list, exposuresThrough(d, s, workload.Key)...)
 			}
@@ -50,7 +47,7 @@ func exposuresThrough(d *lifecycle.Draft, s service.Spec, workload api.Key) (lis
 		return list // sites can use no others
 	}
 
-	for _, site := range afterDraft(d, "", table.Name) {
+	for _, site := range afterDraft(d, withAnySpec, anywhere, table.Name) {
 		for _, asked := range portsAsked(site, s.Key) {
 			for _, p := range (service.Service{Spec: s}).ForSite(asked).Ports {
 				list = append(list, exposure{site.Key, s.Key, p.Port, workload})

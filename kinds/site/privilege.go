@@ -37,18 +37,12 @@ func privilege(d *lifecycle.Draft, r lifecycle.Edited) string {
 		if slices.Contains(r.Before.Strings("spec.hosts"), host) {
 			continue
 		}
-		for _, other := range d.Cluster.Objects(table.Name) {
-			taken := slices.ContainsFunc(other.Fields.Strings("spec.hosts"), func(theirs string) bool { return takes(host, theirs) })
-			if taken && !other.Deleted && other.Key.Namespace != r.Key.Namespace {
+		name := strings.ToLower(host)
+		for _, other := range byHost.FindAny(d.Cluster, table.Name, name, wildcardOf(name)) {
+			if !other.Deleted && other.Key.Namespace != r.Key.Namespace {
 				return fmt.Sprintf("%s needs another host than %s, which belongs to namespace %s", r.Key, host, other.Key.Namespace)
 			}
 		}
 	}
 	return ""
-}
-
-// takes reports whether a site that lists a host would get requests from one that lists theirs, which may be a wildcard.
-func takes(host, theirs string) bool {
-	_, domain, _ := strings.Cut(host, ".")
-	return strings.EqualFold(host, theirs) || strings.EqualFold("*."+domain, theirs)
 }

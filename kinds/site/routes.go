@@ -110,20 +110,7 @@ func derive(o *lifecycle.Object, v lifecycle.Cluster) api.Fields {
 			fields["ordered"] = s.Fields[CertificateField]
 		}
 	}
-	hosts := func(o *lifecycle.Object) []string {
-		return v.Cached(o, func() any { return served(o.Fields) }).([]string)
-	}
-	v.Follow(api.Key{Kind: table.Name})
-	for _, other := range v.Objects(table.Name) {
-		if other.Deleted || other.Key.Compare(o.Key) >= 0 {
-			continue
-		}
-		for _, h := range hosts(other) {
-			if slices.Contains(hosts(o), h) && !fields.Has(api.Child("taken", h)) {
-				fields[api.Child("taken", h)] = api.Str(other.Key.String())
-			}
-		}
-	}
+	deriveTaken(o, v, fields)
 	for _, e := range ends(o.Fields) {
 		key, ports := portsOf(v, o.Key.Namespace, e.name, e.port)
 		if key == "" {

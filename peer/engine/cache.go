@@ -167,8 +167,8 @@ func (e *table) tracked(kind string) []*tracked {
 // trackedIf is like tracked, for the objects that match.
 func (e *table) trackedIf(kind string, matches func(*tracked) bool) []*tracked {
 	var list []*tracked
-	for _, t := range e.objects {
-		if t.ref.Kind == kind && t.life != 0 && !t.gone && matches(t) {
+	for t := range e.ofKind[kind] {
+		if t.life != 0 && !t.gone && matches(t) {
 			list = append(list, t)
 		}
 	}

@@ -50,5 +50,6 @@ func (e *Engine) Collected(o *crdt.Object) {
 func (e *reconciler) forget(t *tracked) {
 	if len(t.running) == 0 && len(e.effects.lives[t.ref]) == 0 && e.table.objects[t.ref] == t {
 		delete(e.table.objects, t.ref)
+		e.table.ofKind.remove(t.ref.Kind, t)
 	}
 }

@@ -121,6 +121,7 @@ func (e *reconciler) setGone(t *tracked, gone bool) {
 	delete(e.evaluator.advice, t.snap().ID)
 	e.table.lists[t.ref.Kind] = nil
 	e.table.feed.changed(t)
+	e.propagator.indexTerms(t)
 	if _, moved := e.router.moved[t.ref]; moved || t.kind.Table.IsMachine {
 		e.router.routesChanged()
 	}

@@ -4,7 +4,6 @@ import (
 	"iter"
 
 	"starling.dev/starling/api"
-	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -33,7 +32,7 @@ func find(e *table, kind string, wanted func(lifecycle.Outline) bool, edited map
 	}
 
 	return func(yield func(*lifecycle.Object) bool) {
-		for _, t := range matching(e, kind, matches) {
+		for _, t := range e.trackedIf(kind, matches) {
 			o := edited[api.Key(t.ref)]
 			if o == nil {
 				o = t.snap()
@@ -45,26 +44,12 @@ func find(e *table, kind string, wanted func(lifecycle.Outline) bool, edited map
 	}
 }
 
-// matching returns the live objects of a kind that match, sorted by key.
-func matching(e *table, kind string, matches func(*tracked) bool) (list []*tracked) {
-	if e.catalog.evicts(kind) {
-		return e.trackedIf(kind, matches)
-	}
-
-	for _, o := range e.list(kind) { // it is cached, which spares a walk over all pods
-		if t := e.objects[crdt.Ref(o.Key)]; matches(t) {
-			list = append(list, t)
-		}
-	}
-	return list
-}
-
 // KeysByNamespace returns the keys of [Queries.Objects], in no particular order. It decodes no object.
 func KeysByNamespace(q Queries, kind string) map[string][]api.Key {
 	keys := map[string][]api.Key{}
-	for ref, t := range q.e.table.objects {
-		if ref.Kind == kind && t.life != 0 && !t.gone {
-			keys[ref.Namespace] = append(keys[ref.Namespace], api.Key(ref))
+	for t := range q.e.table.ofKind[kind] {
+		if t.life != 0 && !t.gone {
+			keys[t.ref.Namespace] = append(keys[t.ref.Namespace], api.Key(t.ref))
 		}
 	}
 	return keys

@@ -22,6 +22,11 @@ func (ix index) remove(topic string, t *tracked) {
 	}
 }
 
+func (ix index) has(topic string, t *tracked) bool {
+	_, ok := ix[topic][t]
+	return ok
+}
+
 // sorted returns the objects of a topic, sorted by key.
 func (ix index) sorted(topic string) []*tracked {
 	list := make([]*tracked, 0, len(ix[topic]))

@@ -71,8 +71,8 @@ func (v *view) Nearest(key, except string) string {
 		return ""
 	}
 	var keys []string
-	for _, t := range v.e.table.objects {
-		if k := api.Key(t.ref).String(); t.ref.Kind == ref.Kind && t.life != 0 && !t.gone && k != except {
+	for t := range v.e.table.ofKind[ref.Kind] {
+		if k := api.Key(t.ref).String(); t.life != 0 && !t.gone && k != except {
 			keys = append(keys, k)
 		}
 	}

@@ -87,6 +87,7 @@ func (e *propagator) refresh(t *tracked) {
 	if !same || !slices.EqualFunc(pod.Mounted(old.snap), pod.Mounted(t.snap()), func(a, b lifecycle.Need) bool { return a.Key == b.Key }) {
 		e.indexNeeds(t)
 	}
+	e.indexTerms(t)
 	e.indexUnique(t)
 	e.indexVacating(t)
 }

@@ -24,6 +24,10 @@ type table struct {
 	names   *crdt.Names                      // one copy of each name
 	placed  index                            // machine name -> objects placed on it
 	usage   map[string]lifecycle.Reservation // machine name -> total of their reservations
+	// ofKind maps a kind to its part of objects.
+	ofKind index
+	// indexes holds the indexes of each kind that have been used since the start, sorted by name.
+	indexes map[string][]*termIndex
 	// vacating maps a machine to the pods that are placed elsewhere, and that it has yet to stop.
 	vacating index
 	// children maps the key of a parent to its children, for all its incarnations.
@@ -46,7 +50,7 @@ func newTable(cfg Config, t *turn.Turn, log *replica.Replica, a *agenda, c *cata
 		objects: map[crdt.Ref]*tracked{}, lists: map[string][]*lifecycle.Object{}, names: crdt.NewNames(maxNames),
 		kin:    index{},
 		placed: index{}, usage: map[string]lifecycle.Reservation{}, children: index{}, users: index{}, feed: feed{base: cfg.Seed >> 2},
-		holders: index{}, vacating: index{},
+		holders: index{}, vacating: index{}, ofKind: index{},
 	}
 }
 
@@ -126,6 +130,7 @@ func (e *table) track(ref crdt.Ref) *tracked {
 	}
 	t := &tracked{of: e, ref: ref, kind: e.catalog.shared(ref.Kind, kind)}
 	e.objects[ref] = t
+	e.ofKind.add(ref.Kind, t)
 	return t
 }
 

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -26,5 +27,12 @@ func (r readable) Objects(kind string) []*lifecycle.Object {
 func (r readable) Find(kind string, wanted func(lifecycle.Outline) bool) iter.Seq[*lifecycle.Object] {
 	return lifecycle.Find(r.cluster, kind, func(o lifecycle.Outline) bool {
 		return wanted(o) && r.caller.Has(NeedFor(Read, o.Key))
+	})
+}
+
+// Lookup implements [lookup.Indexer].
+func (r readable) Lookup(ix lookup.Index, kind string, terms []string) []*lifecycle.Object {
+	return slices.DeleteFunc(ix.Find(r.cluster, kind, terms...), func(o *lifecycle.Object) bool {
+		return !r.caller.Has(NeedFor(Read, o.Key))
 	})
 }

@@ -47,7 +47,7 @@ func decisionRules() []Rule {
 		{Of: "rules", Libraries: []string{"cel.dev/cel-go"}, Own: []string{"api", "kinds/custom"}},
 		{Of: "kinds/...", Own: []string{
 			"api", "host", "internal/auth/keyproof", "internal/base/lazy", "internal/base/retry", "internal/base/secretname",
-			"internal/diagnose/finding", "internal/spec/device", "internal/spec/routing",
+			"internal/diagnose/finding", "internal/base/labels", "internal/spec/device", "internal/spec/lookup", "internal/spec/routing",
 			"kinds/...", "lifecycle", "netstack", "netstack/policy", "netstack/service", "sched",
 			"internal/spec/update",
 		}},
@@ -55,8 +55,9 @@ func decisionRules() []Rule {
 		{Of: "kinds/schedule", Libraries: []string{"github.com/robfig/cron/v3"}, Own: []string{"api"}},
 		{Of: "kinds/site", Libraries: []string{"golang.org/x/net/idna"}, Own: []string{
 			"api", "host", "internal/base/lazy", "internal/diagnose/finding", "internal/spec/routing", "kinds/...", "lifecycle",
-			"netstack", "netstack/service",
+			"internal/spec/lookup", "netstack", "netstack/service",
 		}},
+		{Of: "internal/spec/lookup", Own: []string{"lifecycle"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 	}
 }
@@ -66,11 +67,11 @@ func coreRules() []Rule {
 		{Of: "peer", Own: []string{
 			"api", "crdt", "host", "identity", "internal/auth/audit", "kinds", "kinds/custom", "kinds/features", "kinds/namespace",
 			"kinds/pod", "kinds/selector", "kinds/volume", "lifecycle", "peer/...",
-			"internal/spec/update",
+			"internal/spec/lookup", "internal/spec/update",
 		}},
 		{Of: "peer/engine", Own: []string{
 			"api", "crdt", "host", "internal/base/queue", "kinds/...", "lifecycle", "peer/engine/note", "peer/registry", "peer/replica",
-			"peer/turn", "peer/voters", "sched",
+			"internal/spec/lookup", "peer/turn", "peer/voters", "sched",
 		}},
 		{Of: "peer/engine/note", Own: []string{"lifecycle"}},
 		{Of: "peer/registry", Own: []string{"api", "crdt", "kinds", "kinds/custom", "lifecycle", "rules"}},

@@ -14,7 +14,7 @@ func Pure() []string {
 	return []string{
 		"api", "host", "kinds/...", "crdt/...", "identity/...", "lifecycle/...", "sched/...", "quorum/...", "rules/...", "peer/...",
 		"internal/spec/admit", "internal/auth/audit", "internal/diagnose/explain", "internal/diagnose/finding", "internal/base/queue",
-		"internal/base/retry", "internal/base/secretname", "volumes/record", "volumes/volumetest",
+		"internal/base/retry", "internal/base/secretname", "volumes/record", "volumes/volumetest", "internal/base/labels", "internal/spec/lookup",
 		"internal/diagnose/alerting/decide", "internal/diagnose/rules/...", "netstack", "netstack/xlat", "netstack/dns64",
 	}
 }

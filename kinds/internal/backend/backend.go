@@ -8,6 +8,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/netstack/service"
@@ -18,12 +19,13 @@ type Pods []*lifecycle.Object
 
 // Of returns the pods that a service selects, ready or not.
 func Of(s *lifecycle.Scene, spec service.Spec) Pods {
-	if spec.Parent == "" {
-		return Labelled(s, spec.Namespace, spec.Select)
-	}
-
 	type memoKey api.Key
-	return slices.Clone(s.Memo(memoKey(spec.Key), func() any { return childrenOf(s, spec.Key) }).(Pods))
+	return slices.Clone(s.Memo(memoKey(spec.Key), func() any {
+		if spec.Parent == "" {
+			return Labelled(s, spec.Namespace, spec.Select)
+		}
+		return childrenOf(s, spec.Key)
+	}).(Pods))
 }
 
 // childrenOf returns the pods of a workload. It evaluates each of them.
@@ -39,26 +41,8 @@ func childrenOf(s *lifecycle.Scene, key api.Key) (list Pods) {
 }
 
 // Labelled returns the pods of a namespace that have all the labels.
-func Labelled(s *lifecycle.Scene, namespace string, labels map[string]string) (list Pods) {
-	candidates, index := s.In("Pod", namespace), s.Labelled(namespace)
-	want := api.Fields{}
-	for name, value := range labels { // the order has no effect
-		want[api.Child("spec.labels", name)] = api.Str(value)
-		if having := index[name+"="+value]; len(having) < len(candidates) {
-			candidates = having
-		}
-	}
-
-next:
-	for _, o := range candidates {
-		for path, value := range want { // the order has no effect
-			if o.Fields[path] != value {
-				continue next
-			}
-		}
-		list = append(list, o)
-	}
-	return list
+func Labelled(s *lifecycle.Scene, namespace string, labels map[string]string) Pods {
+	return lookup.Labelled(s.Cluster, "Pod", namespace, labels)
 }
 
 // Reporting yields the pods that have an observed finding with this code. It covers all namespaces, and pods that are being deleted.
@@ -112,7 +96,9 @@ func Pairs(labels map[string]string) (pairs []string) {
 // the pairs in except.
 func Nearest(s *lifecycle.Scene, namespace string, want map[string]string, except ...string) string {
 	index := s.Labelled(namespace)
-	candidates := slices.DeleteFunc(slices.Sorted(maps.Keys(index)), func(pair string) bool { return slices.Contains(except, pair) })
+	type memoKey string
+	pairs := s.Memo(memoKey(namespace), func() any { return slices.Sorted(maps.Keys(index)) }).([]string)
+	candidates := slices.DeleteFunc(slices.Clone(pairs), func(pair string) bool { return slices.Contains(except, pair) })
 	for _, pair := range Pairs(want) {
 		if index[pair] != nil {
 			continue

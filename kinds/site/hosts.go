@@ -1,0 +1,53 @@
+package site
+
+import (
+	"strings"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
+	"starling.dev/starling/lifecycle"
+)
+
+// byServedHost lists the sites that are not deleted by the hosts whose requests they want.
+var byServedHost = lookup.Index{Name: "served hosts", Terms: func(o *lifecycle.Object) []string {
+	if o.Deleted {
+		return nil
+	}
+	return served(o.Fields)
+}}
+
+// byWildcard lists sites by the wildcards that cover their hosts.
+var byWildcard = lookup.Index{Name: "wildcards", Terms: func(o *lifecycle.Object) (terms []string) {
+	for _, host := range o.Fields.Strings("spec.hosts") {
+		terms = append(terms, wildcardOf(host))
+	}
+	return terms
+}}
+
+// byHost lists sites by their spec.hosts, in lower case.
+var byHost = lookup.Index{Name: "hosts", Terms: func(o *lifecycle.Object) (terms []string) {
+	for _, host := range o.Fields.Strings("spec.hosts") {
+		terms = append(terms, strings.ToLower(host))
+	}
+	return terms
+}}
+
+// wildcardOf returns *.example.com for shop.example.com.
+func wildcardOf(host string) string {
+	_, domain, _ := strings.Cut(host, ".")
+	return "*." + domain
+}
+
+// deriveTaken adds a field for each host whose requests another site gets: the first one by key.
+func deriveTaken(o *lifecycle.Object, v lifecycle.Cluster, fields api.Fields) {
+	for _, host := range served(o.Fields) {
+		if sites := byServedHost.Find(v, table.Name, host); len(sites) > 0 && sites[0].Key.Compare(o.Key) < 0 {
+			fields[api.Child("taken", host)] = api.Str(sites[0].Key.String())
+		}
+	}
+}
+
+// takes reports whether a site that lists a host would get requests from one that lists theirs, which may be a wildcard.
+func takes(host, theirs string) bool {
+	return strings.EqualFold(host, theirs) || strings.EqualFold(wildcardOf(host), theirs)
+}

@@ -1,0 +1,119 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+
+	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/lookup"
+	"starling.dev/starling/lifecycle"
+)
+
+// termIndex holds a [lookup.Index] of the existing objects of one kind.
+type termIndex struct {
+	lookup.Index
+	kind    string
+	objects index                 // by term
+	terms   map[*tracked][]string // sorted; only of the objects that have any
+}
+
+// topic returns the topic that is woken when an object gains or loses a term.
+func (ix *termIndex) topic(term string) string { return "term/" + ix.kind + "/" + ix.Name + "/" + term }
+
+// update lists an object under its current terms, and returns those that it has gained or lost.
+func (ix *termIndex) update(t *tracked) (changed []string) {
+	var now []string
+	if o := t.shown(); o != nil {
+		now = ix.Terms(o)
+		slices.Sort(now)
+	}
+	before := ix.terms[t]
+	if slices.Equal(before, now) {
+		return nil
+	}
+
+	for _, term := range before {
+		if _, kept := slices.BinarySearch(now, term); !kept {
+			ix.objects.remove(term, t)
+			changed = append(changed, term)
+		}
+	}
+	for _, term := range now {
+		if !ix.objects.has(term, t) {
+			ix.objects.add(term, t)
+			changed = append(changed, term)
+		}
+	}
+
+	if len(now) == 0 {
+		delete(ix.terms, t)
+	} else {
+		ix.terms[t] = now
+	}
+	return changed
+}
+
+// having returns the objects with all the terms, sorted by key.
+func (ix *termIndex) having(terms []string) []*tracked {
+	rarest := slices.MinFunc(terms, func(a, b string) int { return cmp.Compare(len(ix.objects[a]), len(ix.objects[b])) })
+	return slices.DeleteFunc(ix.objects.sorted(rarest), func(t *tracked) bool {
+		return slices.ContainsFunc(terms, func(term string) bool { return !ix.objects.has(term, t) })
+	})
+}
+
+// indexOf returns an index of a kind. The first call builds it, which decodes every object of the kind.
+func (e *table) indexOf(def lookup.Index, kind string) *termIndex {
+	i, built := slices.BinarySearchFunc(e.indexes[kind], def.Name, func(ix *termIndex, name string) int { return cmp.Compare(ix.Name, name) })
+	if built {
+		return e.indexes[kind][i]
+	}
+
+	ix := &termIndex{Index: def, kind: kind, objects: index{}, terms: map[*tracked][]string{}}
+	for _, t := range e.tracked(kind) {
+		ix.update(t)
+	}
+	put(&e.indexes, kind, slices.Insert(e.indexes[kind], i, ix))
+	return ix
+}
+
+// indexTerms updates the indexes of an object's kind, and wakes the objects that have looked up a term that it gains or loses.
+func (e *propagator) indexTerms(t *tracked) {
+	for _, ix := range e.table.indexes[t.ref.Kind] {
+		for _, term := range ix.update(t) {
+			e.agenda.wakeTopic(ix.topic(term))
+		}
+	}
+}
+
+// Lookup implements [lookup.Indexer].
+func (v *view) Lookup(def lookup.Index, kind string, terms []string) (list []*lifecycle.Object) {
+	ix := v.e.table.indexOf(def, kind)
+	for _, term := range terms {
+		v.topics = append(v.topics, ix.topic(term))
+	}
+
+	for _, t := range ix.having(terms) {
+		list = append(list, t.snap())
+	}
+	return list
+}
+
+// Lookup implements [lookup.Indexer], with the existing objects as they will be.
+func (v *planView) Lookup(def lookup.Index, kind string, terms []string) (list []*lifecycle.Object) {
+	for _, t := range v.e.table.indexOf(def, kind).having(terms) {
+		if o := t.snap(); v.together[o.Key] == nil {
+			list = append(list, o)
+		}
+	}
+
+	for key, o := range v.together { // sorted below
+		if key.Kind != kind || o == nil {
+			continue
+		}
+		if t := v.e.table.objects[crdt.Ref(key)]; t != nil && t.life != 0 && !t.gone && def.Has(o, terms...) {
+			list = append(list, o)
+		}
+	}
+	slices.SortFunc(list, func(a, b *lifecycle.Object) int { return a.Key.Compare(b.Key) })
+	return list
+}
