@@ -20,6 +20,7 @@ func Entry(o *lifecycle.Object) service.Spec {
 	s := service.Spec{Key: o.Key, Parent: o.Key.String(), PodNames: podset.Key(o.Key, o.ID, "").Name}
 	// After a rollback, a pod of the failed revision may stay until the others are ready. Sites should then skip it if it fails.
 	s.Judged = o.Fields.Bool(fieldOnErrors) && !o.Select("status.trial.failure").Has("status.trial.failure")
+	s.Next = o.Select(fieldNext).Strings(fieldNext)
 	ports, taken := pod.Ports(o.Fields), map[uint16]bool{}
 	for _, name := range slices.Sorted(maps.Keys(ports)) {
 		port := ports[name]

@@ -67,7 +67,7 @@ func pods() lifecycle.Loop {
 			Outputs: []string{
 				"status.replicas", "status.ready", "status.updated", "status.newest", "status.previous", "status.slots", "status.trial",
 				digests.Path(LoopDeployment), fieldExempt, groupScale, groupVerdict, fieldFailed, fieldHalted.Path,
-				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck,
+				maintenance.FieldTurns, maintenance.FieldTies, fieldStuck, fieldNext,
 			},
 			Kept:     maintenance.FieldTies,
 			Timeout:  10 * time.Minute, // without progress of any pod
@@ -142,12 +142,14 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	d.learnFallbacks(v.Cluster())
 	turns := planMoves(d.slots, b, in, v.Now())
 	d.learnTemplates(v.Cluster())
-	if d.hasYoungPod() {
-		b.unavailable = -len(d.slots) // no pod can be spared
-	}
 	allowed := d.allowed()
 	if paused && !back && d.heldBack(v.Cluster()) {
 		allowed = slices.Repeat([]string{d.previous}, len(allowed)) // it applies only to empty slots
+	}
+	var coming []move
+	if d.hasYoungPod() {
+		coming = roll(d.slots, allowed, b, paused)
+		b.unavailable = -len(d.slots) // no pod can be spared
 	}
 	var children []lifecycle.Child
 	for _, m := range roll(d.slots, allowed, b, paused) {
@@ -164,6 +166,7 @@ func managePods(v lifecycle.View, in lifecycle.Inputs) (lifecycle.Outputs, []lif
 	}
 	maps.Copy(out, turns)
 	writeTies(out, in)
+	d.writeNext(out, coming, v.Cluster())
 	d.writeImages(out, trial)
 	writeScale(out, in, advice, slotsUsed(d.slots), v.Now())
 	writeVerdict(out, in, advice, v.Now())

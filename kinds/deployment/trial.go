@@ -146,7 +146,7 @@ func young(c lifecycle.ChildState, v lifecycle.Cluster) (is bool) {
 // hasYoungPod reports whether a pod with a desired template is young.
 func (d *deployment) hasYoungPod() bool {
 	return slices.ContainsFunc(d.slots, func(s slot) bool {
-		return d.in.Fields.Has(fmt.Sprint("children.", s.index, ".young")) && slices.Contains(d.want, s.template)
+		return s.young && slices.Contains(d.want, s.template)
 	})
 }
 

@@ -30,10 +30,12 @@ const (
 	Maintenance = 10
 	// Hosting adds CDI devices, subpaths, reservations, ports on the loopback, rate limits, updates, and imports from Docker.
 	Hosting = 11
+	// Scale adds no field of a spec. Machines change their routes without a result in the log, and a rollout drains a pod ahead.
+	Scale = 12
 )
 
 // Latest returns the level of this program. It is no constant, since the value of a released constant must stay.
-func Latest() int { return Hosting }
+func Latest() int { return Scale }
 
 // Field has the feature level in the status of a machine.
 const Field = "status.loops.inventory.features"
@@ -62,7 +64,16 @@ func ManagerBehind(c lifecycle.Cluster, level int) string {
 	return firstBehind(c, level, func(machine string) bool { return c.Belongs(machine) && !c.Member(machine).Untrusted })
 }
 
+// upToDate is the part of a cluster that saves reading all machines. It is optional.
+type upToDate interface {
+	// UpToDate reports whether no machine is below [Latest].
+	UpToDate() bool
+}
+
 func firstBehind(c lifecycle.Cluster, level int, counts func(machine string) bool) string {
+	if known, ok := c.(upToDate); ok && level <= Latest() && known.UpToDate() {
+		return ""
+	}
 	for _, m := range c.Objects("Machine") {
 		if counts(m.Key.Name) && Lacks(m.Select("status.version", Field), level) {
 			return m.Key.Name

@@ -18,6 +18,7 @@ type Directory struct {
 	pods     map[api.Key]Pod
 	services map[api.Key]Service
 	machines map[string]Machine
+	next     map[api.Key]bool // see setNext
 	owners   map[netip.Addr]Owner
 	// labelled holds the pods, and selectors the services that select pods, so that a change reads only those that it concerns.
 	labelled, selectors labels.Index[api.Key]
@@ -30,6 +31,7 @@ type Directory struct {
 // NewDirectory returns an empty Directory that is not synced.
 func NewDirectory() *Directory {
 	return &Directory{
+		next: map[api.Key]bool{},
 		pods: map[api.Key]Pod{}, services: map[api.Key]Service{}, machines: map[string]Machine{}, owners: map[netip.Addr]Owner{},
 		labelled: labels.Index[api.Key]{}, selectors: labels.Index[api.Key]{},
 		servicesIn: map[string]map[api.Key]struct{}{}, on: map[string]map[api.Key]struct{}{},
@@ -92,6 +94,7 @@ func (d *Directory) changeSpecs(c Change, dirty map[api.Key]bool) (gone []api.Ke
 	}
 	for _, s := range c.Services {
 		note(s.Key)
+		d.setNext(s.Key, s.Next, dirty)
 		add(d.servicesIn, s.Namespace, s.Key)
 		d.selectors.Remove(s.Key, d.services[s.Key].terms())
 		if !s.Proxy.IsValid() {
@@ -102,6 +105,7 @@ func (d *Directory) changeSpecs(c Change, dirty map[api.Key]bool) (gone []api.Ke
 	}
 	for _, k := range c.GoneServices {
 		note(k)
+		d.setNext(k, nil, dirty)
 		remove(d.servicesIn, k.Namespace, k)
 		d.selectors.Remove(k, d.services[k].terms())
 		delete(d.services, k)

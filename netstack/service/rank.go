@@ -19,6 +19,10 @@ func (d *Directory) Rank(p Pod) Rank {
 }
 
 func (d *Directory) rank(p Pod, wanted bool) Rank {
+	if d.next[p.Key] && wanted {
+		wanted, p.Outdated = false, p.Serving
+	}
+
 	home, isMember := d.machines[p.Home]
 	switch {
 	case !p.Address.IsValid():

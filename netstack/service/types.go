@@ -103,6 +103,8 @@ type Spec struct {
 	Proxy netip.Addr
 	// Judged says that the revisions of Parent are compared by their failed requests, so each must get requests.
 	Judged bool
+	// Next names the pods that the rollout of Parent is about to change. All services treat them as [Outdated].
+	Next []string
 }
 
 // Selects reports whether the service selects a pod, ready or not.

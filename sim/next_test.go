@@ -1,0 +1,80 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/deployment"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/peer"
+)
+
+// rollWatched rolls a deployment, and calls visit now and then with the pods that are next.
+func rollWatched(s scenario, visit func(next []string)) {
+	at := s.machines[0]
+	key := at.core.Objects("Deployment")[0].Key
+	s.people.write(at, "roll", peer.Edit{Kind: peer.EditPatch, Key: key, Fields: api.Fields{"spec.containers.app.args": api.List("new")}})
+	for range 1000 {
+		s.runFor(20 * time.Millisecond)
+		visit(deployment.Entry(at.core.Objects("Deployment")[0]).Next)
+	}
+}
+
+const someReplicas = "{kind: Deployment, name: app, spec: {replicas: %d, " + plain + "}}"
+
+func TestTheNextPodDrainsDuringATrial(t *testing.T) {
+	for name, c := range map[string]struct {
+		replicas int
+		level    int64
+		slots    string
+	}{
+		"all but the first":              {4, features.Scale, "123"},
+		"a young pod never serves alone": {1, features.Scale, ""},
+		"an older peer would not follow": {4, features.Hosting, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScenario(t, 3, fmt.Sprintf(someReplicas, c.replicas))
+			s.reportLevel(s.machines[2], c.level)
+			slots, last := "", ""
+			rollWatched(s, func(next []string) {
+				switch {
+				case len(next) > 1:
+					t.Fatalf("%v are next, with a surge of 1", next)
+				case len(next) == 0:
+					last = ""
+				case next[0] != last:
+					last = next[0]
+					slots += last[len(last)-1:]
+				}
+			})
+			if slots != c.slots || last != "" {
+				t.Errorf("the slots %q were next, and %q still is; want %q", slots, last, c.slots)
+			}
+		})
+	}
+}
+
+func TestTheNextPodReturnsIfTheYoungOneCrashes(t *testing.T) {
+	s := newScenario(t, 3, fmt.Sprintf(someReplicas, 4))
+	inSlot := func(slot int) (*machine, *instance) {
+		o := s.machines[0].core.Objects("Pod")[slot]
+		m := s.machines[o.Status().String("status.machine")[1]-'1']
+		return m, m.host.pods[o.ID]
+	}
+	_, second := inSlot(1)
+	process := second.containers["app"].status.PID
+
+	crashes, listed := 0, false
+	rollWatched(s, func(next []string) {
+		if m, first := inSlot(0); len(next) > 0 && !listed {
+			m.host.exit(first, first.containers["app"], 1)
+			crashes++
+		}
+		listed = len(next) > 0
+	})
+	if now := second.containers["app"].status.PID; crashes < 2 || listed || now != process {
+		t.Errorf("after %d crashes, the next pod has the process %d instead of %d; still listed: %v", crashes, now, process, listed)
+	}
+}
