@@ -16,7 +16,7 @@ TAGS    := grpcnotrace
 PROGRAM := bin/peer
 PREFIX  := /usr/local
 
-.PHONY: help build install release demo test test-system apps vm-test lint portable bench sim lives fuzz soak generate clean
+.PHONY: help build install release demo test test-system apps vm-test lint portable bench sim scale lives fuzz soak generate clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile
@@ -84,6 +84,11 @@ SEEDS := 20000
 FIRST := 1
 sim: ## Simulate clusters under faults, one for each of SEEDS=20000 seeds from FIRST=1 on
 	GOGC=off GOMEMLIMIT=512MiB SEEDS=$(SEEDS) FIRST=$(FIRST) go test -count=1 -timeout 0 -v -run TestShortSeeds ./sim
+
+PEERS := 250
+PODS  := 2500
+scale: ## Simulate the joins of PEERS=250 machines, a rollout of PODS=2500, and the loss of a tenth (12 GB, 30 minutes)
+	GOMEMLIMIT=11GiB PEERS=$(PEERS) PODS=$(PODS) go test -timeout 0 -v -run '^$$' -bench Scale -benchtime 1x ./sim
 
 EDITS    := 100000
 STARTS   := 10000

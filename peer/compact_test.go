@@ -13,6 +13,7 @@ import (
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/replica"
 	"starling.dev/starling/peer/wire"
+	"starling.dev/starling/sched"
 )
 
 // hashAt, stored and compact simulate the node's disk.
@@ -179,7 +180,12 @@ func (n *node) stated(seqs crdt.Seqs) wire.CompactedLogs {
 func TestStatementAgainstAWinner(t *testing.T) {
 	c := newCluster(t, 3)
 	c.cutOff(3)
-	edited(t, c, 2)
+	for i := range 3 { // on the liar, so that some of its results are superseded, and the statement travels with their stubs
+		c.write(1, Edit{Kind: EditApply, Key: web, Fields: api.Fields{
+			"spec.containers.app.image": api.Str("one"), "spec.containers.app.args": api.List(fmt.Sprint(i)),
+			api.Child("spec.require", sched.LabelHostname): api.Str("m1"),
+		}})
+	}
 	liar := c.cores[0]
 	head := liar.core.Heads()[ownLog(liar.core)].Seq
 	state := c.cores[1].core.StateHash()

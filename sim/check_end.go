@@ -59,6 +59,9 @@ func (c *checker) open() (invariant int, why string) {
 	if why := c.addresses(); why != "" {
 		return 8, why
 	}
+	if why := misrouted(c.w); why != "" {
+		return 8, why
+	}
 	if why := c.stranded(); why != "" {
 		return 10, why
 	}

@@ -19,6 +19,8 @@ type Config struct {
 	Seed uint64
 	// Peers is the initial number of machines. Required.
 	Peers int
+	// MaxPeers raises the limit for Peers. Time and memory grow at least with the square of their number. Optional.
+	MaxPeers int
 	// Duration is how long people and faults act, in virtual time. After that the cluster must come
 	// to rest. Required.
 	Duration time.Duration
@@ -37,8 +39,8 @@ type Config struct {
 
 func (c Config) validate() error {
 	switch {
-	case c.Peers < 1 || c.Peers > MaxPeers:
-		return fmt.Errorf("configure simulation: %d peers; choose 1 to %d", c.Peers, MaxPeers)
+	case c.Peers < 1 || c.Peers > max(MaxPeers, c.MaxPeers):
+		return fmt.Errorf("configure simulation: %d peers; choose 1 to %d, or raise --max-peers", c.Peers, max(MaxPeers, c.MaxPeers))
 	case c.Members && c.Peers < 3:
 		return fmt.Errorf("configure simulation: %d peers; with members, choose at least 3", c.Peers)
 	case c.Duration <= 0 || c.Duration > MaxDuration:
@@ -61,6 +63,9 @@ func (c Config) Command() string {
 	}
 	if c.Members {
 		flags += " --members"
+	}
+	if c.Peers > MaxPeers {
+		flags += fmt.Sprint(" --max-peers ", c.MaxPeers)
 	}
 	return fmt.Sprintf("peer sim --seed %d --peers %d --for %v%s --trace", c.Seed, c.Peers, c.Duration, flags)
 }

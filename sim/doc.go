@@ -32,7 +32,7 @@
 //	 6  no machine is overcommitted     checker.hosted, at each start; hostNetwork.Detach
 //	 7  one running instance            leased: checker.alone, at each start; others: acting,
 //	                                    before each action, and misplaced at the end; voters
-//	 8  no address twice                checker.addresses, at the end
+//	 8  no address twice                checker.addresses and misrouted, at the end
 //	 9  a rollback is exact             checker.rolledBack, at each rollback
 //	10  at rest, or with a reason       checker.settle, also with a minority that stays broken
 //	11  limits are kept                 checker.queue, waking, begun and spends always; figures and

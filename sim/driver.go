@@ -49,6 +49,7 @@ func (m *machine) turn() {
 		return
 	}
 	now, n := m.clock(), min(len(m.inbox), turnLimit)
+	done := m.computing()
 	m.core.Boot(m.boot())
 	if n == 0 {
 		m.core.Step(now, peer.Tick{})
@@ -59,6 +60,7 @@ func (m *machine) turn() {
 	m.inbox = slices.Delete(m.inbox, 0, n)
 	m.w.figures.Turns++
 	m.ready = m.core.Ready()
+	done()
 	r := &m.ready
 	for _, e := range r.Relay {
 		m.send(e)
@@ -135,7 +137,9 @@ func (m *machine) finish(r *peer.Ready) {
 	}
 	m.w.check.turned(m, r)
 	m.effects(r)
+	done := m.computing()
 	m.core.Advance()
+	done()
 	m.verifier.Update(m.core.Trust())
 	m.turning = false
 	if r.Rebuild {
@@ -268,7 +272,9 @@ func (m *machine) receive(from crdt.MachineID, msg wire.Message) {
 		m.w.sometimes("a message of a stranger")
 		return
 	}
+	done := m.computing()
 	checked, err := m.verifier.Message(msg)
+	done()
 	if err != nil {
 		m.w.sometimes("entries refused at the door")
 	}

@@ -53,10 +53,15 @@ func (n *network) refresh(a, b *machine) {
 		v.pendingAlive = true
 		a.later(n.delay(alive), func() { n.tellAlive(a, b, true) })
 	}
-	if up := n.twoWay(a, b); up != v.connected && !v.pendingUp {
+	if up := n.linked(a, b); up != v.connected && !v.pendingUp {
 		v.pendingUp = true
 		a.later(n.delay(up)/2, func() { n.tellUp(a, b) })
 	}
+}
+
+// linked reports whether two machines keep a connection open.
+func (n *network) linked(a, b *machine) bool {
+	return (n.w.hooks.neighbours == nil || n.w.hooks.neighbours(a, b)) && n.twoWay(a, b)
 }
 
 // delay returns how long news takes. Good news is faster.
@@ -85,7 +90,7 @@ func (n *network) tellAlive(a, b *machine, settled bool) {
 func (n *network) tellUp(a, b *machine) {
 	v := &n.views[a.index][b.index]
 	v.pendingUp = false
-	if up := n.twoWay(a, b); up != v.connected {
+	if up := n.linked(a, b); up != v.connected {
 		v.connected = up
 		a.post(peer.Connection{Machine: b.id, Up: up})
 	}

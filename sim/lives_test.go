@@ -101,23 +101,28 @@ func (l *life) live(times int, each sizes, event func(i int)) {
 	}
 }
 
-// measure returns the sizes at a machine. It restarts the peer, to see how much memory that frees.
+// measure returns the sizes at a machine.
 func (l *life) measure(m *machine) sizes {
 	s := l.sent
 	l.sent = sizes{}
 	s.disk, s.logs = m.disk.Size(), len(m.core.Heads())
+	s.memory = l.coreMemory(m)
+	return s
+}
+
+// coreMemory returns the bytes that a core holds. It restarts the peer, to see how much that frees.
+func (w *World) coreMemory(m *machine) int {
 	defer runtime.KeepAlive(m.save()) // a file is not memory, even if only the core has it open
-	for at := range l.check.looked {  // these snapshots can share the core's memory
+	for at := range w.check.looked {  // these snapshots can share the core's memory
 		if at.m == m {
-			delete(l.check.looked, at)
+			delete(w.check.looked, at)
 		}
 	}
 	with := heap()
 	m.kill()
 	m.ready, m.verifier = peer.Ready{}, nil
-	s.memory = with - heap()
-	m.start()
-	return s
+	defer m.start()
+	return with - heap()
 }
 
 // heap returns the memory in use.

@@ -181,7 +181,7 @@ func lossScenario(t *testing.T, seed uint64, supplies stock) (s scenario, specs 
 }
 
 // checkLoss asks for the plan of a loss in a random cluster, and then causes that loss. It returns the statements that it has checked.
-func checkLoss(t *testing.T, seed uint64) ([]loss.Statement, aftermath) {
+func checkLoss(t *testing.T, seed uint64) []loss.Statement {
 	supplies := stock{}
 	s, specs := lossScenario(t, seed, supplies)
 	at := s.machines[0]
@@ -228,14 +228,14 @@ func checkLoss(t *testing.T, seed uint64) ([]loss.Statement, aftermath) {
 		}
 	}
 	if len(cut) > 0 { // the plan says that its other statements don't hold then
-		return things, a
+		return things
 	}
 
 	if able, need := s.running()[0].core.Quorum(); (able >= need) != forecast.Majority() {
 		fail("%d voters can decide, of the %d that it takes; the plan says %d of %d", able, need, forecast.Voters, forecast.AllVoters)
 	}
 	s.checkObjects(objects, a, fail)
-	return forecast.Statements, a
+	return forecast.Statements
 }
 
 // checkObjects checks the statements about pods and volumes, and that nothing has happened to the others.
@@ -275,7 +275,7 @@ func TestEveryStatementOfALossPlanHolds(t *testing.T) {
 	counts := map[string]int{}
 	for seed := range number(t, "LOSSES", sampled(100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			statements, _ := checkLoss(t, seed)
+			statements := checkLoss(t, seed)
 			for _, st := range statements {
 				counts[topicOf(st)]++
 			}
@@ -283,9 +283,6 @@ func TestEveryStatementOfALossPlanHolds(t *testing.T) {
 	}
 
 	checkLoss(t, 224) // a pod that waits for room keeps its volume from failing over
-	if _, a := checkLoss(t, 651); a.before["w4"] == a.after["w4"] {
-		t.Error("no pod moves from an overbooked machine")
-	}
 
 	t.Log(counts)
 	for _, topic := range []string{
@@ -366,10 +363,12 @@ func TestLossPlanCountsTheRoomOfAPodThatIsDueToMove(t *testing.T) {
 	s.runFor(time.Millisecond)
 
 	got := map[string]loss.Fate{}
-	for _, st := range loss.Predict(at.core, []string{"m3"}, s.facts(stock{})).Statements {
+	statements := loss.Predict(at.core, []string{"m3"}, s.facts(stock{})).Statements
+	for _, st := range statements {
 		got[st.Object.Name] = st.Fate
 	}
 	if got["db"] != loss.Moves || got["web"] != loss.Contested {
 		t.Errorf("got %v", got)
 	}
+	s.checkObjects(slices.DeleteFunc(statements, func(st loss.Statement) bool { return st.Subject != "" }), s.kill([]string{"m3"}), t.Errorf)
 }

@@ -303,3 +303,11 @@ func (m *machine) end(survives bool) {
 func (m *machine) later(d time.Duration, do func()) {
 	m.w.queue.Add(m.w.now+d, event{do: do, of: m, life: m.life})
 }
+
+// computing marks the peer's own work, as opposed to that of the simulation.
+func (m *machine) computing() (done func()) {
+	if m.w.hooks.computing == nil {
+		return func() {}
+	}
+	return m.w.hooks.computing(m)
+}

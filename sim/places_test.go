@@ -173,7 +173,10 @@ func TestAVolumeMovesFromHomeToHomeAndOutlivesIt(t *testing.T) {
 	const letters = "aabbc"
 	s := farScenario(t, noPods, firstHome, firstHome, secondHome, secondHome, rented)
 	s.setZones(letters)
-	s.apply(s.machines[0], failing+"{kind: Deployment, name: app, spec: {"+mounting+"}}")
+	for _, i := range []int{0, 1, 2, 4} { // a copy on m4 would end up in the zone of the home, and no copy moves for a zone
+		s.label(s.machines[i], "yes")
+	}
+	s.apply(s.machines[0], failing+choosy)
 	for _, m := range []*machine{s.machines[0], s.machines[2]} {
 		s.request(m, volume.Request{Machine: m.name})
 		s.wantRest()

@@ -19,7 +19,7 @@ func short(seed uint64) Config {
 const workers = 2
 
 // number returns a setting of the test from the environment.
-func number(t *testing.T, name string, otherwise uint64) uint64 {
+func number(t testing.TB, name string, otherwise uint64) uint64 {
 	text := os.Getenv(name)
 	if text == "" {
 		return otherwise

@@ -103,6 +103,10 @@ type hooks struct {
 	acting func(a turn.Action, took time.Duration)
 	// obtain decides whether a machine gets an image, the values of a secret, or a share.
 	obtain func(*machine, supply) error
+	// neighbours reports whether two machines stay connected. Messages between others still arrive, as over a short connection.
+	neighbours func(a, b *machine) bool
+	// computing is called before a peer's own work, and its result afterwards.
+	computing func(*machine) (done func())
 	// weather makes the bug likely to show.
 	weather func(*weather)
 }

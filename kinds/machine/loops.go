@@ -30,11 +30,20 @@ func Kind() lifecycle.Kind {
 			{Name: api.TargetDrained, Goal: true, Requires: []string{"ready"}, Doc: "The machine runs no pods and accepts none."},
 		},
 		Loops:  []lifecycle.Loop{inventory(), runtime(), wireGuard(), routes(), readiness()},
-		Derive: func(o *lifecycle.Object, c lifecycle.Cluster) api.Fields { return c.Routes(o.Key.Name) },
+		Derive: derive,
 		Vet:    vet,
 
 		Explainer: explainer(),
 	}
+}
+
+// derive adds the routes only while a peer of an earlier release expects them among the reads of the step routes. Each join and each
+// move of a pod then makes every machine write a result. Otherwise the engine passes them to the step as it runs it.
+func derive(o *lifecycle.Object, c lifecycle.Cluster) api.Fields {
+	if features.Behind(c, features.Scale) == "" {
+		return nil
+	}
+	return c.Routes(o.Key.Name)
 }
 
 // inventory reports the machine's hardware, software and addresses.
@@ -168,7 +177,8 @@ func routes() lifecycle.Loop {
 func route(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Outputs, error) {
 	plan := host.RoutePlan{Own: h.Facts().OwnPrefix()}
 	tunnelled := in.Fields.String("status.wireguard.key") != ""
-	for _, machine := range in.Fields.Keys("cluster.routes") {
+	machines := in.Fields.Keys("cluster.routes")
+	for _, machine := range machines {
 		m, err := parseRoutes(machine, in.Fields.Strings(api.Child("cluster.routes", machine)))
 		if err != nil {
 			continue // what one machine says about itself must not cut off the others
@@ -179,7 +189,12 @@ func route(ctx context.Context, h host.Host, in lifecycle.Inputs) (lifecycle.Out
 	if err := h.Network().Routes(ctx, plan); err != nil {
 		return nil, fmt.Errorf("set the routes of %s: %w", in.Machine, err)
 	}
-	return lifecycle.Outputs{"status.prefix": api.Str(plan.Own.String()), "status.routes": api.Int(len(plan.Routes))}, nil
+
+	count := api.Int(len(machines))
+	if recorded, ok := in.Previous["status.routes"]; ok && in.Done {
+		count = recorded // a new count is not worth a result, since readers compute it
+	}
+	return lifecycle.Outputs{"status.prefix": api.Str(plan.Own.String()), "status.routes": count}, nil
 }
 
 // addRoutes adds the prefixes behind another machine, by its address or through a tunnel.

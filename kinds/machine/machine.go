@@ -98,7 +98,7 @@ var table = api.Table{
 		{Path: "status.prefix", Type: api.TypeString, Owner: LoopRoutes,
 			Doc: "The machine's own IPv6 prefix in the cluster. It contains its pods' addresses, except in network mode lan."},
 		{Path: "status.routes", Type: api.TypeInt, Owner: LoopRoutes,
-			Doc: "The number of other machines to whose prefixes this one has a route."},
+			Doc: "The number of other machines to whose prefixes this one routes, by the log of the peer that answers."},
 		{Path: "status.wireguard.key", Type: api.TypeString, Owner: LoopWireGuard,
 			Doc: "The public key of the machine's WireGuard device."},
 		{Path: "status.wireguard.port", Type: api.TypeInt, Owner: LoopWireGuard,

@@ -105,7 +105,7 @@ func TestRoute(t *testing.T) {
 	out, err := route(context.Background(), fake, kindtest.Inputs(api.Fields{
 		"cluster.routes.c": `["192.0.2.3","fd00::c:0:0/96"]`, "cluster.routes.b": `["192.0.2.2","fd00::a:0:7/128","fd00::b:0:0/96"]`,
 	}))
-	if err != nil || out["status.routes"] != "3" || out["status.prefix"] != `"fd00::a:0:0/96"` {
+	if err != nil || out["status.routes"] != "2" || out["status.prefix"] != `"fd00::a:0:0/96"` {
 		t.Fatalf("got %v (%v)", out, err)
 	}
 	var got []string

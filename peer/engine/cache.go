@@ -26,7 +26,7 @@ type warm struct {
 	own     bool   // this machine wrote one of its results
 	creator string
 	memo    lifecycle.Memo
-	serving servingMemo
+	asChild *childMemo
 	value   any           // see view.Cached
 	invalid []api.Problem // of a merge that is therefore not in effect
 	used    bool          // since it was last considered for eviction

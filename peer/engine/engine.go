@@ -62,7 +62,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.catalog = newCatalog(cfg.Kinds)
 	e.table = newTable(cfg, t, log, e.agenda, e.catalog)
 	v.Placed = e.table.needsRegister
-	e.membership = &membership{turn: t, silence: silence}
+	e.membership = &membership{turn: t, silence: silence, before: *t.Trust}
 	router := &router{table: e.table, membership: e.membership, moved: map[crdt.Ref][4]string{}}
 	e.propagator = &propagator{
 		zones:   &zoneFeed{table: e.table, voting: v},
@@ -117,6 +117,7 @@ func (e *Engine) settle() {
 		e.table.mark(t.ref)
 	}
 	e.catchesUp()
+	e.arrives()
 	e.ensureMachines()
 	e.ask()
 	e.propagator.Registered()
@@ -157,6 +158,8 @@ func Connected(e *Engine, m crdt.MachineID) { e.leases.Connected(m) }
 func (e *Engine) Load(rec replica.Recovery) error {
 	changed, err := e.replica.Load(rec, e, e.loader.noteRead)
 	e.loader.begin(changed, e.replica.Resumed())
+	_, described := e.table.Live(e.membership.selfRef())
+	e.barrier.newcomer = !described
 	e.propagator.zones.update()
 	return errors.Join(err, e.recover(rec.Local))
 }
@@ -166,7 +169,8 @@ func (e *Engine) NextWake() time.Time {
 	if len(e.agenda.queue) > 0 {
 		return e.turn.Now
 	}
-	return turn.Earliest(e.agenda.wakes.next(e.turn.Now), e.nextAsk(), e.loader.nextLook(), e.barrier.lateUntil, e.leases.NextWake())
+	start := turn.Earliest(e.loader.nextLook(), e.barrier.lateUntil, e.barrier.newUntil)
+	return turn.Earliest(e.agenda.wakes.next(e.turn.Now), e.nextAsk(), start, e.leases.NextWake())
 }
 
 // ensureMachines creates the object that describes this machine, once the log is complete enough to

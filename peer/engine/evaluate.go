@@ -55,7 +55,9 @@ func (e *reconciler) evaluate(t *tracked) {
 	}
 	v, eval := &view{e: e.evaluator}, &e.eval
 	snap := e.evaluator.derive(t, v)
+	e.router.follow(t, v)
 	t.kind.Graph.Reevaluate(eval, &t.cached().memo, snap, e.table.goal(t), e.evaluator.env(t, snap))
+	e.evaluator.evaluations++
 	wasVerdict, wasGone := t.verdict, t.gone
 	e.evaluator.stays(t, eval)
 	t.verdict, t.gone = eval.Verdict, eval.Gone
@@ -70,7 +72,7 @@ func (e *reconciler) evaluate(t *tracked) {
 	}
 	e.recorder.waits = e.recorder.waits[:0]
 	for _, run := range eval.Run {
-		e.runner.run(t, snap, run, v)
+		e.runner.run(t, snap, e.router.withRoutes(t, run, v), v)
 	}
 	e.runner.release(t)
 	e.runner.tighten(t)
@@ -123,6 +125,7 @@ func (e *reconciler) setGone(t *tracked, gone bool) {
 	e.table.feed.changed(t)
 	e.propagator.indexTerms(t)
 	if _, moved := e.router.moved[t.ref]; moved || t.kind.Table.IsMachine {
+		e.table.upToDate = nil
 		e.router.routesChanged()
 	}
 	if _, ok := e.catalog.custom[t.ref.Kind]; ok && !e.table.Alive(t.ref.Kind) {

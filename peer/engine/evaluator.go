@@ -23,8 +23,10 @@ type evaluator struct {
 	held       *ledger
 	entries    *entryCounts
 
-	// spare is the memory for the next evaluation of a child. A parent evaluates all its children at each change of one.
+	// spare is the memory for the next evaluation of a child.
 	spare lifecycle.Evaluation
+	// evaluations counts those of objects that were due, and of their children.
+	evaluations int64
 
 	// health holds the last probe results of this machine, by identity and container.
 	health map[string]map[string]Probed
@@ -69,7 +71,11 @@ func (e *evaluator) derive(t *tracked, v *view) *lifecycle.Object {
 	if t.kind.Derive == nil {
 		return t.snap()
 	}
-	return e.withDerived(t.snap(), t.kind.Derive(t.snap(), v))
+	o := e.withDerived(t.snap(), t.kind.Derive(t.snap(), v))
+	if t.kind.Table.IsMachine && o.Derived == nil {
+		o.Results = e.router.counted(o, v)
+	}
+	return o
 }
 
 func (e *evaluator) withDerived(o *lifecycle.Object, derived api.Fields) *lifecycle.Object {

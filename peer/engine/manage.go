@@ -9,7 +9,6 @@ import (
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/kinds"
-	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/replica"
@@ -78,69 +77,6 @@ func (e *table) madeBy(t *tracked) string {
 		return ""
 	}
 	return strings.TrimPrefix(t.cached().creator, api.LoopAuthor)
-}
-
-// Children returns the states of the children that a loop made for an object. All peers with the
-// same replicated state return the same.
-func (v *view) Children(parent *lifecycle.Object, loop string) []lifecycle.ChildState {
-	var list []lifecycle.ChildState
-	for _, t := range v.e.table.childrenOf(parent.Key, parent.ID, loop) {
-		list = append(list, v.e.childState(t, v))
-	}
-	return list
-}
-
-// childState evaluates a child from replicated state alone: a parent's result must not become stale
-// by anything that only this peer knows.
-func (e *evaluator) childState(t *tracked, v *view) lifecycle.ChildState {
-	snap := e.derive(t, v)
-	never := func(string) bool { return false }
-	eval := e.spare // taken, in case this call leads to another one
-	e.spare = lifecycle.Evaluation{}
-	defer func() { e.spare = eval }()
-	t.kind.Graph.Reevaluate(&eval, &t.cached().memo, snap, e.table.goal(t), lifecycle.Env{
-		Executor: e.membership.executor(t), Machine: t.kind.MachineOf(snap), Member: v.Member, Removed: e.membership.removed, Now: e.turn.Now,
-		Running: func(string) (lifecycle.Running, bool) { return lifecycle.Running{}, false },
-		Adopt:   never, Effects: never, MayRetry: never,
-		Skip: func(step string) bool { return e.skips(t, snap, step) },
-	})
-	if !t.kind.Table.HasContainers {
-		converged := eval.Verdict == lifecycle.Converged && !snap.Deleted
-		return lifecycle.ChildState{Object: snap, Settled: converged, Ready: converged}
-	}
-	running, _ := eval.Step(api.TargetRunning)
-	ready, _ := eval.Step(readyStep)
-	awaitsRoom := func(s lifecycle.StepState) bool { return podkind.AwaitsRoom(snap, s) } // its machine applies no edit meanwhile
-	known := eval.Silent == "" && (!podkind.Unconfirmed(snap) || slices.ContainsFunc(eval.Steps, awaitsRoom))
-	s := lifecycle.ChildState{Object: snap, Trouble: eval.Trouble(), Settled: running.State == lifecycle.StateDone && known}
-	s.Ready = s.Settled && ready.State == lifecycle.StateDone && snap.Results[readyStep].Outputs.Bool("status.ready")
-	s.Progressing = eval.Verdict == lifecycle.Progressing || (eval.Verdict == lifecycle.Converged && !known)
-	s.Available = t.cached().serving.of(t, snap) && known && !e.changing(t, snap, &eval)
-	return s
-}
-
-// changing reports whether a step is due or unfinished, however long it has run or failed. Its success may restart the
-// containers. It ignores custom steps: a new Step makes them due for all objects at once.
-func (e *evaluator) changing(t *tracked, snap *lifecycle.Object, eval *lifecycle.Evaluation) bool {
-	hooks := e.catalog.reg.Kinds[t.ref.Kind].Hooks
-	return slices.ContainsFunc(eval.Steps, func(s lifecycle.StepState) bool {
-		_, custom := hooks[s.Step]
-		due := strings.HasPrefix(s.For, machinePrefix)
-		needed := !s.Target && s.State != lifecycle.StateIdle && s.State != lifecycle.StateSkipped
-		unfinished := needed && s.Result.Phase != lifecycle.PhaseDone && !podkind.AwaitsRoom(snap, s)
-		return !custom && (s.Dirty || due || unfinished)
-	})
-}
-
-// worstChild returns the child that delays its parent most.
-func (e *evaluator) worstChild(t *tracked, step string) (key string, verdict lifecycle.State) {
-	order := map[lifecycle.State]int{lifecycle.Converged: 1, lifecycle.Progressing: 2, lifecycle.Failed: 3, lifecycle.Blocked: 4}
-	for _, child := range e.table.childrenOf(api.Key(t.ref), t.snap().ID, t.kind.Graph.StepOwner(step)) {
-		if v := e.verdictOf(child); order[v] > order[verdict] {
-			key, verdict = api.Key(child.ref).String(), v
-		}
-	}
-	return key, verdict
 }
 
 // manage runs a managing step and writes its children. If that changes a child, the step runs again

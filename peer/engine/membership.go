@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/lifecycle"
@@ -18,6 +20,27 @@ type membership struct {
 	// the list was computed.
 	eligible []string
 	era      uint64
+	// before has the machines as of the last call of newcomers.
+	before turn.Directory
+}
+
+// newcomers returns the names of the machines that have joined since the last call. only is false if others have changed, too.
+func (e *membership) newcomers() (names map[string]bool, only bool) {
+	before, now := e.before.Known, e.turn.Trust.Known
+	e.before = *e.turn.Trust
+
+	kept := 0
+	for _, m := range e.turn.Trust.List {
+		switch was, known := before.ByID(m.ID); {
+		case !known:
+			put(&names, m.Name, true)
+		case was.Removed || was.Name != m.Name || before.IsManager(m.ID) != now.IsManager(m.ID):
+			return nil, false
+		default:
+			kept++
+		}
+	}
+	return names, len(names) > 0 && kept == len(before.Members()) && before.HasRanks() == now.HasRanks()
 }
 
 // member returns this peer's view of a machine.
@@ -45,8 +68,8 @@ func (e *membership) removed(machine string) bool {
 
 func (e *membership) selfRef() crdt.Ref { return crdt.Ref{Kind: "Machine", Name: e.turn.Self.Name} }
 
-// executor returns the eligible manager that rendezvous hashing selects for the object.
-func (e *membership) executor(t *tracked) string {
+// candidates returns the eligible managers.
+func (e *membership) candidates() []string {
 	if e.eligible == nil {
 		e.eligible = []string{}
 		for _, m := range e.turn.Trust.Managers {
@@ -61,8 +84,13 @@ func (e *membership) executor(t *tracked) string {
 		}
 		e.era++
 	}
-	if t.era != e.era {
-		t.executor, t.era = sched.Executor(api.Key(t.ref).String(), e.eligible), e.era
+	return e.eligible
+}
+
+// executor returns the eligible manager that rendezvous hashing selects for the object.
+func (e *membership) executor(t *tracked) string {
+	if eligible := e.candidates(); t.era != e.era {
+		t.executor, t.era = sched.Executor(api.Key(t.ref).String(), eligible), e.era
 	}
 	return t.executor
 }
@@ -72,6 +100,14 @@ func (e *membership) executor(t *tracked) string {
 func (e *membership) executes(t *tracked) bool {
 	if id, ok := e.turn.Trust.IDOf(t.executor); ok && id != e.turn.Self.ID && e.turn.Members.Alive(id) {
 		return false
+	}
+	if eligible := e.candidates(); t.era != e.era { // one that wins is found much sooner than the best one
+		key := api.Key(t.ref).String()
+		own := sched.Score(key, e.turn.Self.Name)
+		if i := slices.IndexFunc(eligible, func(other string) bool { return sched.Score(key, other) > own }); i >= 0 {
+			t.executor = eligible[i]
+			return false
+		}
 	}
 	return e.executor(t) == e.turn.Self.Name
 }

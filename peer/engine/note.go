@@ -160,6 +160,7 @@ func (e *loader) seen(t *tracked) {
 	t.unseen = false
 	e.propagator.indexKin(t)
 	e.propagator.indexTerms(t)
+	e.propagator.indexVacating(t)
 	said, is := e.noteOf(t), e.facts(t)
 	if !is.Equal(&said) {
 		t.warm = nil // makes refresh account for the object again

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"slices"
 
 	"starling.dev/starling/crdt"
@@ -42,7 +43,9 @@ func (e *propagator) Changed(ref crdt.Ref) {
 	}
 	switch {
 	case t.kind.Table.IsMachine:
-		e.zones.current = false
+		if otherMachine(before, t.snap()) {
+			e.zones.current, e.table.upToDate = false, nil
+		}
 		e.agenda.wakeIndex(e.table.placed, ref.Name)
 		for _, placed := range e.table.placed.sorted(ref.Name) {
 			e.wakeParent(placed) // the state of a pod depends on its machine
@@ -56,6 +59,11 @@ func (e *propagator) Changed(ref crdt.Ref) {
 	if is := e.router.routed(t); e.router.moved[ref] != is {
 		e.router.reroute(t, is)
 	}
+}
+
+// otherMachine reports whether the spec or the inventory of a machine has changed.
+func otherMachine(before, now *lifecycle.Object) bool {
+	return now == nil || otherSpec(before, now) || !maps.Equal(before.Results[inventoryStep].Outputs, now.Results[inventoryStep].Outputs)
 }
 
 // refresh takes a new snapshot of the folded object.
@@ -122,8 +130,12 @@ func (e *propagator) MemberChanged(name string) {
 // ClusterChanged handles a change of the members or their names.
 func (e *propagator) ClusterChanged() {
 	e.membership.eligible, e.router.routes = nil, routes{}
-	e.zones.current = false
+	e.zones.current, e.table.upToDate = false, nil
+	joined, onlyJoins := e.membership.newcomers()
 	for _, t := range e.table.objects {
+		if onlyJoins && t.left && !joined[t.placed] && !joined[t.ref.Name] {
+			continue // it stays with others, and names no newcomer
+		}
 		if t.warm, t.executor = nil, ""; t.unseen { // they may contain old names of machines
 			continue
 		}

@@ -161,6 +161,7 @@ func (e *Engine) Usage(machine string) (total lifecycle.Reservation, objects int
 // Count adds counters for tests and diagnosis to figures.
 func (e *Engine) Count(figures map[string]int64) {
 	figures["objects"] = int64(len(e.table.objects))
+	figures["evaluations"] = e.evaluator.evaluations
 	figures["actions"] = int64(len(e.runner.actions))
 	figures["effects"] = int64(len(e.effects.byID))
 	figures["promised"] = e.held.total.CPU // in thousandths

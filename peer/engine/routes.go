@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"maps"
 	"net/netip"
 	"strconv"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/kinds/features"
 	"starling.dev/starling/kinds/machine"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
@@ -20,10 +22,20 @@ type router struct {
 	// prefix of their machine. routes is computed from it.
 	moved  map[crdt.Ref][4]string
 	routes routes
+	// given are the routes with which this machine's step has last begun.
+	given api.Fields
 }
 
-// routed returns the values that the machines' routes depend on: a machine's address, prefixes and
-// tunnel, or the address and machine of a pod outside its machine's prefix. It is empty for most
+const (
+	routesStep = "routes"
+	// fieldRoutes is the number of machines that a machine routes to.
+	fieldRoutes = "status.routes"
+	// routedTopic wakes the objects that show this number.
+	routedTopic = "routed"
+)
+
+// routed returns the values that the machines' routes depend on: a machine's address, prefixes,
+// tunnel and feature level, or the address and machine of a pod outside its machine's prefix. It is empty for most
 // pods, which need no route of their own.
 func (e *router) routed(t *tracked) [4]string {
 	o := t.snap()
@@ -34,7 +46,8 @@ func (e *router) routed(t *tracked) [4]string {
 	if t.kind.Table.IsMachine {
 		prefix, _ := o.Field("status.prefix")
 		lan, _ := o.Field("status.lan")
-		return [4]string{address, prefix, lan, machine.TunnelOf(o) + strconv.FormatBool(machine.OwnsKey(o))}
+		level, _ := o.Field(features.Field)
+		return [4]string{address, prefix, lan, machine.TunnelOf(o) + strconv.FormatBool(machine.OwnsKey(o)) + level}
 	}
 	machine, a, ok := podkind.Home(o)
 	if !ok || e.atHome(machine, a) {
@@ -44,17 +57,68 @@ func (e *router) routed(t *tracked) [4]string {
 }
 
 // reroute updates the routes after a change of a pod or a machine. A change of a machine may affect
-// the routes of all pods.
+// the routes of the pods that it has connected: its own, and those that are moving.
 func (e *router) reroute(t *tracked, now [4]string) {
 	if t.kind.Table.IsMachine {
-		for _, pod := range e.table.objects {
-			if pod.kind.Table.HasContainers && !pod.unseen {
-				e.noteRouted(pod, e.routed(pod))
-			}
+		e.reroutePods(e.table.placed[t.ref.Name])
+		for _, moving := range e.table.vacating { // the order has no effect
+			e.reroutePods(moving)
 		}
+		e.table.agenda.wakeTopic(routedTopic)
 	}
 	e.noteRouted(t, now)
 	e.routesChanged()
+}
+
+func (e *router) reroutePods(objects map[*tracked]struct{}) {
+	for t := range objects { // the order has no effect
+		if t.kind.Table.HasContainers && !t.unseen {
+			e.noteRouted(t, e.routed(t))
+		}
+	}
+}
+
+// follow makes this machine's step run again if the routes have changed. They are not part of its reads, so the step writes no
+// result unless it fails or recovers.
+func (e *router) follow(t *tracked, v *view) {
+	if t.ref != e.membership.selfRef() || e.given == nil || maps.Equal(e.given, v.Routes(t.ref.Name)) {
+		return
+	}
+	delete(t.adopted, routesStep)
+	put(&t.again, routesStep, true) // a failed step does not wait for its backoff
+}
+
+// withRoutes adds the routes to the inputs of the step that sets them.
+func (e *router) withRoutes(t *tracked, run lifecycle.Run, v *view) lifecycle.Run {
+	if t.kind.Table.IsMachine && run.Step.Name == routesStep {
+		e.given = v.Routes(t.ref.Name)
+		maps.Copy(run.Inputs.Fields, e.given)
+		run.Inputs.Previous = t.snap().Results[routesStep].Outputs // as recorded; see counted
+	}
+	return run
+}
+
+// counted returns the results of a machine with the current number of its routes, since the recorded one may be old.
+func (e *router) counted(m *lifecycle.Object, v *view) map[string]lifecycle.Result {
+	v.topics = append(v.topics, routedTopic)
+	all, r := e.current(v).of, m.Results[routesStep]
+	if _, routed := all[m.Key.Name]; !routed || r.Phase != lifecycle.PhaseDone {
+		return m.Results
+	}
+
+	results := maps.Clone(m.Results)
+	r.Outputs = r.Outputs.Clone()
+	r.Outputs[fieldRoutes] = api.Int(len(all) - 1)
+	results[routesStep] = r
+	return results
+}
+
+// current returns the routes, and computes them if they are outdated.
+func (e *router) current(v *view) routes {
+	if e.routes.of == nil {
+		e.routes = routes{of: machine.RoutesOf(v, e.movedPods()), but: map[string]api.Fields{}}
+	}
+	return e.routes
 }
 
 func (e *router) noteRouted(t *tracked, now [4]string) {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"starling.dev/starling/lifecycle"
@@ -15,6 +16,10 @@ import (
 // The machine may also have been away, and its pods may run elsewhere by now. So a start leaves all
 // pods alone until it has the state of most machines, or until catchUp has passed. One other machine
 // is not enough, since it may have been away, too.
+//
+// A machine that has just joined gets the logs of the others one after the other, and hears of them one by one. Meanwhile pods seem
+// to lack a machine, and machines seem silent. So it decides nothing as an executor until it has the whole log, and has heard of all
+// machines or waited for catchUp.
 
 // barrier holds back the steps that must wait for the startup scan, or for the others' state.
 type barrier struct {
@@ -27,6 +32,9 @@ type barrier struct {
 
 	// shuttingDown means that the machine is going down, so no container may start.
 	shuttingDown bool
+	// newcomer means that the machine has just joined, and does not know the cluster yet. It waits for silent machines until newUntil.
+	newcomer bool
+	newUntil time.Time
 	// unscanned means that the machine may run pods that this peer does not know.
 	unscanned bool
 	// late means that this peer waits for the others' state after its start, and lateUntil is the end of
@@ -60,9 +68,27 @@ func (e *Engine) catchesUp() {
 	}
 }
 
+// arrives ends the wait of a newcomer when it is over.
+func (e *Engine) arrives() {
+	b := e.barrier
+	if !b.newcomer || !e.replica.Synced() {
+		return
+	}
+	if b.newUntil.IsZero() {
+		b.newUntil = e.turn.Now.Add(catchUp)
+	}
+	silent := func(m turn.Machine) bool { return !e.turn.Members.Alive(m.ID) }
+	if left := b.newUntil.Sub(e.turn.Now); left <= 0 || left > catchUp || !slices.ContainsFunc(e.turn.Trust.List, silent) {
+		b.newcomer, b.newUntil = false, time.Time{}
+		e.propagator.markUnsettled()
+	}
+}
+
 // awaitsStart reports whether a run must wait for the startup scan, for the others' state, or for the next boot.
 func (e *barrier) awaitsStart(t *tracked, run lifecycle.Run) bool {
 	switch {
+	case e.newcomer && run.Step.Where == lifecycle.OnExecutor:
+		return true
 	case t.kind.Reserve == nil:
 		return false
 	case e.shuttingDown && runsContainers(t, run.Step):

@@ -42,6 +42,8 @@ type table struct {
 	evictable []*tracked
 	limit     int
 	feed      feed
+	// upToDate caches [view.UpToDate]; nil if outdated.
+	upToDate *bool
 }
 
 func newTable(cfg Config, t *turn.Turn, log *replica.Replica, a *agenda, c *catalog) *table {

@@ -104,10 +104,7 @@ func (v *view) Siblings(of api.Key) map[string]int {
 func (v *view) Held(exceptID string) lifecycle.Reservation { return v.e.held.sum(exceptID) }
 
 func (v *view) Routes(except string) api.Fields {
-	r := &v.e.router.routes
-	if r.of == nil {
-		r.of, r.but = machine.RoutesOf(v, v.e.router.movedPods()), map[string]api.Fields{}
-	}
+	r := v.e.router.current(v)
 	if r.but[except] == nil {
 		r.but[except] = machine.RoutesBut(r.of, except)
 	}

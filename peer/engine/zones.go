@@ -31,7 +31,7 @@ func (z *zoneFeed) read() map[crdt.MachineID]string {
 		if t == nil || t.snap() == nil || t.snap().Deleted {
 			continue
 		}
-		if features.Lacks(t.snap().Select("status.version", features.Field), features.Zones) {
+		if features.Lacks(t.snap().Results[inventoryStep].Outputs, features.Zones) {
 			return nil
 		}
 		if zone := selector.ZoneOf(t.snap()); zone != "" {

@@ -44,6 +44,7 @@ func SimCommand(c *command.Parts) *cobra.Command {
 	flags.Uint64Var(&cfg.Seed, "seed", 1, "the seed, which determines everything that happens")
 	flags.Uint64Var(&seeds, "seeds", 1, "the number of seeds to run, beginning with --seed")
 	flags.IntVar(&cfg.Peers, "peers", 5, "the initial number of machines")
+	flags.IntVar(&cfg.MaxPeers, "max-peers", sim.MaxPeers, "the limit for --peers; a larger cluster can take hours and many gigabytes")
 	cfg.Duration = time.Minute
 	flags.Var(command.Duration{To: &cfg.Duration}, "for", "how long faults last, in virtual time")
 	flags.BoolVar(&cfg.Calm, "calm", false, "run without faults")

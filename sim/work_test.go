@@ -1,0 +1,89 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"starling.dev/starling/api"
+	"starling.dev/starling/kinds/features"
+	"starling.dev/starling/peer"
+)
+
+// work is what an event costs all peers together.
+type work struct{ entries, evaluations int }
+
+func (l *large) workOf(event func()) work {
+	evaluations := func() (n int) {
+		for _, m := range l.running() {
+			n += int(m.core.Figures()["evaluations"])
+		}
+		return n
+	}
+	l.runFor(30 * time.Second)
+	before := work{l.check.total, evaluations()}
+	event()
+	l.runFor(30 * time.Second)
+	return work{l.check.total - before.entries, evaluations() - before.evaluations}
+}
+
+func TestJoinsAndMovesCostAPeerTheSameAtAnySize(t *testing.T) {
+	l := newLarge(t, hooks{})
+	l.grow(6)
+	l.deploy(4, 5, "1")
+	key := l.machines[0].core.Objects("Pod")[0].Key
+
+	among := func(size int) (join, move work) {
+		l.grow(size - 1)
+		join = l.workOf(func() { l.grow(size) })
+
+		to := l.machines[size-1]
+		move = l.workOf(func() {
+			l.people.write(to, "move", peer.Edit{Kind: peer.EditPatch, Key: key, Fields: api.Fields{"lifecycle.machine": api.Str(to.name)}})
+		})
+		if l.rest(); len(to.host.pods) != 1 {
+			t.Fatalf("%d pods have moved to %s", len(to.host.pods), to.name)
+		}
+		return join, move
+	}
+
+	join, move := among(8)
+	laterJoin, laterMove := among(24)
+	if join.entries > 6 || laterJoin.entries > 6 || laterJoin.evaluations > 3*join.evaluations {
+		t.Errorf("a join takes %+v among 8 machines, and %+v among 24", join, laterJoin)
+	}
+	if laterMove.entries > move.entries+4 || laterMove.evaluations > 3*move.evaluations { // slow steps add an entry
+		t.Errorf("a move takes %+v among 8 machines, and %+v among 24", move, laterMove)
+	}
+}
+
+func TestARolloutEvaluatesOnlyThePodsThatChange(t *testing.T) {
+	perPod := func(replicas int) work {
+		l := newLarge(t, hooks{})
+		l.deploy(1, replicas, "1")
+		all := l.workOf(func() { l.deploy(1, replicas, "2") })
+		return work{all.entries / replicas, all.evaluations / replicas}
+	}
+	if few, many := perPod(10), perPod(100); many.entries > few.entries || many.evaluations > few.evaluations {
+		t.Errorf("a pod takes %+v among 10, and %+v among 100", few, many)
+	}
+}
+
+func TestRoutesAreRecordedBesideAnEarlierRelease(t *testing.T) {
+	s := newScenario(t, 3, noPods)
+	for _, level := range []int64{features.Scale, features.Hosting, features.Scale} {
+		s.reportLevel(s.machines[2], level)
+		s.join()
+		s.runFor(time.Minute)
+
+		others := int64(len(s.machines) - 1)
+		seen, _ := s.machines[1].core.See(machineKey("m1"))
+		if shown := seen.Object.Status().Int("status.routes"); shown != others {
+			t.Errorf("level %d: the status has %d routes, want %d", level, shown, others)
+		}
+		recorded := api.Fields(seen.Folded.Registers()["routes"].Outputs).Int("status.routes")
+		if (recorded == others) != (level < features.Scale) {
+			t.Errorf("level %d: the log has %d of %d routes", level, recorded, others)
+		}
+		s.wantRest()
+	}
+}
