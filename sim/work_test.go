@@ -10,20 +10,30 @@ import (
 )
 
 // work is what an event costs all peers together.
-type work struct{ entries, evaluations int }
+type work struct{ entries, evaluations, childrenRead int }
 
 func (l *large) workOf(event func()) work {
-	evaluations := func() (n int) {
+	sum := func(figure string) (n int) {
 		for _, m := range l.running() {
-			n += int(m.core.Figures()["evaluations"])
+			n += int(m.core.Figures()[figure])
 		}
 		return n
 	}
 	l.runFor(30 * time.Second)
-	before := work{l.check.total, evaluations()}
+	before := work{l.check.total, sum("evaluations"), sum("children_read")}
 	event()
 	l.runFor(30 * time.Second)
-	return work{l.check.total - before.entries, evaluations() - before.evaluations}
+	return work{l.check.total - before.entries, sum("evaluations") - before.evaluations, sum("children_read") - before.childrenRead}
+}
+
+func TestALargeDeploymentTakesTheStartsOfItsPodsTogether(t *testing.T) {
+	readsPerPod := func(replicas int) int {
+		l := newLarge(t, hooks{})
+		return l.workOf(func() { l.deploy(1, replicas, "1") }).childrenRead / replicas
+	}
+	if few, many := readsPerPod(50), readsPerPod(400); many > few {
+		t.Errorf("a pod is read %d times among 50, and %d times among 400", few, many)
+	}
 }
 
 func TestJoinsAndMovesCostAPeerTheSameAtAnySize(t *testing.T) {
@@ -61,7 +71,7 @@ func TestARolloutEvaluatesOnlyThePodsThatChange(t *testing.T) {
 		l := newLarge(t, hooks{})
 		l.deploy(1, replicas, "1")
 		all := l.workOf(func() { l.deploy(1, replicas, "2") })
-		return work{all.entries / replicas, all.evaluations / replicas}
+		return work{entries: all.entries / replicas, evaluations: all.evaluations / replicas}
 	}
 	if few, many := perPod(10), perPod(100); many.entries > few.entries || many.evaluations > few.evaluations {
 		t.Errorf("a pod takes %+v among 10, and %+v among 100", few, many)

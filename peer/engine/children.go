@@ -19,6 +19,7 @@ func (v *view) Children(parent *lifecycle.Object, loop string) []lifecycle.Child
 	for _, t := range v.e.table.childrenOf(parent.Key, parent.ID, loop) {
 		list = append(list, v.e.childState(t, v))
 	}
+	v.children += len(list)
 	return list
 }
 

@@ -58,6 +58,8 @@ func (e *reconciler) evaluate(t *tracked) {
 	e.router.follow(t, v)
 	t.kind.Graph.Reevaluate(eval, &t.cached().memo, snap, e.table.goal(t), e.evaluator.env(t, snap))
 	e.evaluator.evaluations++
+	e.evaluator.childrenRead += int64(v.children)
+	t.rest(v.children, e.turn.Now)
 	wasVerdict, wasGone := t.verdict, t.gone
 	e.evaluator.stays(t, eval)
 	t.verdict, t.gone = eval.Verdict, eval.Gone

@@ -25,8 +25,8 @@ type evaluator struct {
 
 	// spare is the memory for the next evaluation of a child.
 	spare lifecycle.Evaluation
-	// evaluations counts those of objects that were due, and of their children.
-	evaluations int64
+	// evaluations counts those of objects that were due, and of their children. childrenRead includes those that needed none.
+	evaluations, childrenRead int64
 
 	// health holds the last probe results of this machine, by identity and container.
 	health map[string]map[string]Probed

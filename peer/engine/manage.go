@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
@@ -54,9 +55,35 @@ func (e *propagator) wakeParent(t *tracked) {
 	if t.parent == "" {
 		return
 	}
-	if key, err := kinds.Catalog().KeyFromString(t.parent); err == nil {
-		e.table.mark(crdt.Ref(key))
+	key, err := kinds.Catalog().KeyFromString(t.parent)
+	if err != nil {
+		return
 	}
+	if parent := e.table.objects[crdt.Ref(key)]; parent != nil && parent.rests(e.table.turn.Now) {
+		e.agenda.wakes.add(time.UnixMilli(parent.restsUntil), parent)
+		return
+	}
+	e.table.mark(crdt.Ref(key))
+}
+
+// A parent's decision reads all its children. So a large one rests after each evaluation, and then takes the changes of its children
+// together. Its work then grows with their number, and not with the square. An edit of the parent does not wait.
+const (
+	restPerChild = 250 * time.Microsecond
+	shortestRest = 10 * time.Millisecond
+	longestRest  = time.Second
+)
+
+// rest begins the rest of a parent whose evaluation has read some children.
+func (t *tracked) rest(children int, now time.Time) {
+	if d := time.Duration(children) * restPerChild; d >= shortestRest {
+		t.restsUntil = now.Add(min(d, longestRest)).UnixMilli()
+	}
+}
+
+func (t *tracked) rests(now time.Time) bool {
+	left := t.restsUntil - now.UnixMilli()
+	return left > 0 && left <= longestRest.Milliseconds() // more means that the clock was set back
 }
 
 // childrenOf returns the existing children that a loop made for one incarnation, sorted by key.
@@ -256,15 +283,15 @@ func (e *supervisor) deleteChild(child *tracked, author, note string) {
 // reap deletes the children of a parent's incarnation that is over. Such children appear when a partition
 // hides the deletion of the parent. Children of an unknown parent stay, since the parent may still arrive.
 func (e *supervisor) reap(t *tracked) {
-	if len(e.table.children) == 0 {
+	if len(e.table.children) == 0 || len(e.table.children[api.Key(t.ref).String()]) == 0 || !e.membership.executes(t) {
 		return
 	}
-	children := e.table.children.existing(api.Key(t.ref).String())
-	if len(children) == 0 || e.membership.executor(t) != e.turn.Self.Name {
-		return
+	current := ""
+	if t.life != 0 && !t.snap().Deleted {
+		current = t.snap().ID
 	}
-	for _, child := range children {
-		if child.snap() == nil || child.snap().Deleted {
+	for _, child := range e.table.children.existing(api.Key(t.ref).String()) {
+		if child.snap() == nil || child.snap().Deleted || child.snap().Fields.String(registry.FieldParentID) == current {
 			continue
 		}
 		if o, ok := e.replica.State().Object(child.ref); ok && e.table.over(t.ref, child.snap().Fields.String(registry.FieldParentID)) {

@@ -162,6 +162,7 @@ func (e *Engine) Usage(machine string) (total lifecycle.Reservation, objects int
 func (e *Engine) Count(figures map[string]int64) {
 	figures["objects"] = int64(len(e.table.objects))
 	figures["evaluations"] = e.evaluator.evaluations
+	figures["children_read"] = e.evaluator.childrenRead
 	figures["actions"] = int64(len(e.runner.actions))
 	figures["effects"] = int64(len(e.effects.byID))
 	figures["promised"] = e.held.total.CPU // in thousandths

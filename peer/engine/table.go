@@ -76,7 +76,10 @@ type tracked struct {
 	// reused says that the name had an earlier incarnation, which may have ended.
 	reused bool
 
-	executor string // as of era
+	// restsUntil is the time before which its children don't wake it, in Unix milliseconds.
+	restsUntil int64
+
+	executor string // as of era; in a later one, a machine that has won against this one
 	era      uint64
 	topics   []string
 	needs    []string // its topics in table.users

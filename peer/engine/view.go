@@ -17,6 +17,8 @@ type view struct {
 	asked  []string
 	wake   time.Time
 	topics []string
+	// children is the number of children that were read.
+	children int
 }
 
 var _ lifecycle.Cluster = (*view)(nil)
