@@ -101,8 +101,11 @@ func (s *Store) persist(p *plan) error {
 	if err := s.apply(p); err != nil {
 		return fmt.Errorf("write database: %w", err)
 	}
-	if err := s.highWater.begin(p.next.mark); err != nil {
+	if err := s.highWater.put(p.next.mark); err != nil {
 		return err
+	}
+	if !p.onlyCopies {
+		s.highWater.startSync()
 	}
 	s.last = p.next
 	if s.firsts != nil {
@@ -118,6 +121,8 @@ type plan struct {
 	changes []change
 	next    meta
 	firsts  map[crdt.ActorID]uint64 // first entry of each actor's last new batch
+	// onlyCopies means that the commit holds nothing but entries that came from other peers.
+	onlyCopies bool
 }
 
 // change is a write and the value that it replaces, or nil.
@@ -136,6 +141,7 @@ func (p *plan) size() int {
 
 func (s *Store) plan(c crdt.Commit) (*plan, error) {
 	p := &plan{next: s.last, firsts: map[crdt.ActorID]uint64{}}
+	p.onlyCopies = c.HighWater.Actor.IsZero() && len(c.Local) == 0 && len(c.Compacted) == 0
 	p.next.mark.commit++
 	if !c.HighWater.Actor.IsZero() {
 		p.next.mark.own = c.HighWater

@@ -29,6 +29,11 @@
 // before the file was synced. Only the write of the next record can tear the record of a
 // commit, and it waits until the file durably contains that commit.
 //
+// The exception is a commit with nothing but entries from other peers. It syncs the database,
+// and leaves the file to the kernel or to the next other commit. If a power cut comes before
+// that and also damages the database, the loss of such commits is not reported. Anti-entropy
+// brings their entries back all the same.
+//
 // A commit that is too large for one transaction is written in parts. The transaction of
 // each part includes an undo record with the previous values of its keys. The last
 // transaction writes the new commit number and deletes the undo records. [Open] rolls back

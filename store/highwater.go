@@ -30,11 +30,12 @@ const (
 	slotSize = 4096
 )
 
-// highWater is a file with two slots, which are written in turn. Each has its own checksum,
-// so a torn write leaves the previous slot intact. The size of the file never changes, so
+// highWater is a file with two slots, which take turns at each sync. Each has its own checksum,
+// so a torn write leaves the synced slot intact. The size of the file never changes, so
 // writing it can't fail on a full disk.
 type highWater struct {
 	file *os.File
+	slot int // for the next mark; the other one holds the last synced mark
 	// under receives the result of the running sync. It is nil if no sync is running.
 	under chan error
 }
@@ -57,8 +58,10 @@ func openHighWater(path string) (h *highWater, found mark, missing bool, err err
 		// A truncated file has no sound slot. It is complete again after two writes.
 		return &highWater{file: f}, mark{}, true, f.Truncate(2 * slotSize)
 	}
-	found, sound := newestMark(slots)
-	return &highWater{file: f}, found, missing || !sound, nil
+	found, slot, sound := newestMark(slots)
+	h = &highWater{file: f, slot: slot}
+	h.startSync() // the last process may have left that mark unsynced
+	return h, found, missing || !sound, nil
 }
 
 func freshSlots() []byte {
@@ -67,33 +70,41 @@ func freshSlots() []byte {
 	return slots
 }
 
-func newestMark(slots []byte) (newest mark, sound bool) {
+func newestMark(slots []byte) (newest mark, slot int, sound bool) {
 	for off := 0; off < len(slots); off += slotSize {
 		m, ok := parseMark(slots[off : off+markLen])
 		if ok && (!sound || m.commit > newest.commit) {
-			newest, sound = m, true
+			newest, slot, sound = m, off/slotSize, true
 		}
 	}
-	return newest, sound
+	return newest, slot, sound
 }
 
-// write makes m durable, in the slot that does not hold the previous mark.
+// write makes m durable.
 func (h *highWater) write(m mark) error {
-	return errors.Join(h.begin(m), h.settle())
+	if err := h.put(m); err != nil {
+		return err
+	}
+	h.startSync()
+	return h.settle()
 }
 
-// begin writes m and syncs it in the background. [highWater.settle] waits for the sync.
-func (h *highWater) begin(m mark) error {
+// put writes m without a sync.
+func (h *highWater) put(m mark) error {
 	if err := h.settle(); err != nil {
 		return err
 	}
-	if _, err := h.file.WriteAt(m.marshal(), int64(m.commit%2)*slotSize); err != nil {
+	if _, err := h.file.WriteAt(m.marshal(), int64(h.slot)*slotSize); err != nil {
 		return fmt.Errorf("write high-water file: %w", err)
 	}
-	under := make(chan error, 1) // capacity 1: the result waits for settle
-	h.under = under
-	go func() { under <- h.sync() }()
 	return nil
+}
+
+// startSync syncs the last mark in the background. [highWater.settle] waits for that.
+func (h *highWater) startSync() {
+	under := make(chan error, 1) // capacity 1: the result waits for settle
+	h.under, h.slot = under, 1-h.slot
+	go func() { under <- h.sync() }()
 }
 
 func (h *highWater) sync() error {

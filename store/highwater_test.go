@@ -184,3 +184,35 @@ func TestNothingIsWrittenWhileTheFileIsBehind(t *testing.T) {
 		t.Fatalf("%+v, %d batches", r, len(all))
 	}
 }
+
+// Entries of other peers cost no sync of the file, and can't tear the mark of the last own commit.
+func TestCopiesLeaveTheSyncedMarkAlone(t *testing.T) {
+	cfg := testConfig(t.TempDir())
+	s := mustOpen(t, cfg)
+	fill(t, s, 1, 3)
+	if s.highWater.under == nil {
+		t.Fatal("an own commit did not sync the file")
+	}
+
+	for seq := uint64(1); seq <= 4; seq++ {
+		mustCommit(t, s, crdt.Commit{Batches: []crdt.Batch{storetest.Batch(storetest.Actor(2), seq, 1, 200)}})
+		if s.highWater.under != nil {
+			t.Fatal("a copy synced the file")
+		}
+
+		slots, err := os.ReadFile(filepath.Join(cfg.Dir, highWaterName))
+		if err != nil {
+			t.Fatal(err)
+		}
+		newest, slot, _ := newestMark(slots)
+		slots[slot*slotSize]++
+		if left, _, _ := newestMark(slots); newest.commit != 3+seq || left.commit != 3 {
+			t.Fatalf("after %d copies, the file has commit %d, and %d if that is torn", seq, newest.commit, left.commit)
+		}
+	}
+
+	mustCommit(t, s, crdt.Commit{Local: []crdt.LocalWrite{{Key: "promise", Value: []byte{1}}}})
+	if s.highWater.under == nil {
+		t.Fatal("a local write did not sync the file")
+	}
+}

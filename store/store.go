@@ -186,8 +186,7 @@ func (s *Store) openMarks(path string) error {
 	have := s.last.mark
 	s.verdict = judge(have, found, missing)
 	if s.verdict.State == Clean && have.commit > found.commit {
-		// The commit number selects the slot, so the file must not be behind when the next
-		// commit comes.
+		// The next commit may tear the last one, which the file must contain by then.
 		return h.write(have)
 	}
 	// The next commit's number must be above both, or the older of the two slots would win.

@@ -45,8 +45,8 @@ func (v Verdict) String() string {
 	}
 }
 
-// judge compares the mark of the database with that of the file. The database may be ahead
-// by one commit, if a crash came before that commit reached the file.
+// judge compares the mark of the database with that of the file. The database may be ahead,
+// if a crash came before the last commits reached the file.
 func judge(have, want mark, missing bool) Verdict {
 	v := Verdict{
 		HaveCommit: have.commit, WantCommit: want.commit,
