@@ -74,13 +74,14 @@ type Driver struct {
 
 	lastFailed uint64 // the last request that fail has answered; only Run's goroutine uses it
 
-	mu      sync.Mutex // guards the fields below
-	waiting map[uint64]chan Answer
-	lastID  uint64
-	down    error         // why nothing can be written; nil if writes work
-	unsaved error         // error of the last commit; nil if it succeeded
-	turned  chan struct{} // closed at the end of the next turn with changes
-	disk    Disk          // from which the current core was opened
+	mu         sync.Mutex // guards the fields below
+	waiting    map[uint64]chan Answer
+	lastID     uint64
+	down       error         // why nothing can be written; nil if writes work
+	unsaved    error         // error of the last commit; nil if it succeeded
+	turned     chan struct{} // closed at the end of the next turn with changes
+	turnedHere chan struct{} // likewise; see TurnedHere
+	disk       Disk          // from which the current core was opened
 }
 
 // query reads the core between two turns.
@@ -97,7 +98,10 @@ func NewDriver(cfg DriverConfig) (*Driver, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	return &Driver{cfg: cfg, events: make(chan any, queueLimit), waiting: map[uint64]chan Answer{}, turned: make(chan struct{}), ended: make(chan struct{})}, nil
+	return &Driver{
+		cfg: cfg, events: make(chan any, queueLimit), waiting: map[uint64]chan Answer{},
+		turned: make(chan struct{}), turnedHere: make(chan struct{}), ended: make(chan struct{}),
+	}, nil
 }
 
 // String returns the name of the task.
@@ -151,11 +155,23 @@ func (d *Driver) Turned() <-chan struct{} {
 	return d.turned
 }
 
-func (d *Driver) wakeWatchers() {
+// TurnedHere is like Turned, but skips the turns that concern only other machines' pods, and the parents of pods.
+// In a large cluster, those are nearly all.
+func (d *Driver) TurnedHere() <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.turnedHere
+}
+
+func (d *Driver) wakeWatchers(here bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	close(d.turned)
 	d.turned = make(chan struct{})
+	if here {
+		close(d.turnedHere)
+		d.turnedHere = make(chan struct{})
+	}
 }
 
 // fail answers all pending requests with an error. Those that are still queued never take effect.

@@ -18,6 +18,7 @@ func (Demote) Event() {}
 
 // demote signs the demotion with the exact ends of this machine's logs, so that all it has acknowledged stays valid.
 func demote(c *Core, req Demote) error {
+	c.replica.Flush()
 	holder, _ := c.replica.Holder(c.replica.OwnSeq())
 	isHeld := c.replica.OwnSeq() == 0 || c.turn.Trust.Known.IsManager(holder)
 

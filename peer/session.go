@@ -49,7 +49,7 @@ func (s *session) run(ctx context.Context) error {
 			s.step(Tick{})
 		case e := <-s.d.events:
 			s.take(e)
-			s.drain()
+			s.drain(comesInCrowds(e))
 		}
 	}
 }
@@ -92,17 +92,27 @@ func (s *session) step(e Event) {
 	s.core.Step(time.Now(), e)
 }
 
-// drain takes all queued events, so that they share the turn's sync. It yields the processor to
-// goroutines that are about to post more.
-func (s *session) drain() {
+// comesInCrowds reports whether an event needs a sync, and many goroutines may post its like at once.
+func comesInCrowds(e any) bool {
+	switch e.(type) {
+	case requested, engine.ActionDone:
+		return true
+	}
+	return false
+}
+
+// drain takes all queued events, so that they share the turn's sync. With yield, it first lets the goroutines run
+// that are about to post more. That wakes another thread.
+func (s *session) drain(yield bool) {
 	yielded := false
 	for n := 0; n < turnLimit; {
 		select {
 		case e := <-s.d.events:
 			s.take(e)
 			n, yielded = n+1, false
+			yield = yield || comesInCrowds(e)
 		default:
-			if yielded {
+			if yielded || !yield {
 				return
 			}
 			runtime.Gosched()
@@ -160,7 +170,7 @@ func (s *session) turn(ctx context.Context) error {
 	s.d.cfg.Verifier.Update(s.core.turn.Trust.Known)
 	s.answerQueries()
 	if !r.Commit.Empty() || r.Looked {
-		s.d.wakeWatchers()
+		s.d.wakeWatchers(r.LookedHere || len(r.Commit.Local) > 0)
 	}
 	if r.Rebuild {
 		return errRebuild

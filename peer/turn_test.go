@@ -16,7 +16,7 @@ func TestATurnTakesWhoIsAboutToPost(t *testing.T) {
 		for range posts {
 			go func() { s.d.events <- query{} }()
 		}
-		if s.drain(); len(s.queries) == posts {
+		if s.drain(true); len(s.queries) == posts {
 			return
 		}
 	}

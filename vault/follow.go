@@ -54,7 +54,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	var again <-chan time.Time
 	due, failed, retries := map[api.Key]bool{}, map[api.Key]bool{}, 0
 	for wake.After(ctx, pause) {
-		turned, all := f.Core.Turned(), false
+		turned, all := f.Core.TurnedHere(), false
 		_ = f.Core.Query(ctx, func(c *peer.Core) { // after an error, the next turn repeats it
 			if now := selector.Withheld(c.Cluster(nil), c.Self().Name); !slices.Equal(now, withheld) {
 				withheld, version, retries = now, 0, 0

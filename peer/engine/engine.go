@@ -90,7 +90,7 @@ func New(cfg Config, t *turn.Turn, log *replica.Replica, v *voters.Voting, silen
 	e.runner = &runner{
 		turn: t, agenda: e.agenda, table: e.table, propagator: e.propagator, evaluator: e.evaluator, barrier: e.barrier,
 		recorder: e.recorder, supervisor: supervisor, effects: e.effects, held: e.held,
-		actions: map[uint64]*action{},
+		actions: map[uint64]*action{}, lastEnded: map[string]time.Time{},
 	}
 	e.reconciler = &reconciler{
 		turn: t, agenda: e.agenda, catalog: e.catalog, table: e.table, membership: e.membership, router: router,
@@ -132,6 +132,7 @@ func (e *Engine) settle() {
 		t := e.agenda.queue[0]
 		e.agenda.queue = e.agenda.queue[1:]
 		t.marked = false
+		e.turn.Out.LookedHere = e.turn.Out.LookedHere || !isForeignWorkload(e, t)
 		if rounds[t]++; rounds[t] > maxRounds {
 			e.agenda.wakes.add(e.turn.Now.Add(time.Second), t)
 			continue
@@ -140,6 +141,12 @@ func (e *Engine) settle() {
 			e.ask()
 		}
 	}
+}
+
+// isForeignWorkload reports whether an object is a pod that this machine has nothing of, or a parent of pods.
+func isForeignWorkload(e *Engine, t *tracked) bool {
+	isWorkload := t.kind.Table.HasContainers || t.kind.Table.Parent != ""
+	return isWorkload && t.placed != e.turn.Self.Name && len(e.effects.lives[t.ref]) == 0
 }
 
 // Settle evaluates the objects that are due, and renews the leases of pods, including new ones.

@@ -11,10 +11,6 @@ import (
 	"starling.dev/starling/peer/turn"
 )
 
-// reportAfter is how long a step must run before its start is replicated. Shorter steps write only
-// their end.
-const reportAfter = 250 * time.Millisecond
-
 // action is a step that runs outside the core.
 type action struct {
 	id       uint64
@@ -25,6 +21,7 @@ type action struct {
 	stray    bool
 	canceled bool
 	reported bool
+	first    bool // the step had no result
 	again    bool // it may have missed a change
 	reads    [32]byte
 	inputs   lifecycle.Inputs
@@ -46,6 +43,8 @@ type runner struct {
 
 	actions map[uint64]*action
 	lastID  uint64
+	// lastEnded holds when an action last gave a step its first result, by the step's name.
+	lastEnded map[string]time.Time
 }
 
 // run runs a step: a decision at once, an action outside the core.
@@ -105,7 +104,7 @@ func (e *runner) act(t *tracked, step *lifecycle.Step, run lifecycle.Run) {
 	e.lastID++
 	a := &action{
 		id: e.lastID, t: t, objectID: t.snap().ID, step: step, undo: run.Undo, stray: run.Stray,
-		reads: run.Reads, inputs: run.Inputs, started: e.turn.Now,
+		reads: run.Reads, inputs: run.Inputs, started: e.turn.Now, first: !hasResult(t, step.Name),
 	}
 	old := t.snap().Results[step.Name]
 	a.inputs.Now, a.inputs.Done = e.turn.Now, old.Phase == lifecycle.PhaseDone && old.Reads == run.Reads
@@ -141,7 +140,7 @@ func (e *runner) startReport(t *tracked) time.Time {
 		if a.reported || a.undo || a.stray || a.objectID != t.snap().ID {
 			continue
 		}
-		if due := a.started.Add(reportAfter); due.After(e.turn.Now) {
+		if due := e.reportDue(a); due.After(e.turn.Now) {
 			next = turn.Earliest(next, due)
 			continue
 		}
@@ -176,6 +175,9 @@ func (e *runner) actionDone(d ActionDone) {
 	case !same || (a.canceled && d.Err != nil):
 		delete(t.adopted, a.step.Name) // it may have had an effect, so the earlier result needs a check
 	default:
+		if a.first {
+			e.lastEnded[a.step.Name] = e.turn.Now
+		}
 		e.finish(a, d)
 		if !a.again {
 			put(&t.adopted, a.step.Name, resultOf(t.snap(), a.step.Name))

@@ -148,10 +148,15 @@ func (e *recorder) appendTo(o *crdt.Object, t *tracked, step string, reg crdt.Re
 	}
 	loop, _, _ := strings.Cut(cmp.Or(t.kind.Graph.StepOwner(step), step), ":")
 	e.entries.note(t.ref, loop, e.turn.Now)
-	e.propagator.Record(crdt.Change{
+	change := crdt.Change{
 		Object: t.ref, Incarnation: o.ID(), Author: api.LoopAuthor + loop,
 		Ops: []crdt.Op{{Kind: crdt.OpResult, Path: step, Register: &reg}},
-	})
+	}
+	if isInterim(t, step, reg) && !e.barrier.shuttingDown {
+		e.replica.WriteInterim(change, e.propagator.Changed)
+	} else {
+		e.propagator.Record(change)
+	}
 }
 
 // writeOwn moves the outputs that are kept for each machine to a register of this machine.

@@ -9,7 +9,7 @@ import (
 	"starling.dev/starling/peer/wire"
 )
 
-func TestABurstIsAnnouncedPromptlyOnlyToNeighboursAndItsAuthor(t *testing.T) {
+func TestALateBurstIsAnnouncedPromptlyOnlyToNeighboursAndItsAuthor(t *testing.T) {
 	const machines, self, author, entries = 20, 2, 10, 20
 	at := turn.New(turn.Machine{ID: crdt.MachineID{self}}, nil, 1, time.Unix(1e9, 0))
 	for id := byte(1); id <= machines; id++ {
@@ -21,7 +21,7 @@ func TestABurstIsAnnouncedPromptlyOnlyToNeighboursAndItsAuthor(t *testing.T) {
 	var a announcer
 	for seq := range uint64(entries) {
 		for i := range at.Members.Connected() {
-			a.add(at, i, crdt.MachineID{author}, crdt.ActorID{1}, crdt.Head{Seq: seq + 1})
+			a.add(at, i, crdt.MachineID{author}, bundle{actor: crdt.ActorID{1}, head: crdt.Head{Seq: seq + 1}}, true)
 		}
 		a.flush(at)
 		at.Now = at.Now.Add(20 * time.Millisecond)
@@ -41,6 +41,25 @@ func TestABurstIsAnnouncedPromptlyOnlyToNeighboursAndItsAuthor(t *testing.T) {
 		}
 		if len(got) != want || got[0] != 1 || got[want-1] != entries {
 			t.Errorf("machine %d heard of the entries %v, want %d messages", link[0], got, want)
+		}
+	}
+}
+
+func TestOnlyASecondPushPrunesALink(t *testing.T) {
+	s := newSpread(t, spreadConfig{peers: 2, view: 2, latency: lan, noPeriodicSync: true})
+	s.write(0)
+	author, receiver := s.peers[0], s.peers[1].core
+	author.core.Write(crdt.Change{
+		Object: crdt.Ref{Kind: "Pod", Namespace: "default", Name: "next"}, Author: "user:alice", Ops: []crdt.Op{{Kind: crdt.OpCreate}},
+	}, func(crdt.Ref) {})
+	s.turn(0)
+
+	batch := author.log[1]
+	for i, how := range []string{"pulled", "pushed", "pushed again"} {
+		from := crdt.MachineID{byte(i + 1)}
+		receiver.Receive(from, wire.Push{Batches: [][]byte{batch.Encode()}, Fresh: how != "pulled"}, func(crdt.Ref) {})
+		if pruned := receiver.spread.trees.own[batch.Actor].lazy[from]; pruned != (how == "pushed again") {
+			t.Errorf("%s: the link is pruned: %v", how, pruned)
 		}
 	}
 }

@@ -24,6 +24,7 @@ type journal struct {
 	birth crdt.Birth
 	// turn holds the own changes of this turn, which are not yet signed as a batch.
 	turn   [][]byte
+	urgent bool           // not all of those are interim
 	before crdt.HighWater // own head before the start
 	recent recent
 	// machines caches the machine of each actor.
@@ -288,7 +289,7 @@ func (j *journal) write(ch crdt.Change, changed func(crdt.Ref)) crdt.ID {
 		return crdt.ID{}
 	}
 	id := crdt.ChangeID(j.actor, raw)
-	j.turn = append(j.turn, raw)
+	j.turn, j.urgent = append(j.turn, raw), true
 	j.apply(ch, id, changed)
 	return id
 }
@@ -318,6 +319,7 @@ func (j *journal) seal() {
 		j.sealBatch(turn[:n:n])
 		turn = turn[n:]
 	}
+	j.urgent = false
 }
 
 func (j *journal) sealBatch(changes [][]byte) {
@@ -334,7 +336,7 @@ func (j *journal) sealBatch(changes [][]byte) {
 	j.folded[j.actor] = b.Head()
 	j.c.turn.Out.Commit.Batches = append(j.c.turn.Out.Commit.Batches, b)
 	j.c.turn.Out.Commit.HighWater = crdt.HighWater{Actor: j.actor, Head: a.Head}
-	j.c.spread.push(b, a.Head)
+	j.c.spread.push(b, a.Head, j.urgent)
 	j.c.compaction.own.wrote(b)
 }
 

@@ -31,6 +31,7 @@ type replicator struct {
 
 	trees     *forest
 	announcer announcer
+	outbox    outbox
 	missing   map[crdt.ActorID]*missing
 	// lacking holds the machines that listed something missing here in the current comparison.
 	lacking map[crdt.MachineID]bool
@@ -64,6 +65,7 @@ func newReplicator(c *Replica) *replicator {
 func (r *replicator) receivePush(from crdt.MachineID, m wire.Push, changed func(crdt.Ref)) {
 	var origin crdt.Heads  // heads of the sender's own actors, to be acknowledged
 	behind := crdt.Heads{} // heads of logs with a gap here
+	var relayed bundle
 	if a, asked := r.asking[from]; asked && !m.Fresh {
 		a.due = r.c.turn.Now.Add(pullPatience) // a long answer is still arriving
 		r.asking[from] = a
@@ -89,12 +91,23 @@ func (r *replicator) receivePush(from crdt.MachineID, m wire.Push, changed func(
 			if fresh && b.First == 1 {
 				r.trees.plant(b.Actor, r.c.turn.Now)
 			}
-			r.arrived(from, b.Actor, fresh || gap)
-			if fresh {
-				r.spread(from, b.Actor, a.Head, in.Raw)
+			if b.Actor != relayed.actor {
+				r.spread(from, relayed)
+				relayed = bundle{}
 			}
+			if fresh {
+				relayed.add(b.Actor, a.Head, in.Raw)
+				if g := r.missing[b.Actor]; g != nil && g.seq >= a.Head.Seq {
+					relayed.announcedBy = g.from
+				}
+			}
+			overtaken := r.trees.overtaken(b)
+			r.arrived(from, b.Actor, fresh || gap || overtaken)
+		} else if fresh {
+			r.trees.notePulled(b.Actor, a.Head.Seq)
 		}
 	}
+	r.spread(from, relayed)
 	if len(origin) > 0 {
 		r.c.turn.Send(from, wire.Ack{Heads: origin})
 	}
@@ -114,6 +127,7 @@ func (r *replicator) joined(p crdt.MachineID) {
 
 // greet starts an anti-entropy exchange.
 func (r *replicator) greet(to crdt.MachineID) {
+	r.flushOutbox()
 	r.c.turn.Send(to, r.c.Digest())
 }
 
@@ -135,6 +149,9 @@ func (r *replicator) gone(p crdt.MachineID) {
 // periodic starts an exchange with a random peer about once a second.
 func (r *replicator) periodic() {
 	r.graft()
+	if !r.c.turn.Now.Before(r.outbox.due) {
+		r.flushOutbox()
+	}
 	if r.c.turn.Now.Before(r.nextSync) {
 		return
 	}
@@ -168,10 +185,11 @@ func partner(t *turn.Turn) (crdt.MachineID, bool) {
 }
 
 func (r *replicator) nextWake() time.Time {
-	return turn.Earliest(r.nextSync, r.graftWake(), r.announcer.nextWake())
+	return turn.Earliest(r.nextSync, r.graftWake(), r.announcer.nextWake(), r.outbox.due)
 }
 
 func (r *replicator) receiveDigest(from crdt.MachineID, m wire.Digest) {
+	r.flushOutbox()
 	if m.Auth != r.c.turn.Trust.Root {
 		r.c.turn.Send(from, wire.AuthOffer{Known: r.c.turn.Trust.Offer(), Reply: true})
 	}
@@ -218,6 +236,7 @@ func (r *replicator) differ(from crdt.MachineID, theirs *crdt.Sums) {
 
 // list sends the heads in some buckets, and requests the peer's heads in others.
 func (r *replicator) list(to crdt.MachineID, buckets, want []byte) {
+	r.flushOutbox()
 	heads := r.c.journal.log.Heads()
 	inPages(heads, func(a crdt.ActorID) crdt.ActorID { return a }, crdt.ActorID.Compare, buckets, func(page []crdt.ActorID, last bool) {
 		m := wire.Vector{Heads: make(crdt.Heads, len(page)), Last: last}

@@ -40,6 +40,9 @@ func (l *lag) observe(d time.Duration) {
 // patience returns how long to wait before requesting an announced entry.
 func (l *lag) patience() time.Duration { return max(graftLeast, l.mean+l.deviation) }
 
+// isLong reports whether entries often come well after their announcements.
+func (l *lag) isLong() bool { return l.patience() > graftLeast }
+
 // missing is an announced entry that has not arrived.
 type missing struct {
 	seq  uint64
@@ -54,6 +57,8 @@ type tree struct {
 	lazy map[crdt.MachineID]bool
 	lag  lag
 	used time.Time
+	// pulled is the last entry that anti-entropy has brought, and that no link has pushed yet; or 0.
+	pulled uint64
 }
 
 // forest holds the trees of recently active actors. An actor's first entry goes over all links, and
@@ -125,30 +130,27 @@ func (r *replicator) patience(actor crdt.ActorID) time.Duration {
 	return r.trees.common.lag.patience()
 }
 
-// push spreads an own batch.
-func (r *replicator) push(b crdt.Batch, head crdt.Head) {
-	if b.First == 1 {
-		r.trees.plant(b.Actor, r.c.turn.Now)
+// spread passes on fresh batches: in full over eager links, and as an announcement over lazy ones. All recipients share the same message.
+func (r *replicator) spread(from crdt.MachineID, fresh bundle) {
+	if len(fresh.batches) == 0 {
+		return
 	}
-	if len(r.c.turn.Members.Connected()) > 0 {
-		r.spread(crdt.MachineID{}, b.Actor, head, b.Encode())
-	}
-}
 
-// spread passes on a fresh batch that ends with the actor's head: in full over eager links, and as
-// an announcement over lazy ones. All recipients share the same message.
-func (r *replicator) spread(from crdt.MachineID, actor crdt.ActorID, head crdt.Head, raw []byte) {
 	var whole wire.Message
-	lazy := r.trees.of(actor, r.c.turn.Now).lazy
-	author := r.c.journal.machine(actor)
+	lazy := r.trees.of(fresh.actor, r.c.turn.Now).lazy
+	author := r.c.journal.machine(fresh.actor)
+	if !from.IsZero() && r.c.turn.Members.Alive(author) && author != r.c.turn.Self.ID {
+		r.c.turn.Members.Get(author, r.c.turn.Now).Heard = r.c.turn.Now
+	}
+
 	for i, to := range r.c.turn.Members.Connected() {
 		switch {
 		case to == from:
 		case lazy[to]:
-			r.announcer.add(r.c.turn, i, author, actor, head)
+			r.announcer.add(r.c.turn, i, author, fresh, r.trees.common.lag.isLong())
 		default:
 			if whole == nil {
-				whole = wire.Push{Batches: [][]byte{raw}, Fresh: true}
+				whole = wire.Push{Batches: fresh.batches, Fresh: true}
 			}
 			if from.IsZero() { // own entries also wait for the sync
 				r.c.turn.Send(to, whole)
@@ -157,6 +159,27 @@ func (r *replicator) spread(from crdt.MachineID, actor crdt.ActorID, head crdt.H
 			}
 		}
 	}
+}
+
+// notePulled records that anti-entropy has brought an actor's entries up to seq.
+func (f *forest) notePulled(actor crdt.ActorID, seq uint64) {
+	if t := f.own[actor]; t != nil {
+		t.pulled = seq
+	}
+}
+
+// overtaken reports whether a pushed batch is a duplicate only because anti-entropy was faster. Its link may be the only eager one.
+func (f *forest) overtaken(b crdt.Batch) bool {
+	t := f.own[b.Actor]
+	if t == nil {
+		return false
+	}
+
+	pulled := t.pulled
+	if b.Last() >= pulled {
+		t.pulled = 0
+	}
+	return b.Last() <= pulled
 }
 
 // arrived updates the trees after an entry came over a link, fresh or as a duplicate.

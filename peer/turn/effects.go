@@ -34,6 +34,8 @@ type Effects struct {
 	// Looked means that objects were evaluated. Their verdicts may have changed although nothing
 	// was written, for example because a machine fell silent.
 	Looked bool
+	// LookedHere means that these were not only other machines' pods, and parents of pods.
+	LookedHere bool
 }
 
 // Serve asks the driver to read ranges from disk and send them as Push messages, at most ServeLimit

@@ -13,7 +13,7 @@ type Member struct {
 	Alive     bool
 	Connected bool
 	Since     time.Time // time of the last change of Alive
-	Heard     time.Time // time of the last message
+	Heard     time.Time // time of the last message, or of the last fresh entry that another peer passed on
 }
 
 // Members holds the liveness of every machine, as seen from here.

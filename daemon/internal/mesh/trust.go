@@ -50,7 +50,7 @@ func expelled(m identity.Machine) bool { return m.Removed && m.Remover != m.ID }
 func (g *Mesh) FollowTrust(ctx context.Context) error {
 	var last *identity.Snapshot
 	for {
-		turned := g.cfg.Core.Turned()
+		turned := g.cfg.Core.TurnedHere()
 		if now := g.cfg.Verifier.Snapshot(); now != last {
 			last = now
 			if m, _ := now.ByID(g.cfg.Home.ID()); expelled(m) {

@@ -90,7 +90,7 @@ func (p *Prober) Run(ctx context.Context) error {
 	var watches sync.WaitGroup
 	defer watches.Wait()
 	for {
-		turned := p.cfg.Core.Turned()
+		turned := p.cfg.Core.TurnedHere()
 		if wanted, err := p.wanted(ctx); err == nil {
 			p.follow(ctx, running, wanted, &watches)
 		}

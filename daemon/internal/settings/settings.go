@@ -31,7 +31,7 @@ type Watcher struct {
 func (s Watcher) Run(ctx context.Context) error {
 	before := make([][]api.Fields, len(s.List))
 	for {
-		turned := s.Core.Turned()
+		turned := s.Core.TurnedHere()
 
 		now := make([][]api.Fields, len(s.List))
 		err := s.Core.Query(ctx, func(c *peer.Core) {

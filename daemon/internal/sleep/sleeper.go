@@ -64,7 +64,7 @@ func (s *Sleeper) Run(ctx context.Context) error {
 	// At first it looks at all pods, since one may have lost spec.sleep while it slept and no peer ran.
 	all := true
 	for ctx.Err() == nil {
-		turned := s.cfg.Core.Turned()
+		turned := s.cfg.Core.TurnedHere()
 		if plans, err := s.plans(ctx, all); err == nil {
 			s.follow(ctx, plans, &cycles)
 			all = false

@@ -161,7 +161,7 @@ func (w *Withdrawer) leasedHere(ctx context.Context, last leased) leased {
 	ctx, cancel := context.WithTimeout(ctx, diskLook/10)
 	defer cancel()
 
-	here := leased{turned: w.Core.Turned()}
+	here := leased{turned: w.Core.TurnedHere()}
 	err := w.Core.Query(ctx, func(c *peer.Core) {
 		pods := c.Here()
 		if w.Core.Unsaved() != nil { // a core that could not run yet has not noted where the pods are

@@ -88,7 +88,7 @@ func (p *Port) Run(ctx context.Context) error {
 	defer func() { stop() }()
 
 	for {
-		turned := p.source.Core.Turned()
+		turned := p.source.Core.TurnedHere()
 		var fault error
 		if wanted := p.follow(ctx); wanted != listening {
 			stop()

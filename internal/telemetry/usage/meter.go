@@ -77,7 +77,7 @@ func (m *Meter) History() *history.Store { return m.cfg.History }
 // Run measures until the context ends, and then saves the history.
 func (m *Meter) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		turned := m.cfg.Core.Turned()
+		turned := m.cfg.Core.TurnedHere()
 		last, _ := m.Current(ctx) // it fails only while the core is down, which has findings of its own
 		m.volumes.start(time.Now())
 		m.startSaving(ctx)
@@ -118,7 +118,7 @@ func (m *Meter) await(ctx context.Context, turned <-chan struct{}) {
 		}
 
 		wake.After(ctx, minAge/2) // a busy core has many turns
-		turned = m.cfg.Core.Turned()
+		turned = m.cfg.Core.TurnedHere()
 		m.mu.Lock()
 		_ = m.followLocked(ctx) // as in Run
 		m.mu.Unlock()

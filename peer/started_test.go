@@ -1,0 +1,50 @@
+package peer
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/engine"
+	"starling.dev/starling/peer/turn"
+)
+
+// TestABacklogReportsNoStartsUntilItStalls creates containers one at a time, and never finishes the last one.
+func TestABacklogReportsNoStartsUntilItStalls(t *testing.T) {
+	for _, pods := range []int{5, 20} {
+		c := newCluster(t, 1)
+		c.run(5 * time.Second)
+		n := c.cores[0]
+		for i := range pods {
+			n.core.Step(c.now, Write{Request: uint64(i + 1), Author: "user:alice", Edits: []Edit{pod(t, fmt.Sprint("p", i), hello)}})
+		}
+
+		var backlog []turn.Action
+		c.postpone = func(a turn.Action) bool {
+			if a.Step.Name == "container" {
+				backlog = append(backlog, a)
+			}
+			return a.Step.Name == "container"
+		}
+		wantStarted := func(after time.Duration, want int) {
+			c.run(after)
+			got := 0
+			for _, o := range n.core.Objects("Pod") {
+				if o.Results["container"].Phase == lifecycle.PhaseStarted {
+					got++
+				}
+			}
+			if got != want {
+				t.Fatalf("%d of %d pods report a start, want %d", got, pods, want)
+			}
+		}
+
+		for i := range pods - 1 {
+			wantStarted(200*time.Millisecond, 0)
+			out, err := backlog[i].Step.Do(t.Context(), n.host, backlog[i].Inputs)
+			n.core.Step(c.now, engine.ActionDone{Action: backlog[i].ID, Outputs: out, Err: err})
+		}
+		wantStarted(1200*time.Millisecond, 1)
+	}
+}
