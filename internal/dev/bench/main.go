@@ -94,6 +94,7 @@ func main() {
 	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
 	flag.DurationVar(&o.Turn, "turn", 5*time.Second, "how long the part sites sends requests to one proxy at a time")
 	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, which the parts peers, machines, pending and outages measure too")
+	flag.BoolVar(&o.OnlySwarm, "only-swarm", false, "the part peers compares only the default settings with Swarm")
 	flag.Parse()
 	if *profile != "" {
 		exit(os.Setenv(profileEnv, *profile+".peer"))

@@ -22,6 +22,8 @@ const (
 	startOne    = "one container runs"
 	startFifty  = "50 containers run"
 	rollTen     = "10 replicas are rolled"
+	rollSent    = "requests during the roll"
+	rollFailed  = "failed requests during the roll"
 	listAll     = "a command lists the 65 containers"
 	besideShim  = "memory of a container beside its shim"
 )
@@ -31,12 +33,12 @@ type figure struct{ name, unit, target string }
 
 var figures = []figure{
 	{memoryEmpty, "%.0f MB", "<= 0.85 x Swarm"},
-	{memoryFull, "%.0f MB", "<= 0.95 x Swarm"},
+	{memoryFull, "%.0f MB", "<= 0.65 x Swarm"},
 	{restEmpty, "%.2f %%", "<= 1 x Swarm"},
-	{restFull, "%.2f %%", "<= 1 x Swarm"},
+	{restFull, "%.2f %%", "<= 0.7 x Swarm"},
 	{startOne, "%.2f s", "<= 0.55 x Swarm"},
-	{startFifty, "%.1f s", "<= 0.7 x Swarm"},
-	{rollTen, "%.1f s", ""},
+	{startFifty, "%.1f s", "<= 0.67 x Swarm"},
+	{rollTen, "%.1f s", "<= 1.2 x Swarm"},
 	{listAll, "%.0f ms", "<= 1 x Swarm"},
 }
 
@@ -87,6 +89,9 @@ func contenders(w workshop, o Options) []contender {
 			all = append(all, contender{"Nomad", &nomad{docker: docker{dir: dir}}, samples{}})
 		}
 	}
+	if o.OnlySwarm {
+		return slices.DeleteFunc(all, func(c contender) bool { return c.name == allOn || c.name == "Nomad" })
+	}
 	return all
 }
 
@@ -100,6 +105,10 @@ func samplesOf(all []contender, name string) samples {
 
 // allOnRows compares a watched machine with the build before, if that was measured, and else with the default settings.
 func allOnRows(all []contender) (rows []report.Row) {
+	if samplesOf(all, allOn) == nil {
+		return nil
+	}
+
 	base := all[0].name
 	if samplesOf(all, "before") != nil {
 		base = "before"
@@ -108,7 +117,7 @@ func allOnRows(all []contender) (rows []report.Row) {
 	for _, f := range figures[:4] { // memory and rest
 		on, off := samplesOf(all, allOn).median(f.name), samplesOf(all, base).median(f.name)
 		rows = append(rows, report.Row{
-			What: f.name + ", with alerts, shipping and scrapes", Target: "<= 1.1 x " + base,
+			What:     f.name + ", with alerts, shipping and scrapes",
 			Measured: fmt.Sprintf(f.unit+"; %s "+f.unit, on, base, off), Ratio: report.Of(on, off),
 		})
 	}
@@ -125,6 +134,10 @@ func rowsOf(all []contender) (rows []report.Row) {
 		ratio := report.Of(ours.median(f.name), theirs.median(f.name))
 		rows = append(rows, report.Row{What: f.name, Target: f.target, Measured: strings.Join(measured, "; "), Ratio: ratio})
 	}
+
+	rows = append(rows, report.Row{
+		What: rollFailed, Target: "none", Measured: fmt.Sprintf("%.0f of %.0f, in all rounds", ours.sum(rollFailed), ours.sum(rollSent)),
+	})
 
 	const limit = 0.5
 	each := ours.median(besideShim)
@@ -184,16 +197,33 @@ func (t trial) fill(ctx context.Context) error {
 		return err
 	}
 	wake.After(ctx, settleTime/2)
-	took, err := t.timePut(ctx, "ten", 10, "new", "old")
-	if err != nil {
+	if err := t.roll(ctx); err != nil {
 		return err
 	}
-	t.samples.add(rollTen, took)
 
-	wake.After(ctx, settleTime/3)
-	took, err = t.timePut(ctx, "fifty", 50, "many", "")
+	took, err := t.timePut(ctx, "fifty", 50, "many", "")
 	t.samples.add(startFifty, took)
 	t.samples.add(besideShim, (megabytes(t.helpers()...)-few)/60)
+	return err
+}
+
+// roll rolls the ten replicas. It counts Starling's failed requests, also while the surge is removed afterwards.
+func (t trial) roll(ctx context.Context) error {
+	if v, ok := t.system.(visited); ok {
+		stop, err := v.visit(ctx, "ten")
+		if err != nil {
+			return err
+		}
+		defer func() {
+			sent, failed := stop()
+			t.samples.add(rollSent, float64(sent))
+			t.samples.add(rollFailed, float64(failed))
+		}()
+	}
+
+	took, err := t.timePut(ctx, "ten", 10, "new", "old")
+	t.samples.add(rollTen, took)
+	wake.After(ctx, settleTime/3)
 	return err
 }
 

@@ -28,6 +28,8 @@ type Options struct {
 	Turn time.Duration
 	// Before is the path of another build of the program, which is measured too. Optional.
 	Before string
+	// OnlySwarm makes [Peers] leave out Nomad, and the machine with alerts, shipping and scrapes.
+	OnlySwarm bool
 }
 
 const (
@@ -121,6 +123,13 @@ func (s samples) String() (text string) {
 		text += fmt.Sprintf("\n    %s: %.2f", name, s[name])
 	}
 	return text
+}
+
+func (s samples) sum(name string) (total float64) {
+	for _, value := range s[name] {
+		total += value
+	}
+	return total
 }
 
 // median returns 0 for a figure without values.

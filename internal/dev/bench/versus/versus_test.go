@@ -23,6 +23,13 @@ func TestRowsCompareMediansWithSwarm(t *testing.T) {
 	}
 }
 
+func TestOneFailedRequestInAnyRoundIsReported(t *testing.T) {
+	rows := rowsOf([]contender{{name: "Starling", samples: samples{rollSent: {10, 10, 10}, rollFailed: {0, 1, 0}}}})
+	if want := (report.Row{What: rollFailed, Target: "none", Measured: "1 of 30, in all rounds"}); !slices.Contains(rows, want) {
+		t.Errorf("got %+v, want %+v among them", rows, want)
+	}
+}
+
 func TestAllOnIsComparedWithTheBuildBeforeOrElseWithTheDefaults(t *testing.T) {
 	all := []contender{{name: "Starling", samples: samples{memoryEmpty: {100}}}, {name: allOn, samples: samples{memoryEmpty: {105}}}}
 	if got := allOnRows(all)[0]; got.Ratio != "1.05" || got.Measured != "105 MB; Starling 100 MB" {
@@ -30,7 +37,7 @@ func TestAllOnIsComparedWithTheBuildBeforeOrElseWithTheDefaults(t *testing.T) {
 	}
 
 	all = append(all, contender{name: "before", samples: samples{memoryEmpty: {70}}})
-	if got := allOnRows(all)[0]; got.Ratio != "1.50" || got.Target != "<= 1.1 x before" {
+	if got := allOnRows(all)[0]; got.Ratio != "1.50" || got.Measured != "105 MB; before 70 MB" {
 		t.Errorf("with one: %+v", got)
 	}
 }

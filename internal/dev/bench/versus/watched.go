@@ -87,24 +87,11 @@ func (w *watched) receive(_ http.ResponseWriter, r *http.Request) {
 
 // scrape keeps its connection open and accepts compression, as Prometheus does.
 func (w *watched) scrape(ctx context.Context) {
-	dial := func(ctx context.Context, network, address string) (conn net.Conn, err error) {
-		err = withinMachine(func() (err error) {
-			conn, err = new(net.Dialer).DialContext(ctx, network, address)
-			return err
-		})
-		return conn, err
-	}
-	client := http.Client{Transport: &http.Transport{DialContext: dial}}
+	client := &http.Client{Transport: &http.Transport{DialContext: dialOnMachine}}
 	defer client.CloseIdleConnections()
 
 	for wake.After(ctx, scrapeEvery) {
-		request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+metricsAddress+"/metrics", nil) // the URL is valid
-		answer, err := client.Do(request)
-		if err != nil {
-			continue
-		}
-		_, err = io.Copy(io.Discard, answer.Body)
-		if errors.Join(err, answer.Body.Close()) == nil && answer.StatusCode == http.StatusOK {
+		if succeeds(ctx, client, "http://"+metricsAddress+"/metrics") {
 			w.scrapes.Add(1)
 		}
 	}
