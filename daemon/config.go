@@ -46,6 +46,8 @@ type Config struct {
 	Advertise netip.Addr
 	// ContainerdSocket is the socket of the system's containerd. Default: oci.SystemSocket.
 	ContainerdSocket string
+	// SeparateShims gives each new container its own containerd shim. Default: most share a few.
+	SeparateShims bool
 	// Namespace is the peer's containerd namespace, and the prefix of the names that it uses on the machine.
 	// Default: DefaultNamespace.
 	Namespace string

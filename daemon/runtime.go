@@ -56,6 +56,9 @@ func (d *Daemon) buildRuntime(ctx context.Context) error {
 	if d.names != nil { // a peer that only cleans up has neither names nor sites
 		cfg.NamesSocket, cfg.AwaitRequests = d.names.Socket(), d.follower.Requests.Await
 	}
+	if !d.cfg.SeparateShims {
+		cfg.ShimGroup = d.pods.ShimGroup
+	}
 	d.runtime, err = oci.New(cfg)
 	if err != nil {
 		return err

@@ -37,6 +37,9 @@ type Config struct {
 	// AwaitRequests is called after BeforeStop, and returns when the pod has finished its work. Its context ends after the pod's
 	// grace, which then begins again with the stop signal. Optional.
 	AwaitRequests func(ctx context.Context, podID string)
+	// ShimGroup says whether a pod's new container, whose image declares check, shares a shim with others. Consecutive groups
+	// get different shims. Optional; by default, each container has its own.
+	ShimGroup func(ctx context.Context, podID string, check host.Healthcheck) (group uint32, shares bool)
 	// NamesSocket is the socket of the peer's name server, for which the keeper of logs stands by. Optional.
 	NamesSocket string
 	// CheckMount returns an error if access to the source of a mount would block. It is asked before a container starts, and

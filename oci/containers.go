@@ -140,6 +140,10 @@ func (c *Containers) examine(ctx context.Context, netns string, have []record) (
 				return nil, err
 			}
 			have[n] = settled
+		case phaseNone:
+			if err := endProcesses(ctx, c.cfg, have[n]); err != nil {
+				return nil, err
+			}
 		case phaseRunning, phaseCreated:
 			have[n].Stale = elsewhere(have[n].PID, netns)
 		}
@@ -178,6 +182,9 @@ func elsewhere(pid uint32, path string) bool {
 func (c *Containers) switchTo(ctx context.Context, next record, old []record) (*host.ContainerStatus, error) {
 	for _, r := range old {
 		if err := c.stop(ctx, r); err != nil {
+			return nil, err
+		}
+		if err := endProcesses(ctx, c.cfg, r); err != nil {
 			return nil, err
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	tasksapi "github.com/containerd/containerd/api/services/tasks/v1"
 	containerd "github.com/containerd/containerd/v2/client"
-	"github.com/containerd/containerd/v2/pkg/cio"
 	"github.com/containerd/containerd/v2/pkg/oci"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
@@ -62,6 +61,7 @@ func (c *Containers) create(
 		Generation:   generation,
 		SpecHash:     specHash(pod, spec),
 		Digest:       image.Target().Digest.String(),
+		Shim:         c.shims.choose(ctx, pod.ID, spec, image),
 		Restarts:     d.restarts,
 		Failures:     d.failures,
 		Stop:         pod.Stop,
@@ -87,7 +87,7 @@ func (c *Containers) create(
 func (c *Containers) createTask(
 	ctx context.Context, pod host.PodSandbox, spec host.ContainerSpec, rec record, image containerd.Image,
 ) (*record, error) {
-	release, err := c.turns.take(ctx)
+	release, err := c.shims.takeTurn(ctx, rec.Shim)
 	if err != nil {
 		return nil, startFailure(rec, err)
 	}
@@ -107,7 +107,7 @@ func (c *Containers) createTask(
 	if err != nil {
 		return nil, err
 	}
-	task, err := container.NewTask(ctx, cio.BinaryIO(c.cfg.LoggerPath, c.loggerArgs(rec, pod, spec)))
+	task, err := c.shims.newTask(ctx, rec.Shim, container, logTo(c.cfg, c.loggerArgs(rec, pod, spec)))
 	if err != nil {
 		return nil, errors.Join(startFailure(rec, err), c.discard(rec))
 	}

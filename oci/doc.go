@@ -30,9 +30,14 @@
 // itself are not reported. After a restart of the peer an exit may be reported again, but
 // it is never lost.
 //
+// # Shims
+//
+// Containers share a few shims if [Config.ShimGroup] allows it (shimgroup.go). One that hangs is killed (shimwatch.go). No exit
+// is reported, and no successor starts, until the old generation's cgroup is empty (remains.go).
+//
 // # Output
 //
-// containerd's shim starts a logger for each task (`peer logger`, see [RunLogger]). The logger
+// containerd's shim starts a logger for each task (a small launcher, or else [RunLogger]). The logger
 // hands the output to a keeper that all containers of the peer share, and that survives both
 // daemons (package oci/internal/keeper). The keeper writes segments of limited size that anyone
 // can read and follow ([Runtime.Logs]).

@@ -254,3 +254,25 @@ func TestOutputContinuesWhenTheResumptionIsKilled(t *testing.T) {
 	}
 	awaitEnd(t, uint32(first))
 }
+
+func TestOnlyTheFirstStartExecutesTheProgram(t *testing.T) {
+	f := newLoadedFixture(t)
+	f.ensure(app("wait"))
+
+	second := app("wait")
+	second.Name = "second"
+	f.cfg.LoggerPath = "/bin/false"
+	f.ensure(app("wait"), second)
+	f.await("second", "waiting")
+}
+
+func TestLaunchedLoggerSurvivesItsKeeper(t *testing.T) {
+	f := newLoadedFixture(t)
+	f.ensure(server())
+	pid := f.ensure(server(), app("wait"))[1].PID
+	f.await("app", "waiting")
+
+	killProcess(t, keeperOf(t, f.podsDir()))
+	sendSignal(t, int(pid), syscall.SIGTERM)
+	f.await("app", "asked to stop")
+}

@@ -7,9 +7,12 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/containerd/containerd/v2/pkg/cio"
 
 	"starling.dev/starling/internal/machine/standby"
 	"starling.dev/starling/oci/datadir"
@@ -38,29 +41,33 @@ const (
 // resumeNote marks the place at which a keeper has died. It may have read one buffer of each stream without writing it.
 const resumeNote = "[the log keeper was restarted; up to 32 KiB of each stream may be missing here]\n"
 
-// RunLogger implements `peer logger ARG`, the process that containerd's shim starts for
-// each task to store its output. ARG comes from loggerArgs. All containers of a peer share
+// RunLogger implements `peer logger ARG`, the process that stores a task's output if the
+// launcher finds no keeper. ARG comes from loggerArgs. All containers of a peer share
 // the process that does the work, so RunLogger usually replaces the calling process with a
 // shell that waits for the end of the output. It writes nothing to its own output.
 func RunLogger(args []string) error {
 	if len(args) != 1 {
 		return errors.New("peer logger is started by containerd, with one argument")
 	}
-	if keeper.Begins(args[0]) {
-		arg, err := parseLoggerArg(args[0])
-		if err == nil && arg.envFile != "" {
-			err = datadir.CompleteBundle(arg.envFile)
-		}
-		if err != nil {
-			return err
-		}
-	}
 
 	shared := &logKeeper{large: make(pipeBudget, maxLargePipes)}
-	return keeper.Run(keeper.Config{
-		Command: "logger", Scope: os.Getenv("CONTAINER_NAMESPACE"), Files: []int{fdStdout, fdStderr}, Ready: fdReady,
-		Start: shared.start,
-	}, args[0])
+	jobs := loggerJobs(os.Getenv("CONTAINER_NAMESPACE"))
+	jobs.Start = shared.start
+	return keeper.Run(jobs, args[0])
+}
+
+func loggerJobs(namespace string) keeper.Config {
+	return keeper.Config{Command: "logger", Scope: namespace, Files: []int{fdStdout, fdStderr}, Ready: fdReady}
+}
+
+// logTo returns the output of a task whose logger gets these arguments.
+func logTo(cfg Config, args map[string]string) cio.Creator {
+	launcher := filepath.Join(cfg.StateDir, "launcher")
+	if err := keeper.InstallLauncher(loggerJobs(cfg.Namespace), launcher, cfg.LoggerPath); err != nil {
+		cfg.Logger.Debug("can't install the launcher of loggers; starts take longer", "error", err)
+		return cio.BinaryIO(cfg.LoggerPath, args)
+	}
+	return cio.BinaryIO(launcher, args)
 }
 
 // logKeeper is the state that the jobs of one keeper share.
@@ -71,11 +78,16 @@ type logKeeper struct {
 	standby sync.Once
 }
 
-// start opens the log of a container's run, and starts the relay of its pod.
+// start adds a container's secret variables, opens the log of its run, and starts the relay of its pod.
 func (k *logKeeper) start(job keeper.Job) (run func(context.Context), err error) {
 	arg, err := parseLoggerArg(job.Arg)
 	if err != nil {
 		return nil, err
+	}
+	if arg.envFile != "" && !job.Resumed {
+		if err := datadir.CompleteBundleAt(bundleOf(job.PID, arg.id), arg.envFile); err != nil {
+			return nil, err
+		}
 	}
 
 	writer := newLogWriter(arg.dir, arg.run, arg.limits, time.Now)
@@ -130,6 +142,7 @@ func copyStream(from io.Reader, code byte, to *logWriter) {
 
 // loggerArg is the argument that loggerArgs makes.
 type loggerArg struct {
+	id      string // of the container; "" if an earlier release has created it
 	dir     string
 	run     uint64
 	limits  LogLimits
@@ -146,7 +159,7 @@ func parseLoggerArg(text string) (loggerArg, error) {
 	}
 	query := target.Query()
 	arg := loggerArg{dir: target.Path, envFile: query.Get("env"), network: query.Get("relay"), resolv: query.Get("resolv")}
-	arg.names = query.Get("names")
+	arg.id, arg.names = query.Get("id"), query.Get("names")
 	arg.run, err = strconv.ParseUint(query.Get("run"), 10, 64)
 	if err != nil {
 		return loggerArg{}, fmt.Errorf("read the logger's run %q: %w", query.Get("run"), err)

@@ -3,7 +3,6 @@ package oci
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/prometheus/procfs"
@@ -42,7 +41,7 @@ func (c Running) Hidden(path string) []string {
 	return hiddenNames(image, procRoot(c.PID), path)
 }
 
-// rootWithoutMounts returns the container's root as its shim has mounted it. The shim is its parent, and works in its bundle.
+// rootWithoutMounts returns the container's root as its shim has mounted it. The shim is its parent.
 func (c Running) rootWithoutMounts() (dir string, ok bool) {
 	p, err := procfs.NewProc(c.PID)
 	if err != nil {
@@ -53,9 +52,7 @@ func (c Running) rootWithoutMounts() (dir string, ok bool) {
 		return "", false
 	}
 
-	link := fmt.Sprintf("/proc/%d/cwd", stat.PPID)
-	bundle, _ := os.Readlink(link)
-	return filepath.Join(link, "rootfs"), filepath.Base(bundle) == c.ID
+	return bundleOf(stat.PPID, c.ID) + "/rootfs", true
 }
 
 func hiddenNames(image, container, path string) []string {

@@ -36,6 +36,7 @@ const (
 	labelFlaw       = "starling.dev/flaw"       // why its program will probably not run, if that is known
 	labelExit       = "starling.dev/exit"       // JSON of exitLabel, set once settled
 	labelSuspended  = "starling.dev/suspended"  // JSON of suspendedLabel, set from before it is suspended until it runs again
+	labelShim       = "starling.dev/shim"       // the group whose shim it shares, if any
 	labelFirstPID   = "starling.dev/first-pid"  // decimal, set when it is first suspended
 )
 
@@ -47,6 +48,7 @@ const (
 	phaseCreated              // created, but its program is not executed yet
 	phaseRunning
 	phaseStopped // ended, not settled yet
+	phaseUnknown // its shim does not answer
 )
 
 // record is one generation of one container, as stored in containerd.
@@ -59,6 +61,7 @@ type record struct {
 	Generation   uint64
 	SpecHash     string
 	Digest       string
+	Shim         string // see labelShim
 	Restarts     uint32
 	Failures     uint32 // the restarts that count against a limit
 	Stop         host.StopSpec
@@ -128,6 +131,7 @@ func (r record) labels() map[string]string {
 		labelGeneration: strconv.FormatUint(r.Generation, 10),
 		labelSpec:       r.SpecHash,
 		labelDigest:     r.Digest,
+		labelShim:       r.Shim,
 		labelRestarts:   strconv.FormatUint(uint64(r.Restarts), 10),
 		labelFailures:   strconv.FormatUint(uint64(r.Failures), 10),
 		labelStop:       string(stop),
@@ -152,6 +156,7 @@ func parseRecord(id string, labels map[string]string) (r record, ok bool) {
 		Generation:   generation,
 		SpecHash:     labels[labelSpec],
 		Digest:       labels[labelDigest],
+		Shim:         labels[labelShim],
 		Restarts:     uint32(restarts),
 		Failures:     uint32(failures),
 		ImageSignal:  labels[containerd.StopSignalLabel],

@@ -34,6 +34,7 @@ type Runtime struct {
 
 	diskLimits diskLimits
 	turns      startTurns
+	shims      *shimGroups
 }
 
 // New returns a Runtime. It does not connect. containerd may stop and start at any time,
@@ -51,7 +52,9 @@ func New(cfg Config) (*Runtime, error) {
 		return nil, fmt.Errorf("prepare the connection to containerd at %s: %w", cfg.Socket, err)
 	}
 	images := imagestore.New(client, imagestore.Config{Logger: cfg.Logger, Socket: cfg.Socket, Sources: cfg.Sources})
-	return &Runtime{cfg: cfg, client: client, images: images, turns: newStartTurns(runtime.NumCPU()), board: newExitBoard()}, nil
+	r := &Runtime{cfg: cfg, client: client, images: images, turns: newStartTurns(runtime.NumCPU()), board: newExitBoard()}
+	r.shims = newShimGroups(r)
+	return r, nil
 }
 
 // Close closes the connection. Containers keep running.

@@ -36,7 +36,7 @@ func (r *Runtime) settle(ctx context.Context, rec record, seen *exitLabel) (reco
 		}
 		rec.Exit = exit
 	}
-	if err := r.deleteTask(ctx, rec.ID); err != nil {
+	if err := r.deleteTask(ctx, rec); err != nil {
 		return rec, err
 	}
 	rec.Phase = phaseNone
@@ -48,7 +48,7 @@ func (r *Runtime) settle(ctx context.Context, rec record, seen *exitLabel) (reco
 // ending returns seen, or lostCode if that is nil. It returns nil if the task is gone and
 // never started.
 func (r *Runtime) ending(ctx context.Context, rec record, seen *exitLabel) (*exitLabel, error) {
-	process, err := r.process(ctx, rec.ID)
+	process, err := awaitProcess(ctx, r, rec)
 	switch {
 	case err == nil && process.Status == tasktypes.Status_STOPPED:
 		return r.exitLabel(rec, process.ExitStatus, process.ExitedAt.AsTime()), nil

@@ -22,20 +22,20 @@ const runcShim = "containerd-shim-runc-v2"
 // shim is a running shim of this peer.
 type shim struct {
 	pid       int
-	container string // its ID
+	container string // the ID of its first one
 }
 
-// endAbandonedShims kills the selected shims whose containers no longer exist. It only logs a failure.
+// endAbandonedShims kills the selected shims whose only container no longer exists. It only logs a failure.
 func endAbandonedShims(ctx context.Context, r *Runtime, selected func(container string) bool) {
 	for _, s := range findShims(r.cfg) {
-		if !selected(s.container) || s.runsContainer() {
+		if !selected(s.container) || s.runsContainer() || r.shims.isShared(s) {
 			continue
 		}
 		if _, err := r.client.ContainerService().Get(ctx, s.container); !errdefs.IsNotFound(err) {
 			continue
 		}
 
-		if err := s.kill(r.cfg); err != nil {
+		if err := s.kill(ctx, r.cfg); err != nil {
 			r.cfg.Logger.Debug("can't end an abandoned shim", "container", s.container, "error", err)
 		}
 	}
@@ -70,25 +70,102 @@ func shimAt(cfg Config, pid int) (shim, bool) {
 	return shim{pid, flags["-id"]}, ours && !isCleanup
 }
 
-// runsContainer reports whether the shim has a child in another cgroup. Its logger shares the shim's own.
-func (s shim) runsContainer() bool {
+func (s shim) runsContainer() bool { return slices.ContainsFunc(children(s.pid), s.isContainer) }
+
+// isContainer reports whether a child of the shim is in another cgroup. Loggers share the shim's own.
+func (s shim) isContainer(child uint32) bool {
 	own, _ := readKernelFile(fmt.Sprintf("/proc/%d/cgroup", s.pid))
+	group, err := readKernelFile(fmt.Sprintf("/proc/%d/cgroup", child))
+	return err == nil && group != own
+}
+
+// listensAt reports whether the shim has a socket that was bound to a path, even if the path has been removed since.
+func (s shim) listensAt(path string) bool {
+	const inodeColumn = 6
+
+	process, err := procfs.NewProc(s.pid)
+	if err != nil {
+		return false
+	}
+	open, _ := process.FileDescriptorTargets() // it may have ended
+	sockets, _ := readKernelFile(fmt.Sprintf("/proc/%d/net/unix", s.pid))
+	for line := range strings.Lines(sockets) {
+		if !strings.HasSuffix(line, " "+path+"\n") {
+			continue
+		}
+		if columns := strings.Fields(line); len(columns) > inodeColumn && slices.Contains(open, "socket:["+columns[inodeColumn]+"]") {
+			return true
+		}
+	}
+	return false
+}
+
+// isBusy reports whether the shim waits for a processor, a disk or runc. It ends runc by itself when a call times out.
+func (s shim) isBusy() bool {
+	threads, _ := procfs.AllThreads(s.pid) // it may have ended
+	for _, thread := range threads {
+		stat, _ := thread.Stat()
+		switch stat.State {
+		case "T":
+			return false
+		case "R", "D":
+			return true
+		}
+	}
+
 	return slices.ContainsFunc(children(s.pid), func(child uint32) bool {
-		group, err := readKernelFile(fmt.Sprintf("/proc/%d/cgroup", child))
-		return err == nil && group != own
+		program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", child)) // a zombie has none
+		return filepath.Base(program) == "runc" && !s.isContainer(child)
 	})
 }
 
-// kill kills the shim. Its logger then reads the end of the output, and ends too.
-func (s shim) kill(cfg Config) error {
+// endLogger ends the logger of a container that the shim has failed to create. The shim would keep its pipes open for minutes.
+func (s shim) endLogger(container string) {
+	for _, child := range children(s.pid) {
+		process, err := watch(int(child))
+		if err != nil {
+			continue
+		}
+		if !s.isContainer(child) && isLoggerOf(child, container) {
+			_ = process.signal(syscall.SIGTERM) // otherwise it ends with the pipes
+		}
+		process.Close()
+	}
+}
+
+func isLoggerOf(pid uint32, container string) bool {
+	text, _ := readKernelFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	_, last, _ := strings.Cut(strings.TrimSuffix(text, "\x00"), "\x00logger\x00")
+	arg, err := parseLoggerArg(last)
+	return err == nil && arg.id == container
+}
+
+// kill kills the shim, and waits for its end. Its loggers end with the output of their containers.
+func (s shim) kill(ctx context.Context, cfg Config) error {
 	process, err := watch(s.pid)
+	if err == nil {
+		defer process.Close()
+	}
+	if now, ok := shimAt(cfg, s.pid); !ok || now != s {
+		return nil // it has ended
+	}
 	if err != nil {
 		return err
 	}
-	defer process.Close()
 
-	if now, ok := shimAt(cfg, s.pid); !ok || now != s {
-		return os.ErrProcessDone // another process has got its number
+	if err := process.signal(syscall.SIGKILL); err != nil {
+		return err
 	}
-	return process.signal(syscall.SIGKILL)
+	ctx, cancel := context.WithTimeout(ctx, cleanupTime)
+	defer cancel()
+	return process.Wait(ctx)
+}
+
+// bundleOf returns the bundle of a container, given its shim or its logger. These work in the bundle of the shim's first
+// container, which may have been removed. An empty id stands for that one.
+func bundleOf(pid int, id string) string {
+	if id == "" {
+		return fmt.Sprintf("/proc/%d/cwd", pid)
+	}
+	return fmt.Sprintf("/proc/%d/cwd/../%s", pid, id)
 }

@@ -3,6 +3,7 @@
 package oci
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,7 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	bootstrap "github.com/containerd/containerd/api/runtime/bootstrap/v1"
 	containerd "github.com/containerd/containerd/v2/client"
+	"google.golang.org/protobuf/proto"
 )
 
 // abandonShim starts a shim as containerd does, gives it no task, and returns its process.
@@ -23,11 +26,17 @@ func abandonShim(f *fixture, id string) uint32 {
 			f.t.Fatal(err)
 		}
 	}
-	address, err := start.CombinedOutput()
-	if err != nil {
-		f.t.Fatalf("start a shim: %v: %s", err, address)
+	if version, _ := f.Version(f.ctx); !strings.HasPrefix(version, "containerd 1.") {
+		params, err := proto.Marshal(&bootstrap.BootstrapParams{InstanceID: id, Namespace: f.cfg.Namespace, ContainerdGrpcAddress: f.cfg.Socket})
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		start.Stdin = bytes.NewReader(params)
 	}
-	f.t.Cleanup(func() { _ = os.Remove(strings.TrimPrefix(string(address), "unix://")) })
+	if out, err := start.CombinedOutput(); err != nil {
+		f.t.Fatalf("start a shim: %v: %s", err, out)
+	}
+	f.t.Cleanup(func() { _ = os.Remove(f.shims.socket(id)) })
 
 	return parseIDs(run(f.t, "pgrep", "-f", "--", "-id "+id+" -address "+f.cfg.Socket))[0]
 }

@@ -28,10 +28,17 @@ func (r *Runtime) Shutdown(ctx context.Context) error { return ShutdownPlan{}.Ru
 
 // Run is like [Runtime.Shutdown], and follows the plan. No pod gets its signal before the open requests of all pods have ended.
 func (p ShutdownPlan) Run(ctx context.Context, r *Runtime) error {
+	defer r.shims.watch(ctx)()
+
 	ctx = r.in(ctx)
 	listing, cancel := context.WithTimeout(ctx, cleanupTime)
 	defer cancel()
 	all, err := r.allRecords(listing)
+	for i, rec := range all {
+		if rec.Phase == phaseUnknown && rec.Shim != "" { // its shim may only be busy
+			all[i].Phase = phaseRunning
+		}
+	}
 	all = slices.DeleteFunc(all, func(rec record) bool { return rec.Phase != phaseRunning })
 
 	waiting := ctx

@@ -54,6 +54,9 @@ func (r *Runtime) specOptions(pod host.PodSandbox, spec host.ContainerSpec, rec 
 	if spec.EnvFile != "" {
 		options = append(options, withEnvFile(spec.EnvFile))
 	}
+	if rec.Shim != "" {
+		options = append(options, withShimGroup(rec.Shim))
+	}
 	if spec.WorkDir != "" {
 		options = append(options, oci.WithProcessCwd(spec.WorkDir))
 	}
@@ -190,6 +193,7 @@ func withNetwork(path string) oci.SpecOpts {
 // order.
 func (r *Runtime) loggerArgs(rec record, pod host.PodSandbox, spec host.ContainerSpec) map[string]string {
 	query := url.Values{
+		"id":       {rec.ID},
 		"env":      {spec.EnvFile},
 		"relay":    {pod.NetNS},
 		"resolv":   {pod.Resolv},

@@ -147,7 +147,7 @@ func stopSignal(name string) syscall.Signal {
 
 // remove deletes the task, container and snapshot of a stopped generation.
 func (r *Runtime) remove(ctx context.Context, rec record) error {
-	if err := r.deleteTask(ctx, rec.ID); err != nil {
+	if err := r.deleteTask(ctx, rec); err != nil {
 		return err
 	}
 	container, err := r.client.LoadContainer(ctx, rec.ID)
@@ -166,14 +166,32 @@ func (r *Runtime) remove(ctx context.Context, rec record) error {
 	return nil
 }
 
-// deleteTask deletes an ended task and its shim, which completes the log. It calls the
-// service directly, because the client's own Delete first queries the state.
-func (r *Runtime) deleteTask(ctx context.Context, id string) error {
-	_, err := r.client.TaskService().Delete(ctx, &tasksapi.DeleteTaskRequest{ContainerID: id})
-	if err = errgrpc.ToNative(err); err != nil && !errdefs.IsNotFound(err) {
-		return fmt.Errorf("delete the task of container %s: %w", id, err)
+// deleteTask deletes an ended task, which completes the log, and a shim that has no other. Afterwards the generation has no
+// processes. It calls the service directly, because the client's own Delete first queries the state.
+func (r *Runtime) deleteTask(ctx context.Context, rec record) error {
+	if err := endProcesses(ctx, r.cfg, rec); err != nil {
+		return err
 	}
-	return nil
+
+	return r.shims.shrink(ctx, rec.Shim, func() error {
+		_, err := r.client.TaskService().Delete(ctx, &tasksapi.DeleteTaskRequest{ContainerID: rec.ID})
+		if err == nil {
+			return nil
+		}
+		if _, state := r.process(ctx, rec.ID); !errdefs.IsNotFound(state) {
+			return fmt.Errorf("delete the task of container %s: %w", rec.ID, errgrpc.ToNative(err))
+		}
+
+		if rec.Shim != "" && rec.Started.IsZero() {
+			if s, ok := r.shims.find(rec.Shim); ok {
+				s.endLogger(rec.ID)
+			}
+		}
+		if err := removeRemains(r.cfg, rec); err != nil {
+			r.cfg.Logger.Warn("can't remove the remains of a container's task", "container", rec.ID, "error", err)
+		}
+		return nil
+	})
 }
 
 // discard removes a generation that could not be started, even if the caller's context has

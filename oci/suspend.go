@@ -12,7 +12,6 @@ import (
 	"time"
 
 	containerd "github.com/containerd/containerd/v2/client"
-	"github.com/containerd/containerd/v2/pkg/cio"
 	"github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
 
@@ -157,13 +156,16 @@ func concurrently(list []record, do func(*record) error) error {
 
 // suspend labels a container before it stops it, so that no peer takes the exit for the container's own.
 func (s Suspender) suspend(ctx context.Context, rec *record, netns string) error {
-	process, err := s.r.process(ctx, rec.ID)
+	process, err := awaitProcess(ctx, s.r, *rec)
 	if err != nil {
 		return err
 	}
 	output, err := url.Parse(process.Stdout)
 	if err != nil {
 		return fmt.Errorf("find the logger of container %s: %w", rec.ID, err)
+	}
+	if err := s.r.shims.leave(ctx, *rec); err != nil {
+		return fmt.Errorf("give container %s its own shim: %w", rec.ID, err)
 	}
 
 	label, _ := json.Marshal(suspendedLabel{output.Query().Get("logger"), netns, namespaceInstance(netns)}) // strings marshal
@@ -179,7 +181,7 @@ func (s Suspender) suspend(ctx context.Context, rec *record, netns string) error
 // dropTask ends and deletes the task of a suspended container, if it has one.
 func (s Suspender) dropTask(ctx context.Context, rec record) error {
 	if rec.Phase == phaseNone {
-		return nil
+		return endProcesses(ctx, s.r.cfg, rec)
 	}
 
 	if rec.Phase != phaseStopped {
@@ -191,7 +193,7 @@ func (s Suspender) dropTask(ctx context.Context, rec record) error {
 			return fmt.Errorf("stop container %s: %w", rec.ID, err)
 		}
 	}
-	return s.r.deleteTask(ctx, rec.ID)
+	return s.r.deleteTask(ctx, rec)
 }
 
 // resume starts a suspended container. It still has a task if a peer ended while it suspended or resumed it.
@@ -217,7 +219,7 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 
 	var task containerd.Task
 	if err == nil {
-		task, err = container.NewTask(ctx, cio.BinaryIO(s.r.cfg.LoggerPath, map[string]string{"logger": rec.Suspended.Logger}))
+		task, err = container.NewTask(ctx, logTo(s.r.cfg, map[string]string{"logger": rec.Suspended.Logger}))
 	}
 	if err == nil {
 		err = task.Start(ctx)
@@ -226,9 +228,9 @@ func (s Suspender) resume(ctx context.Context, rec *record) error {
 		return errors.Join(startFailure(*rec, err), s.r.setLabels(ctx, rec.ID, map[string]string{labelStopping: "true"}))
 	}
 
-	rec.Suspended, rec.Phase, rec.PID = nil, phaseRunning, task.Pid()
+	rec.Suspended, rec.Shim, rec.Phase, rec.PID = nil, "", phaseRunning, task.Pid()
 	s.r.resumed.Store(rec.ID, resumption{pid: rec.PID, at: began})
-	return s.r.setLabels(ctx, rec.ID, map[string]string{labelSuspended: ""})
+	return s.r.setLabels(ctx, rec.ID, map[string]string{labelSuspended: "", labelShim: ""})
 }
 
 // resumeKept resumes the suspended generations of specs that stay, because a container that is about to start may need them.

@@ -39,6 +39,8 @@ func (r *Runtime) Reservations(ctx context.Context) (map[string]lifecycle.Reserv
 // Sweep removes the containers, snapshots, cgroups and directories of all pods for which
 // keep returns false, including those left by an earlier run. It also ends shims that have no container.
 func (r *Runtime) Sweep(ctx context.Context, keep func(podID string) bool) error {
+	defer r.shims.watch(ctx)() // the caller may run no Watch
+
 	all, err := r.allRecords(r.in(ctx))
 	if err != nil {
 		return r.explain(err)
@@ -63,13 +65,15 @@ func (r *Runtime) Sweep(ctx context.Context, keep func(podID string) bool) error
 	}
 
 	endAbandonedShims(r.in(ctx), r, func(string) bool { return true })
-	return errors.Join(errs...)
+	return errors.Join(append(errs, r.shims.sweep(r.in(ctx)))...)
 }
 
 // StopAll ends all containers at once, like a power cut. The containers' records stay, and
 // the next peer finds them as after a reboot. It is for tests and labs; no peer may use the
 // namespace meanwhile.
 func (r *Runtime) StopAll(ctx context.Context) error {
+	defer r.shims.watch(ctx)()
+
 	ctx = r.in(ctx)
 	all, err := r.allRecords(ctx)
 	if err != nil {
@@ -97,7 +101,7 @@ func (r *Runtime) cut(ctx context.Context, rec record) error {
 	if err := endTask(ctx, task, &rec); err != nil {
 		return fmt.Errorf("end container %s: %w", rec.ID, err)
 	}
-	return r.deleteTask(ctx, rec.ID)
+	return r.deleteTask(ctx, rec)
 }
 
 // Purge removes everything of this peer from the machine: pods, images, and the containerd

@@ -26,12 +26,14 @@ const (
 // Watch calls tell for each exit that the peer did not cause, until ctx ends. It learns of
 // exits from containerd's events. At the start and after each reconnection it also checks
 // all containers, to find exits whose events it missed. After a restart of the peer an exit
-// may be reported again. Only one goroutine calls tell.
+// may be reported again. Only one goroutine calls tell. Watch also kills shared shims that hang.
 func (r *Runtime) Watch(ctx context.Context, tell func(host.Exit)) error {
 	ctx = r.in(ctx)
 	var group sync.WaitGroup
 	defer group.Wait()
 	group.Go(func() { r.board.drain(ctx, tell) })
+	defer r.shims.watch(ctx)()
+
 	var restarts restarts
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -133,7 +135,13 @@ func (r *Runtime) reconcile(ctx context.Context, fail func()) {
 		key := rec.PodID + "/" + rec.Container
 		newest[key] = max(newest[key], rec.Generation)
 	}
+
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
 	for _, rec := range all {
+		if rec.Phase == phaseUnknown {
+			waiting.Go(func() { r.settleID(ctx, rec.ID, nil) })
+		}
 		latest := rec.Generation == newest[rec.PodID+"/"+rec.Container]
 		if rec.Phase == phaseStopped || (rec.Phase == phaseNone && latest) {
 			r.settleID(ctx, rec.ID, nil)
@@ -164,6 +172,10 @@ func (r *Runtime) settleLocked(ctx context.Context, id string, seen *exitLabel) 
 		return err
 	}
 	rec, ok, err := r.recordOf(ctx, container)
+	for rec.Phase == phaseUnknown {
+		wake.After(ctx, askShimAgain)
+		rec, ok, err = r.recordOf(ctx, container)
+	}
 	if err != nil || !ok || rec.Phase == phaseRunning || rec.Phase == phaseCreated {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // containerd stores a container's spec on disk. So the spec has only a placeholder for the variables with secrets.
-// containerd's shim starts the container's logger in the bundle's directory, and waits for it before it calls the OCI
+// containerd's shim starts the container's logger, and waits for it before it calls the OCI
 // runtime. The logger replaces the bundle's spec with a link to a complete one in memory.
 
 // placeholder begins the entry that stands for a file's variables. The entry has no equals sign, so runc refuses to
@@ -48,8 +48,11 @@ func Expand(env []string, file string) ([]string, error) {
 }
 
 // CompleteBundle adds the variables of an env file to the bundle in the working directory.
-func CompleteBundle(file string) error {
-	const name = "config.json"
+func CompleteBundle(file string) error { return CompleteBundleAt(".", file) }
+
+// CompleteBundleAt adds the variables of an env file to the bundle in a directory.
+func CompleteBundleAt(dir, file string) error {
+	name := dir + "/config.json" // filepath.Join would drop a ".." after a link
 	var spec specs.Spec
 	raw, err := os.ReadFile(name)
 	if err == nil {

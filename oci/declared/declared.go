@@ -21,12 +21,17 @@ func Read(ctx context.Context, client *containerd.Client, id string) (host.Decla
 	if err != nil {
 		return host.Declared{}, err
 	}
+	return OfImage(ctx, image)
+}
+
+// OfImage returns the declarations of an image.
+func OfImage(ctx context.Context, image containerd.Image) (host.Declared, error) {
 	config, err := image.Config(ctx)
 	if err != nil {
 		return host.Declared{}, err
 	}
 	var file struct{ Config host.Declared }
-	raw, err := content.ReadBlob(ctx, client.ContentStore(), config)
+	raw, err := content.ReadBlob(ctx, image.ContentStore(), config)
 	if err == nil {
 		err = json.Unmarshal(raw, &file)
 	}

@@ -1,15 +1,15 @@
 package reaper
 
 import (
-	"bytes"
 	"embed"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/oci/internal/install"
 )
 
 //go:embed reaper-amd64 reaper-arm64
@@ -29,20 +29,7 @@ func Install(file string) error {
 	if err != nil {
 		return err
 	}
-	if have, _ := os.ReadFile(file); bytes.Equal(have, code) { // also repairs a file that a power cut has left empty
-		return nil
-	}
-
-	next, err := os.CreateTemp(filepath.Dir(file), ".reaper-")
-	if err != nil {
-		return fmt.Errorf("install the reaper: %w", err)
-	}
-	defer os.Remove(next.Name())
-	_, err = next.Write(code)
-	if err = errors.Join(err, next.Chmod(0o755), next.Close()); err == nil {
-		err = os.Rename(next.Name(), file)
-	}
-	if err != nil {
+	if err := install.File(file, code, 0o755); err != nil {
 		return fmt.Errorf("install the reaper: %w", err)
 	}
 	return nil

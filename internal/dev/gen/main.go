@@ -35,8 +35,10 @@ func compileAll(root string) error {
 	for _, object := range objects {
 		err = errors.Join(err, compile(root, filepath.Join(root, programs, object)))
 	}
-	for file := range reapers {
-		err = errors.Join(err, compileReaper(root, filepath.Join(root, reaperDir, file)))
+	for _, p := range staticPrograms {
+		for file := range p.targets() {
+			err = errors.Join(err, p.compile(root, filepath.Join(root, p.dir, file)))
+		}
 	}
 	return err
 }

@@ -49,12 +49,14 @@ func TestEBPFIsCurrent(t *testing.T) {
 	}
 }
 
-func TestReaperIsCurrent(t *testing.T) {
+func TestStaticProgramsAreCurrent(t *testing.T) {
 	if _, err := exec.LookPath("ld.lld"); err != nil {
 		t.Skip("clang's linker is not installed (Debian: clang lld llvm)")
 	}
-	for file := range reapers {
-		checkObject(t, reaperDir, file, compileReaper)
+	for _, p := range staticPrograms {
+		for file := range p.targets() {
+			checkObject(t, p.dir, file, p.compile)
+		}
 	}
 }
 

@@ -4,7 +4,7 @@ import "slices"
 
 func containerRules() []Rule {
 	return []Rule{
-		{Of: "oci", Libraries: runtimes, Own: []string{
+		{Of: "oci", Libraries: slices.Concat(runtimes, []string{"google.golang.org/protobuf"}), Own: []string{
 			"api", "crdt", "host", "identity", "internal/machine/standby", "lifecycle", "netstack/relay", "oci/confine", "oci/datadir",
 			"oci/declared", "oci/fault", "oci/imagestore", "oci/internal/keeper", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
 			"internal/machine/devices", "oci/internal/subpath",
@@ -16,9 +16,10 @@ func containerRules() []Rule {
 		{Of: "oci/imagestore", Libraries: slices.Concat(runtimes, []string{"golang.org/x/net/http/httpproxy"}), Own: []string{
 			"api", "host", "lifecycle", "oci/fault",
 		}},
-		{Of: "oci/internal/keeper", Libraries: system},
+		{Of: "oci/internal/install"},
+		{Of: "oci/internal/keeper", Libraries: system, Own: []string{"oci/internal/install"}},
 		{Of: "oci/internal/subpath", Libraries: system, Own: []string{"netstack/linux"}},
-		{Of: "oci/reaper", Libraries: system, Own: []string{"host"}},
+		{Of: "oci/reaper", Libraries: system, Own: []string{"host", "oci/internal/install"}},
 		{Of: "oci/seed", Libraries: system, Own: []string{"host", "oci/tree"}},
 		{Of: "oci/testimage", Libraries: registry},
 		{Of: "oci/tree", Libraries: system},

@@ -10,6 +10,9 @@
 //
 // So there is no stored state, and the peer takes no part. The keeper ends with its last job (serve.go).
 //
+// Starting the whole program only to delegate a job is expensive. While a keeper runs, a launcher of 2 kB in C does that
+// instead (launcher.go, folder c). `make generate` compiles it.
+//
 // Each file of the program has its own keeper. After an upgrade, running jobs stay with the old one, and the messages
 // between the processes need no compatibility.
 package keeper

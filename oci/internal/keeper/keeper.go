@@ -14,6 +14,8 @@ type Job struct {
 	Arg string
 	// Files are the descriptors in [Config.Files], in that order. They don't block, so they support deadlines.
 	Files []*os.File `json:"-"`
+	// PID is the process that has brought the job. It waits until the job has started.
+	PID int `json:"-"`
 	// Resumed says that an earlier keeper has died during the job.
 	Resumed bool
 	// Asked says that the job was asked to end before it was resumed.
@@ -60,7 +62,7 @@ func Run(cfg Config, arg string) error {
 		}
 	}
 
-	job := Job{Arg: arg, Resumed: !Begins(arg), Asked: os.Getenv(resumedEnv) == askedValue}
+	job := Job{Arg: arg, PID: os.Getpid(), Resumed: !Begins(arg), Asked: os.Getenv(resumedEnv) == askedValue}
 	if canHoldPlace() {
 		keeper, err := delegate(cfg, job)
 		if err == nil {

@@ -90,8 +90,11 @@ func execPlaceholder(cfg Config, arg string, keeper *net.UnixConn) error {
 	if Begins(arg) {
 		died = resumeScript
 	}
-	text := strings.NewReplacer("READY", fmt.Sprint(cfg.Ready), "DIED", died).Replace(script)
-	return unix.Exec(shell, []string{"sh", "-c", text, cfg.Command, arg}, os.Environ())
+	return unix.Exec(shell, []string{"sh", "-c", scriptFor(cfg, died), cfg.Command, arg}, os.Environ())
+}
+
+func scriptFor(cfg Config, died string) string {
+	return strings.NewReplacer("READY", fmt.Sprint(cfg.Ready), "DIED", died).Replace(script)
 }
 
 // inherit sets whether a descriptor stays open in a program that this process executes.

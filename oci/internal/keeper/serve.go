@@ -146,6 +146,24 @@ func receive(conn *net.UnixConn) (job Job, err error) {
 		return job, unix.EMFILE
 	}
 
-	err = json.NewDecoder(conn).Decode(&job)
+	if err := json.NewDecoder(conn).Decode(&job); err != nil {
+		return job, err
+	}
+	job.PID, err = processAt(conn)
 	return job, err
+}
+
+// processAt returns the process at the other end of a connection.
+func processAt(conn *net.UnixConn) (int, error) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+
+	var other *unix.Ucred
+	closed := raw.Control(func(fd uintptr) { other, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
+	if err := errors.Join(closed, err); err != nil {
+		return 0, err
+	}
+	return int(other.Pid), nil
 }

@@ -7,14 +7,6 @@ enum { FIRST_PROGRAM_ARG = 3 };
 // DRAIN_SECONDS limits the wait for the terminal's last output, since an orphan may keep the terminal open.
 enum { DRAIN_SECONDS = 5 };
 
-static long length(const char *text)
-{
-	long n = 0;
-	while (text[n])
-		n++;
-	return n;
-}
-
 // after returns the rest of a text that begins with prefix, or 0.
 static const char *after(const char *text, const char *prefix)
 {

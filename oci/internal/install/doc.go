@@ -1,0 +1,2 @@
+// Package install writes the small programs that the peer carries, and their settings, to files.
+package install
