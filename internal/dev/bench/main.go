@@ -45,6 +45,9 @@ func parts(objects []int, o versus.Options) []part {
 		{"pending", "three machines with 10,000 pods that fit none (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Pending(ctx, o)
 		}},
+		{"growth", "everyday commands beside ten times the applications or revisions (root)", func(ctx context.Context) ([]report.Row, error) {
+			return versus.Growth(ctx, o)
+		}},
 		{"sites", "a site beside Caddy, Traefik, nginx and HAProxy (root)", func(ctx context.Context) ([]report.Row, error) {
 			return versus.Sites(ctx, o)
 		}},
