@@ -19,6 +19,8 @@ type Kind struct {
 	Reserve func(api.Fields) Reservation
 	// Uses says what happens to an object with a spec when some values of another object change. Optional.
 	Uses func(spec api.Fields, source api.Key, changed func(name string) bool) []string
+	// Sources returns all objects for which Uses may report something. Without it, Uses is asked about the whole namespace.
+	Sources func(namespace string, spec api.Fields) []api.Key
 	// Needs returns the volumes that an object with a spec needs. Optional.
 	Needs func(api.Key, api.Fields) []Need
 	// Exclusive returns the things of a spec that no other object may have, as people name them. Children have those of

@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -27,15 +28,8 @@ func (c *Core) users(source api.Key, changed func(name string) bool, visit func(
 	if !kinds.Catalog().Table(source.Kind).HoldsValues {
 		return
 	}
-	isWorkload := func(o lifecycle.Outline) bool { return o.Key.Namespace == source.Namespace && o.Parent == "" }
 	for _, k := range kinds.All() {
-		if k.Uses == nil {
-			continue
-		}
-		for o := range lifecycle.Find(c.Cluster(nil), k.Table.Name, isWorkload) {
-			if o.Deleted {
-				continue
-			}
+		for _, o := range lookup.PossibleUsers(c.Cluster(nil), &k, source) {
 			if effects := k.Uses(o.Fields, source, changed); len(effects) > 0 {
 				visit(o.Key, effects)
 			}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/base/labels"
 	"starling.dev/starling/netstack"
 	"starling.dev/starling/netstack/policy"
 	"starling.dev/starling/netstack/service"
@@ -20,8 +21,8 @@ import (
 type mesh struct {
 	directory *service.Directory
 	pods      []service.Pod
-	// allows holds the Allows of each guarded namespace.
-	allows map[string][]policy.Allow
+	// guarded holds the namespaces with Allows between pods.
+	guarded map[string]bool
 	// targets lists the pods behind the sites, sorted by the address that sites know.
 	targets []meshTarget
 	// first holds the own address of each pod, by its second.
@@ -32,6 +33,8 @@ type mesh struct {
 type meshTarget struct {
 	pod service.Pod
 	at  netip.AddrPort
+	// allows includes all Allows between pods that lead to the pod.
+	allows []policy.Allow
 }
 
 func (t meshTarget) port() policy.Port {
@@ -80,10 +83,12 @@ func meshOf(f *Follower) (m mesh) {
 		return m
 	}
 
-	m.pods, m.allows, m.first = f.directory.Pods(), map[string][]policy.Allow{}, map[netip.Addr]netip.Addr{}
-	for _, a := range f.allows {
+	m.pods, m.guarded, m.first = f.directory.Pods(), map[string]bool{}, map[netip.Addr]netip.Addr{}
+	destinations := labels.Index[api.Key]{}
+	for k, a := range f.allows {
 		if a.Outside == nil {
-			m.allows[a.Namespace] = append(m.allows[a.Namespace], a)
+			m.guarded[a.Namespace] = true
+			destinations.AddSelector(k, labels.Terms(a.To.Namespace, a.To.Labels))
 		}
 	}
 
@@ -95,18 +100,29 @@ func meshOf(f *Follower) (m mesh) {
 		}
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(behind), netip.AddrPort.Compare) {
-		if p, ok := owners[at.Addr()]; ok {
-			m.targets = append(m.targets, meshTarget{p, at})
+		p, ok := owners[at.Addr()]
+		if !ok {
+			continue
 		}
+
+		t := meshTarget{pod: p, at: at}
+		for _, namespace := range []string{p.Namespace, policy.AnyNamespace} {
+			for _, k := range destinations.Selecting(labels.Terms(namespace, p.Labels)) {
+				t.allows = append(t.allows, f.allows[k])
+			}
+		}
+		m.targets = append(m.targets, t)
 	}
 	return m
 }
 
-func (m mesh) guards(namespace string) bool { return len(m.allows[namespace]) > 0 }
+func (m mesh) guards(namespace string) bool { return m.guarded[namespace] }
 
 func (m mesh) permits(from service.Pod, to meshTarget) bool {
 	refuses := func(namespace string) bool {
-		return len(policy.Refusing(m.allows[namespace], from, to.pod, to.port())) > 0
+		return m.guards(namespace) && !slices.ContainsFunc(to.allows, func(a policy.Allow) bool {
+			return a.Namespace == namespace && len(policy.Refusing([]policy.Allow{a}, from, to.pod, to.port())) == 0
+		})
 	}
 	return from.Key == to.pod.Key || (!refuses(from.Namespace) && !refuses(to.pod.Namespace))
 }

@@ -31,6 +31,7 @@ func Kind() lifecycle.Kind {
 		},
 		Loops:   []lifecycle.Loop{pods(), alias.WithSlots(address)},
 		Derive:  alias.WithRival(derive),
+		Sources: pod.Sources,
 		Uses:    pod.Effects,
 		Needs:   volumes,
 		Works:   works,

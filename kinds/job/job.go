@@ -55,6 +55,7 @@ func Kind() lifecycle.Kind {
 		Works:   succeeded,
 		Needs:   pod.Volumes,
 		Rollout: &lifecycle.Rollout{Covers: own.Covers},
+		Sources: pod.Sources,
 		Uses: func(f api.Fields, source api.Key, changed func(string) bool) []string {
 			if len(pod.Effects(f, source, changed)) == 0 {
 				return nil

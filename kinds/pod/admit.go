@@ -9,6 +9,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/base/secretname"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/secret"
 	"starling.dev/starling/lifecycle"
 )
@@ -139,14 +140,10 @@ func rotatedPasswords(d *lifecycle.Draft, r lifecycle.Edited) (list []string) {
 		return nil
 	}
 
-	isWorkload := func(o lifecycle.Outline) bool { return o.Key.Namespace == r.Key.Namespace && o.Parent == "" }
-	for _, kind := range slices.Sorted(maps.Keys(d.Kinds)) {
-		uses := d.Kinds[kind].Uses
-		if uses == nil {
-			continue
-		}
-		for o := range lifecycle.Find(d.Cluster, kind, isWorkload) {
-			if !o.Deleted && HasVolumes(o.Fields) && len(uses(o.Fields, r.Key, changed)) > 0 {
+	for _, name := range slices.Sorted(maps.Keys(d.Kinds)) {
+		kind := d.Kinds[name]
+		for _, o := range lookup.PossibleUsers(d.Cluster, &kind, r.Key) {
+			if HasVolumes(o.Fields) && len(kind.Uses(o.Fields, r.Key, changed)) > 0 {
 				list = append(list, fmt.Sprintf("%s has data, and uses a password of %s that changes; %s", o.Key, r.Key, keepsPassword))
 			}
 		}

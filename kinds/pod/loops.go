@@ -21,6 +21,7 @@ func Kind() lifecycle.Kind {
 			scheduler(), admission(), image(), address(), networking(), storage(), sharing(), objects(), data(), container(), readiness(),
 		},
 		Derive:  alias.WithRival(derive),
+		Sources: Sources,
 		Uses:    Effects,
 		Needs:   Volumes,
 		Reserve: Reservation,

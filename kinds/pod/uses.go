@@ -138,6 +138,16 @@ func SecretUses(namespace string, f api.Fields) (list []SecretUse) {
 	return list
 }
 
+// Sources implements [lifecycle.Kind.Sources] for every spec that has the fields of a pod.
+func Sources(namespace string, f api.Fields) (keys []api.Key) {
+	for _, container := range f.Keys("spec.containers") {
+		for _, u := range usesOf(f, container) {
+			keys = append(keys, u.key(namespace))
+		}
+	}
+	return keys
+}
+
 // Pins returns the current versions of the values that a pod's spec uses, as the value of [FieldPins]. It lists each
 // existing source, and "SOURCE:NAME@VERSION" for each existing value. It returns "" if the spec uses none.
 func Pins(namespace string, f api.Fields, v lifecycle.Cluster) string {

@@ -123,3 +123,18 @@ func uses(f api.Fields, source api.Key, changed func(string) bool) (effects []st
 	}
 	return effects
 }
+
+// sources implements [lifecycle.Kind.Sources]. It must cover the fields that uses reads.
+func sources(namespace string, f api.Fields) (keys []api.Key) {
+	paths := []string{"spec.tls.secret", fieldDNSSecret, fieldEABSecret}
+	for _, at := range places(f) {
+		paths = append(paths, at+".auth.basic", at+".https.trust")
+	}
+
+	for _, path := range paths {
+		if f.Has(path) {
+			keys = append(keys, secret.Key(namespace, f.String(path)))
+		}
+	}
+	return keys
+}

@@ -31,6 +31,7 @@ func Kind() lifecycle.Kind {
 		Derive:    derive,
 		Explainer: explainer(),
 		Admission: lifecycle.Admission{CheckValue: checkPEM, Privilege: privilege, Warn: warn},
+		Sources:   sources,
 		Uses:      uses,
 	}
 }

@@ -57,7 +57,7 @@ func decisionRules() []Rule {
 			"api", "host", "internal/base/lazy", "internal/diagnose/finding", "internal/spec/routing", "kinds/...", "lifecycle",
 			"internal/spec/lookup", "netstack", "netstack/service",
 		}},
-		{Of: "internal/spec/lookup", Own: []string{"lifecycle"}},
+		{Of: "internal/spec/lookup", Own: []string{"api", "lifecycle"}},
 		{Of: "host", Own: []string{"api", "lifecycle", "netstack"}},
 	}
 }

@@ -47,7 +47,7 @@ func diagnoseRules() []Rule {
 func telemetryRules() []Rule {
 	return []Rule{
 		{Of: "internal/telemetry/advisor", Own: []string{
-			"api", "api/v1", "internal/diagnose/finding", "internal/spec/wire", "internal/telemetry/measure",
+			"api", "api/v1", "internal/diagnose/finding", "internal/spec/lookup", "internal/spec/wire", "internal/telemetry/measure",
 			"internal/telemetry/traffic", "kinds/deployment", "kinds/site", "lifecycle", "netstack/service", "peer", "peer/engine",
 		}},
 		{Of: "internal/telemetry/gather", Libraries: wire, Own: []string{

@@ -2,13 +2,14 @@ package advisor
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"starling.dev/starling/api"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/deployment"
 	"starling.dev/starling/kinds/site"
 	"starling.dev/starling/lifecycle"
-	"starling.dev/starling/netstack/service"
 	"starling.dev/starling/peer"
 )
 
@@ -46,6 +47,7 @@ type pod struct {
 
 // subjects returns the deployments that this machine executes, and that need measurements.
 func subjects(c *peer.Core, now time.Time) (list []subject) {
+	routed := sync.OnceValue(func() map[api.Key]bool { return routedDeployments(c.Cluster(nil)) })
 	for _, o := range c.Objects("Deployment") {
 		scale, scales := deployment.ScaleOf(o.Fields)
 		trial, judged := deployment.TrialByErrors(o, now)
@@ -55,7 +57,7 @@ func subjects(c *peer.Core, now time.Time) (list []subject) {
 
 		s := subject{key: o.Key, id: o.ID, trial: trial, replicas: deployment.Scaled(o)}
 		cluster := c.Cluster(nil)
-		s.routed, s.isolated = routed(cluster, o), deployment.Isolated(cluster)
+		s.routed, s.isolated = routed()[o.Key], deployment.Isolated(cluster)
 		if scales && s.replicas > 0 {
 			s.scale, s.pods = scale, podsOf(cluster, o, now)
 		}
@@ -102,26 +104,29 @@ func sidesOf(c lifecycle.Cluster, o *lifecycle.Object, trial deployment.Trial) s
 	return s
 }
 
-// routed reports whether a route of a site names the deployment, or a service that selects its pods.
-func routed(c lifecycle.Cluster, o *lifecycle.Object) bool {
-	leadsHere := func(name string) bool {
-		if s, exists := c.Object(api.Key{Kind: "Service", Namespace: o.Key.Namespace, Name: name}); exists && !s.Deleted {
-			return service.Match(s.Fields.Map("spec.select"), o.Fields.Map("spec.labels"))
+// routedDeployments returns the deployments that a route of a site names, or whose pods a service in such a route selects.
+func routedDeployments(c lifecycle.Cluster) map[api.Key]bool {
+	routed := map[api.Key]bool{}
+	add := func(namespace, name string) {
+		s, exists := c.Object(api.Key{Kind: "Service", Namespace: namespace, Name: name})
+		if !exists || s.Deleted {
+			routed[api.Key{Kind: "Deployment", Namespace: namespace, Name: name}] = true
+			return
 		}
-		return name == o.Key.Name
+		for _, o := range lookup.Labelled(c, "Deployment", namespace, s.Fields.Map("spec.select")) {
+			routed[o.Key] = true
+		}
 	}
 
 	for _, s := range c.Objects("Site") {
-		if s.Key.Namespace != o.Key.Namespace || s.Deleted {
+		if s.Deleted {
 			continue
 		}
 		for _, route := range site.Routes(s.Fields) {
 			for name := range route.Weights {
-				if leadsHere(name) {
-					return true
-				}
+				add(s.Key.Namespace, name)
 			}
 		}
 	}
-	return false
+	return routed
 }

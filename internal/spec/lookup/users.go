@@ -1,0 +1,29 @@
+package lookup
+
+import (
+	"starling.dev/starling/api"
+	"starling.dev/starling/lifecycle"
+)
+
+// PossibleUsers returns the objects of a kind that may use a config or a secret, sorted by key, without children and deleted ones.
+// [lifecycle.Kind.Uses] decides whether they do.
+func PossibleUsers(v lifecycle.View, kind *lifecycle.Kind, source api.Key) []*lifecycle.Object {
+	if kind.Uses == nil {
+		return nil
+	}
+
+	sources := kind.Sources
+	bySource := Index{Name: "sources", Terms: func(o *lifecycle.Object) (terms []string) {
+		switch {
+		case o.Deleted || o.Fields.String("spec.parent.object") != "":
+			return nil
+		case sources == nil:
+			return []string{o.Key.Namespace + "/"}
+		}
+		for _, key := range sources(o.Key.Namespace, o.Fields) {
+			terms = append(terms, key.String())
+		}
+		return terms
+	}}
+	return bySource.FindAny(v, kind.Table.Name, source.String(), source.Namespace+"/")
+}
