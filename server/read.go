@@ -3,14 +3,10 @@ package server
 import (
 	"context"
 	"encoding/hex"
-	"slices"
 
 	"starling.dev/starling/api"
 	apiv1 "starling.dev/starling/api/v1"
-	"starling.dev/starling/internal/auth/trail"
-	"starling.dev/starling/internal/data/snapshots"
 	"starling.dev/starling/internal/diagnose/explain"
-	"starling.dev/starling/internal/diagnose/finding"
 	"starling.dev/starling/internal/diagnose/inspect"
 	"starling.dev/starling/internal/diagnose/observe"
 	"starling.dev/starling/internal/machine/sources"
@@ -30,10 +26,39 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 			return known, nil
 		}
 	}
-	out, version := &apiv1.GetResponse{}, uint64(0)
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
-		version = s.cfg.Driver.Version()
-		return get(c, key, req, out)
+	if req.GetAt() != "" {
+		return s.getAt(ctx, key, req.GetAt())
+	}
+
+	var paths []string
+	if !single { // the answer about one object is cached, so it is whole
+		paths = req.GetPaths()
+	}
+	if len(paths) > maxPaths {
+		const format = "the request has %d paths; give at most %d, or none for all fields"
+		return nil, wire.Error(api.Errorf(api.Invalid, format, len(paths), maxPaths))
+	}
+
+	out := &apiv1.GetResponse{}
+	var keys []api.Key
+	var version uint64
+	err := sources.Read(s.read).InSlices(ctx, sources.LongRead{
+		Begin: func(c *peer.Core) int {
+			out.View, out.Objects = sources.View(c), nil
+			keys, version = selected(c, key, req.GetParent()), s.cfg.Driver.Version()
+			return len(keys)
+		},
+		Step: func(c *peer.Core, i int) {
+			if seen, ok := c.See(keys[i]); ok {
+				out.Objects = append(out.Objects, present.Object(seen, paths...))
+			}
+		},
+		After: func(c *peer.Core, done bool) *api.Error {
+			if done && single && len(out.Objects) == 0 {
+				return inspect.NoSuch(c, key)
+			}
+			return nil
+		},
 	})
 	if err == nil && single {
 		s.answers.Keep(version, key, out)
@@ -44,39 +69,23 @@ func (s *Server) Get(ctx context.Context, req *apiv1.GetRequest) (*apiv1.GetResp
 // maxPaths bounds the work of a list for each field.
 const maxPaths = 32
 
-func get(c *peer.Core, key api.Key, req *apiv1.GetRequest, out *apiv1.GetResponse) *api.Error {
-	out.View = sources.View(c)
-	if when := req.GetAt(); when != "" {
+func (s *Server) getAt(ctx context.Context, key api.Key, when string) (*apiv1.GetResponse, error) {
+	out := &apiv1.GetResponse{}
+	return out, s.read(ctx, func(c *peer.Core) *api.Error {
 		o, fault := at(c, key, when)
-		out.Objects = []*apiv1.Object{o}
+		out.View, out.Objects = sources.View(c), []*apiv1.Object{o}
 		return fault
-	}
-	var paths []string
-	if key.Name == "" { // the answer about one object is cached, so it is whole
-		paths = req.GetPaths()
-	}
-	if len(paths) > maxPaths {
-		return api.Errorf(api.Invalid, "the request has %d paths; give at most %d, or none for all fields", len(paths), maxPaths)
-	}
-	for _, seen := range selected(c, key.Kind, key.Namespace, key.Name, req.GetParent()) {
-		out.Objects = append(out.Objects, present.Object(seen, paths...))
-	}
-	if key.Name != "" && len(out.Objects) == 0 {
-		return inspect.NoSuch(c, key)
-	}
-	return nil
+	})
 }
 
-// selected lists the objects that a request selects. It looks up an object that is named in full, so that the
-// cost doesn't grow with the number of objects. Lists omit removed machines.
-func selected(c *peer.Core, kind, namespace, name, parent string) []engine.Seen {
+// selected returns the sorted keys that a request selects, whose objects need not exist. An object that is named in full takes no
+// search, so that the cost doesn't grow with the number of objects. Lists omit removed machines.
+func selected(c *peer.Core, of api.Key, parent string) []api.Key {
+	kind, namespace, name := of.Kind, of.Namespace, of.Name
 	if k, ok := c.Catalog().KindByName(kind); ok && name != "" && (namespace != "" || !k.Namespaced) {
-		if s, ok := c.See(api.Key{Kind: k.Name, Namespace: namespace, Name: name}); ok {
-			return []engine.Seen{s}
-		}
-		return nil
+		return []api.Key{{Kind: k.Name, Namespace: namespace, Name: name}}
 	}
-	return engine.ListIf(c.Queries, kind, func(k api.Key, itsParent string) bool {
+	return engine.KeysIf(c.Queries, kind, func(k api.Key, itsParent string) bool {
 		switch {
 		case namespace != "" && k.Namespace != namespace:
 			return false
@@ -106,7 +115,6 @@ func at(c *peer.Core, key api.Key, when string) (*apiv1.Object, *api.Error) {
 
 // Status returns the state of each step of the selected objects, and their findings.
 func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.StatusResponse, error) {
-	out := &apiv1.StatusResponse{}
 	key := wire.KeyOf(req.GetKey())
 	if req.GetAt() != "" {
 		return s.statusAt(ctx, key, req.GetAt())
@@ -116,27 +124,7 @@ func (s *Server) Status(ctx context.Context, req *apiv1.StatusRequest) (*apiv1.S
 			return nil, err
 		}
 	}
-	err := s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View = sources.View(c)
-		list, e := selected(c, key.Kind, key.Namespace, key.Name, ""), s.inspector.Explainer(ctx, c)
-		e.Know(list)
-		for _, seen := range list {
-			state, found := present.State(seen), e.Findings(seen.Object.Key)
-			state.Findings, state.Severity = present.Findings(found), finding.Worst(found).String()
-			out.Objects = append(out.Objects, state)
-		}
-		if key.Kind == "" && key.Name == "" && !s.forMachines {
-			if key.Namespace != "" { // the objects that wait for a silent machine belong to its problem
-				list = append(list, selected(c, "Machine", "", "", "")...)
-			}
-			isRemark := func(p explain.Problem) bool { return p.Severity < finding.Warning && !p.Intended }
-			out.Problems = present.Problems(c, slices.DeleteFunc(explain.Problems(e, list), isRemark))
-		}
-		if key.Name != "" && len(out.Objects) == 0 {
-			return inspect.NoSuch(c, key)
-		}
-		return nil
-	})
+	out, err := s.readStatus(ctx, key)
 	if err != nil {
 		return nil, err
 	}
@@ -170,48 +158,6 @@ func (s *Server) withNet(ctx context.Context, req *apiv1.StatusRequest, out *api
 	}
 	out.Net, err = s.cfg.Network.State(ctx)
 	return out, wire.Error(err)
-}
-
-// History lists changes and their authors.
-func (s *Server) History(ctx context.Context, req *apiv1.HistoryRequest) (*apiv1.HistoryResponse, error) {
-	out := &apiv1.HistoryResponse{}
-	key := wire.KeyOf(req.GetKey())
-	authors, err := authorsOf(req)
-	if err != nil {
-		return nil, err
-	}
-	return out, s.read(ctx, func(c *peer.Core) *api.Error {
-		out.View, out.Audit = sources.View(c), req.GetAudit()
-		if out.Audit {
-			if fault := trail.MayRead(ctx, c, key); fault != nil {
-				return fault
-			}
-		}
-
-		keys := []api.Key{key}
-		if key.Name == "" {
-			keys = c.Keys()
-		}
-		incarnations := 0
-		for _, k := range keys {
-			for _, o := range c.Incarnations(k) {
-				incarnations++
-				out.Entries = append(out.Entries, present.History(k, o, req, authors)...)
-			}
-			out.Entries = append(out.Entries, present.Verdict(c, k, req, authors)...)
-		}
-		if out.Audit {
-			out.Entries = trail.Entries(ctx, c, req, out.Entries)
-		} else {
-			out.Entries = append(out.Entries, trail.Removals(c, req)...)
-		}
-		if key.Name != "" && incarnations == 0 && len(out.Entries) == 0 {
-			return inspect.NoSuch(c, key)
-		}
-		snapshots.AddToHistory(ctx, c, out.Entries)
-		slices.SortStableFunc(out.Entries, func(a, b *apiv1.HistoryEntry) int { return int(a.TimeMs - b.TimeMs) })
-		return nil
-	})
 }
 
 // authorsOf returns the author selector of a request.

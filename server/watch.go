@@ -14,13 +14,14 @@ import (
 	apiv1 "starling.dev/starling/api/v1"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/base/wake"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/internal/spec/wire"
 	"starling.dev/starling/peer"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/server/internal/present"
 )
 
-// costly is the time of a read from which on a watch pauses between reads. The core does nothing else during one.
+// costly is the time of a read from which on a watch pauses between reads.
 const costly = 3 * time.Millisecond
 
 // watched is an object as a watch last saw it.
@@ -38,20 +39,32 @@ func (s *Server) Watch(ctx context.Context, req *apiv1.WatchRequest, out *connec
 		return err
 	}
 	seen := map[api.Key]watched{}
-	if req.GetName() != "" {
-		seen[api.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}] = watched{}
+	of := api.Key{Kind: req.GetKind(), Namespace: req.GetNamespace(), Name: req.GetName()}
+	if of.Name != "" {
+		seen[of] = watched{}
 	}
 	for costs := [2]time.Duration{}; ; { // of the last two reads, since one may be slow by chance
 		turned := s.cfg.Driver.Turned()
 		now := map[api.Key]watched{}
-		if err := s.read(ctx, func(c *peer.Core) *api.Error {
-			began := time.Now()
-			for _, o := range selected(c, req.GetKind(), req.GetNamespace(), req.GetName(), "") {
-				now[o.Object.Key] = watch(o, c.Catalog(), seen[o.Object.Key], authors)
-			}
-			costs[0], costs[1] = costs[1], time.Since(began)
-			return nil
-		}); err != nil {
+		var keys []api.Key
+		costs[0], costs[1] = costs[1], 0
+		err := sources.Read(s.read).InSlices(ctx, sources.LongRead{
+			Begin: func(c *peer.Core) int {
+				began := time.Now()
+				clear(now)
+				keys = selected(c, of, "")
+				costs[1] += time.Since(began)
+				return len(keys)
+			},
+			Step: func(c *peer.Core, i int) {
+				began := time.Now()
+				if o, ok := c.See(keys[i]); ok {
+					now[keys[i]] = watch(o, c.Catalog(), seen[keys[i]], authors)
+				}
+				costs[1] += time.Since(began)
+			},
+		})
+		if err != nil {
 			return err
 		}
 		if err := sendChanges(out, seen, now, authors); err != nil {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -54,16 +55,28 @@ func (q Queries) List(kind string) []Seen {
 // ListIf is like [Queries.List], and evaluates only the wanted objects. Their parent is as in [lifecycle.Outline].
 func ListIf(q Queries, kind string, wanted func(key api.Key, parent string) bool) []Seen {
 	var seen []Seen
-	for _, t := range q.e.table.objects {
-		if t.life == 0 || t.stillGone() || (kind != "" && t.ref.Kind != kind) || !wanted(api.Key(t.ref), t.parent) {
-			continue
-		}
-		if s := q.see(t); !s.Eval.Gone {
+	for _, key := range KeysIf(q, kind, wanted) {
+		if s, ok := q.See(key); ok {
 			seen = append(seen, s)
 		}
 	}
-	slices.SortFunc(seen, func(a, b Seen) int { return a.Object.Key.Compare(b.Object.Key) })
 	return seen
+}
+
+// KeysIf returns the sorted keys that [ListIf] evaluates. A few of their objects may turn out to be gone.
+func KeysIf(q Queries, kind string, wanted func(key api.Key, parent string) bool) (keys []api.Key) {
+	candidates := maps.Keys(q.e.table.ofKind[kind])
+	if kind == "" {
+		candidates = maps.Values(q.e.table.objects)
+	}
+
+	for t := range candidates {
+		if t.life != 0 && !t.stillGone() && wanted(api.Key(t.ref), t.parent) {
+			keys = append(keys, api.Key(t.ref))
+		}
+	}
+	slices.SortFunc(keys, api.Key.Compare)
+	return keys
 }
 
 // Keys returns every name of every kind that ever existed, sorted.
@@ -78,14 +91,7 @@ func (q Queries) Keys() []api.Key {
 
 // Existing is like Keys, without the objects that are known to be gone.
 func (q Queries) Existing() []api.Key {
-	var keys []api.Key
-	for ref, t := range q.e.table.objects {
-		if t.life != 0 && !t.stillGone() {
-			keys = append(keys, api.Key(ref))
-		}
-	}
-	slices.SortFunc(keys, api.Key.Compare)
-	return keys
+	return KeysIf(q, "", func(api.Key, string) bool { return true })
 }
 
 // Changed returns the time of an object's last change, by the clocks of its writers; zero if the

@@ -40,7 +40,7 @@ func (e *Explainer) chainOf(seen engine.Seen) (chain []Link) {
 		if err != nil || child == seen.Object.Key || kinds.Catalog().Table(child.Kind).IsMachine {
 			return chain
 		}
-		next, ok := e.see(child)
+		next, ok := e.See(child)
 		if !ok || e.hidden(child) {
 			return chain
 		}
@@ -99,7 +99,7 @@ func (e *Explainer) continued(f finding.Finding) (finding.Finding, bool) {
 
 	next, ok := e.fault(f.Because)
 	if !ok {
-		if _, exists := e.see(f.Because); !exists {
+		if _, exists := e.See(f.Because); !exists {
 			f.Root.ID = idOf(f.Because, "", "")
 		}
 		if hint := e.namesake(f.Because); hint != "" {
@@ -144,7 +144,7 @@ func (e *Explainer) fault(key api.Key) (finding.Finding, bool) {
 }
 
 func (e *Explainer) findFault(key api.Key) (finding.Finding, bool) {
-	s, exists := e.see(key)
+	s, exists := e.See(key)
 	if !exists || s.Object.Deleted {
 		f, known := e.deleted(key)
 		return e.rooted(f), known
@@ -176,7 +176,7 @@ func (e *Explainer) findFault(key api.Key) (finding.Finding, bool) {
 // namesake names a config or secret that may have been meant instead of a missing one: one with a similar name in the same
 // namespace, or with the same name in another. It returns "" if there is none. For other kinds, the step's message has such a hint.
 func (e *Explainer) namesake(missing api.Key) string {
-	if _, exists := e.see(missing); exists || !e.core.Catalog().Table(missing.Kind).HoldsValues {
+	if _, exists := e.See(missing); exists || !e.core.Catalog().Table(missing.Kind).HoldsValues {
 		return ""
 	}
 

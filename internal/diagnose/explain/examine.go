@@ -11,9 +11,10 @@ import (
 // object as it first saw it, so the result may mix states that are some moments apart.
 type Examination struct {
 	*Explainer
-	// Seen holds the objects that were examined so far. It is sorted by key once none is left.
+	// Seen holds the objects that were examined so far. It is sorted by key at the end.
 	Seen []engine.Seen
-	left []api.Key
+	keys []api.Key
+	next int // the number of steps that are done
 }
 
 // NewExamination begins to examine the objects that the explainer's reader may see.
@@ -33,23 +34,33 @@ func NewExamination(e *Explainer) *Examination {
 			others = append(others, key)
 		}
 	}
-	x.left = slices.Concat(machines, others, pods)
+	x.keys = slices.Concat(machines, others, pods)
 	return x
 }
 
+// Steps returns how many calls of Next the examination takes: one for the findings of each object, and then one for its problems.
+func (x *Examination) Steps() int { return 2 * len(x.keys) }
+
 // Done reports whether all objects were examined.
-func (x *Examination) Done() bool { return len(x.left) == 0 }
+func (x *Examination) Done() bool { return x.next == x.Steps() }
 
-// Next examines one more object. Call it between two turns of the core, unless the examination is done.
+// Next takes one more step. Call it between two turns of the core, unless the examination is done.
 func (x *Examination) Next() {
-	key := x.left[0]
-	x.left = x.left[1:]
+	if x.next < len(x.keys) {
+		x.examine(x.keys[x.next])
+	} else if i := x.next - len(x.keys); i < len(x.Seen) {
+		x.Prepare(x.Seen[i])
+	}
 
-	if s, ok := x.see(key); ok && !Expelled(x.core, key) {
+	x.next++
+	if x.next == len(x.keys) {
+		slices.SortFunc(x.Seen, func(a, b engine.Seen) int { return a.Object.Key.Compare(b.Object.Key) })
+	}
+}
+
+func (x *Examination) examine(key api.Key) {
+	if s, ok := x.See(key); ok && !Expelled(x.core, key) {
 		x.Seen = append(x.Seen, s)
 		x.Findings(key)
-	}
-	if x.Done() {
-		slices.SortFunc(x.Seen, func(a, b engine.Seen) int { return a.Object.Key.Compare(b.Object.Key) })
 	}
 }

@@ -46,6 +46,8 @@ type Explainer struct {
 	owned  map[api.Key][]finding.Finding
 	found  map[api.Key][]finding.Finding // has a nil entry while the object's findings are computed, which ends cycles
 
+	prepared map[api.Key]objectProblems
+
 	pending map[api.Key]bool // the objects whose faults are being searched
 }
 
@@ -55,7 +57,7 @@ func New(c *peer.Core, in Input) *Explainer {
 		core: c, unsaved: in.Unsaved, observed: map[api.Key][]finding.Finding{}, revs: map[api.Key][]crdt.Rev{},
 		labels: map[string]map[string][]*lifecycle.Object{}, faults: map[api.Key]finding.Finding{},
 		seen: map[api.Key]*engine.Seen{}, lists: map[api.Key][]*lifecycle.Object{}, found: map[api.Key][]finding.Finding{},
-		owned: map[api.Key][]finding.Finding{}, pending: map[api.Key]bool{}, hidden: in.Hidden,
+		owned: map[api.Key][]finding.Finding{}, pending: map[api.Key]bool{}, prepared: map[api.Key]objectProblems{}, hidden: in.Hidden,
 	}
 	if e.hidden == nil {
 		e.hidden = func(api.Key) bool { return false }
@@ -83,11 +85,11 @@ func New(c *peer.Core, in Input) *Explainer {
 		Labelled: e.labelled, Observed: func(key api.Key) []finding.Finding { return e.observed[key] },
 		Once: once[[]finding.Finding](), Memo: once[any](), LastFailure: past.lastFailure, Relapses: past.relapses,
 		See: func(key api.Key) (lifecycle.Subject, bool) {
-			s, ok := e.see(key)
+			s, ok := e.See(key)
 			return subject(s), ok
 		},
 		Author: func(key api.Key, path string) string {
-			s, _ := e.see(key)
+			s, _ := e.See(key)
 			return authorOf(s, path)
 		},
 	}
@@ -112,7 +114,8 @@ func (e *Explainer) Know(list []engine.Seen) {
 	}
 }
 
-func (e *Explainer) see(key api.Key) (engine.Seen, bool) {
+// See returns an object as the explainer first saw it, or false if it did not exist.
+func (e *Explainer) See(key api.Key) (engine.Seen, bool) {
 	s, known := e.seen[key]
 	if !known {
 		if fresh, ok := e.core.See(key); ok {

@@ -38,7 +38,7 @@ func pastResultsOf(e *Explainer) pastResults {
 
 	return func(key api.Key, step string) []pastResult {
 		host := ""
-		if s, ok := e.see(key); ok {
+		if s, ok := e.See(key); ok {
 			host = s.Kind.MachineOf(s.Object)
 		}
 		return slices.DeleteFunc(slices.Clone(all()[stepOf{key, step}]), func(r pastResult) bool {

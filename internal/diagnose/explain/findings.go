@@ -24,7 +24,7 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 	}
 	e.found[key] = nil
 
-	s, ok := e.see(key)
+	s, ok := e.See(key)
 	if !ok || e.hidden(key) {
 		return nil
 	}

@@ -18,7 +18,7 @@ type edges func(engine.Seen) []api.Key
 func (e *Explainer) walk(next edges, from ...api.Key) (nodes []engine.Seen) {
 	visited := map[api.Key]bool{}
 	for todo := slices.Clone(from); len(todo) > 0; todo = todo[1:] {
-		s, ok := e.see(todo[0])
+		s, ok := e.See(todo[0])
 		if !ok || visited[todo[0]] || e.hidden(todo[0]) {
 			continue
 		}
@@ -55,7 +55,7 @@ func (e *Explainer) currentRuns(pods []api.Key) (keys []api.Key) {
 	var runs []*lifecycle.Object
 	var newest int64
 	for _, key := range pods {
-		if s, ok := e.see(key); ok {
+		if s, ok := e.See(key); ok {
 			runs, newest = append(runs, s.Object), max(newest, s.Object.Fields.Int(revision))
 		}
 	}
@@ -126,7 +126,7 @@ func (e *Explainer) machinesOf(nodes []engine.Seen) []string {
 	}
 
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(machines)), func(name string) bool {
-		_, exists := e.see(machineKey(name))
+		_, exists := e.See(machineKey(name))
 		return !exists
 	})
 }

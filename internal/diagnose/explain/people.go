@@ -48,7 +48,7 @@ func authorOf(s engine.Seen, path string) string {
 
 // edited implements [lifecycle.Scene.Edited].
 func (e *Explainer) edited(key api.Key, paths ...string) (created, changed time.Time) {
-	if s, ok := e.see(key); ok && s.Folded != nil && e.revs[key] == nil {
+	if s, ok := e.See(key); ok && s.Folded != nil && e.revs[key] == nil {
 		e.revs[key] = s.Folded.Revs()
 	}
 
@@ -121,7 +121,7 @@ func stoppedOrDeleted(e *Explainer, name string) (finding.Finding, bool) {
 		return finding.Finding{}, false
 	}
 
-	s, exists := e.see(key)
+	s, exists := e.See(key)
 	if !exists || s.Object.Deleted {
 		return e.deleted(key)
 	}
@@ -167,7 +167,7 @@ func (e *Explainer) removed(key api.Key) finding.Finding {
 		Object: key, Code: api.MachineRemoved, Machine: key.Name,
 		Sentence: fmt.Sprintf("%s was removed from the cluster (%s)", key, cmp.Or(m.Reason, "no reason given")),
 	}
-	if _, left := e.see(key); left {
+	if _, left := e.See(key); left {
 		f.Sentence += ", and only its object is left"
 		f.Remedy = finding.Run("Delete it with %s.", "peer delete "+key.String())
 	}

@@ -46,27 +46,21 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 	var list []Problem
 	waiting := map[string][]api.Key{} // by silent machine
 	for _, s := range all {
-		key := s.Object.Key
-		if OwnerOf(s) != key || e.hidden(key) || Expelled(e.core, key) {
-			continue
+		e.Prepare(s)
+		own := e.prepared[s.Object.Key]
+		if own.awaited != "" {
+			waiting[own.awaited] = append(waiting[own.awaited], s.Object.Key)
 		}
-
-		chain := e.chainOf(s)
-		if machine := awaitedMachine(chain); machine != "" && key != machineKey(machine) {
-			waiting[machine] = append(waiting[machine], key)
-			list = append(list, besideSilence(e, s)...)
-		} else if p, ok := heldUp(e, s, chain); ok {
+		for _, p := range own.list {
+			p.Affected = slices.Clone(p.Affected) // fold changes it
 			list = append(list, p)
-		}
-		if s.Eval.Silent == "" { // otherwise the cause includes the reason, and the rest is outdated
-			list = append(list, ownFindings(e, s)...)
 		}
 	}
 
 	for i, p := range list {
 		if p.Code == api.MachineSilent && p.Object == machineKey(p.Object.Name) {
 			list[i].Affected = waiting[p.Object.Name]
-			machine, _ := e.see(p.Object)
+			machine, _ := e.See(p.Object)
 			list[i].Intended = machine.Eval.Goal == api.TargetDrained && len(list[i].Affected) == 0
 		}
 		if list[i].Intended {
@@ -75,6 +69,33 @@ func Problems(e *Explainer, all []engine.Seen) []Problem {
 	}
 	blameMajority(e, list)
 	return fold(list)
+}
+
+// objectProblems holds the problems of one object, before they are merged with those of others.
+type objectProblems struct {
+	list []Problem
+	// awaited is the silent machine that the object waits for, or "".
+	awaited string
+}
+
+// Prepare does the work of [Problems] for one object in advance, so that the core can take turns between the objects.
+func (e *Explainer) Prepare(s engine.Seen) {
+	key := s.Object.Key
+	if _, done := e.prepared[key]; done || OwnerOf(s) != key || e.hidden(key) || Expelled(e.core, key) {
+		return
+	}
+
+	var own objectProblems
+	chain := e.chainOf(s)
+	if machine := awaitedMachine(chain); machine != "" && key != machineKey(machine) {
+		own = objectProblems{list: besideSilence(e, s), awaited: machine}
+	} else if p, ok := heldUp(e, s, chain); ok {
+		own.list = []Problem{p}
+	}
+	if s.Eval.Silent == "" { // otherwise the cause includes the reason, and the rest is outdated
+		own.list = append(own.list, ownFindings(e, s)...)
+	}
+	e.prepared[key] = own
 }
 
 // blameMajority turns the problems of the objects that wait for a majority into that of this machine, if it reaches none.
@@ -102,7 +123,7 @@ func OwnerOf(s engine.Seen) api.Key {
 
 // ownerOf is like [OwnerOf], for an object that need not exist.
 func (e *Explainer) ownerOf(key api.Key) api.Key {
-	if s, ok := e.see(key); ok {
+	if s, ok := e.See(key); ok {
 		return OwnerOf(s)
 	}
 	return key
@@ -169,7 +190,7 @@ func isStarting(e *Explainer, pod *lifecycle.Object) bool {
 func besideSilence(e *Explainer, s engine.Seen) []Problem {
 	_, others := podsOf(e, s)
 	for _, key := range others {
-		pod, _ := e.see(key)
+		pod, _ := e.See(key)
 		if chain := e.chainOf(pod); awaitedMachine(chain) == "" {
 			if p, ok := heldUp(e, s, chain); ok {
 				return []Problem{p}
@@ -183,7 +204,7 @@ func besideSilence(e *Explainer, s engine.Seen) []Problem {
 func podsOf(e *Explainer, s engine.Seen) (working int, others []api.Key) {
 	for _, group := range e.supports(s) {
 		for _, key := range group.Keys {
-			pod, ok := e.see(key)
+			pod, ok := e.See(key)
 			switch {
 			case !ok || !group.Vital || OwnerOf(pod) != s.Object.Key:
 			case subject(pod).Works():

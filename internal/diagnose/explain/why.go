@@ -27,7 +27,7 @@ type Answer struct {
 
 // Why explains an object. It returns false if that does not exist.
 func (e *Explainer) Why(key api.Key) (Answer, bool) {
-	s, ok := e.see(key)
+	s, ok := e.See(key)
 	if !ok {
 		return Answer{}, false
 	}
@@ -106,7 +106,7 @@ func (e *Explainer) knownAbout(nodes []engine.Seen) (known []finding.Finding) {
 	}
 
 	for _, name := range e.machinesOf(nodes) {
-		machine, _ := e.see(machineKey(name))
+		machine, _ := e.See(machineKey(name))
 		for _, f := range e.observed[machine.Object.Key] {
 			matters := (hasTrouble || f.Severity >= finding.Warning) && (!f.Advice || nodes[0].Eval.Silent != "")
 			if matters && applies(f, machine) {

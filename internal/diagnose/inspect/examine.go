@@ -2,17 +2,14 @@ package inspect
 
 import (
 	"context"
-	"time"
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/auth/access"
 	"starling.dev/starling/internal/diagnose/explain"
 	"starling.dev/starling/internal/diagnose/observe"
+	"starling.dev/starling/internal/machine/sources"
 	"starling.dev/starling/peer"
 )
-
-// examineSlice is how long an examination keeps the core from its turns. One large workload can take longer.
-const examineSlice = 30 * time.Millisecond
 
 // examine evaluates all objects that an input does not hide. After each slice of the work, it calls after on the core, and then
 // between, which may be nil. At the last calls, the examination is done.
@@ -20,26 +17,18 @@ func (n Inspector) examine(
 	ctx context.Context, input func(*peer.Core) explain.Input, after func(*peer.Core, *explain.Examination), between func() error,
 ) error {
 	var x *explain.Examination
-	var of *peer.Core
-	for x == nil || !x.Done() {
-		err := n.Read(ctx, func(c *peer.Core) *api.Error {
-			if c != of { // a core is replaced when its disk has failed
-				x, of = explain.NewExamination(explain.New(c, input(c))), c
-			}
-			for end := time.Now().Add(examineSlice); !x.Done() && time.Now().Before(end); {
-				x.Next()
-			}
+	return n.Read.InSlices(ctx, sources.LongRead{
+		Begin: func(c *peer.Core) int {
+			x = explain.NewExamination(explain.New(c, input(c)))
+			return x.Steps()
+		},
+		Step: func(*peer.Core, int) { x.Next() },
+		After: func(c *peer.Core, _ bool) *api.Error {
 			after(c, x)
 			return nil
-		})
-		if err == nil && between != nil {
-			err = between()
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		},
+		Between: between,
+	})
 }
 
 // Examine is like examine, with the caller's rights.
