@@ -23,7 +23,7 @@ func (g *Graph) Explain(e *Evaluation) []Link {
 	if !ok {
 		return inTheWay(e)
 	}
-	var chain []Link
+	chain := make([]Link, 0, 16) // on the stack; links are large
 	why := ""
 	for n != nil {
 		s := e.Steps[n.at]
@@ -44,7 +44,7 @@ func (g *Graph) Explain(e *Evaluation) []Link {
 	if len(chain) == 0 {
 		return inTheWay(e)
 	}
-	return chain
+	return append([]Link(nil), chain...)
 }
 
 // inTheWay explains an object if no chain leads from the goal to the cause: the object is being

@@ -86,7 +86,8 @@ func (n *namespaceFilter) set(hidden []string) {
 }
 
 // sorted returns the entries in the order of their keys.
-func sorted[T any](entries map[api.Key]T) (list []T) {
+func sorted[T any](entries map[api.Key]T) []T {
+	list := slices.Grow([]T(nil), len(entries))
 	for _, k := range slices.SortedFunc(maps.Keys(entries), api.Key.Compare) {
 		list = append(list, entries[k])
 	}

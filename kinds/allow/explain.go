@@ -78,7 +78,7 @@ func unused(s *lifecycle.Scene, of lifecycle.Subject) (list []finding.Finding) {
 // hasWorkload reports whether a side has pods, or a deployment or job whose pods it will have.
 func hasWorkload(s *lifecycle.Scene, side policy.Side) bool {
 	return slices.ContainsFunc([]string{"Deployment", "Job", "Pod"}, func(kind string) bool {
-		return len(lookup.Labelled(s.Cluster, kind, side.Namespace, side.Labels)) > 0
+		return len(lookup.LabelledKeys(s.Cluster, kind, side.Namespace, side.Labels)) > 0
 	})
 }
 

@@ -16,7 +16,7 @@ import (
 // describe implements [lifecycle.Explainer.Describe].
 func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 	o := of.Object
-	pods := backend.Of(s, Entry(o)).Serving(s)
+	pods := backend.Children(s, o.Key).Serving(s)
 	return slices.Concat(pod.Describe(s, o.Fields, pods), describeScale(s, o), describeMeasure(o.Fields), skippedMachines(s, o),
 		describeSpread(s, o, pods), describeUpdates(o, pods))
 }

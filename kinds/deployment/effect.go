@@ -22,7 +22,7 @@ func effect(s *lifecycle.Scene, of lifecycle.Subject, cause finding.Finding) fin
 		return afterRollback(of.Object, cause)
 	}
 
-	key, pods := of.Object.Key, backend.Of(s, Entry(of.Object))
+	key, pods := of.Object.Key, backend.Children(s, of.Object.Key)
 	serving := pods.Serving(s)
 	if len(serving) == 0 || of.Eval.Goal == api.TargetStopped {
 		return cause

@@ -63,7 +63,7 @@ func explainer() lifecycle.Explainer {
 
 // supports returns a deployment's pods, and the job that its rollout waits for.
 func supports(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
-	list := []lifecycle.Support{{Keys: backend.Of(s, Entry(of.Object)).Keys(), Vital: true}}
+	list := []lifecycle.Support{{Keys: backend.Children(s, of.Object.Key).Keys(), Vital: true}}
 	if job, err := s.Parse(of.Object.Derived.String(awaited)); err == nil {
 		list = append(list, lifecycle.Support{Keys: []api.Key{job}})
 	}
@@ -77,7 +77,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 	}
 
 	key := of.Object.Key
-	pods := backend.Of(s, Entry(of.Object))
+	pods := backend.Children(s, of.Object.Key)
 	list = slices.Concat(list, overruled(s, of.Object), mixedImages(key, pods))
 
 	f := finding.Finding{Code: noPods, Severity: finding.Notice}
@@ -154,7 +154,7 @@ func halfRolled(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 		return nil
 	}
 
-	if names := newestPods(backend.Of(s, Entry(o))); int64(len(names)) == updated && updated > 0 && updated < all {
+	if names := newestPods(backend.Children(s, o.Key)); int64(len(names)) == updated && updated > 0 && updated < all {
 		f.Sentence += ", namely " + finding.List(names)
 	}
 	return []finding.Finding{f}
@@ -174,7 +174,7 @@ func newestPods(pods backend.Pods) []string {
 // withoutSurgeRoom reports a rollout whose additional pod fits on no machine, while all the others serve.
 func withoutSurgeRoom(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	b := boundsOf(o.Fields, pod.HasVolumes(o.Fields))
-	pods := backend.Of(s, Entry(o))
+	pods := backend.Children(s, o.Key)
 	if b.surge == 0 || b.unavailable > 0 || len(pods) <= b.replicas || len(pods.Serving(s)) < max(b.replicas, 1) {
 		return nil
 	}

@@ -56,7 +56,7 @@ func writeTies(out lifecycle.Outputs, in lifecycle.Inputs) {
 
 // waitsForResume returns the finding of a parked pod, if all other pods of a deployment serve or are parked, too.
 func waitsForResume(s *lifecycle.Scene, o *lifecycle.Object) (finding.Finding, bool) {
-	pods := backend.Of(s, Entry(o))
+	pods := backend.Children(s, o.Key)
 	others := slices.DeleteFunc(slices.Clone(pods), pod.Parked)
 	if len(others) == len(pods) || len(others.Serving(s)) < len(others) {
 		return finding.Finding{}, false

@@ -45,7 +45,7 @@ func explainer() lifecycle.Explainer {
 			return WithHolders(s, of.Object, f)
 		},
 		Supports: func(s *lifecycle.Scene, of lifecycle.Subject) []lifecycle.Support {
-			return []lifecycle.Support{{Keys: backend.Of(s, Entry(of.Object)).Serving(s).Keys(), Vital: true}}
+			return []lifecycle.Support{{Keys: backend.Of(s, backend.Entry(s, of.Object, Entry)).Serving(s).Keys(), Vital: true}}
 		},
 	}
 }
@@ -57,7 +57,7 @@ func findings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
 
 // describe implements [lifecycle.Explainer.Describe].
 func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
-	spec := Entry(of.Object)
+	spec := backend.Entry(s, of.Object, Entry)
 	var owners, ports []string
 	for _, p := range backend.Of(s, spec).Serving(s) {
 		if !slices.Contains(owners, pod.Owner(p)) {
@@ -94,7 +94,7 @@ func describe(s *lifecycle.Scene, of lifecycle.Subject) []string {
 // mixed reports a service whose pods belong to several deployments. A selector that is too wide has that effect.
 func mixed(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 	var owners []string
-	for _, p := range backend.Of(s, Entry(o)) {
+	for _, p := range backend.Of(s, backend.Entry(s, o, Entry)) {
 		if parent := p.Fields.String("spec.parent.object"); parent != "" && !p.Fields.Has(pod.FieldTicket) && !slices.Contains(owners, parent) {
 			owners = append(owners, parent)
 		}
@@ -112,7 +112,7 @@ func mixed(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
 
 // mismatchedTargets reports the ports that have the name of one port of the pods, and lead to another. That one may be a proxy's.
 func mismatchedTargets(s *lifecycle.Scene, o *lifecycle.Object) []finding.Finding {
-	spec := Entry(o)
+	spec := backend.Entry(s, o, Entry)
 	if !slices.ContainsFunc(spec.Ports, func(p service.Port) bool { return p.Target != 0 }) {
 		return nil
 	}
@@ -147,7 +147,7 @@ func mismatchedTargets(s *lifecycle.Scene, o *lifecycle.Object) []finding.Findin
 }
 
 func podFindings(s *lifecycle.Scene, of lifecycle.Subject) []finding.Finding {
-	key, spec := of.Object.Key, Entry(of.Object)
+	key, spec := of.Object.Key, backend.Entry(s, of.Object, Entry)
 	pods := slices.DeleteFunc(backend.Of(s, spec), func(o *lifecycle.Object) bool { return o.Fields.Has(pod.FieldTicket) })
 	if len(pods) == 0 && absentParent(s, of.Object).Name == "" && awaitsRun(s, of.Object) {
 		return nil

@@ -53,10 +53,10 @@ func explainer() lifecycle.Explainer {
 // backendOf returns the service or deployment with a name.
 func backendOf(s *lifecycle.Scene, namespace, name string) (service.Spec, bool) {
 	if o, ok := s.Cluster.Object(api.Key{Kind: "Service", Namespace: namespace, Name: name}); ok && !o.Deleted {
-		return servicekind.Entry(o), true
+		return backend.Entry(s, o, servicekind.Entry), true
 	}
 	if o, ok := s.Cluster.Object(api.Key{Kind: "Deployment", Namespace: namespace, Name: name}); ok && !o.Deleted {
-		return deployment.Entry(o), true
+		return backend.Entry(s, o, deployment.Entry), true
 	}
 	return service.Spec{}, false
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/crdt"
 	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/lifecycle"
@@ -100,9 +101,18 @@ func (v *view) Lookup(def lookup.Index, kind string, terms []string) (list []*li
 
 // Lookup implements [lookup.Indexer], with the existing objects as they will be.
 func (v *planView) Lookup(def lookup.Index, kind string, terms []string) (list []*lifecycle.Object) {
+	for _, key := range v.LookupKeys(def, kind, terms) {
+		o, _ := v.Object(key)
+		list = append(list, o)
+	}
+	return list
+}
+
+// LookupKeys implements [lookup.KeyIndexer].
+func (v *planView) LookupKeys(def lookup.Index, kind string, terms []string) (keys []api.Key) {
 	for _, t := range v.e.table.indexOf(def, kind).having(terms) {
-		if o := t.snap(); v.together[o.Key] == nil {
-			list = append(list, o)
+		if key := api.Key(t.ref); v.together[key] == nil {
+			keys = append(keys, key)
 		}
 	}
 
@@ -111,9 +121,9 @@ func (v *planView) Lookup(def lookup.Index, kind string, terms []string) (list [
 			continue
 		}
 		if t := v.e.table.objects[crdt.Ref(key)]; t != nil && t.life != 0 && !t.gone && def.Has(o, terms...) {
-			list = append(list, o)
+			keys = append(keys, key)
 		}
 	}
-	slices.SortFunc(list, func(a, b *lifecycle.Object) int { return a.Key.Compare(b.Key) })
-	return list
+	slices.SortFunc(keys, api.Key.Compare)
+	return keys
 }

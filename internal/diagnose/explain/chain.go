@@ -30,6 +30,7 @@ func (e *Explainer) chainOf(seen engine.Seen) (chain []Link) {
 		if len(links) == 0 {
 			return chain
 		}
+		chain = slices.Grow(chain, len(links))
 		for i, l := range links {
 			if i == 0 && len(chain) > 0 {
 				l.Why = relation(chain[len(chain)-1])

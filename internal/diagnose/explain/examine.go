@@ -35,6 +35,7 @@ func NewExamination(e *Explainer) *Examination {
 		}
 	}
 	x.keys = slices.Concat(machines, others, pods)
+	x.Seen = make([]engine.Seen, 0, len(x.keys))
 	return x
 }
 

@@ -39,7 +39,8 @@ func (e *Explainer) Findings(key api.Key) []finding.Finding {
 		}
 	}
 
-	list = finding.Rank(slices.Concat(list, e.ofSupports(s), e.ofMachine(s)))
+	list = append(list, e.ofSupports(s)...)
+	list = finding.Rank(append(list, e.ofMachine(s)...))
 	e.found[key] = slices.Clip(list[:min(len(list), maxFindings)])
 	return e.found[key]
 }

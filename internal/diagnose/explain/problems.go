@@ -43,10 +43,15 @@ const unreadyFor = 2 * time.Minute
 func Problems(e *Explainer, all []engine.Seen) []Problem {
 	e.Know(all)
 
-	var list []Problem
-	waiting := map[string][]api.Key{} // by silent machine
+	count := 0
 	for _, s := range all {
 		e.Prepare(s)
+		count += len(e.prepared[s.Object.Key].list)
+	}
+
+	list := make([]Problem, 0, count)
+	waiting := map[string][]api.Key{} // by silent machine
+	for _, s := range all {
 		own := e.prepared[s.Object.Key]
 		if own.awaited != "" {
 			waiting[own.awaited] = append(waiting[own.awaited], s.Object.Key)
@@ -236,11 +241,12 @@ func ownFindings(e *Explainer, s engine.Seen) (list []Problem) {
 	return list
 }
 
-// fold merges the problems with the same ID into the worst of them, and sorts the result.
+// fold merges the problems with the same ID into the worst of them, and sorts the result. It overwrites the list.
 func fold(list []Problem) (folded []Problem) {
 	slices.SortStableFunc(list, func(a, b Problem) int { return cmp.Or(cmp.Compare(b.Severity, a.Severity), a.Object.Compare(b.Object)) })
 
-	index := map[string]int{}
+	index := make(map[string]int, len(list))
+	folded = list[:0]
 	for _, p := range list {
 		i, known := index[p.ID()]
 		if !known {

@@ -30,6 +30,7 @@ func (n *Network) checkPorts(ctx context.Context) (list []finding.Finding, _ err
 		_, reset, _, _ := n.FailedConnections() // checkConnections reports the error
 		return reset
 	})
+	routes := sync.OnceValue(func() routedPorts { return routedPortsOf(n.Proxy.Sites()) })
 
 	for _, p := range n.Directory.PodsIf(func(p service.Pod) bool { return p.Machine == self && p.Serving }) {
 		services := n.Directory.ServicesOf(p.Key)
@@ -45,7 +46,8 @@ func (n *Network) checkPorts(ctx context.Context) (list []finding.Finding, _ err
 		open, err = listenersIn(n.Kernel.NamespacePath(p.ID), true)
 		_, fields, known := n.Pod(ctx, p.ID)
 		if err == nil && known { // otherwise the pod is being removed
-			list = append(list, network.PortsRules.Judge(n.portsOf(p, fields, open, resets()))...)
+			called := n.calledPorts(p, fields, resets(), routes())
+			list = append(list, network.PortsRules.Judge(n.portsOf(p, fields, open, called))...)
 		}
 	}
 	return list, nil
@@ -65,13 +67,12 @@ func listenersIn(path string, withUDP bool) (sockets, error) {
 	return linux.ListeningTCP(fd)
 }
 
-func (n *Network) portsOf(p service.Pod, fields api.Fields, open sockets, resets []policy.Attempt) network.Ports {
+func (n *Network) portsOf(p service.Pod, fields api.Fields, open sockets, called []uint16) network.Ports {
 	facts := network.Ports{Pod: p.Key, Owner: cmp.Or(p.Parent, p.Key.String()), Listening: open.ports()}
 	facts.Settled = !slices.ContainsFunc(fields.Keys("status.containers"), func(name string) bool {
 		return time.Since(fields.Time(api.Child("status.containers", name)+".started")) < timeToListen
 	})
 
-	called := n.calledPorts(p, fields, resets)
 	for _, name := range slices.Sorted(maps.Keys(p.Ports)) {
 		port := network.Port{Name: name, Number: p.Ports[name], Called: slices.Contains(called, p.Ports[name])}
 		port.Addresses, port.Reachable = open.at(port.Number)
@@ -94,7 +95,7 @@ func (n *Network) portsOf(p service.Pod, fields api.Fields, open sockets, resets
 }
 
 // calledPorts returns the ports of a pod that a host port, a Service or a site leads to, or that keep refusing connections.
-func (n *Network) calledPorts(p service.Pod, fields api.Fields, resets []policy.Attempt) (called []uint16) {
+func (n *Network) calledPorts(p service.Pod, fields api.Fields, resets []policy.Attempt, routes routedPorts) (called []uint16) {
 	for _, port := range pod.HostPorts(fields) {
 		called = append(called, port.Pod)
 	}
@@ -110,7 +111,7 @@ func (n *Network) calledPorts(p service.Pod, fields api.Fields, resets []policy.
 		if s.Parent == "" { // a deployment's name has all ports of its pods
 			called = append(called, s.Endpoint(p).Ports...)
 		}
-		for _, name := range routedPorts(n.Proxy.Sites(), s.Key) {
+		for _, name := range routes[backendName{s.Namespace, s.Name}] {
 			routed := s.ForSite(name)
 			if i := slices.IndexFunc(routed.Ports, func(port service.Port) bool { return port.Is(name) }); i >= 0 {
 				called = append(called, routed.Endpoint(p).Ports[i])
@@ -120,16 +121,24 @@ func (n *Network) calledPorts(p service.Pod, fields api.Fields, resets []policy.
 	return called
 }
 
-// routedPorts returns the names or numbers of a service's ports that get requests from sites.
-func routedPorts(sites []site.Site, to api.Key) (ports []string) {
-	isBackend := func(b site.Backend) bool { return b.Service == to.Name && b.Weight > 0 }
+// backendName names a service or a deployment, as sites do.
+type backendName struct{ namespace, name string }
+
+// routedPorts holds the names or numbers of the ports that get requests from sites.
+type routedPorts map[backendName][]string
+
+func routedPortsOf(sites []site.Site) routedPorts {
+	ports := routedPorts{}
+	add := func(to backendName, port string) { ports[to] = append(ports[to], port) }
 	for _, s := range sites {
 		for _, r := range s.Routes {
-			if s.Namespace == to.Namespace && slices.ContainsFunc(r.Backends, isBackend) {
-				ports = append(ports, r.Port)
+			for _, b := range r.Backends {
+				if b.Weight > 0 {
+					add(backendName{s.Namespace, b.Service}, r.Port)
+				}
 			}
-			if o := r.Options; o != nil && o.Forward != nil && o.Forward.Namespace == to.Namespace && o.Forward.Service == to.Name {
-				ports = append(ports, o.Forward.Port)
+			if o := r.Options; o != nil && o.Forward != nil {
+				add(backendName{o.Forward.Namespace, o.Forward.Service}, o.Forward.Port)
 			}
 		}
 	}

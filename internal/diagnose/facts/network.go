@@ -50,6 +50,10 @@ func (n *Network) machinesAlive() (names []string) {
 func (n *Network) checkPools(context.Context) (list []finding.Finding, err error) {
 	off, subnets, err := n.Holder.OffLink()
 	inUse := n.Holder.InUse()
+	if len(off) == 0 && len(inUse) == 0 {
+		return nil, err
+	}
+
 	told := map[[2]string]bool{} // by pool and code; a pool names only its first address
 	for _, s := range n.Directory.Services() {
 		for _, a := range s.External {

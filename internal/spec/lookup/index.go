@@ -3,6 +3,7 @@ package lookup
 import (
 	"slices"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -18,6 +19,11 @@ type Index struct {
 type Indexer interface {
 	// Lookup implements [Index.Find].
 	Lookup(ix Index, kind string, terms []string) []*lifecycle.Object
+}
+
+// KeyIndexer is an [Indexer] that can return only the keys.
+type KeyIndexer interface {
+	LookupKeys(ix Index, kind string, terms []string) []api.Key
 }
 
 // Find returns a new list of those [lifecycle.View.Objects] of a kind that have all the terms, of which there must be at least one.

@@ -3,6 +3,7 @@ package lookup
 import (
 	"strconv"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 )
 
@@ -25,4 +26,16 @@ func labelTerms(namespace string, labels map[string]string) []string {
 // Labelled returns the objects of a kind in a namespace whose spec.labels include some labels, sorted by key, without deleted ones.
 func Labelled(v lifecycle.View, kind, namespace string, labels map[string]string) []*lifecycle.Object {
 	return byLabel.Find(v, kind, labelTerms(namespace, labels)...)
+}
+
+// LabelledKeys returns the keys of [Labelled]. A [KeyIndexer] decodes no object for that.
+func LabelledKeys(v lifecycle.View, kind, namespace string, labels map[string]string) (keys []api.Key) {
+	if indexer, ok := v.(KeyIndexer); ok {
+		return indexer.LookupKeys(byLabel, kind, labelTerms(namespace, labels))
+	}
+
+	for _, o := range Labelled(v, kind, namespace, labels) {
+		keys = append(keys, o.Key)
+	}
+	return keys
 }

@@ -17,14 +17,26 @@ import (
 // Pods is a list of pods, sorted by key.
 type Pods []*lifecycle.Object
 
+// Entry returns entry(o) for a service or a deployment, and computes it once for a scene. It must not be modified.
+func Entry(s *lifecycle.Scene, o *lifecycle.Object, entry func(*lifecycle.Object) service.Spec) service.Spec {
+	type memoKey api.Key
+	return s.Memo(memoKey(o.Key), func() any { return entry(o) }).(service.Spec)
+}
+
+// Children returns the pods of a deployment, ready or not.
+func Children(s *lifecycle.Scene, parent api.Key) Pods {
+	return Of(s, service.Spec{Key: parent, Parent: parent.String()})
+}
+
 // Of returns the pods that a service selects, ready or not.
 func Of(s *lifecycle.Scene, spec service.Spec) Pods {
 	type memoKey api.Key
-	return slices.Clone(s.Memo(memoKey(spec.Key), func() any {
-		if spec.Parent == "" {
-			return Labelled(s, spec.Namespace, spec.Select)
+	key, byLabels, labels := spec.Key, spec.Parent == "", spec.Select // so that the whole spec is not moved to the heap
+	return slices.Clone(s.Memo(memoKey(key), func() any {
+		if byLabels {
+			return Labelled(s, key.Namespace, labels)
 		}
-		return childrenOf(s, spec.Key)
+		return childrenOf(s, key)
 	}).(Pods))
 }
 
@@ -41,8 +53,13 @@ func childrenOf(s *lifecycle.Scene, key api.Key) (list Pods) {
 }
 
 // Labelled returns the pods of a namespace that have all the labels.
-func Labelled(s *lifecycle.Scene, namespace string, labels map[string]string) Pods {
-	return lookup.Labelled(s.Cluster, "Pod", namespace, labels)
+func Labelled(s *lifecycle.Scene, namespace string, labels map[string]string) (list Pods) {
+	for _, key := range lookup.LabelledKeys(s.Cluster, "Pod", namespace, labels) {
+		if seen, ok := s.See(key); ok { // the scene keeps its pods decoded, and the core does not
+			list = append(list, seen.Object)
+		}
+	}
+	return list
 }
 
 // Reporting yields the pods that have an observed finding with this code. It covers all namespaces, and pods that are being deleted.
@@ -54,14 +71,21 @@ func Reporting(s *lifecycle.Scene, code string) iter.Seq[*lifecycle.Object] {
 
 // Serving returns the pods that accept connections, with whichever spec.
 func (p Pods) Serving(s *lifecycle.Scene) Pods {
+	type memoKey *lifecycle.Object
 	return slices.DeleteFunc(slices.Clone(p), func(o *lifecycle.Object) bool {
 		seen, ok := s.See(o.Key)
 		if !ok || seen.Eval.Silent != "" {
 			return true
 		}
-		entry := pod.Entry(seen.Object, seen.Graph)
-		return !entry.Serving && !entry.Outdated
+
+		current, graph := seen.Object, seen.Graph
+		return !s.Memo(memoKey(current), func() any { return accepts(current, graph) }).(bool)
 	})
+}
+
+func accepts(o *lifecycle.Object, g *lifecycle.Graph) bool {
+	entry := pod.Entry(o, g)
+	return entry.Serving || entry.Outdated
 }
 
 // LastResort returns a clause that names a pod on a silent machine which still gets connections, or "". It is for pods of which

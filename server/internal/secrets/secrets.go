@@ -127,7 +127,10 @@ func (s Checker) Check(ctx context.Context, req *apiv1.CheckSecretRequest, every
 func (s Checker) awaitSecret(ctx context.Context, req *apiv1.CheckSecretRequest) error {
 	for key := wire.KeyOf(req.GetKey()); ; {
 		refs, err := s.Vault.Refs(ctx, key)
-		held := s.Vault.List()[key]
+		var held []string
+		if len(req.GetErased()) > 0 || req.GetWithheld() { // the list reads the whole vault
+			held = s.Vault.List()[key]
+		}
 		lacks := func(ref string) bool { _, intact := s.Vault.Get(key, ref); return !intact }
 		remains := func(ref string) bool { return slices.Contains(held, ref) || !slices.Contains(refs.Erased, ref) }
 		done := !slices.ContainsFunc(req.GetCurrent(), lacks) && !slices.ContainsFunc(req.GetErased(), remains)
