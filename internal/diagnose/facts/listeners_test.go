@@ -49,7 +49,8 @@ func TestAClosedPortIsAHarmOnlyIfSomethingCallsIt(t *testing.T) {
 		n.Directory.Update(service.Change{Pods: []service.Pod{p}, Services: []service.Spec{c.spec}})
 
 		got := ""
-		for _, f := range network.PortsRules.Judge(n.portsOf(p, c.fields, c.open, c.resets)) {
+		called := n.calledPorts(p, c.fields, c.resets, routedPortsOf(n.Proxy.Sites()))
+		for _, f := range network.PortsRules.Judge(n.portsOf(p, c.fields, c.open, called)) {
 			got += f.Severity.String() + " " + f.Code
 		}
 		if got != c.want {

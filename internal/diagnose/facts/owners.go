@@ -4,18 +4,22 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"sync"
 
 	"starling.dev/starling/netstack/service"
 )
 
 // owners returns a function that finds the owner of an address, also of the second address of an IPv4 alias.
 func owners(directory *service.Directory) func(netip.Addr) service.Owner {
-	aliases := map[netip.Addr]netip.Addr{}
-	for alias, second := range directory.Aliases() {
-		aliases[second] = alias
-	}
+	aliases := sync.OnceValue(func() map[netip.Addr]netip.Addr { // it reads all pods, and most checks have no address to look up
+		bySecond := map[netip.Addr]netip.Addr{}
+		for alias, second := range directory.Aliases() {
+			bySecond[second] = alias
+		}
+		return bySecond
+	})
 	return func(a netip.Addr) service.Owner {
-		o, _ := directory.Owner(cmp.Or(aliases[a], a))
+		o, _ := directory.Owner(cmp.Or(aliases()[a], a))
 		return o
 	}
 }

@@ -164,21 +164,21 @@ func (t *growthTrial) add(ctx context.Context, count int) error {
 	return t.peer(ctx, specs.String(), "apply -f -")
 }
 
-// measure records the median of several runs of a command, each with the work that follows it.
+// measure records the mean of several runs of a command, each with the work that follows it. In the smaller cluster, only some runs
+// collect garbage, so a median would leave that cost out.
 func (t *growthTrial) measure(ctx context.Context, name string, costs samples) error {
 	if err := t.settle(ctx); err != nil {
 		return err
 	}
 
-	var runs [5]float64
-	for i := range runs {
-		before := cpuTime(t.lab.PID(1))
+	const runs = 6
+	before := cpuTime(t.lab.PID(1))
+	for range runs {
 		if err := errors.Join(t.perform(ctx, name), t.settle(ctx)); err != nil {
 			return err
 		}
-		runs[i] = 1000 * (cpuTime(t.lab.PID(1)) - before).Seconds()
 	}
-	costs.add(name, median(runs[:]))
+	costs.add(name, 1000*(cpuTime(t.lab.PID(1))-before).Seconds()/runs)
 	return nil
 }
 
