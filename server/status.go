@@ -31,6 +31,7 @@ func (s *Server) readStatus(ctx context.Context, key api.Key) (*apiv1.StatusResp
 	r := &statusRead{of: key, listsProblems: key.Kind == "" && key.Name == "" && !s.forMachines}
 	begin := func(c *peer.Core) int {
 		r.explainer, r.keys = s.inspector.Explainer(ctx, c), selected(c, key, "")
+		r.explainer.Expect(len(r.keys))
 		r.seen, r.out = make([]engine.Seen, 0, len(r.keys)), &apiv1.StatusResponse{View: sources.View(c)}
 		if r.listsProblems {
 			return 2 * len(r.keys)

@@ -19,6 +19,8 @@ type view struct {
 	topics []string
 	// children is the number of children that were read.
 	children int
+	// forQuery means that nobody reads topics, so the costly ones are left out.
+	forQuery bool
 }
 
 var _ lifecycle.Cluster = (*view)(nil)
@@ -47,7 +49,7 @@ func (v *view) Done(o *lifecycle.Object, step string) bool {
 func (v *view) Objects(kind string) []*lifecycle.Object { return v.e.table.list(kind) }
 
 func (v *view) Object(key api.Key) (*lifecycle.Object, bool) {
-	if key.Namespace != "" { // a machine wakes the objects on it anyway
+	if key.Namespace != "" && !v.forQuery { // a machine wakes the objects on it anyway
 		v.topics = append(v.topics, objectTopic(crdt.Ref(key)))
 	}
 	t, ok := v.e.table.objects[crdt.Ref(key)]
@@ -58,7 +60,10 @@ func (v *view) Object(key api.Key) (*lifecycle.Object, bool) {
 }
 
 func (v *view) Follow(key api.Key) (*lifecycle.Object, bool) {
-	if v.topics = append(v.topics, objectTopic(crdt.Ref(key))); key.Name == "" {
+	if !v.forQuery {
+		v.topics = append(v.topics, objectTopic(crdt.Ref(key)))
+	}
+	if key.Name == "" {
 		v.topics = append(v.topics, kindTopic(key.Kind))
 	}
 	return v.Object(key)

@@ -24,7 +24,16 @@ const maxDepth = 8
 
 // chainOf returns the causal chain of an object. Where a step waits for another object, the chain continues
 // there, so that it ends with a cause that a person can act on.
-func (e *Explainer) chainOf(seen engine.Seen) (chain []Link) {
+func (e *Explainer) chainOf(seen engine.Seen) []Link { return e.chainInto(nil, seen) }
+
+// borrowChain is like chainOf, for a chain that is not needed after the call of release. Links are large, so their memory is reused.
+func (e *Explainer) borrowChain(seen engine.Seen) (chain []Link, release func()) {
+	chain, e.spareChain = e.chainInto(e.spareChain[:0], seen), nil
+	return chain, func() { e.spareChain = chain }
+}
+
+// chainInto implements chainOf, with the memory of an empty chain.
+func (e *Explainer) chainInto(chain []Link, seen engine.Seen) []Link {
 	for range maxDepth {
 		links := seen.Kind.Graph.Explain(&seen.Eval)
 		if len(links) == 0 {
@@ -152,7 +161,9 @@ func (e *Explainer) findFault(key api.Key) (finding.Finding, bool) {
 	}
 
 	isOff := s.Kind.Down(s.Eval.Goal)
-	if chain := e.chainOf(s); len(chain) > 0 {
+	chain, release := e.borrowChain(s)
+	defer release()
+	if len(chain) > 0 {
 		f := e.causeOf(s, chain)
 		f.Intended = f.Intended || isOff
 		return f, true

@@ -23,7 +23,9 @@ func NewExamination(e *Explainer) *Examination {
 
 	// A workload evaluates its pods while they are decoded. Machines come first, since their problems explain others.
 	var machines, others, pods []api.Key
-	for _, key := range e.core.Existing() {
+	existing := e.core.Existing()
+	e.Expect(len(existing))
+	for _, key := range existing {
 		switch table := e.core.Catalog().Table(key.Kind); {
 		case e.hidden(key):
 		case table.IsMachine:

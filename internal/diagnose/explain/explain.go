@@ -48,7 +48,8 @@ type Explainer struct {
 
 	prepared map[api.Key]objectProblems
 
-	pending map[api.Key]bool // the objects whose faults are being searched
+	pending    map[api.Key]bool // the objects whose faults are being searched
+	spareChain []Link           // nil while it is borrowed
 }
 
 // New returns an explainer. Use it only between two turns of the core.
@@ -100,11 +101,19 @@ func New(c *peer.Core, in Input) *Explainer {
 func once[V any]() func(any, func() V) V {
 	known := map[any]V{}
 	return func(key any, compute func() V) V {
-		if _, ok := known[key]; !ok {
-			known[key] = compute()
+		value, ok := known[key]
+		if !ok {
+			value = compute()
+			known[key] = value
 		}
-		return known[key]
+		return value
 	}
+}
+
+// Expect makes room for a number of objects. Call it before any other method.
+func (e *Explainer) Expect(objects int) {
+	e.seen, e.prepared = make(map[api.Key]*engine.Seen, objects), make(map[api.Key]objectProblems, objects)
+	e.owned, e.found = make(map[api.Key][]finding.Finding, objects), make(map[api.Key][]finding.Finding, objects)
 }
 
 // Know passes objects that the caller has already seen, so that they are not evaluated again.

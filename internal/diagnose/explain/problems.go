@@ -91,7 +91,8 @@ func (e *Explainer) Prepare(s engine.Seen) {
 	}
 
 	var own objectProblems
-	chain := e.chainOf(s)
+	chain, release := e.borrowChain(s)
+	defer release()
 	if machine := awaitedMachine(chain); machine != "" && key != machineKey(machine) {
 		own = objectProblems{list: besideSilence(e, s), awaited: machine}
 	} else if p, ok := heldUp(e, s, chain); ok {

@@ -84,6 +84,9 @@ func (p Pods) Serving(s *lifecycle.Scene) Pods {
 }
 
 func accepts(o *lifecycle.Object, g *lifecycle.Graph) bool {
+	if o.Results["ready"].Phase != lifecycle.PhaseDone {
+		return false
+	}
 	entry := pod.Entry(o, g)
 	return entry.Serving || entry.Outdated
 }
