@@ -36,13 +36,19 @@ func (c *checker) spends(actor crdt.ActorID, ch *crdt.Change) {
 		key := spender{actor, ch.Object, ch.Author}
 		s, clock := c.spent[key], uint64(crdt.Millis(ch.HLC))
 		earned := max(c.w.now-s.at, time.Duration(clock-min(s.clock, clock))*time.Millisecond)
-		s.entries = max(0, s.entries-earned.Seconds()/lifecycle.EntryEvery.Seconds()) + 1
+		s.entries = max(0, s.entries-earned.Seconds()/lifecycle.EntryEvery.Seconds()) + weightOf(op.Register)
 		s.at, s.clock = c.w.now, max(s.clock, clock)
 		c.spent[key] = s
 		if s.entries > lifecycle.DefaultEntries+slack {
 			c.w.fail(11, "%s has written %.0f entries about %s at once; its budget is %d", ch.Author, s.entries, ch.Object, lifecycle.DefaultEntries)
 		}
 	}
+}
+
+// weightOf returns how much of a budget a result uses. A deployment has a whole budget for every 15 pods.
+func weightOf(r *crdt.Register) float64 {
+	const pods = 15
+	return pods / float64(max(api.Fields(r.Outputs).Int("status.replicas"), pods))
 }
 
 // begun checks invariant 11 for logs: a machine begins one log for each boot, not for each start of

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ func rollWatched(s scenario, visit func(next []string)) {
 
 const someReplicas = "{kind: Deployment, name: app, spec: {replicas: %d, " + plain + "}}"
 
-func TestTheNextPodDrainsDuringATrial(t *testing.T) {
+func TestTheNextPodDrainsWhileTheLastIsYoung(t *testing.T) {
 	for name, c := range map[string]struct {
 		replicas int
 		level    int64
@@ -66,15 +67,19 @@ func TestTheNextPodReturnsIfTheYoungOneCrashes(t *testing.T) {
 	_, second := inSlot(1)
 	process := second.containers["app"].status.PID
 
-	crashes, listed := 0, false
+	listings, listed := 0, false
 	rollWatched(s, func(next []string) {
-		if m, first := inSlot(0); len(next) > 0 && !listed {
-			m.host.exit(first, first.containers["app"], 1)
-			crashes++
+		isNext := slices.Contains(next, second.name)
+		if isNext && !listed {
+			listings++
 		}
-		listed = len(next) > 0
+		m, first := inSlot(0)
+		if c := first.containers["app"]; listings > 0 && first.runs() && m.clock().Sub(c.status.StartedAt) > 200*time.Millisecond {
+			m.host.exit(first, c, 1)
+		}
+		listed = isNext
 	})
-	if now := second.containers["app"].status.PID; crashes < 2 || listed || now != process {
-		t.Errorf("after %d crashes, the next pod has the process %d instead of %d; still listed: %v", crashes, now, process, listed)
+	if now := second.containers["app"].status.PID; listings != 1 || listed || now != process {
+		t.Errorf("the next pod was listed %d times, and has the process %d instead of %d; still listed: %v", listings, now, process, listed)
 	}
 }

@@ -97,3 +97,25 @@ func TestRoutesAreRecordedBesideAnEarlierRelease(t *testing.T) {
 		s.wantRest()
 	}
 }
+
+func TestTheBudgetDoesNotHoldUpALargeRollout(t *testing.T) {
+	virtualTimePerPod := func(replicas int) time.Duration {
+		l := newLarge(t, hooks{})
+		l.deploy(1, replicas, "1")
+		began := l.now
+		l.deploy(1, replicas, "2")
+		return (l.now - began) / time.Duration(replicas)
+	}
+	if few, many := virtualTimePerPod(10), virtualTimePerPod(80); many > few {
+		t.Errorf("a pod takes %v among 10, and %v among 80", few, many)
+	}
+}
+
+func TestANewcomerDecidesNothingFromAPartialLog(t *testing.T) {
+	l := newLarge(t, hooks{})
+	l.grow(8)
+	l.deploy(6, 25, "1")
+	if join := l.workOf(func() { l.grow(9) }); join.entries > 6 {
+		t.Errorf("the join takes %+v", join)
+	}
+}

@@ -172,6 +172,8 @@ var statusFields = []api.Field{
 		Doc: "Whether the revision has passed, and only the configs are on trial."},
 	{Path: "status.trial.rejected", Type: api.TypeInt, Owner: LoopDeployment,
 		Doc: "The last revision that was rolled back."},
+	{Path: fieldNext, Type: api.TypeStrings, Owner: LoopDeployment,
+		Doc: "The pods that a rollout is about to change. Services use them only if no other pod is ready."},
 	{Path: fieldFailed, Type: api.TypeTime, Owner: LoopDeployment,
 		Doc: "When the trial of the newest revision failed."},
 	{Path: "status.address", Type: api.TypeString, Owner: service.LoopAddress,

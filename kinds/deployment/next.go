@@ -9,8 +9,8 @@ import (
 )
 
 // A pod leaves its services a second before it stops, and a young pod holds up the rollout for a second. The two waits overlap: the
-// status names the pods that are next, and services already prefer the others. Nothing else happens to these pods, so they are back
-// at once if the young one fails.
+// status names the pods that are next, and services already prefer the others. Nothing else happens to these pods, so the next
+// decision brings them back if the young one fails.
 
 // fieldNext lists those pods by name.
 const fieldNext = "status.loops." + LoopDeployment + ".next"
@@ -26,13 +26,14 @@ func (d *deployment) writeNext(out lifecycle.Outputs, coming []move, c lifecycle
 	for _, m := range coming {
 		comes[m.slot] = true
 	}
-	safe := d.hasProvenPod(comes)
+	safe := d.hasProvenPod(comes) && !slices.ContainsFunc(d.slots, func(s slot) bool { return s.young && d.hasCrashed(s, c) })
 
 	var names []string
 	for _, s := range d.slots {
 		// A pod stays listed until it runs its new spec. It could otherwise return to its services a moment before its stop.
-		stays := !d.running[s.index] && slices.Contains(before, d.key(s.index).Name)
-		if stays || safe && s.serving && comes[s.index] && len(names) < listed {
+		changes := s.leaving || (s.template == d.wanted(s) && !s.serving && !d.running[s.index])
+		stays := changes && slices.Contains(before, d.key(s.index).Name)
+		if stays || (safe && s.serving && comes[s.index] && len(names) < listed) {
 			names = append(names, d.key(s.index).Name)
 		}
 	}
@@ -51,4 +52,16 @@ func (d *deployment) hasProvenPod(leaves map[int]bool) bool {
 		}
 	}
 	return !slices.ContainsFunc(d.slots, func(s slot) bool { return s.young && !proven[s.template] })
+}
+
+// hasCrashed reports whether a container of a slot's pod has failed before. Such a pod would take another out of service at each start.
+func (d *deployment) hasCrashed(s slot, c lifecycle.Cluster) bool {
+	o, ok := c.Object(d.key(s.index))
+	if !ok {
+		return false
+	}
+	status := o.Results["container"].Outputs
+	return slices.ContainsFunc(status.Keys("status.containers"), func(name string) bool {
+		return status.Int(api.Child("status.containers", name)+".restarts") > 0
+	})
 }

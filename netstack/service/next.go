@@ -10,7 +10,8 @@ import (
 func (d *Directory) setNext(deployment api.Key, names []string, dirty map[api.Key]bool) {
 	for _, name := range slices.Concat(d.services[deployment].Next, names) {
 		key := api.Key{Kind: "Pod", Namespace: deployment.Namespace, Name: name}
-		if delete(d.next, key); slices.Contains(names, name) {
+		delete(d.next, key)
+		if slices.Contains(names, name) {
 			d.next[key] = true
 		}
 		if p, ok := d.pods[key]; ok {

@@ -19,16 +19,14 @@ func (d *Directory) Rank(p Pod) Rank {
 }
 
 func (d *Directory) rank(p Pod, wanted bool) Rank {
-	if d.next[p.Key] && wanted {
-		wanted, p.Outdated = false, p.Serving
-	}
-
 	home, isMember := d.machines[p.Home]
 	switch {
 	case !p.Address.IsValid():
 		return Unfit
 	case wanted && d.machines[p.Machine].Doubtful:
 		return Doubtful
+	case wanted && d.next[p.Key]:
+		return Outdated
 	case wanted:
 		return Fit
 	case p.Outdated && isMember && !home.Doubtful:

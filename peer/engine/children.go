@@ -43,7 +43,7 @@ type childSetting struct {
 // holds reports whether another evaluation would give the same state.
 func (m *childMemo) holds(snap *lifecycle.Object, setting childSetting, v *view) bool {
 	now := v.Now().Round(0) // steps compare dates
-	if m.setting != setting || now.Before(m.from) || !m.until.IsZero() && !now.Before(m.until) {
+	if m.setting != setting || now.Before(m.from) || (!m.until.IsZero() && !now.Before(m.until)) {
 		return false
 	}
 	same := maps.Equal(m.state.Object.Derived, snap.Derived)
@@ -69,7 +69,7 @@ func (e *evaluator) childState(t *tracked, v *view) lifecycle.ChildState {
 // unchangedUntil returns when time alone may change an evaluation. Not every such change of a failed step needs a wake-up.
 func unchangedUntil(eval *lifecycle.Evaluation, now time.Time) time.Time {
 	for i := range eval.Steps {
-		if s := &eval.Steps[i]; s.Code == api.TimedOut || s.Result.Phase == lifecycle.PhaseFailed && !s.Result.RetryAt.IsZero() {
+		if s := &eval.Steps[i]; s.Code == api.TimedOut || (s.Result.Phase == lifecycle.PhaseFailed && !s.Result.RetryAt.IsZero()) {
 			return now
 		}
 	}

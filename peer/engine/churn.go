@@ -24,15 +24,23 @@ type entryCounts struct {
 // fewCounts is the number of counts that are not worth a sweep.
 const fewCounts = 256
 
-// note counts an entry. Whenever the counts have doubled, it drops those with a full budget.
-func (c *entryCounts) note(ref crdt.Ref, loop string, now time.Time) {
+// childrenPerBudget is the number of children whose rollout fits into the budget of their parent. A parent with more has a budget in
+// proportion.
+const childrenPerBudget = 15
+
+// note counts an entry of a loop that manages some children, or none.
+// Whenever the counts have doubled, it drops those with a full budget.
+func (c *entryCounts) note(ref crdt.Ref, loop string, children int32, now time.Time) {
 	if len(c.of) >= max(fewCounts, 2*c.kept) {
 		maps.DeleteFunc(c.of, func(_ ledgerKey, e lifecycle.Entries) bool { return !now.Before(e.Earned) })
 		c.kept = len(c.of)
 	}
 
 	key := ledgerKey{ref, loop}
-	put(&c.of, key, c.of[key].Note(now))
+	entries := c.of[key].Note(now)
+	cost := lifecycle.EntryEvery * childrenPerBudget / time.Duration(max(children, childrenPerBudget))
+	entries.Earned = entries.Earned.Add(cost - lifecycle.EntryEvery)
+	put(&c.of, key, entries)
 }
 
 // Budget returns the number of entries that a loop may write at once about one object of a kind.

@@ -15,8 +15,8 @@ func TestOnlyCountsWithASpentBudgetAreKept(t *testing.T) {
 	var want lifecycle.Entries
 	for i := range 10 * fewCounts {
 		now = now.Add(lifecycle.EntryEvery / 2)
-		counts.note(crdt.Ref{Name: fmt.Sprint(i)}, "loop", now)
-		counts.note(busy, "loop", now)
+		counts.note(crdt.Ref{Name: fmt.Sprint(i)}, "loop", 0, now)
+		counts.note(busy, "loop", 0, now)
 		want = want.Note(now)
 	}
 

@@ -117,7 +117,7 @@ func (e *Engine) settle() {
 		e.table.mark(t.ref)
 	}
 	e.catchesUp()
-	e.arrives()
+	e.endJoinWait()
 	e.ensureMachines()
 	e.ask()
 	e.propagator.Registered()

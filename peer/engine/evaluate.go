@@ -59,7 +59,7 @@ func (e *reconciler) evaluate(t *tracked) {
 	t.kind.Graph.Reevaluate(eval, &t.cached().memo, snap, e.table.goal(t), e.evaluator.env(t, snap))
 	e.evaluator.evaluations++
 	e.evaluator.childrenRead += int64(v.children)
-	t.rest(v.children, e.turn.Now)
+	t.debounce(v.children, e.turn.Now)
 	wasVerdict, wasGone := t.verdict, t.gone
 	e.evaluator.stays(t, eval)
 	t.verdict, t.gone = eval.Verdict, eval.Gone
@@ -97,7 +97,7 @@ func (e *reconciler) topicsOf(t *tracked, v *view) []string {
 func (e *reconciler) leave(t *tracked) {
 	e.agenda.setTopics(t, nil)
 	e.agenda.setAsked(t, nil)
-	t.verdict, t.left = "", true
+	t.verdict, t.left, t.deferred = "", true, false
 	clear(t.queued)
 	if t.gone {
 		e.setGone(t, false)

@@ -8,6 +8,7 @@ import (
 	"starling.dev/starling/kinds/deployment"
 	podkind "starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
+	"starling.dev/starling/peer/registry"
 	"starling.dev/starling/peer/turn"
 )
 
@@ -59,7 +60,7 @@ func (e *evaluator) verdictOf(t *tracked) lifecycle.State {
 
 // verdictNow returns the object's current verdict, even if its evaluation is still due.
 func (e *evaluator) verdictNow(t *tracked) lifecycle.State {
-	if t.verdict != "" && !t.marked || t.life == 0 {
+	if (t.verdict != "" && !t.marked && !t.deferred) || t.life == 0 {
 		return t.verdict
 	}
 	snap := e.derive(t, &view{e: e})
@@ -71,16 +72,15 @@ func (e *evaluator) derive(t *tracked, v *view) *lifecycle.Object {
 	if t.kind.Derive == nil {
 		return t.snap()
 	}
-	o := e.withDerived(t.snap(), t.kind.Derive(t.snap(), v))
-	if t.kind.Table.IsMachine && o.Derived == nil {
-		o.Results = e.router.counted(o, v)
-	}
-	return o
+	return e.withDerived(t.kind, t.snap(), t.kind.Derive(t.snap(), v), v)
 }
 
-func (e *evaluator) withDerived(o *lifecycle.Object, derived api.Fields) *lifecycle.Object {
+func (e *evaluator) withDerived(kind *registry.Compiled, o *lifecycle.Object, derived api.Fields, v *view) *lifecycle.Object {
 	snap := *o
 	snap.Derived = derived
+	if kind.Table.IsMachine && derived == nil {
+		snap.Results = e.router.withRouteCount(o, v)
+	}
 	return &snap
 }
 

@@ -59,31 +59,12 @@ func (e *propagator) wakeParent(t *tracked) {
 	if err != nil {
 		return
 	}
-	if parent := e.table.objects[crdt.Ref(key)]; parent != nil && parent.rests(e.table.turn.Now) {
-		e.agenda.wakes.add(time.UnixMilli(parent.restsUntil), parent)
+	if parent := e.table.objects[crdt.Ref(key)]; parent != nil && parent.debounces(e.table.turn.Now) {
+		parent.deferred = true
+		e.agenda.wakes.add(time.UnixMilli(parent.debounceUntil), parent)
 		return
 	}
 	e.table.mark(crdt.Ref(key))
-}
-
-// A parent's decision reads all its children. So a large one rests after each evaluation, and then takes the changes of its children
-// together. Its work then grows with their number, and not with the square. An edit of the parent does not wait.
-const (
-	restPerChild = 250 * time.Microsecond
-	shortestRest = 10 * time.Millisecond
-	longestRest  = time.Second
-)
-
-// rest begins the rest of a parent whose evaluation has read some children.
-func (t *tracked) rest(children int, now time.Time) {
-	if d := time.Duration(children) * restPerChild; d >= shortestRest {
-		t.restsUntil = now.Add(min(d, longestRest)).UnixMilli()
-	}
-}
-
-func (t *tracked) rests(now time.Time) bool {
-	left := t.restsUntil - now.UnixMilli()
-	return left > 0 && left <= longestRest.Milliseconds() // more means that the clock was set back
 }
 
 // childrenOf returns the existing children that a loop made for one incarnation, sorted by key.

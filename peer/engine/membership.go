@@ -20,12 +20,12 @@ type membership struct {
 	// the list was computed.
 	eligible []string
 	era      uint64
-	// before has the machines as of the last call of newcomers.
+	// before has the machines as of the last call of takeJoins.
 	before turn.Directory
 }
 
-// newcomers returns the names of the machines that have joined since the last call. only is false if others have changed, too.
-func (e *membership) newcomers() (names map[string]bool, only bool) {
+// takeJoins returns the names of the machines that have joined since the last call. only is false if others have changed, too.
+func (e *membership) takeJoins() (names map[string]bool, only bool) {
 	before, now := e.before.Known, e.turn.Trust.Known
 	e.before = *e.turn.Trust
 
@@ -89,7 +89,8 @@ func (e *membership) candidates() []string {
 
 // executor returns the eligible manager that rendezvous hashing selects for the object.
 func (e *membership) executor(t *tracked) string {
-	if eligible := e.candidates(); t.era != e.era {
+	eligible := e.candidates()
+	if t.era != e.era {
 		t.executor, t.era = sched.Executor(api.Key(t.ref).String(), eligible), e.era
 	}
 	return t.executor
@@ -101,7 +102,9 @@ func (e *membership) executes(t *tracked) bool {
 	if id, ok := e.turn.Trust.IDOf(t.executor); ok && id != e.turn.Self.ID && e.turn.Members.Alive(id) {
 		return false
 	}
-	if eligible := e.candidates(); t.era != e.era { // one that wins is found much sooner than the best one
+
+	eligible := e.candidates()
+	if t.era != e.era { // one that wins is found much sooner than the best one
 		key := api.Key(t.ref).String()
 		own := sched.Score(key, e.turn.Self.Name)
 		if i := slices.IndexFunc(eligible, func(other string) bool { return sched.Score(key, other) > own }); i >= 0 {

@@ -38,7 +38,7 @@ func (e *Engine) Plan(kind *registry.Compiled, before, after *lifecycle.Object, 
 		if kind.Derive == nil {
 			return o
 		}
-		return e.evaluator.withDerived(o, kind.Derive(o, v))
+		return e.evaluator.withDerived(kind, o, kind.Derive(o, v), &v.view)
 	}), env.Machine
 }
 

@@ -43,7 +43,7 @@ func (e *propagator) Changed(ref crdt.Ref) {
 	}
 	switch {
 	case t.kind.Table.IsMachine:
-		if otherMachine(before, t.snap()) {
+		if specOrInventoryChanged(before, t.snap()) {
 			e.zones.current, e.table.upToDate = false, nil
 		}
 		e.agenda.wakeIndex(e.table.placed, ref.Name)
@@ -61,8 +61,8 @@ func (e *propagator) Changed(ref crdt.Ref) {
 	}
 }
 
-// otherMachine reports whether the spec or the inventory of a machine has changed.
-func otherMachine(before, now *lifecycle.Object) bool {
+// specOrInventoryChanged reports whether the spec or the inventory of a machine has changed.
+func specOrInventoryChanged(before, now *lifecycle.Object) bool {
 	return now == nil || otherSpec(before, now) || !maps.Equal(before.Results[inventoryStep].Outputs, now.Results[inventoryStep].Outputs)
 }
 
@@ -131,7 +131,7 @@ func (e *propagator) MemberChanged(name string) {
 func (e *propagator) ClusterChanged() {
 	e.membership.eligible, e.router.routes = nil, routes{}
 	e.zones.current, e.table.upToDate = false, nil
-	joined, onlyJoins := e.membership.newcomers()
+	joined, onlyJoins := e.membership.takeJoins()
 	for _, t := range e.table.objects {
 		if onlyJoins && t.left && !joined[t.placed] && !joined[t.ref.Name] {
 			continue // it stays with others, and names no newcomer

@@ -147,7 +147,11 @@ func (e *recorder) appendTo(o *crdt.Object, t *tracked, step string, reg crdt.Re
 		reg.Attempt = o.NextAttempt(step)
 	}
 	loop, _, _ := strings.Cut(cmp.Or(t.kind.Graph.StepOwner(step), step), ":")
-	e.entries.note(t.ref, loop, e.turn.Now)
+	managed := int32(0)
+	if s, _ := t.kind.Graph.Step(step); s.Manage != nil {
+		managed = t.children
+	}
+	e.entries.note(t.ref, loop, managed, e.turn.Now)
 	change := crdt.Change{
 		Object: t.ref, Incarnation: o.ID(), Author: api.LoopAuthor + loop,
 		Ops: []crdt.Op{{Kind: crdt.OpResult, Path: step, Register: &reg}},

@@ -79,9 +79,9 @@ func (e *router) reroutePods(objects map[*tracked]struct{}) {
 }
 
 // follow makes this machine's step run again if the routes have changed. They are not part of its reads, so the step writes no
-// result unless it fails or recovers.
+// result for them unless it fails or recovers.
 func (e *router) follow(t *tracked, v *view) {
-	if t.ref != e.membership.selfRef() || e.given == nil || maps.Equal(e.given, v.Routes(t.ref.Name)) {
+	if t.ref != e.membership.selfRef() || maps.Equal(e.given, v.Routes(t.ref.Name)) {
 		return
 	}
 	delete(t.adopted, routesStep)
@@ -90,16 +90,16 @@ func (e *router) follow(t *tracked, v *view) {
 
 // withRoutes adds the routes to the inputs of the step that sets them.
 func (e *router) withRoutes(t *tracked, run lifecycle.Run, v *view) lifecycle.Run {
-	if t.kind.Table.IsMachine && run.Step.Name == routesStep {
+	if t.kind.Table.IsMachine && run.Step.Name == routesStep && !run.Undo {
 		e.given = v.Routes(t.ref.Name)
 		maps.Copy(run.Inputs.Fields, e.given)
-		run.Inputs.Previous = t.snap().Results[routesStep].Outputs // as recorded; see counted
+		run.Inputs.Previous = t.snap().Results[routesStep].Outputs // as recorded; see withRouteCount
 	}
 	return run
 }
 
-// counted returns the results of a machine with the current number of its routes, since the recorded one may be old.
-func (e *router) counted(m *lifecycle.Object, v *view) map[string]lifecycle.Result {
+// withRouteCount returns the results of a machine with the current number of its routes, since the recorded one may be old.
+func (e *router) withRouteCount(m *lifecycle.Object, v *view) map[string]lifecycle.Result {
 	v.topics = append(v.topics, routedTopic)
 	all, r := e.current(v).of, m.Results[routesStep]
 	if _, routed := all[m.Key.Name]; !routed || r.Phase != lifecycle.PhaseDone {

@@ -19,7 +19,7 @@ import (
 //
 // A machine that has just joined gets the logs of the others one after the other, and hears of them one by one. Meanwhile pods seem
 // to lack a machine, and machines seem silent. So it decides nothing as an executor until it has the whole log, and has heard of all
-// machines or waited for catchUp.
+// machines, within a limit.
 
 // barrier holds back the steps that must wait for the startup scan, or for the others' state.
 type barrier struct {
@@ -32,7 +32,7 @@ type barrier struct {
 
 	// shuttingDown means that the machine is going down, so no container may start.
 	shuttingDown bool
-	// newcomer means that the machine has just joined, and does not know the cluster yet. It waits for silent machines until newUntil.
+	// newcomer means that the machine has just joined, and does not know the cluster yet. It waits at most until newUntil.
 	newcomer bool
 	newUntil time.Time
 	// unscanned means that the machine may run pods that this peer does not know.
@@ -68,17 +68,23 @@ func (e *Engine) catchesUp() {
 	}
 }
 
-// arrives ends the wait of a newcomer when it is over.
-func (e *Engine) arrives() {
+// longestJoinWait bounds the wait of a newcomer, since the others leave objects to it meanwhile.
+const longestJoinWait = time.Minute
+
+// endJoinWait ends the wait of a newcomer when it is over. One manager's word only shortens it: that one may be new, too.
+func (e *Engine) endJoinWait() {
 	b := e.barrier
-	if !b.newcomer || !e.replica.Synced() {
+	if !b.newcomer {
 		return
 	}
-	if b.newUntil.IsZero() {
-		b.newUntil = e.turn.Now.Add(catchUp)
+	b.newUntil = turn.Earliest(b.newUntil, e.turn.Now.Add(longestJoinWait))
+	if e.replica.SyncedWithManager() {
+		b.newUntil = turn.Earliest(b.newUntil, e.turn.Now.Add(catchUp))
 	}
+
 	silent := func(m turn.Machine) bool { return !e.turn.Members.Alive(m.ID) }
-	if left := b.newUntil.Sub(e.turn.Now); left <= 0 || left > catchUp || !slices.ContainsFunc(e.turn.Trust.List, silent) {
+	informed := e.replica.SyncedWithMost() && !slices.ContainsFunc(e.turn.Trust.List, silent)
+	if informed || !e.turn.Now.Before(b.newUntil) {
 		b.newcomer, b.newUntil = false, time.Time{}
 		e.propagator.markUnsettled()
 	}

@@ -76,8 +76,11 @@ type tracked struct {
 	// reused says that the name had an earlier incarnation, which may have ended.
 	reused bool
 
-	// restsUntil is the time before which its children don't wake it, in Unix milliseconds.
-	restsUntil int64
+	// children is the number of children that its last evaluation has read. They don't wake it before debounceUntil, in Unix
+	// milliseconds. deferred says that one has changed since.
+	deferred      bool
+	children      int32
+	debounceUntil int64
 
 	executor string // as of era; in a later one, a machine that has won against this one
 	era      uint64
