@@ -15,7 +15,7 @@ func (d *Daemon) buildUpgrader(context.Context) error {
 	}
 	d.upgrader = upgrade.New(upgrade.Config{
 		Releases: d.cfg.releases(), Process: d.cfg.Process, Self: d.name(), Version: d.cfg.Version,
-		Machines: peers.Upgrades, Turned: d.core.TurnedHere, Sources: peers.ReleaseSources, Log: d.cfg.Logger.With("part", "upgrade"),
+		Machines: peers.Upgrades, Turned: d.core.Turned, Sources: peers.ReleaseSources, Log: d.cfg.Logger.With("part", "upgrade"),
 		Health:  func(ctx context.Context) (*apiv1.HealthResponse, error) { return d.api.Health(ctx, nil) },
 		Changed: func() { d.core.Post(context.Background(), engine.Again{Key: d.home.SelfKey(), Step: "inventory"}) },
 	})

@@ -266,6 +266,7 @@ func (c *Core) relearn() {
 // manage lets the caller add authorisation records in this machine's name. They are durable before
 // the answer leaves.
 func (c *Core) manage(m Manage) {
+	c.replica.Flush() // a removal closes the links
 	err := m.Do(c.turn.Trust.Log, c.turn.Now)
 	c.relearn()
 	c.answers = append(c.answers, Answer{Request: m.Request, Err: asError(err)})

@@ -107,7 +107,7 @@ func (c *Core) Votes(machine string) (silent, of int) {
 	return silent, of
 }
 
-// Heard returns the time of the last message from a machine; zero for never.
+// Heard returns the time of the last message or fresh entry from a machine; zero for never.
 func (c *Core) Heard(machine string) time.Time {
 	if id, ok := c.turn.Trust.IDOf(machine); ok {
 		return c.turn.Members.Get(id, c.turn.Now).Heard

@@ -49,7 +49,7 @@ func (s *session) run(ctx context.Context) error {
 			s.step(Tick{})
 		case e := <-s.d.events:
 			s.take(e)
-			s.drain(comesInCrowds(e))
+			s.drain(isBatchable(e))
 		}
 	}
 }
@@ -92,8 +92,8 @@ func (s *session) step(e Event) {
 	s.core.Step(time.Now(), e)
 }
 
-// comesInCrowds reports whether an event needs a sync, and many goroutines may post its like at once.
-func comesInCrowds(e any) bool {
+// isBatchable reports whether an event needs a sync, and many goroutines may post its like at once.
+func isBatchable(e any) bool {
 	switch e.(type) {
 	case requested, engine.ActionDone:
 		return true
@@ -110,7 +110,7 @@ func (s *session) drain(yield bool) {
 		case e := <-s.d.events:
 			s.take(e)
 			n, yielded = n+1, false
-			yield = yield || comesInCrowds(e)
+			yield = yield || isBatchable(e)
 		default:
 			if yielded || !yield {
 				return

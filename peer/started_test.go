@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/api"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
 	"starling.dev/starling/peer/turn"
@@ -46,5 +47,22 @@ func TestABacklogReportsNoStartsUntilItStalls(t *testing.T) {
 			n.core.Step(c.now, engine.ActionDone{Action: backlog[i].ID, Outputs: out, Err: err})
 		}
 		wantStarted(1200*time.Millisecond, 1)
+	}
+}
+
+func TestTheStartOfAPodThatMustNotOverlapIsReportedPromptly(t *testing.T) {
+	for onLoss, want := range map[string]lifecycle.Phase{"replace": lifecycle.PhaseNever, "wait": lifecycle.PhaseStarted} {
+		c := newCluster(t, 1)
+		c.run(5 * time.Second)
+		c.postpone = func(a turn.Action) bool { return a.Step.Name == "container" }
+		edit := pod(t, "p", hello)
+		edit.Fields["spec.onLoss"] = api.Str(onLoss)
+
+		core := c.cores[0].core
+		core.Step(c.now, Write{Request: 1, Author: "user:alice", Edits: []Edit{edit}})
+		c.run(600 * time.Millisecond)
+		if got := core.Objects("Pod")[0].Results["container"].Phase; got != want {
+			t.Errorf("onLoss %s: the phase is %d, want %d", onLoss, got, want)
+		}
 	}
 }

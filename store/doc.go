@@ -23,16 +23,17 @@
 //  4. returns, while the file is synced in the background.
 //
 // Invariant: the commit number in the high-water file is never above that of the last
-// durable commit in the database, and on disk it is at most one below. So if the database
+// durable commit in the database, and on disk it is at most one below, with the exception
+// that follows. So if the database
 // is behind the file, it has lost its tail: Badger silently cuts off a torn or rotten
 // record when it opens. If the database is one commit ahead, the machine only crashed
 // before the file was synced. Only the write of the next record can tear the record of a
 // commit, and it waits until the file durably contains that commit.
 //
 // The exception is a commit with nothing but entries from other peers. It syncs the database,
-// and leaves the file to the kernel or to the next other commit. If a power cut comes before
+// and leaves the file to the kernel or to the next commit of own data. If a power cut comes before
 // that and also damages the database, the loss of such commits is not reported. Anti-entropy
-// brings their entries back all the same.
+// brings their entries back from any peer that has them.
 //
 // A commit that is too large for one transaction is written in parts. The transaction of
 // each part includes an undo record with the previous values of its keys. The last

@@ -21,7 +21,7 @@ type VerdictState int
 
 // The possible states.
 const (
-	// Clean means that the database has all acknowledged commits.
+	// Clean means that the database has all acknowledged commits, with the exception in the package documentation.
 	Clean VerdictState = iota
 	// LostTail means that the database lost the acknowledged commits
 	// HaveCommit+1..WantCommit. The peer must not continue as the same actor, and fetches

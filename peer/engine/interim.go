@@ -4,14 +4,16 @@ import (
 	"time"
 
 	"starling.dev/starling/crdt"
+	podkind "starling.dev/starling/kinds/pod"
+	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/turn"
 )
 
 // These times say how long a step must run before its start is replicated. Shorter steps write only their end.
 const (
-	// reportAfter applies if the start replaces a result, which may take a pod out of its services.
+	// reportAfter is the rule. A start that replaces a result may take a pod out of its services.
 	reportAfter = 250 * time.Millisecond
-	// reportFirstAfter applies to a step without a result, whose start only informs people. It counts from the last end of the same
+	// reportFirstAfter applies to the first run of a step, if the pod may overlap. It counts from the last end of the same
 	// step for any object: a machine that works off a backlog is slow at all of them, and more entries would make that worse.
 	reportFirstAfter = time.Second
 	// reportAtLatest bounds that wait.
@@ -20,7 +22,7 @@ const (
 
 // reportDue returns when the start of an action is replicated.
 func (e *runner) reportDue(a *action) time.Time {
-	if hasResult(a.t, a.step.Name) {
+	if hasResult(a.t, a.step.Name) || !mayOverlap(a.t) {
 		return a.started.Add(reportAfter)
 	}
 
@@ -31,7 +33,17 @@ func (e *runner) reportDue(a *action) time.Time {
 	return turn.Earliest(since.Add(reportFirstAfter), a.started.Add(reportAtLatest))
 }
 
-func hasResult(t *tracked, step string) bool { return t.snap().Results[step].Phase != 0 }
+func hasResult(t *tracked, step string) bool {
+	return t.snap().Results[step].Phase != lifecycle.PhaseNever
+}
+
+// mayOverlap reports whether an object is a pod that may run beside its successor for a moment, as it does after a partition. Other
+// machines take a missing result to mean that nothing runs yet, so only the results of such a pod may be late.
+func mayOverlap(t *tracked) bool {
+	f := t.snap().Fields
+	return t.kind.Table.HasContainers && f.String("spec.onLoss") == podkind.LossReplace &&
+		!f.Has(podkind.FieldTicket) && !podkind.HasVolumes(f) && !podkind.HasHostPorts(f) && len(podkind.Shares(f)) == 0
+}
 
 // isInterim reports whether no other machine waits for a result: it only prepares the first start of a pod's containers.
 // The address is not among these, since the policies of other machines must know it before the pod connects.
@@ -43,6 +55,5 @@ func isInterim(t *tracked, step string, reg crdt.Register) bool {
 		return false
 	}
 
-	hasHostPorts := len(reg.Outputs) > 1 // beside the namespace
-	return step == "image" || (step == "network" && !hasHostPorts)
+	return (step == "image" || step == "network") && mayOverlap(t)
 }

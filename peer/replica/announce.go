@@ -18,7 +18,8 @@ const (
 	// promptReach is the number of links on each side, in the ring of IDs, that get prompt announcements.
 	promptReach = 3
 
-	// narrowReach and narrowPause replace promptReach and deferredPause while entries arrive in time.
+	// While entries arrive in time, narrowReach replaces promptReach; gossip keeps at least these links. The other links then get no
+	// announcements for a narrowPause each after a round.
 	narrowReach = 2
 	narrowPause = 250 * time.Millisecond
 	// backwardDelay is how long a predecessor then has to announce an entry itself.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -61,5 +62,25 @@ func TestOnlyASecondPushPrunesALink(t *testing.T) {
 		if pruned := receiver.spread.trees.own[batch.Actor].lazy[from]; pruned != (how == "pushed again") {
 			t.Errorf("%s: the link is pruned: %v", how, pruned)
 		}
+	}
+}
+
+func TestAPullWithoutAnAnnouncementGraftsItsLink(t *testing.T) {
+	s := newSpread(t, spreadConfig{peers: 2, view: 2, latency: lan, noPeriodicSync: true})
+	s.write(0)
+	author, receiver := s.peers[0], s.peers[1].core
+	author.core.Write(crdt.Change{
+		Object: crdt.Ref{Kind: "Pod", Namespace: "default", Name: "next"}, Author: "user:alice", Ops: []crdt.Op{{Kind: crdt.OpCreate}},
+	}, func(crdt.Ref) {})
+	s.turn(0)
+
+	batch, from := author.log[1], crdt.MachineID{1}
+	receiver.spread.setLazy(batch.Actor, from)
+	receiver.Receive(from, wire.Push{Batches: [][]byte{batch.Encode()}}, func(crdt.Ref) {})
+	if !slices.ContainsFunc(receiver.turn.Out.Send, func(e wire.Envelope) bool {
+		_, grafts := e.Message.(wire.Graft)
+		return grafts && e.To == from
+	}) {
+		t.Errorf("it sends %v", receiver.turn.Out.Send)
 	}
 }

@@ -37,7 +37,7 @@ type outbox struct {
 }
 
 // WriteInterim is like Write, for a change that no other machine waits for. The change becomes durable in this turn, but is sent
-// with the next other one, or after half a second.
+// with the next change that is not interim, or after half a second.
 func (c *Replica) WriteInterim(ch crdt.Change, changed func(crdt.Ref)) crdt.ID {
 	urgent := c.journal.urgent
 	id := c.journal.write(ch, changed)

@@ -104,7 +104,7 @@ func (r *replicator) receivePush(from crdt.MachineID, m wire.Push, changed func(
 			overtaken := r.trees.overtaken(b)
 			r.arrived(from, b.Actor, fresh || gap || overtaken)
 		} else if fresh {
-			r.trees.notePulled(b.Actor, a.Head.Seq)
+			r.notePulled(from, b.Actor, a.Head.Seq)
 		}
 	}
 	r.spread(from, relayed)

@@ -161,10 +161,17 @@ func (r *replicator) spread(from crdt.MachineID, fresh bundle) {
 	}
 }
 
-// notePulled records that anti-entropy has brought an actor's entries up to seq.
-func (f *forest) notePulled(actor crdt.ActorID, seq uint64) {
-	if t := f.own[actor]; t != nil {
-		t.pulled = seq
+// notePulled records that anti-entropy has brought an actor's entries up to seq. If no link has announced them, this peer may have
+// dropped out of the tree, and may be nobody's neighbour on the ring. So it asks for the next ones.
+func (r *replicator) notePulled(from crdt.MachineID, actor crdt.ActorID, seq uint64) {
+	t := r.trees.own[actor]
+	if t == nil {
+		return
+	}
+	t.pulled = seq
+	if t.lazy[from] && r.missing[actor] == nil {
+		r.setEager(actor, from)
+		r.c.turn.Send(from, wire.Graft{Ranges: []crdt.Range{{Actor: actor, From: seq + 1, To: seq + 1}}})
 	}
 }
 

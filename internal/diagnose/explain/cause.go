@@ -224,9 +224,9 @@ func (e steps) undoing(s engine.Seen, st lifecycle.StepState) (string, finding.R
 	return fmt.Sprintf("%s has taken %s so far", what, ago(e.core.Changed(key))), pass
 }
 
-// tardy is how long a machine may take to begin a due step. It allows for a turn of the machine's loop and for
-// the delivery of the result.
-const tardy = 2 * time.Second
+// tardy is how long a machine may take to begin a due step. It allows for a turn of the machine's loop, for the second
+// after which it reports a start, and for the delivery of that.
+const tardy = 3 * time.Second
 
 // waitsForMachine describes a step that is due on a machine. If the machine doesn't begin it, it says when that was last
 // heard, even before gossip reports it as silent.
@@ -240,7 +240,7 @@ func (e steps) waitsForMachine(s engine.Seen, st lifecycle.StepState, machine st
 	case st.Message != "":
 		return fmt.Sprintf("%s: %s waits for %s: %s", key, st.Step, machine, st.Message), finding.Remedy{}
 	case due.IsZero() || now.Sub(due) < tardy || now.Sub(heard) < tardy:
-		return fmt.Sprintf("%s: step %s is about to run on %s", key, st.Step, machine), finding.Remedy{}
+		return fmt.Sprintf("%s: step %s is due or running on %s", key, st.Step, machine), finding.Remedy{}
 	case slices.ContainsFunc(e.core.Members(), isRemote(machine)):
 		return fmt.Sprintf("%s: %s has been due on %s for %s", key, st.Step, machine, ago(due)), finding.Remedy{}
 	}
