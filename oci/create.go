@@ -16,6 +16,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/host"
+	"starling.dev/starling/internal/base/wake"
 	"starling.dev/starling/oci/fault"
 	"starling.dev/starling/oci/imagestore"
 )
@@ -92,6 +93,8 @@ func (c *Containers) createTask(
 		return nil, startFailure(rec, err)
 	}
 	defer release()
+	ctx, cancel := withFinishTime(ctx)
+	defer cancel()
 
 	pins, mounts, err := pinSubpaths(c.cfg, pod.ID, spec)
 	defer unpin(c.cfg, pins)
@@ -119,6 +122,22 @@ func (c *Containers) createTask(
 		c.cfg.Logger.Debug("can't inspect the program of a container", "container", rec.ID, "error", err)
 	}
 	return &rec, nil
+}
+
+// finishTime is how long the creation of a container may go on after it was cancelled.
+const finishTime = 5 * time.Second
+
+// withFinishTime returns a context that ends finishTime after ctx. containerd and its shim go on with a cancelled call, so an
+// immediate cleanup would miss the snapshot, cgroup or task that they create afterwards.
+func withFinishTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	go func() {
+		defer cancel()
+		if wake.On(later, ctx.Done()) {
+			wake.After(later, finishTime)
+		}
+	}()
+	return later, cancel
 }
 
 // define creates the containerd container and its snapshot. If a snapshot of this name

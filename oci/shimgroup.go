@@ -80,14 +80,15 @@ func (g *shimGroups) socket(group string) string {
 	return fmt.Sprintf("%s/%x", shimSockets, sha256.Sum256([]byte(filepath.Join(g.r.cfg.Socket, g.r.cfg.Namespace, group))))
 }
 
-// find returns the running shim of a group.
-func (g *shimGroups) find(group string) (shim, bool) {
+// find returns the running shim of a group. If containerd can't connect to one within 100 ms, it gives the socket to a new one,
+// and the old one keeps its containers. find then returns the newest.
+func (g *shimGroups) find(group string) (newest shim, ok bool) {
 	for _, s := range findShims(g.r.cfg) {
-		if s.listensAt(g.socket(group)) {
-			return s, true
+		if s.listensAt(g.socket(group)) && (!ok || statOf(s.pid).Starttime > statOf(newest.pid).Starttime) {
+			newest, ok = s, true
 		}
 	}
-	return shim{}, false
+	return newest, ok
 }
 
 func (g *shimGroups) isShared(s shim) bool {

@@ -290,7 +290,7 @@ func TestSharedShimServesBesideTroubledNeighbours(t *testing.T) {
 		t.Error("a missing program has started")
 	}
 	for _, child := range children(shimOf(t, before.PID)) {
-		if isLoggerOf(child, containerID(broken.pod.ID, "app", 1)) {
+		if containerOfLogger(child) == containerID(broken.pod.ID, "app", 1) {
 			awaitEnd(t, child)
 		}
 	}

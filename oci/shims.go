@@ -100,7 +100,7 @@ func (s shim) listensAt(path string) bool {
 	return false
 }
 
-// isBusy reports whether the shim waits for a processor, a disk or runc. It ends runc by itself when a call times out.
+// isBusy reports whether the shim waits for a processor, a disk, runc or a logger. It ends runc by itself when a call times out.
 func (s shim) isBusy() bool {
 	threads, _ := procfs.AllThreads(s.pid) // it may have ended
 	for _, thread := range threads {
@@ -114,9 +114,28 @@ func (s shim) isBusy() bool {
 	}
 
 	return slices.ContainsFunc(children(s.pid), func(child uint32) bool {
-		program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", child)) // a zombie has none
-		return filepath.Base(program) == "runc" && !s.isContainer(child)
+		return !s.isContainer(child) && (isRunc(child) || isStartingLogger(child))
 	})
+}
+
+// isRunc goes by the name of the process, because the program's file may be the target of a link, or replaced by an upgrade.
+func isRunc(pid uint32) bool {
+	stat := statOf(int(pid))
+	return stat.Comm == "runc" && stat.State != "Z"
+}
+
+// isStartingLogger reports whether a shim's child has yet to say that it is ready. It must first create a file on the disk.
+func isStartingLogger(pid uint32) bool {
+	ready, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", pid, fdReady))
+	return strings.HasPrefix(ready, "pipe:") && containerOfLogger(pid) != ""
+}
+
+// statOf returns the zero value for a process that has ended.
+func statOf(pid int) (stat procfs.ProcStat) {
+	if process, err := procfs.NewProc(pid); err == nil {
+		stat, _ = process.Stat()
+	}
+	return stat
 }
 
 // endLogger ends the logger of a container that the shim has failed to create. The shim would keep its pipes open for minutes.
@@ -126,18 +145,19 @@ func (s shim) endLogger(container string) {
 		if err != nil {
 			continue
 		}
-		if !s.isContainer(child) && isLoggerOf(child, container) {
+		if !s.isContainer(child) && containerOfLogger(child) == container {
 			_ = process.signal(syscall.SIGTERM) // otherwise it ends with the pipes
 		}
 		process.Close()
 	}
 }
 
-func isLoggerOf(pid uint32, container string) bool {
+// containerOfLogger returns "" for a process that is no logger.
+func containerOfLogger(pid uint32) string {
 	text, _ := readKernelFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	_, last, _ := strings.Cut(strings.TrimSuffix(text, "\x00"), "\x00logger\x00")
-	arg, err := parseLoggerArg(last)
-	return err == nil && arg.id == container
+	arg, _ := parseLoggerArg(last)
+	return arg.id
 }
 
 // kill kills the shim, and waits for its end. Its loggers end with the output of their containers.

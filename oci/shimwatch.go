@@ -3,6 +3,7 @@ package oci
 import (
 	"context"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -80,11 +81,16 @@ func (g *shimGroups) check(ctx context.Context, group string, pinger *shimPinger
 // shimPinger keeps its connection, because the shim of containerd 1.6 leaks a little memory for each.
 type shimPinger struct {
 	socket string
+	file   os.FileInfo   // of the socket, at the last ping
 	client *ttrpc.Client // nil without a connection
 }
 
 // ping returns when the shim has answered, or is gone.
 func (p *shimPinger) ping(ctx context.Context) {
+	if file, err := os.Stat(p.socket); err == nil && !os.SameFile(file, p.file) { // the old shim may still run
+		p.file = file
+		p.close()
+	}
 	if p.client != nil && p.answers(ctx) {
 		return
 	}

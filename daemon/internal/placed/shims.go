@@ -37,8 +37,17 @@ func needsOwnShim(f api.Fields, check host.Healthcheck) bool {
 	// The shim of containerd 1.6 starts one command at a time, so a slow neighbour could make such a probe fail.
 	runsCommand := func(p pod.Probe) bool { return len(p.With(check).Exec) > 0 }
 	return slices.ContainsFunc(f.Keys("spec.containers"), func(container string) bool {
-		return mountsStorage(f, container) || slices.ContainsFunc(pod.Probes(f, container), runsCommand)
+		return mountsStorage(f, container) || startsSlowly(f, container) || slices.ContainsFunc(pod.Probes(f, container), runsCommand)
 	})
+}
+
+// leastSharingCPU is the lowest processor limit of a container in a shared shim, in thousandths of a core.
+const leastSharingCPU = 100
+
+// startsSlowly reports whether a container would occupy its shim for seconds. runc creates it within its processor limit.
+func startsSlowly(f api.Fields, container string) bool {
+	limit := f.CPU(api.Child("spec.containers", container) + ".resources.cpu")
+	return limit > 0 && limit < leastSharingCPU
 }
 
 // mountsStorage reports whether a container mounts a volume, a share or a path of the machine. A shim serves nobody while it

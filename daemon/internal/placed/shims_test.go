@@ -33,6 +33,8 @@ func TestWhichPodsKeepTheirOwnShim(t *testing.T) {
 		"config":             {api.Fields{app + "mounts.m.config": text}, false},
 		"tmpfs":              {api.Fields{app + "mounts.m.tmpfs": text}, false},
 		"HTTP probe":         {api.Fields{app + "probes.liveness.http": text}, false},
+		"processor limit":    {api.Fields{app + "resources.cpu": api.CPU(100)}, false},
+		"tiny limit":         {api.Fields{app + "resources.cpu": api.CPU(10)}, true},
 		"own volume":         {api.Fields{app + "mounts.m.path": text}, true},
 		"config in a volume": {api.Fields{app + "mounts.m.config": text, app + "mounts.m.volume": text}, true},
 		"share":              {api.Fields{app + "mounts.m.share": text}, true},
