@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"starling.dev/starling/netstack/linux"
 )
 
 // A container outlives a shim that is killed. containerd reports its task as gone at once, and only then cleans up. It gives up
@@ -34,9 +36,13 @@ func removeRemains(cfg Config, rec record) error {
 }
 
 func removeBundle(dir string) error {
-	// The peer may have its own mount namespace. Removing the mount point detaches the mount in all others.
+	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+
+	// After an unmount in the service's own namespace, the directory would still be busy. If it stays mounted, the removal fails.
 	root := filepath.Join(dir, "rootfs")
-	_ = unix.Unmount(root, unix.MNT_DETACH) // if it stays mounted, the removal fails
+	_ = linux.InMachineMounts(func() error { return unix.Unmount(root, unix.MNT_DETACH) })
 	if err := os.Remove(root); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -5,7 +5,7 @@ import "slices"
 func containerRules() []Rule {
 	return []Rule{
 		{Of: "oci", Libraries: slices.Concat(runtimes, []string{"google.golang.org/protobuf"}), Own: []string{
-			"api", "crdt", "host", "identity", "internal/machine/standby", "lifecycle", "netstack/relay", "oci/confine", "oci/datadir",
+			"api", "crdt", "host", "identity", "internal/machine/standby", "lifecycle", "netstack/linux", "netstack/relay", "oci/confine", "oci/datadir",
 			"oci/declared", "oci/fault", "oci/imagestore", "oci/internal/keeper", "oci/reaper", "oci/seed", "oci/tree", "oci/users",
 			"internal/machine/devices", "oci/internal/subpath",
 		}},
