@@ -92,11 +92,11 @@ func main() {
 	sizes := flag.String("objects", "0,10000,100000", "numbers of objects that memory and restart are measured with")
 	profile := flag.String("cpuprofile", "", "write a CPU profile of this process to `FILE`, and of the last peer that it starts to FILE.peer")
 	var o versus.Options
-	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines, pending and sites")
+	flag.IntVar(&o.Rounds, "rounds", 3, "rounds of the parts peers, machines, bystander, growth, pending and sites")
 	flag.DurationVar(&o.Rest, "rest", 30*time.Second, "how long the parts peers, machines and pending measure the processor at rest")
 	flag.DurationVar(&o.Lasting, "lasting", time.Hour, "how long the part steady runs")
 	flag.DurationVar(&o.Turn, "turn", 5*time.Second, "how long the part sites sends requests to one proxy at a time")
-	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, which the parts peers, machines, pending and outages measure too")
+	flag.StringVar(&o.Before, "before", "", "another build of the `PROGRAM`, for the parts peers, machines, growth, pending and outages")
 	flag.BoolVar(&o.OnlySwarm, "only-swarm", false, "the part peers compares only the default settings with Swarm")
 	flag.Parse()
 	if *profile != "" {

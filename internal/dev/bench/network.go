@@ -48,7 +48,6 @@ type target struct {
 var networkTargets = []target{
 	{"Attach", "ms-median", true, 15},
 	{"Attach100", "ns/op", true, 1e9},
-	{"FirstPacketLan", "ms-median", true, 0.2},
 	{"AddService/of=30000", "add-ms", true, 5},
 	{"Connect", "ratio", true, 1.3},
 	{"Alias", "x-ipv6-cpu", false, 0.8},

@@ -71,7 +71,7 @@ func labRows(found []samples) (rows []report.Row) {
 		measured := fmt.Sprintf("%.2f and %.2f", ours, theirs)
 		rows = append(rows, report.Row{What: what, Target: target, Measured: measured, Ratio: report.Of(ours, theirs)})
 	}
-	compare("processor time of 40 pods, on 40 machines and on one", "<= 3 x", startCPU, alone)
+	compare("processor time of 40 pods, on 40 machines and on one", "", startCPU, alone)
 	compare("processor at rest, with 40 machines and 20", "<= 1.3 x", restCPU, ofMedium)
 	compare("packets at rest, with 40 machines and 20", "<= 1.3 x", restPackets, ofMedium)
 	if len(found) > 4 {

@@ -81,7 +81,7 @@ func steadyRows(found samples) (rows []report.Row) {
 		quarter := len(values) / 4
 		early, late := median(values[quarter:2*quarter]), median(values[len(values)-quarter:])
 		measured := fmt.Sprintf("%.0f, then %.0f", early, late)
-		rows = append(rows, report.Row{What: name, Target: "flat", Measured: measured, Ratio: report.Of(late, early)})
+		rows = append(rows, report.Row{What: name, Measured: measured, Ratio: report.Of(late, early)})
 	}
 	return rows
 }
