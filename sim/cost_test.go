@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"starling.dev/starling/internal/data/loss"
 	"starling.dev/starling/peer"
 )
 
@@ -65,5 +66,27 @@ func TestWhyDoesNotDecodeUnrelatedPods(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAForecastDoesNotDecodeThePodsOfOtherMachines(t *testing.T) {
+	smallCache := hooks{config: func(_ *machine, cfg *peer.Config, _ *peer.Recovery) { cfg.Warm = 4 }}
+	s := scenarioWith(t, Config{Seed: 7, Peers: 3, Duration: time.Minute, Calm: true}, smallCache)
+	at := s.machines[0]
+	s.machines[2].cutPower() // so that it gets no pod
+	s.runFor(time.Minute)
+
+	costBeside := func(pods int) float64 {
+		var specs strings.Builder
+		for i := range pods {
+			fmt.Fprintf(&specs, "---\n{kind: Pod, name: p%d, spec: {%s}}\n", i, plain)
+		}
+		s.apply(at, specs.String())
+		s.runFor(time.Minute)
+		return testing.AllocsPerRun(3, func() { loss.Predict(at.core, []string{"m3"}, loss.Facts{}) })
+	}
+
+	if few, many := costBeside(5), costBeside(50); many > 1.3*few {
+		t.Errorf("%v allocations beside 5 pods, and %v beside 50", few, many)
 	}
 }

@@ -85,7 +85,7 @@ func (p *prediction) lostShare(o *lifecycle.Object) (url, machine string) {
 
 // shares names the shares that a lost machine serves.
 func (p *prediction) shares() {
-	for _, o := range running(p.after) {
+	for _, o := range p.tied(withShares) {
 		if url, machine := p.lostShare(o); url != "" {
 			p.say(Statement{Subject: "share " + url, Fate: Waits, Why: "its server is " + machine})
 		}
@@ -94,7 +94,7 @@ func (p *prediction) shares() {
 
 // Secrets returns the secrets of jobs, and of the pods on some machines, sorted. [Facts.Secrets] needs no others.
 func Secrets(c lifecycle.Cluster, machines []string) []api.Key {
-	pods := slices.DeleteFunc(running(c), func(o *lifecycle.Object) bool { return !slices.Contains(machines, machineOf(o)) })
+	pods := running(c, podsOn(c, machines))
 	found := map[api.Key]bool{}
 	for _, o := range append(pods, c.Objects(jobKind)...) {
 		for _, use := range pod.SecretUses(o.Key.Namespace, o.Fields) {

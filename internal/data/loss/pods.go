@@ -7,6 +7,7 @@ import (
 
 	"starling.dev/starling/api"
 	"starling.dev/starling/internal/diagnose/finding"
+	"starling.dev/starling/internal/spec/lookup"
 	"starling.dev/starling/kinds/pod"
 	"starling.dev/starling/lifecycle"
 	"starling.dev/starling/peer/engine"
@@ -25,21 +26,56 @@ func machineOf(o *lifecycle.Object) string {
 	return strings.Trim(name, `"`)
 }
 
-// running returns the pods that have a machine, and should run.
-func running(c lifecycle.Cluster) (list []*lifecycle.Object) {
-	for _, o := range c.Objects(podKind) {
-		if !o.Deleted && machineOf(o) != "" && o.Fields.String("lifecycle.target") != api.TargetStopped && !pod.Finished(o, c) {
-			list = append(list, o)
-		}
+// running keeps the pods that have a machine, and should run. It overwrites the list.
+func running(c lifecycle.Cluster, pods []*lifecycle.Object) []*lifecycle.Object {
+	return slices.DeleteFunc(pods, func(o *lifecycle.Object) bool {
+		return o.Deleted || machineOf(o) == "" || o.Fields.String("lifecycle.target") == api.TargetStopped || pod.Finished(o, c)
+	})
+}
+
+func podsOn(c lifecycle.Cluster, machines []string) []*lifecycle.Object {
+	return slices.Collect(lifecycle.Find(c, podKind, func(o lifecycle.Outline) bool { return slices.Contains(machines, o.Machine) }))
+}
+
+// The terms of byTie.
+const (
+	withLease     = "lease"
+	withHostPorts = "host ports"
+	withShares    = "shares"
+)
+
+// byTie lists the pods that the loss of another machine than their own can concern. `peer status` asks about every machine, so a
+// forecast must not decode all pods.
+var byTie = lookup.Index{Name: "ties to other machines", Terms: func(o *lifecycle.Object) (terms []string) {
+	if isLeased(o) {
+		terms = append(terms, withLease)
 	}
-	return list
+	if pod.HasHostPorts(o.Fields) {
+		terms = append(terms, withHostPorts)
+	}
+	if len(pod.Shares(o.Fields)) > 0 {
+		terms = append(terms, withShares)
+	}
+	return terms
+}}
+
+func isLeased(o *lifecycle.Object) bool { return o.Results["container"].Outputs.Has("status.fence") }
+
+// tied returns the running pods with a term of byTie.
+func (p *prediction) tied(term string) []*lifecycle.Object {
+	return running(p.after, byTie.Find(p.after.cluster, podKind, term))
 }
 
 // withoutMoot removes most statements about pods that don't run even now, although they may take room. Only what would keep such a pod
 // from coming back counts, if it has a machine to lose.
 func (p *prediction) withoutMoot() []Statement {
+	named := map[api.Key]bool{}
+	for _, s := range p.statements {
+		named[s.Object] = true
+	}
+
 	down := map[api.Key]*lifecycle.Object{}
-	for _, o := range p.after.Objects(podKind) {
+	for o := range lifecycle.Find(p.after.cluster, podKind, func(o lifecycle.Outline) bool { return named[o.Key] }) {
 		if o.Results["container"].Phase != lifecycle.PhaseDone {
 			down[o.Key] = o
 		}
@@ -57,13 +93,16 @@ func about(o *lifecycle.Object, fate Fate, why string) Statement {
 
 // pods predicts the fate of all pods but those that follow their volumes.
 func (p *prediction) pods() {
-	for _, o := range running(p.after) {
-		leased := o.Results["container"].Outputs.Has("status.fence")
-		switch {
-		case !p.isLost(machineOf(o)):
-			if leased && !p.after.majority {
+	if !p.after.majority {
+		for _, o := range p.tied(withLease) {
+			if !p.isLost(machineOf(o)) {
 				p.say(about(o, Stops, "its lease needs a majority of the voters"))
 			}
+		}
+	}
+
+	for _, o := range running(p.after, podsOn(p.after.cluster, p.after.lost)) {
+		switch {
 		case o.Fields.Has(pod.FieldMachine):
 			p.say(about(o, Ends, "each machine has its own"))
 		case o.Fields.Has(pod.FieldTicket):
@@ -75,7 +114,7 @@ func (p *prediction) pods() {
 			p.say(about(o, Waits, noMajority))
 		default:
 			m := &mover{pods: []*lifecycle.Object{o}, after: detection + o.Fields.Duration("spec.grace")}
-			if leased {
+			if isLeased(o) {
 				m.after = max(m.after, detection+leaseEnd)
 			}
 			p.movers = append(p.movers, m)
@@ -90,8 +129,8 @@ func (p *prediction) addresses() {
 		if len(p.after.Objects("Site")) > 0 {
 			uses = append(uses, "sites")
 		}
-		if slices.ContainsFunc(running(p.after), func(o *lifecycle.Object) bool {
-			return pod.HasHostPorts(o.Fields) && (machineOf(o) == machine || o.Fields.Bool("spec.network.publish"))
+		if slices.ContainsFunc(p.tied(withHostPorts), func(o *lifecycle.Object) bool {
+			return machineOf(o) == machine || o.Fields.Bool("spec.network.publish")
 		}) {
 			uses = append(uses, "host ports")
 		}

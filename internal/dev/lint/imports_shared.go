@@ -121,7 +121,7 @@ func dataRules() []Rule {
 	return []Rule{
 		{Of: "internal/data/backups", Own: []string{"api", "api/v1", "kinds/volume", "volumes", "volumes/restic"}},
 		{Of: "internal/data/loss", Own: []string{
-			"api", "internal/diagnose/finding", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
+			"api", "internal/diagnose/finding", "internal/spec/lookup", "kinds/...", "lifecycle", "peer", "peer/engine", "peer/voters", "sched",
 		}},
 		{Of: "internal/data/loss/inquiry", Own: []string{
 			"api", "api/v1", "internal/data/loss", "internal/diagnose/finding", "internal/machine/sources", "internal/spec/wire", "peer",
